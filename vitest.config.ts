@@ -1,19 +1,36 @@
 import { defineConfig } from 'vitest/config'
-import { LongFilesFirst } from './test/harness/long-files-first.ts'
+import { byDepth, isTooDeep } from './test/harness/depth.ts'
+import { LongFilesFirst } from './test/harness/runner/long-files-first.ts'
+import { Verdict } from './test/harness/runner/verdict.ts'
+
+/** The folders of `test/` whose `*.e2e.ts` need more than Node: each is a project. */
+const SUITES = ['apache', 'backup', 'clients', 'console', 'deploy', 'docs', 'package', 'soak']
+
+/** A timeout only ends what hangs. A slow or busy machine must stay far below it. */
+const timeoutMs = byDepth(10, 10, 60) * 60_000
 
 export default defineConfig({
   test: {
-    include: ['{src,console,test,sim}/**/*.test.ts'],
-    globalSetup: 'test/harness/temporary-root.ts',
-    setupFiles: 'test/harness/property-seed.ts',
+    globalSetup: 'test/harness/runner/global-setup.ts',
+    setupFiles: 'test/harness/runner/file-setup.ts',
+    reporters: ['default', new Verdict()],
     sequence: { sequencer: LongFilesFirst },
-    env: { TEST_BUNDLED: '1' },
-    isolate: false,
+    tags: ['ci', 'long'].map((name) => ({ name, ...(isTooDeep(name) && { skip: true }) })),
     // Node loads the sources itself, as it does for a user: rewritten by the runner, simulations take half as long again.
-    experimental: { viteModuleRunner: false },
-    testTimeout: 180_000,
-    hookTimeout: 180_000,
-    expect: { poll: { timeout: 30_000 } },
-    maxWorkers: 2,
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    testTimeout: timeoutMs,
+    hookTimeout: timeoutMs,
+    expect: { poll: { timeout: 60_000 } },
+    maxWorkers: byDepth(3, 4, 4),
+    projects: [
+      {
+        extends: true,
+        test: { name: 'core', include: ['{src,console,test,sim}/**/*.test.ts'], isolate: false },
+      },
+      ...SUITES.map((name) => ({
+        extends: true as const,
+        test: { name, include: [`test/${name}/**/*.e2e.ts`] },
+      })),
+    ],
   },
 })

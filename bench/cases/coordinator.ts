@@ -3,7 +3,7 @@ import { askCoordinator, committedOffsets } from '../../src/client/admin/index.t
 import { checkError } from '../../src/client/index.ts'
 import { commitOffsets, outsider } from '../../src/client/offsets/index.ts'
 import { TestClient } from '../../test/harness/client.ts'
-import { eventually } from '../../test/harness/suite.ts'
+import { eventually } from '../../test/harness/eventually.ts'
 import { besideApache } from '../lib/beside-apache.ts'
 import type { Figures } from '../lib/beside-apache.ts'
 import type { BenchOptions } from '../lib/options.ts'

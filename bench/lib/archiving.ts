@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import type { ArchiverReport, BackupReport, ReportedPoint } from '../../src/http/index.ts'
 import { Metrics } from '../../test/harness/metrics.ts'
 import { freePorts } from '../../test/harness/processes.ts'
-import { eventually } from '../../test/harness/suite.ts'
+import { eventually } from '../../test/harness/eventually.ts'
 import type { Settings } from './servers.ts'
 
 const PATIENCE_MS = 120_000

@@ -6,7 +6,7 @@ import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { freePorts, run, type Child, type Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 export const PATIENCE_MS = 90_000
 

@@ -7,7 +7,8 @@ import { pathToFileURL } from 'node:url'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
+import { type Suite } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const PATIENCE_MS = 90_000
 

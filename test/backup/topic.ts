@@ -17,7 +17,7 @@ import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { run, temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import type { Suite } from '../harness/suite.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 

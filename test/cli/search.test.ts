@@ -9,7 +9,7 @@ import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
 import { Child, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
 const ORDERS = [...shopOrders(300, Date.now())]

@@ -7,7 +7,7 @@ import { MAIN } from '../harness/command.ts'
 import { commitInTransaction } from '../harness/groups.ts'
 import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 import { eagerCleaning, ManualProducer, withoutVerification } from '../harness/transactions.ts'
 

@@ -6,13 +6,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { kafkaJars } from '../harness/apache.ts'
-import {
-  cache,
-  cachedFolder,
-  INSTALL_TIMEOUT_MS,
-  installFromDebian,
-  type Installed,
-} from '../harness/install.ts'
+import { INSTALL_TIMEOUT_MS, installFromDebian, type Installed } from '../harness/install.ts'
+import { cache, cachedFolder } from '../harness/shared-folders.ts'
 import { hasProgram, runOk } from '../harness/processes.ts'
 
 /** Checks run side by side, and two installations must not fill one folder. */

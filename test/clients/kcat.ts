@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Child, runOk, type Finished } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { codecs, nameMaker, type ClientContext } from './context.ts'
 import type { CorpusRecord } from './corpus.ts'
 import { installKcat } from './install.ts'

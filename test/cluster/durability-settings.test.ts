@@ -6,7 +6,7 @@ import { TestClient } from '../harness/client.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
 const ALL = [1, 2, 3]

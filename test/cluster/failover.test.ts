@@ -8,7 +8,7 @@ import { MAIN } from '../harness/command.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { runOk, temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const ALL = [1, 2, 3]
 const SHORT_MS = 1_500

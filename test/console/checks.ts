@@ -1,5 +1,5 @@
 import type { Browser } from 'playwright-core'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { PATIENCE_MS } from './browser.ts'
 import type { Tab } from './browser.ts'
 import type { Site } from './site.ts'

@@ -9,7 +9,7 @@ import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
 } from '../../src/protocol/index.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { PATIENCE_MS } from './browser.ts'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'

@@ -4,7 +4,7 @@ import { PATIENCE_MS } from './browser.ts'
 import type { Tab } from './browser.ts'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import type { SecuredChecks } from './secured.ts'
 
 const STEP_S = 15

@@ -22,7 +22,7 @@ import type { ClusterNode } from '../harness/cluster.ts'
 import { joinIdly } from '../harness/groups.ts'
 import { endAllChildren, freePorts, projectRoot } from '../harness/processes.ts'
 import type { Child } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { commitAll, withClient } from './site.ts'
 

@@ -22,7 +22,7 @@ import {
 import type { Acl, Operation, ResourceType } from '../../src/security/acls/index.ts'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../src/security/sasl/index.ts'
 import { freePorts } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import { Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
 

@@ -10,7 +10,7 @@ import { TestClient } from '../harness/client.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { freePorts, projectRoot, run } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 export class Site {
   readonly cluster: HighwaterCluster

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { projectRoot } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import type { Suite } from '../harness/suite.ts'
 import type { Image } from './image/build.ts'
 import { prepareEngine, Project } from './image/engine.ts'

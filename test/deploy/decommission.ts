@@ -23,7 +23,8 @@ import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { Child, runOk, temporaryFolder } from '../harness/processes.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
+import { type Suite } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const LEAVING = 4
 const LIMIT_MS = 60_000

@@ -2,7 +2,8 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { cachedFolder, INSTALL_TIMEOUT_MS } from '../harness/install.ts'
+import { INSTALL_TIMEOUT_MS } from '../harness/install.ts'
+import { cachedFolder } from '../harness/shared-folders.ts'
 import type { Installed } from '../harness/install.ts'
 import { hasProgram, run, runOk } from '../harness/processes.ts'
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { Child, freePorts, projectRoot, temporaryFolder } from '../harness/processes.ts'
 import { singleNodeSettings, type Settings } from '../harness/broker.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 import type { WatchReport } from './watch-loop.ts'
 
 /** Nothing that these lines name may happen, whatever a client sends. */

@@ -1,11 +1,12 @@
 /** Apache Kafka out of its own jars: the tools as oracle and client, a broker as peer. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
 import { Child, freePorts, projectRoot, run, runOk, temporaryFolder } from './processes.ts'
 import type { ChildOptions, Finished } from './processes.ts'
+import { cache, cachedFolder, exclusively } from './shared-folders.ts'
 
 /** The release of the tools, and of the brokers unless a check asks for the newest. */
 export const kafkaVersion = '4.3.1'
@@ -26,7 +27,7 @@ const CLASS_PATHS = {
   newest: { name: `kafka-${newestVersion}`, release: newestVersion, profiles: 'newest' },
 }
 
-const jarFolder = join(projectRoot, '.cache', CLASS_PATHS.tools.name)
+const jarFolder = join(cache, CLASS_PATHS.tools.name)
 const logging = join(projectRoot, 'test', 'apache', 'log4j2.properties')
 
 /** Short-lived tools: the cheapest compiler and collector start fastest. */
@@ -35,25 +36,20 @@ const TOOL_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '
 const LOAD_FLAGS = ['-Xmx512m', '-XX:+UseG1GC']
 const BROKER_HEAP_MIB = 512
 
-/**
- * The folder with Apache Kafka's jars; the first call on a machine fills it through Maven (test/apache/pom.xml).
- * It is filled beside its place and then renamed, so that a broken download never looks complete.
- */
-export async function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promise<string> {
+/** The folder with Apache Kafka's jars. The first call in a checkout fills it through Maven (test/apache/pom.xml). */
+export function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promise<string> {
   const { name, release, profiles } = CLASS_PATHS[classPath]
-  const folder = join(projectRoot, '.cache', name)
-  if (existsSync(folder)) return folder
-  const filling = `${folder}.filling-${process.pid}`
-  mkdirSync(filling, { recursive: true })
-  const pom = join(projectRoot, 'test', 'apache', 'pom.xml')
-  const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${filling}`]
-  await runOk('mvn', ['-q', '-B', '-f', pom, '-P', profiles, ...copy], { timeoutMs: 600_000 })
-  if (!readdirSync(filling).includes(`kafka-clients-${release}.jar`)) {
-    throw new Error(`fetch Apache Kafka ${release}: its jars are not among what Maven copied`)
-  }
-  if (existsSync(folder)) rmSync(filling, { recursive: true })
-  else renameSync(filling, folder)
-  return folder
+  return cachedFolder(name, async (folder) => {
+    const pom = join(projectRoot, 'test', 'apache', 'pom.xml')
+    const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${folder}`]
+    // Two runs of Maven must not write to its local repository at once.
+    await exclusively(join(cache, 'maven'), () =>
+      runOk('mvn', ['-q', '-B', '-f', pom, '-P', profiles, ...copy], { timeoutMs: 600_000 }),
+    )
+    if (!readdirSync(folder).includes(`kafka-clients-${release}.jar`)) {
+      throw new Error(`fetch Apache Kafka ${release}: its jars are not among what Maven copied`)
+    }
+  })
 }
 
 function javaArgs(

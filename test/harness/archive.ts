@@ -6,7 +6,7 @@ import { ArchiveReader } from '../../src/archive/index.ts'
 import type { ArchivedLog } from '../../src/archive/index.ts'
 import { present } from '../../src/base/index.ts'
 import { folderStore, nodeIo } from '../../src/io/index.ts'
-import { eventually } from './suite.ts'
+import { eventually } from './eventually.ts'
 
 export class FolderArchive {
   readonly #folder: string

@@ -19,7 +19,7 @@ import {
 } from '../../src/protocol/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
-import { eventually } from './suite.ts'
+import { eventually } from './eventually.ts'
 
 const FETCH_BYTES = 1_000_000
 const LATEST = -1

@@ -1,30 +1,34 @@
-import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { projectRoot, runOk, temporaryFolder } from './processes.ts'
+import { projectRoot, runOk } from './processes.ts'
+import { folderOfRun } from './shared-folders.ts'
 
 /** The `highwater` command, as `npm start` runs it. */
 const MAIN_SOURCE = join(projectRoot, 'src', 'cli', 'main.ts')
 
 /**
- * The `highwater` command for tests. With `TEST_BUNDLED=1`, which vitest sets, it is bundled as in
- * the package. That takes two seconds once, and makes each of hundreds of starts three times cheaper.
+ * The `highwater` command for a process of its own. A test run bundles it once, as for the package,
+ * which makes each start three times cheaper. `TEST_FROM_SOURCES=1` and other programs take the sources.
  */
-export const MAIN = process.env['TEST_BUNDLED'] === '1' ? await bundle() : MAIN_SOURCE
+export const MAIN =
+  process.env['TEST_RUN_FOLDER'] === undefined || process.env['TEST_FROM_SOURCES'] === '1'
+    ? MAIN_SOURCE
+    : join(await bundle(), 'dist', 'cli', 'main.js')
 
 /** The command as the package installs it, for those who measure a start. */
 export async function packagedCommand(): Promise<string> {
-  const command = join(await bundle(), '..', '..', '..', 'bin', 'highwater.cjs')
-  cpSync(join(projectRoot, 'bin', 'highwater.cjs'), command)
-  return command
+  return join(await bundle(), 'bin', 'highwater.cjs')
 }
 
-async function bundle(): Promise<string> {
-  const folder = temporaryFolder('bundle')
-  const dist = join(folder, 'dist')
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-  symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
-  const options = ['--filter', 'server', '--no-dts', '--out-dir', dist]
-  await runOk(process.execPath, ['node_modules/.bin/tsdown', ...options])
-  await runOk(process.execPath, ['tools/bundle-console.ts', join(dist, 'console', 'page')])
-  return join(dist, 'cli', 'main.js')
+function bundle(): Promise<string> {
+  return folderOfRun('bundle', async (folder) => {
+    const dist = join(folder, 'dist')
+    mkdirSync(folder)
+    writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
+    symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
+    cpSync(join(projectRoot, 'bin'), join(folder, 'bin'), { recursive: true })
+    const options = ['--filter', 'server', '--no-dts', '--out-dir', dist]
+    await runOk(process.execPath, ['node_modules/.bin/tsdown', ...options])
+    await runOk(process.execPath, ['tools/bundle-console.ts', join(dist, 'console', 'page')])
+  })
 }

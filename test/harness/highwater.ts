@@ -5,7 +5,7 @@ import { MAIN } from './command.ts'
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
 import { Child, freePorts, temporaryFolder } from './processes.ts'
 
-const START_TIMEOUT_MS = 30_000
+const START_TIMEOUT_MS = 120_000
 
 export interface HighwaterOptions {
   /** its data; a new temporary folder when not given */

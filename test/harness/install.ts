@@ -1,36 +1,22 @@
-/**
- * Installs the programs that a suite needs, through the package managers' ordinary clients. Each function returns how to
- * start the program, or why it cannot be had here, which the suite shows as a skip.
- */
-import { existsSync, mkdirSync, rmSync } from 'node:fs'
+/** Installs the programs that a suite needs, through the package managers' ordinary clients. */
 import { join } from 'node:path'
 
-import { hasProgram, projectRoot, runOk } from './processes.ts'
-import type { Suite } from './suite.ts'
+import { hasProgram, runOk } from './processes.ts'
+import { cache, cachedFolder, exclusively } from './shared-folders.ts'
 
+/** How to start a program, or why it cannot be had here. */
 export type Installed =
   | { readonly command: readonly string[]; readonly missing?: undefined }
   | { readonly missing: string }
 
-/**
- * Installs a program for `suite`: its command; undefined when that failed (reported as a failure) or when its toolchain
- * is missing here (reported as a skip).
- */
-export async function installOrReport(
-  suite: Suite,
-  name: string,
-  install: () => Promise<Installed>,
-): Promise<readonly string[] | undefined> {
-  const found: Installed[] = []
-  await suite.attempt(`${name}: install`, async () => void found.push(await install()))
-  const [installed] = found
-  if (installed?.missing === undefined) return installed?.command
-  suite.skip(name, installed.missing)
-  return undefined
-}
-
-export const cache = join(projectRoot, '.cache')
 export const INSTALL_TIMEOUT_MS = 600_000
+
+/** For the suites: one that lacks its program fails and says so, because a skip would pass. */
+export async function required(installing: Promise<Installed>): Promise<readonly string[]> {
+  const installed = await installing
+  if (installed.missing !== undefined) throw new Error(`Cannot run this test: ${installed.missing}`)
+  return installed.command
+}
 
 /** Installs the Debian packages that `program` needs, unless it is there and `hasTheRest` that they bring. */
 export async function installFromDebian(
@@ -44,10 +30,11 @@ export async function installFromDebian(
     return { missing: `no ${program} here, and only root may install it` }
   }
   const options = { timeoutMs: INSTALL_TIMEOUT_MS, env: { DEBIAN_FRONTEND: 'noninteractive' } }
-  await runOk('apt-get', ['update', '-q'], options)
-  // Suites run side by side, so another one may be installing.
   const flags = ['-y', '-q', '--no-install-recommends', '-o', 'DPkg::Lock::Timeout=300']
-  await runOk('apt-get', ['install', ...flags, ...packages], options)
+  await exclusively(join(cache, 'apt'), async () => {
+    await runOk('apt-get', ['update', '-q'], options)
+    await runOk('apt-get', ['install', ...flags, ...packages], options)
+  })
   return { command: [program] }
 }
 
@@ -59,21 +46,9 @@ export async function installFromCondaForge(
   if (!(await hasProgram('micromamba'))) return { missing: 'no micromamba here' }
   const folder = await cachedFolder(packages.join(' '), (prefix) => {
     const flags = ['-y', '-q', '-p', prefix, '--override-channels', '-c', 'conda-forge']
-    return runOk('micromamba', ['create', ...flags, ...packages], { timeoutMs: INSTALL_TIMEOUT_MS })
+    return exclusively(join(cache, 'micromamba'), () =>
+      runOk('micromamba', ['create', ...flags, ...packages], { timeoutMs: INSTALL_TIMEOUT_MS }),
+    )
   })
   return { command: [join(folder, 'bin', program)] }
-}
-
-/** A folder in `.cache`, which `fill` creates unless an earlier call has done so to the end. */
-export async function cachedFolder(
-  name: string,
-  fill: (folder: string) => Promise<unknown>,
-): Promise<string> {
-  const folder = join(cache, name.replaceAll(/[^\w.-]+/g, '-'))
-  if (!existsSync(join(folder, 'complete'))) {
-    rmSync(folder, { recursive: true, force: true })
-    await fill(folder)
-    mkdirSync(join(folder, 'complete'))
-  }
-  return folder
 }

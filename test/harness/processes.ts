@@ -1,9 +1,10 @@
 /**
  * Child processes of the test suites. Every child leads its own process group, and every group is ended in every
- * outcome: when its owner stops it, when the suite ends, when the suite is interrupted or fails.
+ * outcome: when its owner stops it, when its test times out, when the file ends, when the run is interrupted.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -11,6 +12,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
+
+import { testSignal } from './current-test.ts'
 
 /** The project's root folder. */
 export const projectRoot = join(import.meta.dirname, '..', '..')
@@ -43,6 +46,8 @@ export class Child {
   readonly #stderrChunks: Buffer[] = []
 
   constructor(file: string, args: readonly string[], options: ChildOptions = {}) {
+    const test = testSignal.getStore()
+    test?.throwIfAborted()
     this.command = [file, ...args].join(' ').slice(0, 400)
     this.#process = spawn(file, args, {
       cwd: options.cwd ?? projectRoot,
@@ -67,6 +72,7 @@ export class Child {
       })
     })
     this.#process.stdin?.on('error', () => {})
+    if (test !== undefined) this.#endWith(test)
     if (options.stdin !== undefined) this.#process.stdin?.end(options.stdin)
   }
 
@@ -142,6 +148,13 @@ export class Child {
     return `${state}\nstdout: ${this.stdout.slice(-1500)}\nstderr: ${this.stderr.slice(-2500)}`
   }
 
+  #endWith(test: AbortSignal): void {
+    const kill = (): void => this.kill('SIGKILL')
+    setMaxListeners(0, test)
+    test.addEventListener('abort', kill)
+    void this.ended.then(() => test.removeEventListener('abort', kill))
+  }
+
   #collect(stream: Readable | null, chunks: Buffer[]): void {
     stream?.on('data', (chunk: Buffer) => {
       chunks.push(chunk)
@@ -157,14 +170,14 @@ export interface Finished extends Ended {
   readonly stderr: string
 }
 
-/** Runs a command to its end. A command that takes longer than `timeoutMs` (default 120 s) is killed and throws. */
+/** Runs a command to its end. A command that takes longer than `timeoutMs` (default 5 minutes) is killed and throws. */
 export async function run(
   file: string,
   args: readonly string[],
   options: ChildOptions = {},
 ): Promise<Finished> {
   const child = new Child(file, args, { stdin: '', ...options })
-  const timeoutMs = options.timeoutMs ?? 120_000
+  const timeoutMs = options.timeoutMs ?? 300_000
   let late = false
   const timer = setTimeout(() => {
     late = true
@@ -248,6 +261,7 @@ export function onEnd(cleanUp: () => void): () => void {
 /** Ends every child that still runs, and waits for it. */
 export async function endAllChildren(): Promise<void> {
   const left = [...children]
+  if (left.length === 0) return
   for (const child of left) child.kill('SIGTERM')
   const all = Promise.all(left.map((child) => child.ended))
   await Promise.race([all, sleep(10_000)])

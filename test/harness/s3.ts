@@ -13,7 +13,8 @@ import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.
 import { openStore } from '../../src/io/node/store/open-store.ts'
 import { installFromCondaForge, installOrReport } from './install.ts'
 import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
-import { eventually, type Suite } from './suite.ts'
+import { type Suite } from './suite.ts'
+import { eventually } from './eventually.ts'
 
 /** `writer` has the rights that archiving needs, and `reader` those of a restore. */
 export type KeyName = 'writer' | 'reader' | 'admin'

@@ -2,9 +2,7 @@
  * A runner for suites of checks against running programs: each check is a named pass, fail or skip with its time,
  * one line each; a failure never stops the rest; the last line is `N passed, N failed, N skipped`.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
-import { inspect } from 'node:util'
-
+import { describeError } from './eventually.ts'
 import { endAllChildren } from './processes.ts'
 
 /** What became of one check. */
@@ -125,26 +123,6 @@ export async function runSuite(
   process.exit(failed === 0 && passed > 0 ? 0 : 1)
 }
 
-/** Calls `probe` until it returns something other than undefined; errors count as "not yet". */
-export async function eventually<T>(
-  what: string,
-  probe: () => Promise<T | undefined> | T | undefined,
-  timeoutMs = 30_000,
-): Promise<T> {
-  const endMs = performance.now() + timeoutMs
-  let last = 'nothing yet'
-  while (performance.now() < endMs) {
-    try {
-      const found = await probe()
-      if (found !== undefined) return found
-    } catch (error) {
-      last = describeError(error)
-    }
-    await sleep(100)
-  }
-  throw new Error(`wait for ${what}: gave up after ${timeoutMs} ms; last: ${last}`)
-}
-
 async function withTimeout(body: () => Promise<void> | void, timeoutMs: number): Promise<void> {
   const late = Promise.withResolvers<never>()
   const timer = setTimeout(
@@ -156,11 +134,4 @@ async function withTimeout(body: () => Promise<void> | void, timeoutMs: number):
   } finally {
     clearTimeout(timer)
   }
-}
-
-/** One readable text for whatever was thrown: its messages, causes and properties, not where it was thrown. */
-export function describeError(error: unknown): string {
-  return inspect(error, { depth: 6 })
-    .replaceAll(/^\s+at .*$\n?/gm, '')
-    .slice(0, 6000)
 }

@@ -15,7 +15,7 @@ import { withRetries } from '../../src/client/backoff.ts'
 import { describeTransaction } from '../../src/client/transactions/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import type { Settings } from './broker.ts'
-import { eventually } from './suite.ts'
+import { eventually } from './eventually.ts'
 
 const REQUEST_TIMEOUT_MS = 60_000
 /** The most that a broker allows by default. */

@@ -18,7 +18,7 @@ import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { Child, temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const MIB = 1024 * 1024
 /** Programs of the system, where it has them. */

@@ -13,7 +13,7 @@ import { commitOffsets } from '../../src/client/offsets/commit.ts'
 import { sendBatches } from '../../src/client/producer/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { describeError, eventually } from '../harness/suite.ts'
+import { describeError, eventually } from '../harness/eventually.ts'
 
 const TOPIC = 'jobs'
 const CONSUMER_GROUP = 'counters'

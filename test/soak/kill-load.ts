@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 
 import { Child } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const DEFAULT_SCRIPT = join(import.meta.dirname, 'kill-nine-load.py')
 const PATIENCE_MS = 90_000

@@ -34,7 +34,7 @@ import type { Decoded } from '../../src/wire/index.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { endAllChildren, projectRoot } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const { values } = parseArgs({
   options: {

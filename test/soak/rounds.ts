@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { installConfluentKafka } from '../clients/install.ts'
 import { installOrReport } from '../harness/install.ts'
 import { randomNumbers } from '../harness/random.ts'
-import { describeError } from '../harness/suite.ts'
+import { describeError } from '../harness/eventually.ts'
 import type { Suite } from '../harness/suite.ts'
 import type { Load } from './kill-load.ts'
 

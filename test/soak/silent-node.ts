@@ -25,7 +25,8 @@ import type { Case } from '../harness/silent-node/cases.ts'
 import { RealStage } from '../harness/silent-node/real-stage.ts'
 import { playRound } from '../harness/silent-node/round.ts'
 import type { RoundResult } from '../harness/silent-node/round.ts'
-import { describeError, runSuite } from '../harness/suite.ts'
+import { runSuite } from '../harness/suite.ts'
+import { describeError } from '../harness/eventually.ts'
 import type { Suite } from '../harness/suite.ts'
 
 const { values } = parseArgs({

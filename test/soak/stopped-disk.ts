@@ -17,7 +17,7 @@ import { Metrics } from '../harness/metrics.ts'
 import { NumberedRecords } from '../harness/numbered-records.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
 import { endAllChildren, freePorts, temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const { values } = parseArgs({
   options: {

@@ -12,7 +12,7 @@ import { connectTo, fetchValues, produce } from '../harness/client.ts'
 import { FaultyDisk } from '../harness/faulty-disk.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const TOPIC = 'kept'
 const PARTITIONS = [0, 1, 2, 3]

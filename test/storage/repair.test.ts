@@ -8,7 +8,7 @@ import { MAIN } from '../harness/command.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { freePorts, runOk } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { eventually } from '../harness/eventually.ts'
 
 const ALL = [1, 2, 3]
 const VALUES = Array.from({ length: 60 }, (_, index) => `record ${index}`)

@@ -1,6 +1,7 @@
 /** The admin tools against three healthy nodes, through brokers and through controllers. */
 import { expect, expectEqual } from '../../clients/records.ts'
-import { eventually, type Suite } from '../../harness/suite.ts'
+import { type Suite } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { byText, columns, lines, type Tools } from '../tools/tools.ts'
 
 const IDS = ['1', '2', '3']

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expectEqual } from '../../clients/records.ts'
 import { startJavaTool } from '../../harness/apache.ts'
 import type { Child } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { lines, type Tools } from '../tools/tools.ts'
 
 const program = join(import.meta.dirname, 'ClusterClient.java')

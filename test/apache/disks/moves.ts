@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 import { expect, expectEqual } from '../../clients/records.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { lines } from '../tools/tools.ts'
 import { cordoning } from './cordons.ts'
 import { placesOf, type DiskNode } from './nodes.ts'

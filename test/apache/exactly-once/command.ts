@@ -2,7 +2,7 @@
 import { findHanging } from '../../../src/client/transactions/index.ts'
 import { TestClient } from '../../harness/client.ts'
 import { expect, expectEqual, expectRefusal } from '../../clients/records.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { ManualProducer } from '../../harness/transactions.ts'
 import { columns, lines, type Tools } from '../tools/tools.ts'
 import { expectExactly } from './common.ts'

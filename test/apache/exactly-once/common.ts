@@ -1,6 +1,6 @@
 /** What the checks of this folder share: a read_committed reader, and killing nodes in turn. */
 import { expectEqual } from '../../clients/records.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { wellReplicated } from '../cluster/moves.ts'
 import { restart, type Cluster } from '../cluster/nodes.ts'
 import { lines, type Tools } from '../tools/tools.ts'

@@ -4,7 +4,7 @@
  * librdkafka (protocol 1, with a compacted topic) run all the time.
  */
 import { installConfluentKafka } from '../../clients/install.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { eagerCleaning, fewCoordinators } from '../../harness/transactions.ts'
 import { transactionLoad } from '../../soak/transactions.ts'
 import { wellReplicated } from '../cluster/moves.ts'

@@ -5,7 +5,7 @@ import { checkError } from '../../../src/client/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { expectEqual } from '../../clients/records.ts'
 import type { TestClient } from '../../harness/client.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { deadLetters } from './common.ts'
 import { TOPIC } from './requests.ts'
 

@@ -11,7 +11,7 @@ import * as kafka from '../../../src/protocol/index.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import type { Message } from '../../../src/wire/index.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 
 export type Protocol = 'consumer' | 'share' | 'streams'
 

@@ -3,7 +3,7 @@ import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/metadata/index.ts
 import { expect, expectEqual } from '../../clients/records.ts'
 import type { Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { columns, lines, Tools } from '../tools/tools.ts'

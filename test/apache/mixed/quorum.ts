@@ -18,7 +18,8 @@ import {
   type Child,
 } from '../../harness/processes.ts'
 import { expectSameBytes } from '../../harness/replicas.ts'
-import { describeError, eventually, type Suite } from '../../harness/suite.ts'
+import { type Suite } from '../../harness/suite.ts'
+import { describeError, eventually } from '../../harness/eventually.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { columns, Tools } from '../tools/tools.ts'
 

@@ -8,7 +8,8 @@ import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
-import { eventually, type Suite } from '../../harness/suite.ts'
+import { type Suite } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 
 const VALUES = ['a', 'b', 'c', 'd']
 /** Node 2 leads both. The other replica is on Apache Kafka, or on a node that comes back late. */

@@ -4,7 +4,8 @@ import { join } from 'node:path'
 
 import { expect, expectEqual } from '../../clients/records.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
-import { eventually, type Suite } from '../../harness/suite.ts'
+import { type Suite } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { byText, columns, lines, type Tools } from '../tools/tools.ts'
 
 /** Runs the checks of the admin tools. */

@@ -1,6 +1,7 @@
 /** The group tools: list, describe with live members, reset, delete offsets, delete. */
 import { expect, expectEqual } from '../../clients/records.ts'
-import { eventually, type Suite } from '../../harness/suite.ts'
+import { type Suite } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { columns, lines, type Tools } from '../tools/tools.ts'
 
 const topic = 'group-tools'

@@ -15,7 +15,7 @@ import {
 } from '../../../src/protocol/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import type { TestClient } from '../../harness/client.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { nameMaker } from '../context.ts'
 import { expect, expectEqual } from '../records.ts'
 import { History } from './history.ts'

@@ -1,7 +1,7 @@
 /** kafkajs's admin client: topics, partitions, configs, groups, deleted records. */
 import kafkajs from 'kafkajs'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { expect, expectEqual, expectRefusal } from '../records.ts'
 import { client, name, readAll, withProducer, type KafkajsContext } from './connection.ts'
 

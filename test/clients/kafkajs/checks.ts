@@ -1,7 +1,7 @@
 /** kafkajs, the old client that many still run: its producer, consumer groups and offsets. */
 import type { Consumer, Kafka, ProducerConfig } from 'kafkajs'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { codecs, type ClientContext, type Codec } from '../context.ts'
 import { corpusPartitions, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords, type ReadRecord } from '../records.ts'

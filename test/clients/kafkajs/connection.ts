@@ -13,7 +13,7 @@ import kafkajs, {
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { compressSync, uncompressSync } from 'snappy'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { nameMaker, type ClientContext, type Codec } from '../context.ts'
 import type { CorpusRecord } from '../corpus.ts'
 import type { ReadRecord } from '../records.ts'

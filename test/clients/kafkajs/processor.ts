@@ -1,7 +1,7 @@
 /** Consume-transform-produce with kafkajs. */
 import kafkajs, { type Kafka, type KafkaMessage } from 'kafkajs'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Processor, ProcessorOptions } from '../transactions/processor.ts'
 import { connectTo } from './connection.ts'
 

@@ -1,7 +1,7 @@
 /** @platformatic/kafka's admin client: topics, partitions, configs, groups, deleted records, log directories. */
 import { ConfigResourceTypes, IncrementalAlterConfigOperationTypes } from '@platformatic/kafka'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { expect, expectEqual, expectRefusal } from '../records.ts'
 import {
   client,

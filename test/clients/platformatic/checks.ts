@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Admin, type ProduceOptions } from '@platformatic/kafka'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { codecs, type ClientContext, type Codec } from '../context.ts'
 import { corpusPartitions, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords } from '../records.ts'

@@ -11,7 +11,7 @@ import {
   type ProduceOptions,
 } from '@platformatic/kafka'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { nameMaker, type ClientContext } from '../context.ts'
 import type { CorpusRecord } from '../corpus.ts'
 import type { ReadRecord } from '../records.ts'

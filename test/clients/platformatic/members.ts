@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { Consumer, type MessagesStream } from '@platformatic/kafka'
 
-import { describeError } from '../../harness/suite.ts'
+import { describeError } from '../../harness/eventually.ts'
 
 const leaves = new Map<string, () => void>()
 

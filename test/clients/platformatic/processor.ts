@@ -1,7 +1,7 @@
 /** Consume-transform-produce with @platformatic/kafka. */
 import { Consumer, FetchIsolationLevels, Producer, type Message } from '@platformatic/kafka'
 
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Processor, ProcessorOptions } from '../transactions/processor.ts'
 import { connection } from './connection.ts'
 

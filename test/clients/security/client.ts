@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 
 import type { Child } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Login } from './logins.ts'
 
 /** Each node leads one of them. */

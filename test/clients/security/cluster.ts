@@ -13,7 +13,7 @@ import { readClientSecurity } from '../../../src/security/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { MAIN } from '../../harness/command.ts'
 import { Child, freePortRange, runOk, temporaryFolder } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { WAIT_MS } from './client.ts'
 import { PASSWORD, USER } from './logins.ts'
 

@@ -14,7 +14,7 @@ import {
   permissionTypes,
   resourceTypes,
 } from '../../../src/security/acls/index.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { expect } from '../records.ts'
 import { PARTITIONS } from './client.ts'
 import { USER } from './logins.ts'

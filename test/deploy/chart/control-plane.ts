@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers'
 
 import { Child, projectRoot, run, temporaryFolder } from '../../harness/processes.ts'
 import type { Finished } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import { issue, makeCa } from '../../harness/tls/pki.ts'
 
 export const CHART = join(projectRoot, 'deploy', 'chart')

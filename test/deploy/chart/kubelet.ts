@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { Place } from '../../harness/cluster.ts'
 import { Child, runOk } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Pod, Probe, Runtime } from './container.ts'
 import { CORE, NAMESPACE } from './control-plane.ts'
 import type { ControlPlane } from './control-plane.ts'

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { errorName } from '../../../src/protocol/index.ts'
 import type { TestClient } from '../../harness/client.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 
 const PAUSE_MS = 10
 const LARGE = 'x'.repeat(500_000)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 
 import { TestClient } from '../../harness/client.ts'
 import { runOk } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Runtime } from './container.ts'
 import { APPS, NAMESPACE } from './control-plane.ts'
 import type { ControlPlane } from './control-plane.ts'

@@ -19,7 +19,8 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-import { cache, INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
+import { INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
+import { cache } from '../../harness/shared-folders.ts'
 import { projectRoot, runOk, temporaryFolder } from '../../harness/processes.ts'
 
 export interface Image {

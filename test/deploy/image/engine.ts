@@ -9,7 +9,7 @@ import { installFromCondaForge, installFromDebian, installOrReport } from '../..
 import { HostNetwork } from '../../harness/network.ts'
 import { Child, run, runOk, temporaryFolder } from '../../harness/processes.ts'
 import type { ChildOptions, Finished } from '../../harness/processes.ts'
-import { eventually } from '../../harness/suite.ts'
+import { eventually } from '../../harness/eventually.ts'
 import type { Suite } from '../../harness/suite.ts'
 import { buildImage } from './build.ts'
 import type { Image } from './build.ts'

@@ -1,0 +1,40 @@
+/** Finds the processes that a test run has left behind. They carry its folder in their environment. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** A process that has just got its signal needs a moment. */
+const LOOKS_MAX = 50
+
+/** Kills them, and returns their command lines. Only Linux shows the environment of a process. */
+export async function killLeftBehind(runFolder: string): Promise<string[]> {
+  if (!existsSync('/proc/self/environ')) return []
+  for (let looks = 0; looks < LOOKS_MAX && find(runFolder).length > 0; looks++) await sleep(100)
+  return find(runFolder).map((pid) => {
+    const command = read(pid, 'cmdline').replaceAll('\0', ' ')
+    unlessGone(() => process.kill(Number(pid), 'SIGKILL'))
+    return command
+  })
+}
+
+/** Our own children are vitest's workers, which it ends itself. */
+function find(runFolder: string): string[] {
+  return readdirSync('/proc')
+    .filter((name) => /^\d+$/.test(name))
+    .filter((pid) => read(pid, 'environ').split('\0').includes(`TEST_RUN_FOLDER=${runFolder}`))
+    .filter((pid) => !read(pid, 'status').includes(`\nPPid:\t${process.pid}\n`))
+}
+
+function read(pid: string, file: string): string {
+  return unlessGone(() => readFileSync(`/proc/${pid}/${file}`, 'utf8')) ?? ''
+}
+
+/** The process may have ended meanwhile, or belong to another user. */
+function unlessGone<T>(work: () => T): T | undefined {
+  try {
+    return work()
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code)) return undefined
+    throw error
+  }
+}

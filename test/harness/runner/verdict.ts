@@ -1,0 +1,73 @@
+/**
+ * The last word of a test run: `N passed, N failed, N skipped`. It also fails the run for what
+ * vitest lets pass: a process that is left behind and, beyond the depth `quick`, a skip that is not listed.
+ */
+import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
+
+import { depth, isLong, isTooDeep } from '../depth.ts'
+import { ALLOWED_SKIPS } from './allowed-skips.ts'
+import { killLeftBehind } from './left-behind.ts'
+
+export class Verdict implements Reporter {
+  #vitest!: Vitest
+
+  onInit(vitest: Vitest): void {
+    this.#vitest = vitest
+  }
+
+  async onTestRunEnd(files: readonly TestModule[], unhandled: readonly unknown[]): Promise<void> {
+    const pattern = this.#vitest.getGlobalTestNamePattern()
+    const named = files
+      .flatMap((file) => [...file.children.allTests()])
+      .filter((test) => pattern?.test(test.fullName) ?? true)
+    const tests = named.filter((test) => !test.tags.some(isTooDeep))
+    const ended = (state: string): TestCase[] => tests.filter((it) => it.result().state === state)
+    // A hook that fails skips its tests, and counts as a failure already.
+    const skipped = ended('skipped').filter((test) => !hasFailedOutsideTests(test.module))
+    const leftBehind = await killLeftBehind(process.env['TEST_RUN_FOLDER'] ?? '')
+
+    const failures = [
+      ...ended('failed').map(nameOf),
+      ...ended('pending').map((test) => `never ended: ${nameOf(test)}`),
+      ...files.filter(hasFailedOutsideTests).map((file) => file.relativeModuleId),
+      ...skipped.filter(isForbidden).map((test) => `skipped: ${describeSkip(test)}`),
+      ...leftBehind.map((command) => `left behind: ${command}`),
+      ...unhandled.map(() => 'an error that no test has caught'),
+    ]
+    if (failures.length > 0) process.exitCode = 1
+
+    const allowed = skipped.filter((test) => !isForbidden(test))
+    const deeper = named.length - tests.length
+    const lines = [
+      ...allowed.map((test) => `skipped: ${describeSkip(test)}`),
+      ...failures.map((failure) => `FAILED ${failure}`),
+      ...(deeper > 0 ? [`${deeper} tests need a greater TEST_DEPTH than ${depth}`] : []),
+      ...(isLong ? [`To repeat: TEST_DEPTH=long TEST_SEED=${process.env['TEST_SEED']}`] : []),
+      `${ended('passed').length} passed, ${failures.length} failed, ${allowed.length} skipped`,
+    ]
+    this.#vitest.logger.log(lines.join('\n'))
+  }
+}
+
+function nameOf(test: TestCase): string {
+  return `${test.module.relativeModuleId} > ${test.fullName}`
+}
+
+function describeSkip(test: TestCase): string {
+  const result = test.result()
+  const reason = (result.state === 'skipped' ? result.note : undefined) ?? listed(test)?.reason
+  return reason === undefined ? nameOf(test) : `${nameOf(test)} (${reason})`
+}
+
+function listed(test: TestCase): { readonly reason: string } | undefined {
+  return ALLOWED_SKIPS.find((allowed) => allowed.test.test(nameOf(test)))
+}
+
+function isForbidden(test: TestCase): boolean {
+  return depth !== 'quick' && listed(test) === undefined
+}
+
+/** It does not load, or a hook has thrown. */
+function hasFailedOutsideTests(file: TestModule): boolean {
+  return [file, ...file.children.allSuites()].some((suite) => suite.errors().length > 0)
+}
