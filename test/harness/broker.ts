@@ -1,3 +1,14 @@
+/**
+ * `TEST_BROKER` puts another broker in Highwater's place: `apache` starts Apache Kafka, which shows
+ * that the checks are right, and `HOST:PORT` takes a broker that runs already.
+ */
+const wanted = brokerNamed(process.env['TEST_BROKER'] ?? '')
+
+export const testsApache: boolean = wanted === 'apache'
+
+/** The address of a broker that somebody else started. */
+export const foreignBootstrap = wanted === '' || testsApache ? undefined : wanted
+
 /** A Kafka broker under test, whoever wrote it. */
 export interface Broker {
   /** what it is, for the suite's output */
@@ -36,4 +47,9 @@ export function foreignBroker(bootstrap: string): Broker {
     start: cannot,
     stop: () => Promise.resolve(),
   }
+}
+
+function brokerNamed(name: string): string {
+  if (/^(|apache|\S+:\d{1,5})$/.test(name)) return name
+  throw new Error(`Cannot test with TEST_BROKER=${name}: allowed are apache and HOST:PORT`)
 }
