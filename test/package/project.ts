@@ -1,24 +1,29 @@
 /** An empty project with highwater installed, used with one Node after the other. */
-import { readdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+import manifest from '../../package.json' with { type: 'json' }
+import { INSTALL_TIMEOUT_MS } from '../harness/install.ts'
 import { Child, run, runOk, temporaryFolder, type Finished } from '../harness/processes.ts'
+import { folderOfRun } from '../harness/shared-folders.ts'
+import { copyWorkingTree } from './working-tree.ts'
 
-const INSTALL_TIMEOUT_MS = 600_000
+export const TARBALL = `${manifest.name}-${manifest.version}.tgz`
 
-let tarball: Promise<string> | undefined
-
-/** Returns the path of the package's tarball. The first call builds it, unless `TEST_TARBALL` names one. */
-export function pack(): Promise<string> {
-  const given = process.env['TEST_TARBALL']
-  return (tarball ??= given === undefined ? buildTarball() : Promise.resolve(given))
-}
-
-async function buildTarball(): Promise<string> {
-  const folder = temporaryFolder('package')
-  const args = ['pack', '--pack-destination', folder]
-  await runOk('npm', args, { timeoutMs: INSTALL_TIMEOUT_MS })
-  return join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '')
+/**
+ * Returns the path of the package's tarball, which is built once for each test run. The build runs
+ * in a copy, because the checkout's command would prefer a `dist` folder to the sources.
+ */
+export async function pack(): Promise<string> {
+  const built = await folderOfRun('tarball', async (folder) => {
+    const cwd = join(folder, 'clone')
+    await copyWorkingTree(cwd)
+    await runOk('npm', ['pack', '--pack-destination', folder], {
+      cwd,
+      timeoutMs: INSTALL_TIMEOUT_MS,
+    })
+  })
+  return join(built, TARBALL)
 }
 
 export class Project {
