@@ -9,6 +9,7 @@ import type { OffsetSpec } from '../client/offsets/index.ts'
 import { nodeFetchJsonAs, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { oneLine, printErr, printOut } from './output.ts'
+import { perRun } from './per-run.ts'
 import { chooseCluster, contextFiles } from './profile.ts'
 import type { ChosenCluster } from './profile.ts'
 import { withSecurityAdvice } from './security/advice.ts'
@@ -110,11 +111,11 @@ function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
 }
 
 /** The refusals that {@link noteMissing} has told, until {@link useClient} looks at them. */
-const noted: Array<Pick<KafkaError, 'code' | 'action'>> = []
+const noted = perRun((): Array<Pick<KafkaError, 'code' | 'action'>> => [])
 
 /** For a topic that was not found although the cluster refused nothing: it gets the nearest name too. */
 export function mayBeMisspelt(topic: string): void {
-  noted.push({ code: 'UNKNOWN_TOPIC_OR_PARTITION', action: `find topic '${topic}'` })
+  noted().push({ code: 'UNKNOWN_TOPIC_OR_PARTITION', action: `find topic '${topic}'` })
 }
 
 /**
@@ -136,7 +137,7 @@ export async function useClient<T>(
     return result
   } catch (error) {
     const told = await withSecurityAdvice(error, client)
-    if (told instanceof KafkaError) noted.push(told)
+    if (told instanceof KafkaError) noted().push(told)
     if (told instanceof KafkaError || told instanceof UsageError)
       told.message = [told.message, ...(await suggestions(client, options))].join('\n')
     throw told
@@ -150,7 +151,7 @@ async function suggestions(
   client: ClusterClient,
   { isKafkaScript }: ClusterOptions,
 ): Promise<string[]> {
-  const refusals = noted.splice(0)
+  const refusals = noted().splice(0)
   if (refusals.length === 0 || isKafkaScript) return []
   const { suggestNames } = await import('./nearest-names.ts')
   return suggestNames(client, refusals)
@@ -185,7 +186,7 @@ export function failPartly(): void {
 /** Says why a part of a listing is missing, and makes the command fail after it has printed the rest. */
 export function noteMissing(error: Error): void {
   note(oneLine(error.message))
-  if (error instanceof KafkaError) noted.push(error)
+  if (error instanceof KafkaError) noted().push(error)
   failPartly()
 }
 

@@ -1,5 +1,6 @@
 /** What signals do to a command. The table for users is in docs/operations/cluster.md. */
 import { isatty } from 'node:tty'
+import { perRun } from './per-run.ts'
 
 const IS_WINDOWS = process.platform === 'win32'
 
@@ -36,16 +37,17 @@ export function stopSignals(): NodeJS.Signals[] {
   return signals
 }
 
-let controller: AbortController | null = null
+const stopping = perRun((): { controller: AbortController | null } => ({ controller: null }))
 
 /**
  * Aborted by a signal to stop, or when the reader of stdout has gone away. The command then stops
  * cleanly; a second signal ends the process at once.
  */
 export function stopSignal(): AbortSignal {
-  if (controller !== null) return controller.signal
+  const state = stopping()
+  if (state.controller !== null) return state.controller.signal
   const made = new AbortController()
-  controller = made
+  state.controller = made
   onStopSignal((signal) => {
     // One closing terminal can send SIGHUP twice: through the shell and through the kernel.
     if (made.signal.aborted && signal !== 'SIGHUP') process.exit(EXIT_SIGNALLED)
@@ -59,6 +61,7 @@ export function stopSignal(): AbortSignal {
  * case the process can exit at once.
  */
 export function stopForClosedPipe(): boolean {
+  const { controller } = stopping()
   controller?.abort()
   return controller !== null
 }

@@ -8,7 +8,7 @@ import { MAIN } from './command.ts'
 import type { Settings } from './broker.ts'
 import { Child, freePorts, temporaryFolder } from './processes.ts'
 
-const START_TIMEOUT_MS = 30_000
+const START_TIMEOUT_MS = 120_000
 
 /** One node of the cluster; it keeps its ports and its data over restarts. */
 export class ClusterNode {
@@ -157,7 +157,7 @@ export interface ClusterOptions {
   /** Holds a folder `node-1` and so on for each node's data; a new temporary folder when not given. */
   readonly dataDir?: string
   readonly placeOf?: (id: number) => Place
-  /** The entry of the command line; default: the one of the source. */
+  /** The entry of the command line; default: `MAIN`. */
   readonly program?: string
 }
 

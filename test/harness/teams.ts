@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Settings } from './broker.ts'
-import { MAIN } from './command.ts'
+import { highwater } from './cli.ts'
 import { startInProcess } from './in-process-node.ts'
-import { freePorts, run, temporaryFolder } from './processes.ts'
+import { freePorts, temporaryFolder } from './processes.ts'
 import type { Finished } from './processes.ts'
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
@@ -42,11 +42,10 @@ export async function startTeams(settings: Settings = {}, saslPort?: number): Pr
     const env = {
       HIGHWATER_BOOTSTRAP: `127.0.0.1:${port}`,
       HIGHWATER_COMMAND_CONFIG: file,
-      NODE_OPTIONS: undefined,
     }
     return (line, stdin = '') => {
       const args = typeof line === 'string' ? line.split(' ') : line
-      return run(process.execPath, [MAIN, ...args], { timeoutMs: 60_000, stdin, env })
+      return highwater(args, { stdin, env })
     }
   }
   return { admin: as('admin'), alice: as('alice'), stop: () => node.stop() }

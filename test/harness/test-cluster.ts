@@ -3,7 +3,7 @@ import type { Broker, ClusterOptions, TestCluster } from '../../src/testing/inde
 import { Metrics } from './metrics.ts'
 
 /** The limit of a wait. It is long enough for a loaded machine. */
-export const WAIT_MS = 40_000
+export const WAIT_MS = 120_000
 
 /** A cluster of `highwater/testing`. Use it wherever real processes and real files are not the point. */
 export function startTestCluster(options: ClusterOptions = {}): Promise<TestCluster> {

@@ -1,4 +1,4 @@
-import { Command } from 'commander'
+import { Command, CommanderError } from 'commander'
 import { examples, printText, useClient } from '../command-kit.ts'
 import { exitCodes, reportFailure, UsageError } from '../failure.ts'
 import { waitForBrokers } from '../kafka-scripts/cluster.ts'
@@ -44,6 +44,11 @@ export function register(program: Command): void {
       try {
         await run(translate(name, words))
       } catch (error) {
+        // Commander has printed its own message.
+        if (error instanceof CommanderError) {
+          process.exitCode = error.exitCode
+          return
+        }
         if (error instanceof TopicCommandError) printText(oneLine(error.message))
         else reportFailure(error)
         process.exitCode = exitCodes.failure
@@ -65,6 +70,7 @@ async function run({ step, cluster }: Translation): Promise<void> {
   const program = new Command('highwater')
     .enablePositionalOptions()
     .configureOutput({ writeOut: printOut, writeErr: printErr })
+    .exitOverride()
     // Kafka's scripts do not ask in these forms, not even on a terminal, and suggest no names.
     .hook('preAction', (_, command) => {
       command.setOptionValue('yes', true).setOptionValue('isKafkaScript', true)
