@@ -14,20 +14,23 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { installConfluentKafka } from '../clients/install.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
+import { MAIN } from '../harness/command.ts'
 import { HostNetwork } from '../harness/network.ts'
-import { hasProgram, projectRoot } from '../harness/processes.ts'
 import { fillDisk, mountSmallDisks } from '../harness/small-disks.ts'
-import { runSuite } from '../harness/suite.ts'
-import type { Suite } from '../harness/suite.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
+import { choiceOf, roundsFlags, roundsOptions } from './flags.ts'
 import { Load } from './kill-load.ts'
-import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
-import type { RoundsOptions, Scene } from './rounds.ts'
+import { needNetwork } from './needs.ts'
+import { runRounds } from './rounds.ts'
+import type { Note, RoundsOptions, Scene } from './rounds.ts'
 
-const FAULTS = ['group-coordinator', 'transaction-coordinator', 'full-disk'] as const
-type Fault = (typeof FAULTS)[number]
+export const exactlyOnceFaults = [
+  'group-coordinator',
+  'transaction-coordinator',
+  'full-disk',
+] as const
+type Fault = (typeof exactlyOnceFaults)[number]
 
 /** Another node takes over after 9 s, and for the rest of the time clients can reach both. */
 const CUT_MS = 20_000
@@ -35,17 +38,24 @@ const CUT_MS = 20_000
 const FULL_MS = 12_000
 const NODES = [1, 2, 3]
 
-interface Options extends RoundsOptions {
+export interface ExactlyOnceOptions extends RoundsOptions {
   readonly fault: Fault
-  readonly checkout: string
-  readonly logs: string | undefined
+  /** Another checkout, whose nodes run instead of this one's. */
+  readonly checkout?: string | undefined
+  /** A folder for what the nodes and the load have logged. */
+  readonly logs?: string | undefined
+}
+
+export async function exactlyOnce(options: ExactlyOnceOptions, note: Note): Promise<void> {
+  await needNetwork()
+  await runRounds(options, (python, random) => createScene(python, random, options, note), note)
 }
 
 async function createScene(
-  suite: Suite,
   python: readonly string[],
   random: () => number,
-  { fault, checkout, logs, rate, seed }: Options,
+  { fault, checkout, logs, rate, seed }: ExactlyOnceOptions,
+  note: Note,
 ): Promise<Scene> {
   const network = await HostNetwork.create(NODES.length)
   const dataDir = await mountSmallDisks(NODES)
@@ -53,7 +63,7 @@ async function createScene(
     dataDir,
     settings: fewCoordinators,
     placeOf: (id) => network.placeOf(id),
-    program: resolve(checkout, 'src/cli/main.ts'),
+    program: checkout === undefined ? MAIN : resolve(checkout, 'src/cli/main.ts'),
   })
   await cluster.start()
   const script = join(import.meta.dirname, 'exactly-once-load.py')
@@ -79,7 +89,7 @@ async function createScene(
       await strike(victim)
       const commits = Number((await ask('counts'))['commits']) - Number(before['commits'])
       await load.nextAck()
-      suite.note(
+      note(
         `${fault}, round ${++round}: node ${victim} at ${startedAt}, ${commits} commits during the fault`,
       )
     },
@@ -108,31 +118,21 @@ async function fillFor(durationMs: number, disk: string): Promise<void> {
   free()
 }
 
-async function obstacle(): Promise<string | null> {
-  return (await hasProgram('nft')) ? HostNetwork.obstacle() : 'there is no nft command (nftables)'
-}
-
-const { values } = parseArgs({
-  options: {
-    fault: { type: 'string' },
-    checkout: { type: 'string', default: projectRoot },
-    logs: { type: 'string' },
-    ...roundsFlags({ rounds: 10, secondsMax: 900, rate: 200 }),
-  },
-})
-const faults = FAULTS.filter((fault) => values.fault === undefined || fault === values.fault)
-if (faults.length === 0) throw new Error(`--fault must be one of ${FAULTS.join(', ')}`)
-await runSuite('exactly once under faults', {}, async (suite) => {
-  // Install it first, so that the faults do not all try at once.
-  await installConfluentKafka()
-  const runs = faults.map((fault) => {
-    const { checkout, logs } = values
-    const options = { ...roundsOptions(values), fault, checkout, logs }
-    return runRounds(suite, options, {
-      name: `${options.rounds} rounds of ${fault}, seed ${options.seed}`,
-      obstacle,
-      create: (python, random) => createScene(suite, python, random, options),
-    })
+if (import.meta.main) {
+  const { values } = parseArgs({
+    options: {
+      fault: { type: 'string' },
+      checkout: { type: 'string' },
+      logs: { type: 'string' },
+      ...roundsFlags({ rounds: 10, secondsMax: 900, rate: 200 }),
+    },
   })
+  const { fault: chosen, checkout, logs } = values
+  const faults =
+    chosen === undefined ? exactlyOnceFaults : [choiceOf('fault', chosen, exactlyOnceFaults)]
+  const options = { ...roundsOptions(values), checkout, logs }
+  // A failure must not end the other runs, which have yet to write their logs.
+  const runs = faults.map((fault) => exactlyOnce({ ...options, fault }, console.log))
+  await Promise.allSettled(runs)
   await Promise.all(runs)
-})
+}

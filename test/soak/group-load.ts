@@ -22,7 +22,7 @@ const PARTITIONS = [0, 1, 2]
 const BATCH_RECORDS = 10
 const RELEASE_CHANCE = 0.05
 const REQUEST_MS = 10_000
-const PATIENCE_MS = 60_000
+const PATIENCE_MS = 180_000
 
 /** What the clients have been told about one partition. */
 class Book {

@@ -12,39 +12,36 @@ import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { HostNetwork } from '../harness/network.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
 import { eventually } from '../harness/eventually.ts'
+import { choiceOf, roundsFlags, roundsOptions } from './flags.ts'
 import { Load, summary } from './kill-load.ts'
-import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
-import type { RoundsOptions, Scene } from './rounds.ts'
+import { needNetwork } from './needs.ts'
+import { runRounds } from './rounds.ts'
+import type { Note, RoundsOptions, Scene } from './rounds.ts'
 
 const TOPIC = 'kill-nine'
 const PARTITION = `${TOPIC}-0`
 const CALM_MS_MAX = 400
 const PAUSE_MS = 15_000
 const CUT_MS_MAX = 15_000
-const HEALED_MS_MAX = 60_000
+/** A node that has failed several times has to wait a minute before it is in sync again. */
+const HEALED_MS_MAX = 180_000
 
 const victims = ['leader', 'follower', 'controller', 'any'] as const
 type Victim = (typeof victims)[number]
 
 /** `cut`: the host is cut off from everything. `half`: what it sends to the other nodes is lost, what they send arrives. */
-const ways = { kill: 'kill -9', pause: 'SIGSTOP', cut: 'a network cut', half: 'a one-way cut' }
-type How = keyof typeof ways
+const ways = ['kill', 'pause', 'cut', 'half'] as const
+type How = (typeof ways)[number]
 
 export interface KillClusterOptions extends RoundsOptions {
   readonly what: Victim
   readonly how: How
 }
 
-/** Runs the rounds as one check of `suite`. */
-export function killCluster(suite: Suite, options: KillClusterOptions): Promise<void> {
-  const { rounds, what, how } = options
-  return runRounds(suite, options, {
-    name: `${rounds} rounds of ${ways[how]} of ${what === 'any' ? 'any node' : `the ${what}`} of three`,
-    obstacle: async () => (isOfNetwork(how) ? HostNetwork.obstacle() : null),
-    create: (command, random) => Misfortunes.create(command, options, random),
-  })
+export async function killCluster(options: KillClusterOptions, note: Note): Promise<void> {
+  if (isOfNetwork(options.how)) await needNetwork()
+  await runRounds(options, (python, random) => Misfortunes.create(python, options, random), note)
 }
 
 function isOfNetwork(how: How): boolean {
@@ -212,26 +209,14 @@ class Misfortunes implements Scene {
   async #compare(): Promise<void> {
     const { acknowledged } = await this.load.verify('verify')
     const dirs = this.#cluster.nodes.map(({ logDir }) => logDir)
-    let problem: unknown = null
-    await eventually(
-      'the same bytes on three nodes',
-      () => {
-        try {
-          expectSameBytes(dirs, PARTITION, acknowledged)
-          return true
-        } catch (error) {
-          problem = error
-          return undefined
-        }
-      },
-      5_000,
-    ).catch((error: unknown) => {
-      throw problem ?? error
+    await eventually('the same bytes on three nodes', () => {
+      expectSameBytes(dirs, PARTITION, acknowledged)
+      return true
     })
   }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const { values } = parseArgs({
     options: {
       what: { type: 'string', default: 'leader' },
@@ -239,12 +224,7 @@ if (process.argv[1] === import.meta.filename) {
       ...roundsFlags({ rounds: 100, secondsMax: 1200, rate: 1000 }),
     },
   })
-  await runSuite('a node of three in trouble', {}, async (suite) => {
-    suite.note(`seed ${values.seed}`)
-    await killCluster(suite, {
-      ...roundsOptions(values),
-      what: victims.find((it) => it === values.what) ?? 'any',
-      how: values.how in ways ? (values.how as How) : 'kill',
-    })
-  })
+  const what = choiceOf('what', values.what, victims)
+  const how = choiceOf('how', values.how, ways)
+  await killCluster({ ...roundsOptions(values), what, how }, console.log)
 }

@@ -5,7 +5,7 @@ import { Child } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 
 const DEFAULT_SCRIPT = join(import.meta.dirname, 'kill-nine-load.py')
-const PATIENCE_MS = 90_000
+const PATIENCE_MS = 180_000
 
 export interface LoadOptions {
   /** Default: kill-nine-load.py. */

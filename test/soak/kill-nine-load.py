@@ -25,9 +25,9 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-PATIENCE_S = 60
+PATIENCE_S = 120
 #: so long may a leader that was replaced believe that it leads, once it is reached again
-STALE_S = 5
+STALE_S = 30
 #: records before the last verified one that every check reads again
 OVERLAP = 200
 

@@ -3,21 +3,22 @@
  * every restart nothing acknowledged is missing, nothing is doubled or out of order, no offset has two values, and
  * committed group offsets are where they were.
  *
- *     node test/soak/kill-nine.ts [--rounds 200] [--seconds-max 1200] [--rate 3000] [--seed N] [--page-cache | --apache]
+ *     node test/soak/kill-nine.ts [--rounds 200] [--seconds-max 1200] [--rate 3000] [--seed N] [--page-cache]
  *
  * `--page-cache` acknowledges what no disk has yet; without it a single node flushes first.
+ * `TEST_BROKER=apache` kills Apache Kafka instead.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
 import { ApacheNode } from '../harness/apache.ts'
-import type { Broker } from '../harness/broker.ts'
+import { testsApache, type Broker } from '../harness/broker.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import type { Child } from '../harness/processes.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
+import { roundsFlags, roundsOptions } from './flags.ts'
 import { Load, summary } from './kill-load.ts'
-import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
-import type { RoundsOptions, Scene } from './rounds.ts'
+import { runRounds } from './rounds.ts'
+import type { CreateScene, Note, RoundsOptions, Scene } from './rounds.ts'
 
 interface MortalBroker extends Broker {
   readonly child: Child
@@ -31,21 +32,20 @@ const LIFE_MS_MAX = 700
 const EARLY_KILLS = 0.15
 const EARLY_KILL_MS_MAX = 300
 
-/** Runs the rounds as one check of `suite`. */
-export function killNine(
-  suite: Suite,
-  broker: MortalBroker,
-  options: RoundsOptions,
-): Promise<void> {
-  const name = `${options.rounds} rounds of kill -9 under load from librdkafka`
-  return runRounds(suite, options, {
-    name,
-    create: async (command, random) => {
-      await broker.start()
-      const { rate, seed } = options
-      return sceneOf(broker, new Load(command, broker.bootstrap, { rate, seed }), random)
-    },
-  })
+export interface KillNineOptions extends RoundsOptions {
+  /** The node acknowledges what no disk has yet. */
+  readonly usesPageCache: boolean
+}
+
+export function killNine(options: KillNineOptions, note: Note): Promise<void> {
+  const { rate, seed, usesPageCache } = options
+  const settings = usesPageCache ? { 'log.flush.before.ack': 'false' } : {}
+  const create: CreateScene = async (python, random) => {
+    const broker = await (testsApache ? ApacheNode.create() : HighwaterNode.create({ settings }))
+    await broker.start()
+    return sceneOf(broker, new Load(python, broker.bootstrap, { rate, seed }), random)
+  }
+  return runRounds(options, create, note)
 }
 
 function sceneOf(broker: MortalBroker, load: Load, random: () => number): Scene {
@@ -83,20 +83,12 @@ async function recover(broker: MortalBroker, load: Load): Promise<number> {
   return (await acknowledged) - startedMs
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const { values } = parseArgs({
     options: {
       ...roundsFlags({ rounds: 200, secondsMax: 1200, rate: 3000 }),
       'page-cache': { type: 'boolean', default: false },
-      apache: { type: 'boolean', default: false },
     },
   })
-  const settings = values['page-cache'] ? { 'log.flush.before.ack': 'false' } : {}
-  await runSuite('kill -9', {}, async (suite) => {
-    const broker = values.apache
-      ? await ApacheNode.create()
-      : await HighwaterNode.create({ settings })
-    suite.note(`${broker.title}, seed ${values.seed}`)
-    await killNine(suite, broker, roundsOptions(values))
-  })
+  await killNine({ ...roundsOptions(values), usesPageCache: values['page-cache'] }, console.log)
 }

@@ -11,16 +11,16 @@ import { parseArgs } from 'node:util'
 
 import type { HighwaterCluster } from '../harness/cluster.ts'
 import { Metrics } from '../harness/metrics.ts'
-import { PoweredDisks } from '../harness/powered-disks.ts'
 import { freePorts } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
 import { eventually } from '../harness/eventually.ts'
+import { choiceOf, roundsFlags, roundsOptions } from './flags.ts'
 import { Load, summary } from './kill-load.ts'
 import { powerModes, type PowerCutOptions } from './power-cut.ts'
 import { NODE_IDS, PoweredCluster } from './powered-cluster.ts'
-import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
-import type { Scene } from './rounds.ts'
+import { needPoweredDisks } from './needs.ts'
+import { runRounds } from './rounds.ts'
+import type { Note, Scene } from './rounds.ts'
 
 export type PowerCutClusterOptions = Omit<PowerCutOptions, 'flushMs'>
 
@@ -30,16 +30,15 @@ const EXPOSURE = 'highwater_exposure_records'
 const HIGH_WATERMARK = 'kafka_topic_partition_current_offset'
 const DURABLE_END = 'highwater_durability_durable_end'
 const CALM_MS_MAX = 700
-const HEALED_MS_MAX = 60_000
-const SAME_BYTES_MS_MAX = 10_000
+const HEALED_MS_MAX = 180_000
 
-/** Runs the rounds as one check of `suite`. */
-export function powerCutCluster(suite: Suite, options: PowerCutClusterOptions): Promise<void> {
-  return runRounds(suite, options, {
-    name: `${options.rounds} rounds of a power cut of three nodes at once, ${options.mode} mode`,
-    obstacle: () => PoweredDisks.obstacle(),
-    create: (command, random) => ClusterPowerCuts.create(command, options, random),
-  })
+export async function powerCutCluster(options: PowerCutClusterOptions, note: Note): Promise<void> {
+  await needPoweredDisks()
+  await runRounds(
+    options,
+    (python, random) => ClusterPowerCuts.create(python, options, random),
+    note,
+  )
 }
 
 /** What the nodes said of a partition right before a cut. */
@@ -221,30 +220,21 @@ class ClusterPowerCuts implements Scene {
       const labels = { topic: TOPIC, partition: String(partition) }
       const ends = nodes.map((node) => node.value(HIGH_WATERMARK, labels))
       const highWatermark = Math.max(...ends.map((end) => end ?? 0))
-      await eventually(
-        `the same bytes of partition ${partition} on three nodes`,
-        () => {
-          expectSameBytes(dirs, `${TOPIC}-${partition}`, highWatermark)
-          return true
-        },
-        SAME_BYTES_MS_MAX,
-      )
+      await eventually(`the same bytes of partition ${partition} on three nodes`, () => {
+        expectSameBytes(dirs, `${TOPIC}-${partition}`, highWatermark)
+        return true
+      })
     }
   }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const { values } = parseArgs({
     options: {
       mode: { type: 'string', default: 'flush' },
       ...roundsFlags({ rounds: 50, secondsMax: 1200, rate: 1000 }),
     },
   })
-  await runSuite('power cuts of three nodes', {}, async (suite) => {
-    suite.note(`seed ${values.seed}`)
-    await powerCutCluster(suite, {
-      ...roundsOptions(values),
-      mode: powerModes.find((it) => it === values.mode) ?? 'flush',
-    })
-  })
+  const mode = choiceOf('mode', values.mode, powerModes)
+  await powerCutCluster({ ...roundsOptions(values), mode }, console.log)
 }

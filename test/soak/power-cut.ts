@@ -16,10 +16,11 @@ import { HighwaterNode } from '../harness/highwater.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
 import { freePorts } from '../harness/processes.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
+import { choiceOf, countOf, numberFlag, roundsFlags, roundsOptions } from './flags.ts'
 import { Load, summary } from './kill-load.ts'
-import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
-import type { RoundsOptions, Scene } from './rounds.ts'
+import { needFaultyDisk, needPoweredDisks } from './needs.ts'
+import { runRounds } from './rounds.ts'
+import type { Note, RoundsOptions, Scene } from './rounds.ts'
 
 export const powerModes = ['flush', 'page-cache'] as const
 export type PowerMode = (typeof powerModes)[number]
@@ -41,14 +42,10 @@ const EARLY_CUT_MS_MAX = 300
 /** In so many rounds of page-cache mode something must have been lost: else the power was not cut. */
 const ROUNDS_WITHOUT_LOSS_MAX = 20
 
-/** Runs the rounds as one check of `suite`. */
-export function powerCut(suite: Suite, options: PowerCutOptions): Promise<void> {
-  return runRounds(suite, options, {
-    name: `${options.rounds} rounds of a power cut, ${options.mode} mode`,
-    obstacle: async () =>
-      (options.flushMs > 0 ? await FaultyDisk.obstacle() : null) ?? (await PoweredDisks.obstacle()),
-    create: (command, random) => PowerCuts.create(command, options, random),
-  })
+export async function powerCut(options: PowerCutOptions, note: Note): Promise<void> {
+  if (options.flushMs > 0) await needFaultyDisk()
+  await needPoweredDisks()
+  await runRounds(options, (python, random) => PowerCuts.create(python, options, random), note)
 }
 
 class PowerCuts implements Scene {
@@ -208,20 +205,15 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((a, b) => a + b, 0)
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const { values } = parseArgs({
     options: {
       mode: { type: 'string', default: 'flush' },
       ...roundsFlags({ rounds: 500, secondsMax: 1800, rate: 1500 }),
-      'flush-ms': { type: 'string', default: '0' },
+      'flush-ms': numberFlag(0),
     },
   })
-  await runSuite('power cuts', {}, async (suite) => {
-    suite.note(`seed ${values.seed}`)
-    await powerCut(suite, {
-      ...roundsOptions(values),
-      mode: powerModes.find((it) => it === values.mode) ?? 'flush',
-      flushMs: Number(values['flush-ms']),
-    })
-  })
+  const mode = choiceOf('mode', values.mode, powerModes)
+  const flushMs = countOf(values, 'flush-ms', 0)
+  await powerCut({ ...roundsOptions(values), mode, flushMs }, console.log)
 }

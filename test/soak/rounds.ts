@@ -5,16 +5,18 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { installConfluentKafka } from '../clients/install.ts'
-import { installOrReport } from '../harness/install.ts'
+import { required } from '../harness/install.ts'
 import { randomNumbers } from '../harness/random.ts'
 import { describeError } from '../harness/eventually.ts'
-import type { Suite } from '../harness/suite.ts'
 import type { Load } from './kill-load.ts'
+
+/** Takes a line that is worth reading: `annotate` in a test, `console.log` in a program. */
+export type Note = (text: string) => unknown
 
 export interface RoundsOptions {
   readonly rounds: number
-  /** no further round begins after this long; too few rounds are a failure */
-  readonly secondsMax: number
+  /** No further round begins after this long, and too few rounds are a failure. Tests set none. */
+  readonly secondsMax?: number
   /** records a second at most */
   readonly rate: number
   readonly seed: number
@@ -41,42 +43,17 @@ export interface Scene {
   close(): Promise<void>
 }
 
-export interface Trouble {
-  /** Of the check. */
-  readonly name: string
-  /** Why this machine cannot do it; null: it can. */
-  readonly obstacle?: () => Promise<string | null>
-  /** Starts the brokers, and the load with `command`. */
-  readonly create: (command: readonly string[], random: () => number) => Promise<Scene>
-}
+/** Starts the brokers, and the load with `python`, which has librdkafka. */
+export type CreateScene = (python: readonly string[], random: () => number) => Promise<Scene>
 
-/** After the last round there is so much time for the end. */
-const END_SECONDS_MAX = 180
-
-/** Runs the rounds as one check of `suite`. */
+/** Plays the rounds. Throws what went wrong, with the round and the seed. */
 export async function runRounds(
-  suite: Suite,
-  options: RoundsOptions,
-  { name, obstacle, create }: Trouble,
+  { rounds, secondsMax = Infinity, seed }: RoundsOptions,
+  create: CreateScene,
+  note: Note,
 ): Promise<void> {
-  if (!suite.wants(name)) return
-  const command = await installOrReport(suite, name, installConfluentKafka)
-  if (command === undefined) return
-  const reason = (await obstacle?.()) ?? null
-  if (reason !== null) return suite.skip(name, reason)
-  const play = async (): Promise<void> => {
-    const random = randomNumbers(options.seed)
-    await playRounds(suite, options, await create(command, random), random)
-  }
-  await suite.check(name, play, (options.secondsMax + END_SECONDS_MAX) * 1000)
-}
-
-async function playRounds(
-  suite: Suite,
-  { rounds, secondsMax, seed }: RoundsOptions,
-  scene: Scene,
-  random: () => number,
-): Promise<void> {
+  const random = randomNumbers(seed)
+  const scene = await create(await required(installConfluentKafka()), random)
   const { load } = scene
   let done = 0
   try {
@@ -89,7 +66,7 @@ async function playRounds(
     }
     const { acknowledged } = await load.verify('finish')
     await scene.stop()
-    for (const note of scene.notes(done, acknowledged)) suite.note(note)
+    for (const text of scene.notes(done, acknowledged)) note(text)
     if (done < rounds) throw new Error(`only ${done} of ${rounds} rounds in ${secondsMax} s`)
     scene.judge?.()
   } catch (error) {
@@ -99,27 +76,5 @@ async function playRounds(
   } finally {
     await load.stop()
     await scene.close()
-  }
-}
-
-/** The flags that all of these programs take, for `parseArgs`. */
-export function roundsFlags(defaults: Omit<RoundsOptions, 'seed'>) {
-  const flag = (value: number) => ({ type: 'string', default: String(value) }) as const
-  return {
-    rounds: flag(defaults.rounds),
-    'seconds-max': flag(defaults.secondsMax),
-    rate: flag(defaults.rate),
-    seed: flag(Date.now() % 1_000_000),
-  }
-}
-
-export function roundsOptions(
-  values: Readonly<Record<keyof ReturnType<typeof roundsFlags>, string>>,
-): RoundsOptions {
-  return {
-    rounds: Number(values.rounds),
-    secondsMax: Number(values['seconds-max']),
-    rate: Number(values.rate),
-    seed: Number(values.seed),
   }
 }

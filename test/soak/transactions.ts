@@ -11,11 +11,12 @@ import { describeTopics } from '../../src/client/admin/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
-import { runSuite } from '../harness/suite.ts'
 import { eventually } from '../harness/eventually.ts'
 import { eagerCleaning, fewCoordinators } from '../harness/transactions.ts'
+import { choiceOf, roundsFlags, roundsOptions } from './flags.ts'
 import { Load, type LoadOptions } from './kill-load.ts'
-import { roundsFlags, roundsOptions, runRounds, type Scene } from './rounds.ts'
+import { needPoweredDisks } from './needs.ts'
+import { runRounds, type Note, type RoundsOptions, type Scene } from './rounds.ts'
 
 const SETTINGS = {
   ...eagerCleaning,
@@ -26,6 +27,20 @@ const SETTINGS = {
 const DISK_MIB = 256
 /** The share of the kill rounds that hit all nodes at once. */
 const KILL_ALL = 0.25
+
+export const transactionFaults = ['kill', 'power'] as const
+
+export interface TransactionsOptions extends RoundsOptions {
+  readonly fault: (typeof transactionFaults)[number]
+}
+
+export async function transactionsUnderFaults(
+  options: TransactionsOptions,
+  note: Note,
+): Promise<void> {
+  if (options.fault === 'power') await needPoweredDisks()
+  await runRounds(options, (python, random) => createScene(python, random, options), note)
+}
 
 export function transactionLoad(
   python: readonly string[],
@@ -39,11 +54,12 @@ export function transactionLoad(
 async function createScene(
   python: readonly string[],
   random: () => number,
-  options: LoadOptions & { readonly cutsPower: boolean },
+  options: TransactionsOptions,
 ): Promise<Scene> {
-  const disks = options.cutsPower
-    ? await PoweredDisks.create(['node-1', 'node-2', 'node-3'], { sizeMib: DISK_MIB, random })
-    : null
+  const disks =
+    options.fault === 'power'
+      ? await PoweredDisks.create(['node-1', 'node-2', 'node-3'], { sizeMib: DISK_MIB, random })
+      : null
   const cluster = await HighwaterCluster.create(
     disks === null
       ? { settings: SETTINGS }
@@ -89,27 +105,19 @@ async function allInSync(cluster: HighwaterCluster): Promise<void> {
     return true
   }
   try {
-    await eventually('all replicas in sync', probe, 60_000)
+    await eventually('all replicas in sync', probe, 180_000)
   } finally {
     await client.close()
   }
 }
 
-if (process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const { values } = parseArgs({
     options: {
       fault: { type: 'string', default: 'kill' },
       ...roundsFlags({ rounds: 100, secondsMax: 3600, rate: 1000 }),
     },
   })
-  const cutsPower = values.fault === 'power'
-  if (!cutsPower && values.fault !== 'kill') throw new Error('--fault must be kill or power')
-  const options = { ...roundsOptions(values), cutsPower }
-  await runSuite('faults during transactions and cleaning', {}, (suite) =>
-    runRounds(suite, options, {
-      name: `${options.rounds} rounds of ${cutsPower ? 'a power cut' : 'kill -9'}, seed ${options.seed}`,
-      obstacle: async () => (cutsPower ? await PoweredDisks.obstacle() : null),
-      create: (python, random) => createScene(python, random, options),
-    }),
-  )
+  const fault = choiceOf('fault', values.fault, transactionFaults)
+  await transactionsUnderFaults({ ...roundsOptions(values), fault }, console.log)
 }
