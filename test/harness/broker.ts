@@ -36,6 +36,13 @@ export const singleNodeSettings: Settings = {
   'group.initial.rebalance.delay.ms': '0',
 }
 
+/** For a cluster in which no node may pass for dead because the machine is busy. */
+export const patientSettings: Settings = {
+  'broker.session.timeout.ms': '120000',
+  'controller.quorum.fetch.timeout.ms': '30000',
+  'replica.lag.time.max.ms': '120000',
+}
+
 /** A broker that somebody else started. */
 export function foreignBroker(bootstrap: string): Broker {
   const cannot = (): Promise<never> =>

@@ -41,13 +41,14 @@ export interface FlipTotals {
 /** Throws at the first flip that was not found, at anything wrong that was served, and at anything else that was lost. */
 export async function bitFlips(options: {
   readonly flips: number
-  readonly secondsMax: number
+  /** A slower run fails. Default: no limit. */
+  readonly secondsMax?: number
   readonly seed: number
 }): Promise<FlipTotals> {
   const random = randomNumbers(options.seed)
   const dir = mkdtempSync(join(tmpdir(), 'highwater-bit-flips-'))
   const totals = { flips: 0, refused: 0, indexes: 0 }
-  const endMs = performance.now() + options.secondsMax * 1000
+  const endMs = performance.now() + (options.secondsMax ?? Infinity) * 1000
   try {
     const written = await fill(dir, random)
     const manager = await open(dir)

@@ -14,8 +14,8 @@ import type { LogEntry } from 'kafkajs'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
-import { runSuite } from '../harness/suite.ts'
 import { eventually } from '../harness/eventually.ts'
+import { countOf, numberFlag } from './flags.ts'
 
 const TOPIC = 'orders'
 const VALUE = 'first'
@@ -72,18 +72,13 @@ async function readOnFirstTry(target: HighwaterNode | HighwaterCluster): Promise
 }
 
 if (import.meta.main) {
-  const { values } = parseArgs({
-    options: {
-      nodes: { type: 'string', default: '20' },
-      clusters: { type: 'string', default: '5' },
-    },
-  })
-  await runSuite('a kafkajs consumer joins and reads on its first try', {}, async (suite) => {
-    for (let round = 1; round <= Number(values.nodes); round++) {
-      await suite.check(`new single node ${round}`, firstJoinOnNode)
-    }
-    for (let round = 1; round <= Number(values.clusters); round++) {
-      await suite.check(`new cluster of three ${round}`, firstJoinOnCluster)
-    }
-  })
+  const { values } = parseArgs({ options: { nodes: numberFlag(20), clusters: numberFlag(5) } })
+  for (let round = 1; round <= countOf(values, 'nodes', 0); round++) {
+    await firstJoinOnNode()
+    console.log(`new single node ${round}: joined and read on the first try`)
+  }
+  for (let round = 1; round <= countOf(values, 'clusters', 0); round++) {
+    await firstJoinOnCluster()
+    console.log(`new cluster of three ${round}: joined and read on the first try`)
+  }
 }

@@ -4,6 +4,7 @@
  *
  *     node test/soak/foreign-folders.ts [--folders 1000] [--starts 10]
  */
+import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,7 +18,7 @@ import { buildBatch, stampBatch } from '../../src/records/index.ts'
 import { connectTo, produce } from '../harness/client.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { temporaryFolder } from '../harness/processes.ts'
-import { runSuite } from '../harness/suite.ts'
+import { countOf, numberFlag } from './flags.ts'
 
 type Files = Readonly<Record<string, string | Buffer>>
 
@@ -186,25 +187,10 @@ async function makeTopics(node: HighwaterNode, names: readonly string[]): Promis
 }
 
 if (import.meta.main) {
-  const { values } = parseArgs({
-    options: {
-      folders: { type: 'string', default: '1000' },
-      starts: { type: 'string', default: '10' },
-    },
-  })
-  const [count, starts] = [Number(values.folders), Number(values.starts)]
-  await runSuite('Folders that the node did not write', {}, async (suite) => {
-    await suite.check(
-      `${count} folders keep their bytes over ${starts} starts`,
-      async () => {
-        const missing = await bringFolders(count, starts)
-        if (missing.length > 0) {
-          throw new Error(
-            `${missing.length} are gone or changed: ${missing.slice(0, 20).join(', ')}`,
-          )
-        }
-      },
-      3_600_000,
-    )
-  })
+  const { values } = parseArgs({ options: { folders: numberFlag(1000), starts: numberFlag(10) } })
+  const [count, starts] = [countOf(values, 'folders'), countOf(values, 'starts')]
+  const missing = await bringFolders(count, starts)
+  const some = missing.slice(0, 20).join(', ')
+  assert.equal(missing.length, 0, `${missing.length} are gone or changed: ${some}`)
+  console.log(`${count} folders keep their bytes over ${starts} starts`)
 }

@@ -4,7 +4,7 @@
  *
  *     node test/soak/letter-case.ts [--pairs 100]
  *
- * It needs root, a loop device, and Debian's `kcat`, `exfatprogs` and `exfat-fuse`.
+ * It needs root, a loop device and FUSE, and installs Debian's `kcat`, `exfatprogs` and `exfat-fuse`.
  */
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, renameSync, symlinkSync } from 'node:fs'
@@ -13,13 +13,30 @@ import { parseArgs } from 'node:util'
 import kafkajs from 'kafkajs'
 
 import { present } from '../../src/base/index.ts'
+import { installKcat } from '../clients/install.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
+import { installFromDebian, required } from '../harness/install.ts'
 import { run, runOk, temporaryFolder } from '../harness/processes.ts'
-import { runSuite } from '../harness/suite.ts'
+import { countOf, numberFlag } from './flags.ts'
 
-const { values } = parseArgs({ options: { pairs: { type: 'string', default: '100' } } })
-const pairs = Array.from({ length: Number(values.pairs) }, (_, i) => [`t-${i}`, `T-${i}`])
-const topics = pairs.flat()
+export const topicOrigins = [
+  'created by their first writes',
+  'created on another file system',
+] as const
+type Origin = (typeof topicOrigins)[number]
+type Pairs = ReadonlyArray<readonly string[]>
+
+export async function letterCase(count: number, origin: Origin): Promise<void> {
+  await required(installKcat())
+  await required(installFromDebian('mkfs.exfat', ['exfatprogs']))
+  await required(installFromDebian('mount.exfat-fuse', ['exfat-fuse']))
+  const pairs = Array.from({ length: count }, (_, index) => [`t-${index}`, `T-${index}`])
+  const node = await withTopics(origin === 'created on another file system' ? pairs.flat() : [])
+  await onExfat((mount) => {
+    moveLogDir(node, mount)
+    return expectOneOfEachPairKept(node, pairs)
+  })
+}
 
 async function onExfat(use: (mount: string) => Promise<void>): Promise<void> {
   const folder = temporaryFolder('exfat')
@@ -38,12 +55,16 @@ async function onExfat(use: (mount: string) => Promise<void>): Promise<void> {
 }
 
 function clientOf({ bootstrap }: HighwaterNode): kafkajs.Kafka {
-  const retry = { retries: 3 }
-  return new kafkajs.Kafka({ brokers: [bootstrap], retry, logLevel: kafkajs.logLevel.NOTHING })
+  return new kafkajs.Kafka({
+    brokers: [bootstrap],
+    connectionTimeout: 60_000,
+    retry: { retries: 3 },
+    logLevel: kafkajs.logLevel.NOTHING,
+  })
 }
 
 /** Writes each topic's name into it, over two connections. Returns those that were acknowledged. */
-async function writeToAll(node: HighwaterNode): Promise<string[]> {
+async function writeToAll(node: HighwaterNode, pairs: Pairs): Promise<string[]> {
   const acknowledged: string[] = []
   const createPartitioner = kafkajs.Partitioners.DefaultPartitioner
   for (const pair of pairs) {
@@ -63,14 +84,24 @@ async function writeToAll(node: HighwaterNode): Promise<string[]> {
   return acknowledged
 }
 
-async function expectOneOfEachPairKept(node: HighwaterNode): Promise<void> {
+async function expectOneOfEachPairKept(node: HighwaterNode, pairs: Pairs): Promise<void> {
   await node.start()
   try {
-    const acknowledged = await writeToAll(node)
+    const acknowledged = await writeToAll(node, pairs)
     await node.kill()
     await node.start()
     for (const topic of acknowledged) {
-      const { stdout } = await runOk('kcat', ['-C', '-e', '-q', '-b', node.bootstrap, '-t', topic])
+      const { stdout } = await runOk('kcat', [
+        '-C',
+        '-e',
+        '-q',
+        '-m',
+        '60',
+        '-b',
+        node.bootstrap,
+        '-t',
+        topic,
+      ])
       assert.equal(stdout, `${topic}\n`)
     }
     assert.equal(acknowledged.length, pairs.length)
@@ -98,14 +129,10 @@ async function withTopics(names: readonly string[]): Promise<HighwaterNode> {
   return node
 }
 
-await runSuite(`${pairs.length} pairs of topics that differ only in case`, {}, async (suite) => {
-  const cases = { 'created by their first writes': [], 'created on another file system': topics }
-  for (const [how, existing] of Object.entries(cases)) {
-    const check = async (mount: string): Promise<void> => {
-      const node = await withTopics(existing)
-      moveLogDir(node, mount)
-      await expectOneOfEachPairKept(node)
-    }
-    await suite.check(how, () => onExfat(check), 600_000)
+if (import.meta.main) {
+  const pairs = countOf(parseArgs({ options: { pairs: numberFlag(100) } }).values, 'pairs')
+  for (const origin of topicOrigins) {
+    await letterCase(pairs, origin)
+    console.log(`${pairs} pairs, ${origin}: one topic of each has kept its record`)
   }
-})
+}

@@ -19,19 +19,15 @@ import {
   OffsetFetchResponse,
 } from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
+import type { Settings } from '../harness/broker.ts'
 import { connectTo } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
-import { endAllChildren } from '../harness/processes.ts'
+import { countOf, numberFlag } from './flags.ts'
+import type { Note } from './rounds.ts'
 
-const { values } = parseArgs({
-  options: {
-    commits: { type: 'string', default: '10000000' },
-  },
-})
 /** Each request commits an offset for every partition. */
 const PARTITIONS = Array.from({ length: 1000 }, (_, index) => index)
-const REQUESTS = Math.ceil(Number(values.commits) / PARTITIONS.length)
 /** One active segment, and the compacted rest. */
 const SIZE_BYTES_MAX = 5 * 1024 * 1024
 const TIMEOUT_MS = 120_000
@@ -70,7 +66,7 @@ async function commit(
   return topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) ?? false
 }
 
-async function hasLastOffsets(node: NodeConnection, topic: Topic): Promise<boolean> {
+async function hasOffsets(node: NodeConnection, topic: Topic, offset: number): Promise<boolean> {
   const group = { groupId: 'g', topics: [{ ...topic, partitionIndexes: PARTITIONS }] }
   const { groups } = await node.send(OffsetFetchRequest, OffsetFetchResponse, {
     ...group,
@@ -78,7 +74,7 @@ async function hasLastOffsets(node: NodeConnection, topic: Topic): Promise<boole
   })
   const found = groups[0]?.topics[0]?.partitions ?? []
   return (
-    found.filter(({ committedOffset }) => committedOffset === REQUESTS).length === PARTITIONS.length
+    found.filter(({ committedOffset }) => committedOffset === offset).length === PARTITIONS.length
   )
 }
 
@@ -92,13 +88,28 @@ function sizeOn({ logDir }: ClusterNode): number {
     )
 }
 
-const cluster = await HighwaterCluster.create({
-  settings: {
-    'offsets.topic.num.partitions': '1',
-  },
-})
-try {
-  await cluster.start()
+/** @param settings for every node */
+export async function manyCommits(
+  commits: number,
+  note: Note,
+  settings: Settings = {},
+): Promise<void> {
+  const cluster = await HighwaterCluster.create({
+    settings: { ...settings, 'offsets.topic.num.partitions': '1' },
+  })
+  try {
+    await cluster.start()
+    await commitAndFailOver(cluster, Math.ceil(commits / PARTITIONS.length), note)
+  } finally {
+    await Promise.all(cluster.nodes.map((node) => node.kill()))
+  }
+}
+
+async function commitAndFailOver(
+  cluster: HighwaterCluster,
+  requests: number,
+  note: Note,
+): Promise<void> {
   const nodes = await Promise.all(cluster.nodes.map(({ port }) => connectTo(port, TIMEOUT_MS)))
   const first = nodes[0] as NodeConnection
   const wanted = { name: 't', partitions: PARTITIONS.length, replicationFactor: 1 }
@@ -111,21 +122,22 @@ try {
     return coordinators[0]?.errorCode === 0 && coordinators[0].nodeId
   })
   const [coordinator] = nodes.splice(id - 1, 1) as [NodeConnection]
-  for (let offset = 1; offset <= REQUESTS; offset++)
+  for (let offset = 1; offset <= requests; offset++)
     await until('a commit', () => commit(coordinator, topic, offset))
   await until('compaction', async () =>
     cluster.nodes.every((node) => sizeOn(node) <= SIZE_BYTES_MAX),
   )
-  console.log(
-    `${REQUESTS * PARTITIONS.length} commits left ${cluster.nodes.map(sizeOn).join(', ')} bytes`,
-  )
+  note(`${requests * PARTITIONS.length} commits left ${cluster.nodes.map(sizeOn).join(', ')} bytes`)
 
   const killedMs = Date.now()
   await cluster.node(id).kill()
   await until('the last offsets', async () =>
-    (await Promise.all(nodes.map((node) => hasLastOffsets(node, topic)))).includes(true),
+    (await Promise.all(nodes.map((node) => hasOffsets(node, topic, requests)))).includes(true),
   )
-  console.log(`The next coordinator had the last offsets ${Date.now() - killedMs} ms after kill -9`)
-} finally {
-  await endAllChildren()
+  note(`The next coordinator had the last offsets ${Date.now() - killedMs} ms after kill -9`)
+}
+
+if (import.meta.main) {
+  const { values } = parseArgs({ options: { commits: numberFlag(10_000_000) } })
+  await manyCommits(countOf(values, 'commits'), console.log)
 }

@@ -6,10 +6,9 @@
  *     node test/soak/many-partitions.ts [--topics 120] [--partitions 50]
  *
  * `--written 5` writes to only five of the topics. With `--restart`, a node is killed at the end,
- * and must rejoin all in-sync sets. After `npm run build` the nodes run the built package.
+ * and must rejoin all in-sync sets. The nodes run the command as the package has it.
  */
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { createTopics } from '../../src/client/admin/index.ts'
@@ -31,23 +30,32 @@ import {
 import { buildBatch } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Decoded } from '../../src/wire/index.ts'
+import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
-import { endAllChildren, projectRoot } from '../harness/processes.ts'
+import { packagedCommand } from '../harness/command.ts'
 import { eventually } from '../harness/eventually.ts'
+import { countOf, numberFlag } from './flags.ts'
+import type { Note } from './rounds.ts'
 
-const { values } = parseArgs({
-  options: {
-    topics: { type: 'string', default: '120' },
-    partitions: { type: 'string', default: '50' },
-    written: { type: 'string', default: 'Infinity' },
-    restart: { type: 'boolean', default: false },
-  },
-})
-const NAMES = Array.from({ length: Number(values.topics) }, (_, index) => `topic-${index}`)
-const PARTITIONS = Number(values.partitions)
-/** One request creates at most 10,000 partitions. */
-const TOPICS_AT_ONCE = Math.min(10, Math.floor(10_000 / PARTITIONS))
+export interface ManyPartitionsOptions {
+  readonly topics: number
+  /** Of each topic. */
+  readonly partitions: number
+  /** So many of the topics get records. */
+  readonly written: number
+  readonly restarts: boolean
+  /** For every node. */
+  readonly settings: Settings
+}
+
+/** The topics, and the partitions of each. */
+interface Plan {
+  readonly names: readonly string[]
+  readonly partitions: number
+}
+
+const PARTITIONS_PER_REQUEST_MAX = 10_000
 const TIMEOUT_MS = 60_000
 const STEP_TIMEOUT_MS = 900_000
 const REST_MS = 20_000
@@ -67,11 +75,12 @@ function checkCodes(what: string, answers: ReadonlyArray<{ errorCode: number }>)
   if (refusal !== undefined) throw new Error(`Cannot ${what}: ${errorName(refusal.errorCode)}`)
 }
 
-async function createAll(node: NodeConnection): Promise<void> {
-  for (let first = 0; first < NAMES.length; first += TOPICS_AT_ONCE) {
-    const topics = NAMES.slice(first, first + TOPICS_AT_ONCE).map((name) => ({
+async function createAll(node: NodeConnection, { names, partitions }: Plan): Promise<void> {
+  const atOnce = Math.max(1, Math.min(10, Math.floor(PARTITIONS_PER_REQUEST_MAX / partitions)))
+  for (let first = 0; first < names.length; first += atOnce) {
+    const topics = names.slice(first, first + atOnce).map((name) => ({
       name,
-      partitions: PARTITIONS,
+      partitions,
       replicationFactor: 3,
       configs: { 'min.insync.replicas': '3' },
     }))
@@ -93,18 +102,25 @@ function topicOf(
 }
 
 /** Waits until every leader answers, for which it must have opened its log. */
-async function awaitLeaders(client: ClusterClient): Promise<void> {
-  for (const topic of NAMES) {
-    const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic, partition }))
+async function awaitLeaders(client: ClusterClient, plan: Plan): Promise<void> {
+  for (const topic of plan.names) {
+    const partitions = Array.from({ length: plan.partitions }, (_, partition) => ({
+      topic,
+      partition,
+    }))
     const ask = (): Promise<unknown> => listOffsets(client, partitions, END)
     await eventually(`the leaders of ${topic}`, ask, STEP_TIMEOUT_MS)
   }
 }
 
 /** Writes one record with acks=all to each partition that the node leads. */
-async function produceToLed(node: NodeConnection, nodeId: number): Promise<void> {
+async function produceToLed(
+  node: NodeConnection,
+  nodeId: number,
+  names: readonly string[],
+): Promise<void> {
   const records = buildBatch([{ key: null, value: Buffer.from('x') }], { timestampMs: Date.now() })
-  for (const name of NAMES.slice(0, Number(values.written))) {
+  for (const name of names) {
     const { topicId, partitions } = await topicOf(node, name)
     const partitionData = partitions
       .filter(({ leaderId }) => leaderId === nodeId)
@@ -131,12 +147,8 @@ async function longestPauseMs({ port }: ClusterNode, signal: AbortSignal): Promi
   return longestMs
 }
 
-/** Runs one step, and prints what it cost these nodes together. */
-async function step(
-  what: string,
-  nodes: readonly ClusterNode[],
-  run: () => Promise<unknown>,
-): Promise<void> {
+/** Runs one step, and says what it cost these nodes together. */
+async function costOf(nodes: readonly ClusterNode[], run: () => Promise<unknown>): Promise<string> {
   const pids = nodes.map(({ child }) => child.pid)
   const [startedMs, cpuBefore] = [performance.now(), cpuSecondsOf(pids)]
   const done = new AbortController()
@@ -150,53 +162,94 @@ async function step(
     `${(residentBytesOf(pids) / 1e6).toFixed(0)} MB`,
     `longest pause ${Math.max(...pausesMs).toFixed(0)} ms`,
   ]
-  console.log(`${what}: ${figures.join(', ')}`)
+  return figures.join(', ')
 }
 
-async function restartLast({ nodes }: HighwaterCluster, first: NodeConnection): Promise<void> {
+async function restartLast(
+  { nodes }: HighwaterCluster,
+  first: NodeConnection,
+  { names }: Plan,
+  note: Note,
+): Promise<void> {
   const last = nodes.at(-1) as ClusterNode
   const awaitInSync = async (count: number): Promise<void> => {
-    for (const name of NAMES)
+    for (const name of names)
       await topicOf(first, name, ({ isrNodes }) => isrNodes.length === count)
   }
-  await last.kill()
-  await step('leaders moved', nodes.slice(0, -1), () => awaitInSync(2))
-  await step('started again', nodes.slice(0, -1), () => {
+  const others = nodes.slice(0, -1)
+  const start = (): Promise<void> => {
     last.launch()
     return last.child.waitForOutput(/^Highwater is ready/m, STEP_TIMEOUT_MS)
-  })
-  await step('in sync again', nodes, () => awaitInSync(3))
+  }
+  await last.kill()
+  note(`leaders moved: ${await costOf(others, () => awaitInSync(2))}`)
+  note(`started again: ${await costOf(others, start)}`)
+  note(`in sync again: ${await costOf(nodes, () => awaitInSync(3))}`)
 }
 
-const cluster = await HighwaterCluster.create({
-  program: join(projectRoot, 'bin', 'highwater.cjs'),
-})
-const client = new TestClient(cluster.bootstrap)
-try {
-  await cluster.start()
-  const { nodes } = cluster
-  const connections = await Promise.all(nodes.map(({ port }) => connectTo(port, TIMEOUT_MS)))
-  const [first] = connections as [NodeConnection]
-  const epochBefore = await quorumEpoch(first)
-  await step(`${NAMES.length * PARTITIONS} partitions created`, nodes, () => createAll(first))
-  await step('served', nodes, () => awaitLeaders(client))
-  await step('written', nodes, () =>
-    Promise.all(connections.map((node, index) => produceToLed(node, index + 1))),
-  )
-  await step('at rest', nodes, () => sleep(REST_MS))
+async function countMoved(node: NodeConnection, { names }: Plan): Promise<number> {
   let moved = 0
-  for (const name of NAMES) {
-    const { partitions } = await topicOf(first, name)
+  for (const name of names) {
+    const { partitions } = await topicOf(node, name)
     moved += partitions.filter(({ leaderEpoch }) => leaderEpoch > 0).length
   }
+  return moved
+}
+
+async function playSteps(
+  cluster: HighwaterCluster,
+  client: ClusterClient,
+  { topics, partitions, written, restarts }: ManyPartitionsOptions,
+  note: Note,
+): Promise<void> {
+  const { nodes } = cluster
+  const plan = { names: Array.from({ length: topics }, (_, index) => `topic-${index}`), partitions }
+  const connections = await Promise.all(nodes.map(({ port }) => connectTo(port, TIMEOUT_MS)))
+  const [first] = connections as [NodeConnection]
+  const write = (node: NodeConnection, index: number): Promise<void> =>
+    produceToLed(node, index + 1, plan.names.slice(0, written))
+  const epochBefore = await quorumEpoch(first)
+  note(
+    `${topics * partitions} partitions created: ${await costOf(nodes, () => createAll(first, plan))}`,
+  )
+  note(`served: ${await costOf(nodes, () => awaitLeaders(client, plan))}`)
+  note(`written: ${await costOf(nodes, () => Promise.all(connections.map(write)))}`)
+  note(`at rest: ${await costOf(nodes, () => sleep(REST_MS))}`)
+  const moved = await countMoved(first, plan)
   const epochAfter = await quorumEpoch(first)
-  console.log(`quorum epoch ${epochBefore}, then ${epochAfter}; ${moved} partitions changed leader`)
-  process.exitCode = moved === 0 && epochAfter === epochBefore ? 0 : 1
-  if (values.restart) await restartLast(cluster, first)
-  for (const node of connections) node.close()
-} finally {
-  await client.close()
-  await Promise.all(cluster.nodes.map((node) => node.kill()))
-  for (const { logDir } of cluster.nodes) rmSync(logDir, { recursive: true, force: true })
-  await endAllChildren()
+  const elections = `quorum epoch ${epochBefore}, then ${epochAfter}; ${moved} partitions changed leader`
+  note(elections)
+  if (restarts) await restartLast(cluster, first, plan, note)
+  if (moved > 0 || epochAfter !== epochBefore) throw new Error(`Wanted no election: ${elections}`)
+}
+
+export async function manyPartitions(options: ManyPartitionsOptions, note: Note): Promise<void> {
+  const { settings } = options
+  const cluster = await HighwaterCluster.create({ settings, program: await packagedCommand() })
+  const client = new TestClient(cluster.bootstrap)
+  try {
+    await cluster.start()
+    await playSteps(cluster, client, options, note)
+  } finally {
+    await client.close()
+    await Promise.all(cluster.nodes.map((node) => node.kill()))
+    for (const { logDir } of cluster.nodes) rmSync(logDir, { recursive: true, force: true })
+  }
+}
+
+if (import.meta.main) {
+  const { values } = parseArgs({
+    options: {
+      topics: numberFlag(120),
+      partitions: numberFlag(50),
+      written: numberFlag(Number.MAX_SAFE_INTEGER),
+      restart: { type: 'boolean', default: false },
+    },
+  })
+  const sizes = {
+    topics: countOf(values, 'topics'),
+    partitions: countOf(values, 'partitions'),
+    written: countOf(values, 'written', 0),
+  }
+  await manyPartitions({ ...sizes, restarts: values.restart, settings: {} }, console.log)
 }

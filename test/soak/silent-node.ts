@@ -18,88 +18,110 @@
 import { parseArgs } from 'node:util'
 import { median } from '../../bench/lib/figures.ts'
 import { packagedCommand } from '../harness/command.ts'
-import { HostNetwork } from '../harness/network.ts'
-import { hasProgram } from '../harness/processes.ts'
+import { describeError } from '../harness/eventually.ts'
 import { CASES } from '../harness/silent-node/cases.ts'
 import type { Case } from '../harness/silent-node/cases.ts'
 import { RealStage } from '../harness/silent-node/real-stage.ts'
 import { playRound } from '../harness/silent-node/round.ts'
 import type { RoundResult } from '../harness/silent-node/round.ts'
-import { runSuite } from '../harness/suite.ts'
-import { describeError } from '../harness/eventually.ts'
-import type { Suite } from '../harness/suite.ts'
+import { countOf, numberFlag } from './flags.ts'
+import { needNetwork } from './needs.ts'
 
-const { values } = parseArgs({
-  options: {
-    only: { type: 'string', default: '' },
-    rounds: { type: 'string', default: '5' },
-    clusters: { type: 'string', default: '4' },
-    'hold-seconds': { type: 'string', default: '0' },
-    events: { type: 'boolean', default: false },
-    list: { type: 'boolean', default: false },
-  },
-})
-const rounds = countOf('rounds', 1)
-const clusters = countOf('clusters', 1)
-const holdMs = countOf('hold-seconds', 0) * 1000
-const cases = CASES.filter(({ name }) => new RegExp(values.only).test(name))
-const results = new Map<Case, readonly RoundResult[]>()
+/** Clusters that play one case after the other. There are as many as cases are played at once. */
+export class Stages {
+  readonly #idle: RealStage[] = []
 
-function countOf(flag: 'rounds' | 'clusters' | 'hold-seconds', least: number): number {
-  const count = Number(values[flag])
-  if (Number.isInteger(count) && count >= least) return count
-  throw new Error(`Cannot use --${flag} ${values[flag]}: wanted a whole number from ${least} on`)
+  /** Starts clusters ahead, so that no start slows down a round. */
+  async prepare(count: number): Promise<void> {
+    this.#idle.push(...(await Promise.all(Array.from({ length: count }, startStage))))
+  }
+
+  /**
+   * Throws if a record is lost or the cluster does not become whole, and drops that cluster then.
+   *
+   * @param rounds a number for each round, which chooses the victim
+   */
+  async play(scene: Case, rounds: readonly number[], holdMs = 0): Promise<RoundResult[]> {
+    const stage = this.#idle.pop() ?? (await startStage())
+    const played: RoundResult[] = []
+    try {
+      for (const round of rounds) {
+        const result = await playRound(stage, scene, round, holdMs)
+        played.push(result)
+        // Nodes trust a node less each time that it fails. A new process makes the rounds independent.
+        for (const id of result.removed) await stage.restart(id)
+      }
+    } catch (error) {
+      const words = `${describeError(error)}\n${stage.lastWords()}`
+      await stage.close()
+      throw new Error(words, { cause: error })
+    }
+    this.#idle.push(stage)
+    return played
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#idle.splice(0).map((stage) => stage.close()))
+  }
 }
-
-let command: Promise<string> | undefined
 
 async function startStage(): Promise<RealStage> {
-  return RealStage.start(await (command ??= packagedCommand()))
+  await needNetwork()
+  return RealStage.start(await packagedCommand())
 }
 
-/** Plays cases from `queue` until it is empty. A cluster that has failed is replaced. */
-async function playAll(suite: Suite, queue: Case[], first: RealStage | null): Promise<void> {
-  let stage = first
-  for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-    stage ??= await startStage()
-    const startMs = performance.now()
-    const misses = await playCase(stage, next).catch(async (error: unknown) => {
-      const words = [describeError(error), stage?.lastWords()]
-      await stage?.close()
-      stage = null
-      return words
-    })
-    suite.record({
-      name: next.name,
-      outcome: misses.length === 0 ? 'passed' : 'failed',
-      seconds: (performance.now() - startMs) / 1000,
-      reason: misses.join('\n'),
-    })
-    if (values.events) noteWorstRound(suite, results.get(next) ?? [])
+interface MeasureOptions {
+  readonly rounds: number
+  readonly clusters: number
+  readonly holdMs: number
+  readonly printsEvents: boolean
+}
+
+/** Plays the cases and prints their figures. Throws in the end if one has failed or missed an aim. */
+async function measure(cases: readonly Case[], options: MeasureOptions): Promise<void> {
+  const stages = new Stages()
+  const rounds = Array.from({ length: options.rounds }, (_, round) => round)
+  const results = new Map<Case, readonly RoundResult[]>()
+  const failed: string[] = []
+  const playAll = async (queue: Case[]): Promise<void> => {
+    for (let scene = queue.shift(); scene !== undefined; scene = queue.shift()) {
+      const misses: string[] = []
+      try {
+        const played = await stages.play(scene, rounds, options.holdMs)
+        results.set(scene, played)
+        misses.push(...played.flatMap(missesIn))
+      } catch (error) {
+        misses.push(describeError(error))
+      }
+      if (misses.length > 0) failed.push(scene.name)
+      console.log([`${misses.length > 0 ? 'FAIL' : 'ok  '} ${scene.name}`, ...misses].join('\n'))
+      if (options.printsEvents) printWorstRound(results.get(scene) ?? [])
+    }
   }
-  await stage?.close()
+  const shared = cases.filter(({ runsAlone }) => runsAlone !== true)
+  const length = Math.min(options.clusters, shared.length)
+  await stages.prepare(length)
+  await Promise.all(Array.from({ length }, () => playAll(shared)))
+  await stages.close()
+  await playAll(cases.filter(({ runsAlone }) => runsAlone === true))
+  await stages.close()
+  printTable(cases, results)
+  if (failed.length > 0) throw new Error(`These cases have failed: ${failed.join(', ')}`)
 }
 
-/** Returns the aims that were missed. */
-async function playCase(stage: RealStage, scene: Case): Promise<string[]> {
-  const played: RoundResult[] = []
-  for (let round = 0; round < rounds; round++) {
-    const result = await playRound(stage, scene, round, holdMs)
-    played.push(result)
-    // Nodes trust a node less each time that it fails. A new process makes the rounds independent.
-    for (const id of result.removed) await stage.restart(id)
-  }
-  results.set(scene, played)
-  return played.flatMap(({ misses }, round) => misses.map((miss) => `round ${round + 1}: ${miss}`))
+function missesIn({ misses }: RoundResult, round: number): string[] {
+  return misses.map((miss) => `round ${round + 1}: ${miss}`)
 }
 
-function noteWorstRound(suite: Suite, played: readonly RoundResult[]): void {
+function printWorstRound(played: readonly RoundResult[]): void {
   const [worst] = played.toSorted((a, b) => b.silentMs - a.silentMs)
-  if (worst === undefined) return
-  for (const line of [JSON.stringify(worst.cast), ...worst.events]) suite.note(line)
+  if (worst !== undefined) console.log([JSON.stringify(worst.cast), ...worst.events].join('\n'))
 }
 
-function printTable(): void {
+function printTable(
+  cases: readonly Case[],
+  results: ReadonlyMap<Case, readonly RoundResult[]>,
+): void {
   const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`
   console.log('\n| without an acknowledgement | median | worst | aim | met | records read back |')
   console.log('|---|---|---|---|---|---|')
@@ -114,7 +136,7 @@ function printTable(): void {
       seconds(median(times)),
       seconds(Math.max(...times)),
       limit?.stalls === undefined ? aim : `${aim}, ${limit.stalls} stall`,
-      `${played.filter(({ misses }) => misses.length === 0).length} of ${rounds}`,
+      `${played.filter(({ misses }) => misses.length === 0).length} of ${played.length}`,
       played.reduce((sum, { records }) => sum + records, 0),
     ]
     console.log(`| ${cells.join(' | ')} |`)
@@ -122,24 +144,27 @@ function printTable(): void {
   console.log()
 }
 
-if (values.list) {
-  for (const { name } of cases) console.log(name)
-} else {
-  await runSuite('a silent node', {}, async (suite) => {
-    const obstacle = (await hasProgram('nft'))
-      ? await HostNetwork.obstacle()
-      : 'there is no nft command (nftables)'
-    if (obstacle !== null) return suite.skip('all cases', obstacle)
-    const shared = cases.filter(({ runsAlone }) => runsAlone !== true)
-    // All clusters start before the first round, which their starts would slow down.
-    const length = Math.min(clusters, shared.length)
-    const stages = await Promise.all(Array.from({ length }, startStage))
-    await Promise.all(stages.map((stage) => playAll(suite, shared, stage)))
-    await playAll(
-      suite,
-      cases.filter(({ runsAlone }) => runsAlone === true),
-      null,
-    )
-    printTable()
+if (import.meta.main) {
+  const { values } = parseArgs({
+    options: {
+      only: { type: 'string', default: '' },
+      rounds: numberFlag(5),
+      clusters: numberFlag(4),
+      'hold-seconds': numberFlag(0),
+      events: { type: 'boolean', default: false },
+      list: { type: 'boolean', default: false },
+    },
   })
+  const cases = CASES.filter(({ name }) => new RegExp(values.only).test(name))
+  if (cases.length === 0)
+    throw new Error(`Cannot use --only ${values.only}: --list names no such case`)
+  if (values.list) console.log(cases.map(({ name }) => name).join('\n'))
+  else {
+    await measure(cases, {
+      rounds: countOf(values, 'rounds'),
+      clusters: countOf(values, 'clusters'),
+      holdMs: countOf(values, 'hold-seconds', 0) * 1000,
+      printsEvents: values.events,
+    })
+  }
 }

@@ -6,6 +6,7 @@
  *
  * `--alone`: the stopped device holds everything, the metadata log as well.
  */
+import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -16,17 +17,19 @@ import { HighwaterNode } from '../harness/highwater.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { NumberedRecords } from '../harness/numbered-records.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
-import { endAllChildren, freePorts, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
+import { choiceOf, countOf, numberFlag } from './flags.ts'
+import { needPoweredDisks } from './needs.ts'
+import type { Note } from './rounds.ts'
 
-const { values } = parseArgs({
-  options: {
-    rounds: { type: 'string', default: '10' },
-    'stop-ms': { type: 'string', default: '2000' },
-    'flush-before-ack': { type: 'string', default: 'true' },
-    alone: { type: 'boolean', default: false },
-  },
-})
+export interface StoppedDiskOptions {
+  readonly rounds: number
+  readonly stopMs: number
+  readonly flushesBeforeAck: boolean
+  /** The stopped device holds everything, the metadata log as well. */
+  readonly isAlone: boolean
+}
 
 const TOPIC = 'stopped'
 const PARTITIONS = [0, 1, 2, 3]
@@ -86,16 +89,27 @@ async function reportOf(node: HighwaterNode, file: string, number: number): Prom
   return JSON.parse(line) as WatchReport
 }
 
-async function main(disks: PoweredDisks): Promise<boolean> {
+/** A node with a log dir on the device that stops, and with a watch on its loop. */
+interface Site {
+  readonly disks: PoweredDisks
+  readonly node: HighwaterNode
+  readonly httpPort: number
+  readonly watchFile: string
+}
+
+async function createSite(
+  disks: PoweredDisks,
+  { flushesBeforeAck, isAlone }: StoppedDiskOptions,
+): Promise<Site> {
   const [slow = ''] = disks.folders
   const well = temporaryFolder('stopped-disk')
   const [httpPort = 0] = await freePorts(1)
   const watchFile = join(temporaryFolder('watch'), 'reports')
   const node = await HighwaterNode.create({
     settings: {
-      'log.dirs': values.alone ? slow : `${well},${slow}`,
-      'metadata.log.dir': values.alone ? slow : well,
-      'log.flush.before.ack': values['flush-before-ack'],
+      'log.dirs': isAlone ? slow : `${well},${slow}`,
+      'metadata.log.dir': isAlone ? slow : well,
+      'log.flush.before.ack': String(flushesBeforeAck),
       'http.listener': `127.0.0.1:${httpPort}`,
     },
     env: {
@@ -103,13 +117,41 @@ async function main(disks: PoweredDisks): Promise<boolean> {
       WATCH_FILE: watchFile,
     },
   })
-  await node.start()
+  return { disks, node, httpPort, watchFile }
+}
+
+/** Stops the device once. Returns for how long the loop stood still at worst. */
+async function playRound(
+  { disks, node, watchFile }: Site,
+  run: Run,
+  round: number,
+  stopMs: number,
+  note: Note,
+): Promise<number> {
+  await sleep(REST_MS)
+  await reportOf(node, watchFile, round * 2)
+  run.figures()
+  await disks.stop()
+  await sleep(stopMs)
+  const figures = run.figures()
+  await disks.goOn()
+  const { worst } = await reportOf(node, watchFile, round * 2 + 1)
+  note(`stopped: loop ${worst.ownMs.toFixed(0)} ms at worst; answered: ${figures}`)
+  return worst.ownMs
+}
+
+async function playRounds(
+  site: Site,
+  { rounds, stopMs, flushesBeforeAck }: StoppedDiskOptions,
+  note: Note,
+): Promise<number> {
+  const { disks, node, httpPort } = site
   const port = Number(node.bootstrap.split(':')[1])
   const records = new NumberedRecords(port, TOPIC, PARTITIONS.length)
   await records.create({})
-  const acks = values['flush-before-ack'] === 'true' ? -1 : 1
+  const acks = flushesBeforeAck ? -1 : 1
   for (const partition of PARTITIONS) await records.produce(partition, acks)
-  const names = readdirSync(slow)
+  const names = disks.folders.flatMap((folder) => readdirSync(folder))
   const probe = await connectTo(port)
   const run = new Run()
   for (const partition of PARTITIONS) {
@@ -120,44 +162,61 @@ async function main(disks: PoweredDisks): Promise<boolean> {
     if (isSlow) run.repeat('reads there', 5, () => records.read(partition, 0, probe))
   }
   run.repeat('metrics', 20, () => Metrics.of(httpPort))
-
   let worstMs = 0
-  for (let round = 0; round < Number(values.rounds); round++) {
-    await sleep(REST_MS)
-    await reportOf(node, watchFile, round * 2)
-    run.figures()
-    await disks.stop()
-    await sleep(Number(values['stop-ms']))
-    const figures = run.figures()
-    await disks.goOn()
-    const { worst } = await reportOf(node, watchFile, round * 2 + 1)
-    worstMs = Math.max(worstMs, worst.ownMs)
-    console.log(`stopped: loop ${worst.ownMs.toFixed(0)} ms at worst; answered: ${figures}`)
+  try {
+    for (let round = 0; round < rounds; round++) {
+      worstMs = Math.max(worstMs, await playRound(site, run, round, stopMs, note))
+    }
+  } finally {
+    await run.end()
+    probe.close()
   }
-  await run.end()
-  probe.close()
-  const missing = await records.missing()
+  await expectAllKept(node, records)
+  note(`${records.acknowledged.flat().length} records acknowledged, none is missing`)
+  return worstMs
+}
+
+async function expectAllKept(node: HighwaterNode, records: NumberedRecords): Promise<void> {
+  assert.deepEqual(await records.missing(), [])
   await node.kill()
   await node.start()
   await records.connect()
-  missing.push(...(await records.missing()))
+  assert.deepEqual(await records.missing(), [])
   records.close()
   await node.stop()
-  const count = records.acknowledged.reduce((sum, values) => sum + values.length, 0)
-  console.log(`${count} records acknowledged, missing: ${missing.join(', ') || 'none'}`)
-  console.log(`the loop stood still for ${worstMs.toFixed(0)} ms at worst`)
-  return missing.length === 0 && worstMs <= STALL_MS_MAX
 }
 
-const obstacle = await PoweredDisks.obstacle()
-if (obstacle === null) {
+/** Throws if a record is lost or a request fails. Returns for how many milliseconds the loop stood still at worst. */
+export async function stoppedDisk(options: StoppedDiskOptions, note: Note): Promise<number> {
+  await needPoweredDisks()
   const disks = await PoweredDisks.create(['slow'], { sizeMib: DISK_MIB, random: () => 0 })
+  const site = await createSite(disks, options)
   try {
-    process.exitCode = (await main(disks)) ? 0 : 1
+    await site.node.start()
+    return await playRounds(site, options, note)
   } finally {
-    await endAllChildren()
+    await site.node.kill()
     await disks.close()
   }
-} else {
-  console.log(`not run: ${obstacle}`)
+}
+
+if (import.meta.main) {
+  const { values } = parseArgs({
+    options: {
+      rounds: numberFlag(10),
+      'stop-ms': numberFlag(2000),
+      'flush-before-ack': { type: 'string', default: 'true' },
+      alone: { type: 'boolean', default: false },
+    },
+  })
+  const flushes = choiceOf('flush-before-ack', values['flush-before-ack'], ['true', 'false'])
+  const options = {
+    rounds: countOf(values, 'rounds'),
+    stopMs: countOf(values, 'stop-ms'),
+    flushesBeforeAck: flushes === 'true',
+    isAlone: values.alone,
+  }
+  const worstMs = await stoppedDisk(options, console.log)
+  console.log(`the loop stood still for ${worstMs.toFixed(0)} ms at worst`)
+  assert(worstMs <= STALL_MS_MAX, `The loop may stand still for ${STALL_MS_MAX} ms`)
 }

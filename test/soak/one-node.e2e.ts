@@ -1,0 +1,29 @@
+/** A single node dies again and again, under load from librdkafka. */
+import { test } from 'vitest'
+
+import { byDepth, firstSeed as seed } from '../harness/depth.ts'
+import { killNine } from './kill-nine.ts'
+import { powerCut } from './power-cut.ts'
+
+const killing = { rounds: byDepth(3, 3, 15), rate: byDepth(1000, 1000, 3000), seed }
+const cutting = { rounds: byDepth(2, 2, 10), rate: byDepth(1000, 1000, 1500), seed, flushMs: 0 }
+
+test.concurrent('rounds of kill -9 under load from librdkafka', ({ annotate }) =>
+  killNine({ ...killing, usesPageCache: false }, annotate))
+
+test.concurrent('rounds of kill -9, page-cache mode', { tags: 'long' }, ({ annotate }) =>
+  killNine({ ...killing, rounds: 5, usesPageCache: true }, annotate),
+)
+
+test.concurrent('rounds of a power cut, flush mode', ({ annotate }) =>
+  powerCut({ ...cutting, mode: 'flush' }, annotate))
+
+test.concurrent(
+  'rounds of a power cut, flush mode, on a slow disk',
+  { tags: 'long' },
+  ({ annotate }) => powerCut({ ...cutting, rounds: 5, mode: 'flush', flushMs: 5 }, annotate),
+)
+
+// In 20 rounds something must get lost, which shows that the power was cut.
+test.concurrent('rounds of a power cut, page-cache mode', ({ annotate }) =>
+  powerCut({ ...cutting, rounds: byDepth(2, 2, 20), mode: 'page-cache' }, annotate))

@@ -1,0 +1,20 @@
+/**
+ * Many partitions and many commits. The nodes get long timeouts, so a busy machine causes no
+ * election. The programs run with the default timeouts.
+ *
+ * @module-tag long
+ */
+import { test } from 'vitest'
+
+import { patientSettings as settings } from '../harness/broker.ts'
+import { manyCommits } from './many-commits.ts'
+import { manyPartitions } from './many-partitions.ts'
+
+test('a thousand partitions are created and written without an election, and a killed node rejoins all', ({
+  annotate,
+}) =>
+  manyPartitions({ topics: 20, partitions: 50, written: 20, restarts: true, settings }, annotate))
+
+test('compaction keeps committed offsets small, and the next coordinator has the last ones', ({
+  annotate,
+}) => manyCommits(400_000, annotate, settings))
