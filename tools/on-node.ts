@@ -3,13 +3,12 @@
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import { installNode, NODES, userPath, whyNoOtherNodes } from '../test/harness/nodes.ts'
+import { installNode, NODES, userPath } from '../test/harness/nodes.ts'
 
 const [name = '', ...args] = process.argv.slice(2)
 const version = (NODES as Readonly<Record<string, string>>)[name] ?? name
-const objection = args.length === 0 ? 'wanted are a version and a script' : whyNoOtherNodes()
-if (objection !== null) {
-  console.error(`Cannot run on another Node: ${objection}`)
+if (args.length === 0) {
+  console.error('Cannot run on another Node: wanted are a version and a script')
   process.exit(2)
 }
 const folder = await installNode(version)

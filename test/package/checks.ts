@@ -1,10 +1,10 @@
 /** What somebody does with an installed highwater: the library, the command, a node, a client with each codec. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expect } from 'vitest'
 
-import { Child, freePorts, run, type Finished } from '../harness/processes.ts'
+import { Child, freePorts, run, runOk, type Finished } from '../harness/processes.ts'
 import { codecs, type Codec } from '../clients/context.ts'
-import { expect, expectEqual } from '../clients/records.ts'
 import type { Project } from './project.ts'
 
 /** A name that this Node lacks is undefined in the build, and would fail only when it is used. */
@@ -50,18 +50,19 @@ print('held', flush=True); sys.stdin.read()`
 
 /** What our client says, which finds no zstd beside itself, and librdkafka, which the node answers. */
 const REFUSALS = /zstd: found Node v20\.[\d.]+, it needs 22\.15|Unsupported compression type/
-export const START_TIMEOUT_MS = 60_000
+/** Enough for an emulated processor on a busy machine. */
+export const START_TIMEOUT_MS = 300_000
 
 export async function importsExist(project: Project): Promise<void> {
   project.write('imports.mjs', IMPORTS)
-  expectEqual('what Node lacks', await project.node('imports.mjs'), 'true\n')
+  expect(await project.node('imports.mjs'), 'what Node lacks').toBe('true\n')
 }
 
 export async function libraryWorks(project: Project): Promise<void> {
   project.write('esm.mjs', `import { openLog, LogError } from 'highwater/log'\n${LIBRARY}`)
   project.write('cjs.cjs', `const { openLog, LogError } = require('highwater/log')\n${LIBRARY}`)
-  expectEqual('the ES module', await project.node('esm.mjs'), '0 hello\ntrue LOCKED\n')
-  expectEqual('CommonJS', await project.node('cjs.cjs'), '0 hello\n1 hello\ntrue LOCKED\n')
+  expect(await project.node('esm.mjs')).toBe('0 hello\ntrue LOCKED\n')
+  expect(await project.node('cjs.cjs')).toBe('0 hello\n1 hello\ntrue LOCKED\n')
 }
 
 /** One node of the project, its address and its data. */
@@ -89,8 +90,8 @@ export class InstalledNode {
   }
 
   async stop(): Promise<void> {
-    const { code } = await this.#child.stop()
-    expectEqual('the exit code of the node', code, 0)
+    const { code } = await this.#child.stop(START_TIMEOUT_MS)
+    expect(code, this.#child.lastWords()).toBe(0)
   }
 }
 
@@ -101,7 +102,7 @@ const FILLER = '.'.repeat(1000)
 export async function codecsWork(
   project: Project,
   hasZstd: boolean,
-  kcat: readonly string[] | undefined,
+  kcat?: readonly string[],
 ): Promise<void> {
   const node = await InstalledNode.start(project, 'data-codecs')
   try {
@@ -118,7 +119,7 @@ export async function codecsWork(
         const value = `${client} ${codec} ${FILLER}`
         const finished = await produce(`${value}\n`)
         if (codec === 'zstd' && !hasZstd) {
-          expect(`${client}: zstd is refused`, REFUSALS.test(finished.stderr), finished)
+          expect(finished.stderr, `${client}: zstd is refused`).toMatch(REFUSALS)
           continue
         }
         succeeded(finished)
@@ -127,7 +128,7 @@ export async function codecsWork(
     }
     const consumed = await project.highwater(['consume', topic, '--exit', ...at])
     succeeded(consumed)
-    expectEqual('the records', consumed.stdout.trim().split('\n'), written)
+    expect(consumed.stdout.trim().split('\n')).toEqual(written)
   } finally {
     await node.stop()
   }
@@ -137,14 +138,14 @@ export async function codecsWork(
 export async function commandsWork(project: Project): Promise<void> {
   const node = await InstalledNode.start(project, 'data-commands')
   try {
-    expect('a pool of 16 threads', node.threads > 16, node.threads)
+    expect(node.threads, 'a pool of 16 threads').toBeGreaterThan(16)
     const topic = [`rows-${Date.now()}`, '--bootstrap', node.bootstrap]
     const row = '{"id":12345678901234567890,"city":"Zürich"}'
     project.write('rows.jsonl', Buffer.from(`\ufeff${row}\r\n`, 'utf16le'))
     succeeded(await project.highwater(['topic', 'create', ...topic]))
     succeeded(await project.highwater(['produce', ...topic, '--key-field', 'id', 'rows.jsonl']))
     const { stdout } = await project.highwater(['consume', ...topic, '--exit', '-f', '%k %s'])
-    expectEqual('key and value', stdout, `12345678901234567890 ${row}`)
+    expect(stdout).toBe(`12345678901234567890 ${row}`)
   } finally {
     await node.stop()
   }
@@ -166,14 +167,14 @@ export async function schemasWork(project: Project): Promise<void> {
     const flags = ['--key-schema', 'key.proto', '--value-schema', 'value.avsc']
     succeeded(await project.highwater(['produce', ...topic, ...flags, '-K=', 'typed.txt']))
     const consume = ['consume', ...topic, '--exit', '-f']
-    expectEqual('sizes', (await project.highwater([...consume, '%K %S'])).stdout, '9 10')
-    expectEqual('JSON', (await project.highwater([...consume, '%k=%s', ...flags])).stdout, line)
+    expect((await project.highwater([...consume, '%K %S'])).stdout).toBe('9 10')
+    expect((await project.highwater([...consume, '%k=%s', ...flags])).stdout).toBe(line)
   } finally {
     await node.stop()
   }
   const path = join(project.folder, 'node_modules', 'highwater', 'dist', 'licenses.txt')
   const names = readFileSync(path, 'utf8').match(/^# .*/gm)?.join()
-  expectEqual('licenses', names, '# avsc,# long,# lossless-json,# protobufjs')
+  expect(names).toBe('# avsc,# long,# lossless-json,# protobufjs')
 }
 
 function kcatProduces(
@@ -193,7 +194,7 @@ export async function locksWork(project: Project): Promise<void> {
   const node = await InstalledNode.start(project, 'data-locks')
   try {
     await isKeptOut(project)
-    expectEqual('fcntl', (await run('python3', ['-c', FCNTL, lock])).stdout, 'kept out\n')
+    expect((await runOk('python3', ['-c', FCNTL, lock])).stdout).toBe('kept out\n')
   } finally {
     await node.stop()
   }
@@ -208,9 +209,10 @@ async function isKeptOut(project: Project): Promise<void> {
   const [port] = await freePorts(1)
   const settings = ['--set', `listeners=PLAINTEXT://127.0.0.1:${port}`, '--set', 'http.listener=']
   const { code, stderr } = await project.highwater(['start', '--data', 'data-locks', ...settings])
-  expect('a second node is kept out', code === 1 && /another process/.test(stderr), stderr)
+  expect(stderr, 'a second node is kept out').toContain('another process')
+  expect(code).toBe(1)
 }
 
 export function succeeded(finished: Finished): void {
-  expect(`exit ${finished.code}`, finished.code === 0, finished.stderr)
+  expect(finished.code, finished.stderr).toBe(0)
 }

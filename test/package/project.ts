@@ -1,5 +1,5 @@
 /** An empty project with highwater installed, used with one Node after the other. */
-import { writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import manifest from '../../package.json' with { type: 'json' }
@@ -35,18 +35,36 @@ export class Project {
     this.#path = path
   }
 
-  /** Installs `source` (a tarball or a git URL) with the npm and the Node of `path`; no package may ask for a newer Node. */
-  static async install(
-    source: string,
-    path: string,
-    ...flags: readonly string[]
-  ): Promise<Project> {
-    const project = new Project(temporaryFolder('project'), path)
-    project.write('package.json', '{ "name": "empty", "private": true }')
-    await project.add(source, ...flags)
-    return project
+  /** Makes a project in which `npm install` gets these arguments, with the npm and the Node of `path`. */
+  static install(source: string, path: string, ...more: readonly string[]): Promise<Project> {
+    return new Project(temporaryFolder('project'), path).#begin([source, ...more])
   }
 
+  /**
+   * A project with the tarball and `packages`. A test run installs it once under `name`, and each
+   * caller gets a copy of its own.
+   */
+  static async copyOf(
+    name: string,
+    path: string,
+    ...packages: readonly string[]
+  ): Promise<Project> {
+    const original = await folderOfRun(`project-${name}`, async (folder) => {
+      mkdirSync(folder)
+      await new Project(folder, path).#begin([await pack(), ...packages])
+    })
+    const copy = temporaryFolder('project')
+    cpSync(original, copy, { recursive: true, verbatimSymlinks: true })
+    return new Project(copy, path)
+  }
+
+  async #begin(sources: readonly string[]): Promise<Project> {
+    this.write('package.json', '{ "name": "empty", "private": true }')
+    await this.add(...sources)
+    return this
+  }
+
+  /** No package may ask for a newer Node than this project has. */
   async add(...sources: readonly string[]): Promise<void> {
     const args = [
       'install',

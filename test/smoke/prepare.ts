@@ -4,6 +4,9 @@ import { basename, join } from 'node:path'
 
 const root = join(import.meta.dirname, '..', '..')
 
+/** The smoke test ends its own waits, so this limit is only for a runtime that hangs. */
+export const SMOKE_TIMEOUT_MS = 1_800_000
+
 /** What to install beside the tarball: the README's client, and for Windows a way to press Ctrl-C. */
 export function smokePackages(platform: NodeJS.Platform): string[] {
   return ['kafkajs@2.2.4', ...(platform === 'win32' ? ['koffi@2.14.1'] : [])]

@@ -17,7 +17,7 @@ export const { asScript, asTest } = {
   deno: { asScript: ['run', '-A'], asTest: ['test', '-A', '--no-check'] },
 }[runtime]
 
-const WAIT_MS = 60_000
+const WAIT_MS = 180_000
 const running = new Set()
 
 export class Program {

@@ -1,10 +1,11 @@
 /** The daily jobs of a test cluster, from the tarball and with clients at their default settings. */
-import { installKcat } from '../clients/install.ts'
-import { expect } from '../clients/records.ts'
-import { freePortRange } from '../harness/processes.ts'
-import type { Project } from './project.ts'
+import { beforeAll, expect, test } from 'vitest'
 
-type Check = (what: string, body: () => Promise<void>) => Promise<boolean>
+import { installKcat } from '../clients/install.ts'
+import { required } from '../harness/install.ts'
+import { freePortRange } from '../harness/processes.ts'
+import { projectWithRunners } from './installed.ts'
+import type { Project } from './project.ts'
 
 const HEAD = `
 import assert from 'node:assert/strict'
@@ -150,28 +151,35 @@ const FAKES: Readonly<Record<string, { file: string; text: string; args: readonl
   },
 }
 
-export async function checkClusterJobs(check: Check, project: Project): Promise<void> {
-  const works = async (file: string, text: string, args: readonly string[]): Promise<void> => {
-    project.write(file, text)
-    const output = await project.test([...args, file])
-    expect('it ran to its end', output.includes('it works'), output)
-  }
-  for (const [what, job] of Object.entries(JOBS)) {
-    // An exit spares the seconds that these clients take to disconnect.
-    await check(`job: ${what}`, async () =>
-      works('job.mjs', `${HEAD}${job(await freePortRange(3))}\n${DONE}\nprocess.exit()`, []),
-    )
-  }
-  for (const [name, { file, text, args }] of Object.entries(FAKES))
-    await check(`job: the fake timers of ${name}, before the import`, () => works(file, text, args))
-  await check('job: test-cluster with a port, TLS, SASL and ACLs', () => commandWorks(project))
+let project: Project
+
+beforeAll(async () => {
+  project = await projectWithRunners()
+})
+
+async function works(file: string, text: string, args: readonly string[]): Promise<void> {
+  project.write(file, text)
+  expect(await project.test([...args, file])).toContain('it works')
 }
 
-/** kcat stands for librdkafka. Where it cannot be installed, `highwater` writes the record too. */
-async function commandWorks(project: Project): Promise<void> {
+for (const [what, job] of Object.entries(JOBS)) {
+  test(`highwater/testing: job: ${what}`, async () => {
+    // An exit spares the seconds that these clients take to disconnect.
+    await works('job.mjs', `${HEAD}${job(await freePortRange(3))}\n${DONE}\nprocess.exit()`, [])
+  })
+}
+
+for (const [name, { file, text, args }] of Object.entries(FAKES)) {
+  test(`highwater/testing: job: the fake timers of ${name}, before the import`, async () => {
+    await works(file, text, args)
+  })
+}
+
+// kcat stands for librdkafka.
+test('highwater/testing: job: test-cluster with a port, TLS, SASL and ACLs', async () => {
+  const write = `${(await required(installKcat())).join(' ')} -P -t orders`
   const port = await freePortRange(1)
   const own = 'node_modules/.bin/highwater'
-  const write = (await installKcat()).missing ? `${own} produce orders` : 'kcat -P -t orders'
   const script = `echo tea | ${write} && ${own} consume orders --exit && ${own} acl list && echo $KAFKA_BOOTSTRAP $KAFKA_SASL_USERNAME`
   const flags = `--brokers 1 --port ${port} --topic orders --tls --sasl-mechanism scram-sha-512 --user admin:ä"\\x --allow shop:read,write:topic:orders`
   const { code, stdout, stderr } = await project.highwater([
@@ -183,5 +191,6 @@ async function commandWorks(project: Project): Promise<void> {
     script,
   ])
   const wanted = new RegExp(`^tea\\n.*User:shop.*127.0.0.1:${port} admin\\n$`, 's')
-  expect('the command got in', code === 0 && wanted.test(stdout), stdout + stderr)
-}
+  expect(code, stdout + stderr).toBe(0)
+  expect(stdout).toMatch(wanted)
+})

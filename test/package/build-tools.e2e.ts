@@ -1,10 +1,14 @@
-/** The package behind build tools: in esbuild's bundles, and in TypeScript projects that compile to CommonJS. */
+/**
+ * The package behind build tools: in esbuild's bundles, and in TypeScript projects that compile to CommonJS.
+ *
+ * @module-tag long
+ */
 import { join } from 'node:path'
+import { beforeAll, expect, test } from 'vitest'
 
 import manifest from '../../package.json' with { type: 'json' }
-import { expect, expectEqual } from '../clients/records.ts'
+import { pathWithNode } from '../harness/nodes.ts'
 import { runOk, temporaryFolder } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
 import { pack, Project } from './project.ts'
 
 const ESBUILD = '0.28.2'
@@ -29,7 +33,7 @@ async function main(): Promise<void> {
     }
     await log.close()
   }
-  const kafka = await startCluster({ brokers: 1, http: true, topics: ['orders'] })
+  const kafka = await startCluster({ brokers: 1, http: true, topics: ['orders'], timeoutMs: 60_000 })
   await kafka.topic('orders').seed(['tea'])
   console.log(...(await kafka.topic('orders').values()))
   const page = await fetch(String(kafka.broker(1).httpUrl))
@@ -61,51 +65,49 @@ const BUNDLE_WORKS = new RegExp(
   `^${ALL_WORKS.replaceAll(/^(snappy|lz4|console) .*/gm, '$1 .*Cannot .*a bundle lacks it.*external.*')}$`,
 )
 
-const CHECKS: Readonly<Record<string, (project: Project) => Promise<void>>> = {
-  'esbuild: import to CommonJS': (project) => bundleWorks(project, 'cjs', 'main.ts'),
-  'esbuild: require to CommonJS': (project) => bundleWorks(project, 'cjs', 'required.cts'),
-  'esbuild: import to an ES module': (project) =>
-    bundleWorks(project, 'mjs', 'main.ts', '--format=esm'),
-  'TypeScript: a CommonJS project compiles and runs': async (project) => {
-    await compile(project, '--module', 'commonjs')
-    expectEqual('the output', await project.node('main.js', temporaryFolder('logs')), ALL_WORKS)
-  },
-  'TypeScript: node16 and bundler find the types': async (project) => {
-    const quickly = ['--noEmit', '--skipLibCheck']
-    await compile(project, ...quickly, '--module', 'node16')
-    await compile(project, ...quickly, '--module', 'esnext', '--moduleResolution', 'bundler')
-  },
-}
+let project: Project
 
-export async function checkBuildTools(suite: Suite): Promise<void> {
-  const wanted = Object.entries(CHECKS).filter(([name]) => suite.wants(name))
-  if (wanted.length === 0) return
-  const project = await Project.install(await pack(), process.env['PATH'] ?? '')
+beforeAll(async () => {
   const types = `@types/node@${manifest.devDependencies['@types/node']}`
-  await project.add(`esbuild@${ESBUILD}`, `typescript@${TYPESCRIPT}`, types)
+  const tools = [`esbuild@${ESBUILD}`, `typescript@${TYPESCRIPT}`, types]
+  project = await Project.install(await pack(), await pathWithNode(process.versions.node), ...tools)
   project.write('main.ts', PROGRAM)
   project.write(
     'required.cts',
     PROGRAM.replaceAll(/^import (.*) from (.*)/gm, 'const $1 = require($2)'),
   )
-  for (const [name, check] of wanted) await suite.check(name, () => check(project))
-}
+})
+
+test('esbuild: import to CommonJS', () => bundleWorks('cjs', 'main.ts'))
+test('esbuild: require to CommonJS', () => bundleWorks('cjs', 'required.cts'))
+test('esbuild: import to an ES module', () => bundleWorks('mjs', 'main.ts', '--format=esm'))
+
+test('TypeScript: a CommonJS project compiles and runs', async () => {
+  await compile('--module', 'commonjs')
+  expect(await project.node('main.js', temporaryFolder('logs'))).toBe(ALL_WORKS)
+})
+
+test('TypeScript: node16 and bundler find the types', async () => {
+  const quickly = ['--noEmit', '--skipLibCheck']
+  await compile(...quickly, '--module', 'node16')
+  await compile(...quickly, '--module', 'esnext', '--moduleResolution', 'bundler')
+})
 
 /** The bundle runs in a folder without node_modules. */
-async function bundleWorks(project: Project, extension: string, ...input: string[]): Promise<void> {
+async function bundleWorks(extension: string, ...input: string[]): Promise<void> {
   const folder = temporaryFolder('bundle')
   const bundle = join(folder, `bundle.${extension}`)
   const args = [...input, '--bundle', '--platform=node', '--log-level=warning']
-  const { stderr } = await tool(project, 'esbuild', [...args, `--outfile=${bundle}`])
-  expectEqual("esbuild's warnings", stderr, '')
+  const { stderr } = await tool('esbuild', [...args, `--outfile=${bundle}`])
+  expect(stderr, "esbuild's warnings").toBe('')
   const { stdout } = await runOk(process.execPath, [bundle, folder], { cwd: folder })
-  expect('all works but the addons and the console', BUNDLE_WORKS.test(stdout), stdout)
+  expect(stdout, 'all works but the addons and the console').toMatch(BUNDLE_WORKS)
 }
 
-async function compile(project: Project, ...flags: readonly string[]): Promise<void> {
-  await tool(project, 'tsc', ['main.ts', '--strict', '--target', 'es2020', ...flags])
+async function compile(...flags: readonly string[]): Promise<void> {
+  await tool('tsc', ['main.ts', '--strict', '--target', 'es2020', ...flags])
 }
 
-function tool({ folder }: Project, name: string, args: readonly string[]) {
-  return runOk(join(folder, 'node_modules', '.bin', name), args, { cwd: folder })
+function tool(name: string, args: readonly string[]) {
+  return runOk(join(project.folder, 'node_modules', '.bin', name), args, { cwd: project.folder })
 }

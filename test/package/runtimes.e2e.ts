@@ -1,12 +1,22 @@
-/** The package on Bun and on Deno: the smoke test, the checks that every Node gets, and what depends on V8 or OpenSSL. */
+/**
+ * The package on Bun and on Deno: the smoke test, the checks that every Node gets, and what depends on V8 or OpenSSL.
+ *
+ * @module-tag long
+ */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { beforeAll, describe, expect, test } from 'vitest'
 
-import { expect } from '../clients/records.ts'
-import { userPath } from '../harness/nodes.ts'
+import { installKcat } from '../clients/install.ts'
+import { required } from '../harness/install.ts'
+import { pathWithNode, userPath } from '../harness/nodes.ts'
 import { freePorts, runOk, temporaryFolder } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
-import { smokeArguments, smokePackages, writeSmokeProject } from '../smoke/prepare.ts'
+import {
+  SMOKE_TIMEOUT_MS,
+  smokeArguments,
+  smokePackages,
+  writeSmokeProject,
+} from '../smoke/prepare.ts'
 import { codecsWork, libraryWorks, locksWork, START_TIMEOUT_MS, succeeded } from './checks.ts'
 import { pack, Project } from './project.ts'
 
@@ -16,38 +26,33 @@ const RUNTIMES = [
   { name: 'Deno', version: '2.9.6', from: '@deno/linux-x64-glibc', program: 'deno', run: 'run -A' },
 ] as const
 
-/** Both would otherwise call their makers, for a new version or with a crash report. */
-const OFFLINE = { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' }
-
 type Runtime = (typeof RUNTIMES)[number]
 
-export async function checkRuntimes(
-  suite: Suite,
-  kcat: readonly string[] | undefined,
-): Promise<void> {
-  const checks: Record<string, (project: Project, runtime: Runtime) => Promise<void>> = {
-    'the smoke test': smokeTestPasses,
-    'the library': libraryWorks,
-    'a node and clients with each codec': (project) => codecsWork(project, true, kcat),
-    'a log dir has one user': locksWork,
-    'patterns of transactional ids, and the console': extrasWork,
-    'a secured node': securityWorks,
-  }
-  Object.assign(process.env, OFFLINE)
-  for (const runtime of RUNTIMES) {
-    let project: Project | undefined
-    for (const [what, check] of Object.entries(checks)) {
-      const name = `${runtime.name} ${runtime.version}: ${what}`
-      if (!suite.wants(name)) continue
-      const installed = (project ??= await install(runtime))
-      await suite.check(name, () => check(installed, runtime))
-    }
-  }
+// Both would otherwise call their makers, for a new version or with a crash report.
+Object.assign(process.env, { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' })
+
+for (const runtime of RUNTIMES) {
+  describe(`${runtime.name} ${runtime.version}`, () => {
+    let project: Project
+
+    beforeAll(async () => {
+      project = await install(runtime)
+    })
+
+    test('the smoke test', () => smokeTestPasses(project, runtime))
+    test('the library', () => libraryWorks(project))
+    test('a node and clients with each codec', async () => {
+      await codecsWork(project, true, await required(installKcat()))
+    })
+    test('a log dir has one user', () => locksWork(project))
+    test('patterns of transactional ids, and the console', () => extrasWork(project))
+    test('a secured node', () => securityWorks(project))
+  })
 }
 
 /** In this project the command `node` starts the runtime, so that the checks for Node need no change. */
 async function install(runtime: Runtime): Promise<Project> {
-  const project = await Project.install(await pack(), process.env['PATH'] ?? '')
+  const project = await Project.install(await pack(), await pathWithNode(process.versions.node))
   writeSmokeProject(project.folder)
   await project.add(await pack(), ...smokePackages('linux'), `${runtime.from}@${runtime.version}`)
   const bin = temporaryFolder('runtime')
@@ -62,7 +67,10 @@ function programOf({ folder }: Project, { from, program }: Runtime): string {
 
 async function smokeTestPasses(project: Project, runtime: Runtime): Promise<void> {
   const program = programOf(project, runtime)
-  await runOk(program, smokeArguments(program), { cwd: project.folder, timeoutMs: 170_000 })
+  await runOk(program, smokeArguments(program), {
+    cwd: project.folder,
+    timeoutMs: SMOKE_TIMEOUT_MS,
+  })
 }
 
 const EXTRAS = `
@@ -72,8 +80,8 @@ import * as protocol from 'highwater/protocol'
 import { startCluster } from 'highwater/testing'
 import { Kafka, logLevel } from 'kafkajs'
 
-const kafka = await startCluster({ brokers: 1, http: true })
-const client = new Kafka({ brokers: kafka.addresses, logLevel: logLevel.NOTHING })
+const kafka = await startCluster({ brokers: 1, http: true, timeoutMs: 60_000 })
+const client = new Kafka({ brokers: kafka.addresses, logLevel: logLevel.NOTHING, connectionTimeout: 30_000 })
 const producer = client.producer({ transactionalId: 'a'.repeat(100) })
 await producer.connect()
 await (await producer.transaction()).abort()
@@ -105,7 +113,7 @@ async function extrasWork(project: Project): Promise<void> {
   project.write('extras.mjs', EXTRAS)
   // A warning of kafkajs follows.
   const output = await project.test(['extras.mjs'])
-  expect('the answers', output.startsWith('0 1\n0 0\n0 1\n128 0\n200\n200\n'), output)
+  expect(output).toMatch(/^0 1\n0 0\n0 1\n128 0\n200\n200\n/)
 }
 
 /** A node admits a password and a certificate, but not the same name from another CA. */
@@ -132,7 +140,7 @@ async function securityWorks(project: Project): Promise<void> {
     succeeded(await login('admin'))
     succeeded(await login('clients/admin'))
     const refused = await login('stranger')
-    expect('the stranger is refused', refused.code === 1, refused)
+    expect(refused, 'the stranger is refused').toMatchObject({ code: 1 })
     await node.waitForOutput(/does not pass the trust store/, START_TIMEOUT_MS)
   } finally {
     await node.stop()

@@ -1,20 +1,16 @@
 /** `highwater/testing` from the tarball: the README's example under each test runner, the example suites, and the types. */
-import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { beforeAll, expect, test } from 'vitest'
 
-import manifest from '../../package.json' with { type: 'json' }
-import { expect } from '../clients/records.ts'
-import { installNode, NODES, userPath } from '../harness/nodes.ts'
+import { pathWithNode } from '../harness/nodes.ts'
 import { projectRoot, runOk } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
-import { checkClusterJobs } from './cluster-jobs.ts'
 import { buildConfluent, CONFLUENT } from './confluent.ts'
+import { projectWithRunners, VERSIONS } from './installed.ts'
 import type { Project } from './project.ts'
 
 /** Vitest and @platformatic/kafka need later releases than the oldest that Highwater supports. */
-const LONG_FORM_NODES = ['22.24.0', '24.21.0']
-const JEST_VERSION = '30.5.2'
-const SINON_VERSION = '22.1.0'
+const NODES_FOR_ALL_CLIENTS = new Set([process.versions.node, '22.24.0', '24.21.0'])
 
 interface Runner {
   readonly module: string
@@ -67,62 +63,52 @@ const CLIENTS: Readonly<Record<string, (example: string) => string>> = {
       ),
 }
 
-/** The short form, for CI, tries all runners only with kafkajs and on one Node. */
-export async function checkTesting(
-  suite: Suite,
-  installed: Project,
-  isLong: boolean,
-): Promise<void> {
-  const project = installed.on(userPath(dirname(process.execPath)))
-  const check = (what: string, body: () => Promise<void>): Promise<boolean> =>
-    suite.check(`highwater/testing: ${what}`, body, 300_000)
-  const names = ['kafkajs', 'vitest', '@types/node', '@platformatic/kafka'] as const
-  await project.add(
-    `jest@${JEST_VERSION}`,
-    `sinon@${SINON_VERSION}`,
-    ...names.map((name) => `${name}@${manifest.devDependencies[name]}`),
-  )
+let installed: Project
 
-  await check('the types for import and require', () => typesWork(project))
-  await check("jest's fake timers, and the web console", () =>
-    passes(project, JEST_REQUIRE, EXTRAS),
-  )
-  await checkClusterJobs(check, project)
-  await check('the example suites', () => examplesPass(project))
-  for (const version of Object.values(NODES)) {
-    const on = project.on(userPath(await installNode(version)))
-    await check(`Node ${version}, node:test, kafkajs`, () => passes(on, NODE_TEST, readmeExample()))
-  }
-  if (isLong) await linkConfluent(project)
-  for (const version of isLong ? LONG_FORM_NODES : [process.versions.node]) {
-    const on = isLong ? project.on(userPath(await installNode(version))) : project
-    for (const [client, adapt] of Object.entries(CLIENTS).slice(0, isLong ? Infinity : 1)) {
-      for (const [name, runner] of Object.entries(RUNNERS)) {
-        await check(`Node ${version}, ${name}, ${client}`, () =>
-          passes(on, runner, adapt(readmeExample())),
-        )
-      }
+beforeAll(async () => {
+  installed = await projectWithRunners()
+})
+
+test('highwater/testing: the types for import and require', () => typesWork(installed))
+
+test("highwater/testing: jest's fake timers, and the web console", async () => {
+  await passes(installed, JEST_REQUIRE, EXTRAS)
+})
+
+test('highwater/testing: the example suites', () => examplesPass(installed))
+
+for (const { version, tags } of VERSIONS) {
+  test(`highwater/testing: Node ${version}, node:test, kafkajs`, { tags }, async () => {
+    await passes(installed.on(await pathWithNode(version)), NODE_TEST, readmeExample())
+  })
+}
+
+for (const version of NODES_FOR_ALL_CLIENTS) {
+  for (const [client, adapt] of Object.entries(CLIENTS)) {
+    const tags = version === process.versions.node && client === 'kafkajs' ? [] : ['long']
+    for (const [name, runner] of Object.entries(RUNNERS)) {
+      test(`highwater/testing: Node ${version}, ${name}, ${client}`, { tags }, async () => {
+        if (client === CONFLUENT) await linkConfluent(installed, version)
+        await passes(installed.on(await pathWithNode(version)), runner, adapt(readmeExample()))
+      })
     }
   }
 }
 
-async function linkConfluent(project: Project): Promise<void> {
-  let built = ''
-  for (const version of LONG_FORM_NODES) built = await buildConfluent(version)
+/** The addons for all versions of Node lie in one package. */
+async function linkConfluent(project: Project, version: string): Promise<void> {
+  const built = await buildConfluent(version)
   const link = join(project.folder, 'node_modules', CONFLUENT)
-  mkdirSync(dirname(link))
-  symlinkSync(built, link)
+  mkdirSync(dirname(link), { recursive: true })
+  if (!existsSync(link)) symlinkSync(built, link)
 }
 
 function readmeExample(): string {
   const read = (name: string): string => readFileSync(join(projectRoot, name), 'utf8')
   const example = /```js\n([^`]*startCluster[^`]*)```/.exec(read('README.md'))?.[1] ?? 'none'
-  expect(
-    'docs/guides/testing.md has the same example',
-    read('docs/guides/testing.md').includes(example),
-    example,
-  )
-  return example
+  expect(read('docs/guides/testing.md'), 'the guide has the same example').toContain(example)
+  // test/docs runs it with the default limit for waits, which is short for a busy machine.
+  return example.replace('startCluster({', '$& timeoutMs: 60_000,')
 }
 
 async function passes(project: Project, runner: Runner, example: string): Promise<void> {
@@ -138,7 +124,7 @@ async function passes(project: Project, runner: Runner, example: string): Promis
   const file = `orders.test.${extension}`
   project.write(file, extension === 'cjs' ? cjs : esm)
   const output = await project.test([...flags, ...args, file])
-  expect('one test passed', /^# pass 1$|Tests:? +1 passed/m.test(output), output)
+  expect(output).toMatch(/^# pass 1$|Tests:? +1 passed/m)
 }
 
 async function examplesPass(project: Project): Promise<void> {
@@ -149,10 +135,10 @@ async function examplesPass(project: Project): Promise<void> {
     cpSync(from, join(project.folder, fileOf(name)))
   }
   const output = await project.test([...TAP, ...[...suites, 'simulation'].map(fileOf)])
-  expect('six tests passed', /^# pass 6$/m.test(output), output)
+  expect(output).toMatch(/^# pass 6$/m)
   // Skipped tests connect to nothing, so the value need not be an address.
   const skipped = await project.test([...TAP, fileOf('outbox')], 'not an address')
-  expect('they are skipped on an existing Kafka', /^# skipped 2$/m.test(skipped), skipped)
+  expect(skipped, 'they are skipped on an existing Kafka').toMatch(/^# skipped 2$/m)
 }
 
 /** Both depend on how the bundle is split: the timers are saved at import, and the console finds its files by a relative path. */

@@ -2,27 +2,26 @@
  * The package on an emulated Cortex-A72, the processor of a Raspberry Pi 4. It is ARMv8.0, so it
  * lacks the atomic instructions of ARMv8.1. An addon that was built with them ends the process while
  * it loads, and JavaScript cannot catch that. So every new version of an addon must pass here.
+ *
+ * @module-tag long
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import kafkajs from 'kafkajs'
+import { beforeAll, expect, test } from 'vitest'
 
 import { codecs } from '../clients/context.ts'
-import { installFromDebian, installOrReport, type Installed } from '../harness/install.ts'
-import { expectEqual } from '../clients/records.ts'
-import { installNode, NODES, userPath } from '../harness/nodes.ts'
+import { installKcat } from '../clients/install.ts'
+import { installFromDebian, required, type Installed } from '../harness/install.ts'
+import { installNode, NODES, pathWithNode, userPath } from '../harness/nodes.ts'
 import { runOk, temporaryFolder } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
 import { InstalledNode } from './checks.ts'
 import { pack, Project } from './project.ts'
 
 const QEMU = 'qemu-aarch64'
 /** Where Debian's cross packages put the libraries of arm64. */
 const LIBRARIES = '/usr/aarch64-linux-gnu'
-
-const CODECS = 'ARMv8.0: a node reads and writes each codec'
-const ADDONS = 'ARMv8.0: the addons for checksums and locks'
 
 /** The position of the byte whose lowest three bits name the codec of a batch. */
 const CODEC_POSITION = 22
@@ -37,62 +36,59 @@ const LOG = `
   console.log(process.arch, require('@node-rs/crc32').crc32c('123456789').toString(16))
 `
 
-export async function checkArm(suite: Suite, kcat: readonly string[] | undefined): Promise<void> {
-  if (!suite.wants(CODECS) && !suite.wants(ADDONS)) return
-  if ((await installOrReport(suite, 'ARMv8.0', installQemu)) === undefined) return
-  const path = userPath(await installNode(NODES.oldest))
-  const project = await Project.install(await pack(), path, '--cpu=arm64')
-  if (kcat === undefined) suite.skip(CODECS, 'no kcat here')
-  else await suite.check(CODECS, () => nodeConvertsCodecs(project, kcat))
-  await suite.check(ADDONS, () => logOpens(project))
-}
+let project: Project
 
-/**
- * kcat sends each codec to a topic of each `compression.type`, so the node must decompress and
- * compress them all. Only the node is emulated, because each start in the emulator takes seconds.
- */
-async function nodeConvertsCodecs(
-  project: Project,
-  [kcat = '', ...flags]: readonly string[],
-): Promise<void> {
+beforeAll(async () => {
+  await required(installQemu())
+  project = await Project.install(await pack(), await pathWithNode(NODES.oldest), '--cpu=arm64')
+})
+
+// kcat sends each codec to a topic of each `compression.type`, so the node must decompress and
+// compress them all. Only the node is emulated, because each start in the emulator takes seconds.
+test('ARMv8.0: a node reads and writes each codec', async () => {
+  const [kcat = '', ...flags] = await required(installKcat())
   const node = await InstalledNode.start(project.on(await emulated(NODES.oldest24)), 'data')
   try {
     await createTopics(node.bootstrap)
     const values = codecs.map((codec) => `${codec} ${FILLER}\n`)
     for (const [id, topic] of codecs.entries()) {
-      const args = [...flags, '-b', node.bootstrap, '-t', topic]
+      const args = [...flags, '-b', node.bootstrap, '-t', topic, '-m', '120']
       for (const [index, codec] of codecs.entries()) {
         await runOk(kcat, [...args, '-P', '-z', codec], { stdin: values[index] ?? '' })
       }
       const { stdout } = await runOk(kcat, [...args, '-C', '-e', '-X', 'check.crcs=true'])
-      expectEqual(`the records of ${topic}`, stdout, values.join(''))
+      expect(stdout, `the records of ${topic}`).toBe(values.join(''))
       const segment = join(project.folder, 'data', `${topic}-0`, `${'0'.repeat(20)}.log`)
-      expectEqual(`the codec of ${topic}`, readFileSync(segment).readUInt8(CODEC_POSITION) & 7, id)
+      expect(readFileSync(segment).readUInt8(CODEC_POSITION) & 7, `the codec of ${topic}`).toBe(id)
     }
   } finally {
     await node.stop()
   }
-}
+})
+
+// Only Node 20 locks a directory with an addon.
+test('ARMv8.0: the addons for checksums and locks', async () => {
+  const old = project.on(await emulated(NODES.oldest))
+  const printed = await old.node('--eval', `(async () => {${LOG}})()`)
+  expect(printed, 'the check value of CRC-32C').toBe('arm64 e3069283\n')
+})
 
 async function createTopics(bootstrap: string): Promise<void> {
-  const slow = { connectionTimeout: 30_000, logLevel: kafkajs.logLevel.NOTHING }
+  const slow = {
+    connectionTimeout: 120_000,
+    requestTimeout: 120_000,
+    logLevel: kafkajs.logLevel.NOTHING,
+  }
   const admin = new kafkajs.Kafka({ brokers: [bootstrap], ...slow }).admin()
   const topics = codecs.map((codec) => ({
     topic: codec,
     configEntries: [{ name: 'compression.type', value: codec === 'none' ? 'uncompressed' : codec }],
   }))
   try {
-    await admin.createTopics({ topics, timeout: 30_000 })
+    await admin.createTopics({ topics, timeout: 120_000 })
   } finally {
     await admin.disconnect()
   }
-}
-
-/** Only Node 20 locks a directory with an addon. */
-async function logOpens(project: Project): Promise<void> {
-  const old = project.on(await emulated(NODES.oldest))
-  const printed = await old.node('--eval', `(async () => {${LOG}})()`)
-  expectEqual('the check value of CRC-32C', printed, 'arm64 e3069283\n')
 }
 
 function installQemu(): Promise<Installed> {

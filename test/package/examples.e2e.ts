@@ -3,12 +3,14 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/index.ts'
+import { byDepth, firstSeed } from '../harness/depth.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 
 const SUBJECTS = ['kv', 'pages', 'cache-always', 'cache-everysec', 'cache-no', 'outbox']
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
-const KILLS = 3
-const SEEDS = 15
+const KILLS = byDepth(2, 2, 6)
+const SEEDS = byDepth(8, 8, 30)
+const OUTPUT_TIMEOUT_MS = 120_000
 /** How long a process lives after it has said what it found. */
 const LIFE_MS_MAX = 250
 
@@ -26,7 +28,7 @@ describe('kill -9', () => {
   it.each(SUBJECTS)('%s loses nothing that it acknowledged', async (name) => {
     const path = join(temporaryFolder(`crash-${name}`), 'data')
     mkdirSync(path)
-    const prng = new Prng(SUBJECTS.indexOf(name))
+    const prng = new Prng(firstSeed + SUBJECTS.indexOf(name))
     let acknowledged = 0
     for (let round = 0; round <= KILLS; round++) {
       const child = new Child(process.execPath, [
@@ -37,7 +39,9 @@ describe('kill -9', () => {
         path,
         String(acknowledged),
       ])
-      await child.waitForOutput(/^found \d+\n/, 20_000)
+      await child.waitForOutput(/^found \d+\n/, OUTPUT_TIMEOUT_MS)
+      // On a slow machine, all lives could end before their first acknowledgement.
+      if (round % 2 === 0) await child.waitForOutput(/^done \d+\n/m, OUTPUT_TIMEOUT_MS)
       await new Promise((resolve) => setTimeout(resolve, prng.int(1, LIFE_MS_MAX)))
       if (!child.running) throw new Error(child.lastWords())
       child.kill('SIGKILL')
@@ -51,8 +55,8 @@ describe('kill -9', () => {
 
 describe('power cuts', () => {
   it.each(SUBJECTS)('%s keeps what it promised', async (name) => {
-    const args = [sources, crash, 'power', name, String(SEEDS)]
-    const { stdout } = await runOk(process.execPath, args, { timeoutMs: 55_000 })
+    const args = [sources, crash, 'power', name, String(SEEDS), String(firstSeed)]
+    const { stdout } = await runOk(process.execPath, args)
     expect(stdout).toContain('nothing promised was lost')
   })
 })

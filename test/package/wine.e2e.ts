@@ -1,22 +1,22 @@
 /**
  * The smoke test with Node for Windows, under wine. That finds mistakes with paths, programs and Ctrl-C.
  * It says nothing about Windows' file systems: docs/start/platforms.md.
+ *
+ * @module-tag long
  */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expect, test } from 'vitest'
 
-import { installFromDebian, installOrReport, type Installed } from '../harness/install.ts'
+import { INSTALL_TIMEOUT_MS, installFromDebian, required } from '../harness/install.ts'
 import { installNodeForWindows } from '../harness/nodes.ts'
 import { hasProgram, onEnd, run, runOk, temporaryFolder } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
-import { smokePackages, writeSmokeProject } from '../smoke/prepare.ts'
+import { SMOKE_TIMEOUT_MS, smokePackages, writeSmokeProject } from '../smoke/prepare.ts'
 import { pack } from './project.ts'
 
 /** Node 24 crashes at its start under wine 8. */
 const NODE = '22.22.0'
-const CHECK = `Node ${NODE} for Windows, under wine: the smoke test`
-const TIMEOUT_MS = 420_000
 
 /** Addons in Rust import this function, and wine 8 lacks its library. The older one does the same. */
 const RANDOM_LIBRARY = `LIBRARY bcryptprimitives.dll
@@ -27,18 +27,9 @@ ProcessPrng = advapi32.SystemFunction036
 /** Under wine 8 a socket with keep-alive cannot connect, and kafkajs asks for it. */
 const NO_KEEP_ALIVE = `require('node:net').Socket.prototype.setKeepAlive = function () { return this }`
 
-export async function checkWine(suite: Suite): Promise<void> {
-  if (!suite.wants(CHECK)) return
-  if ((await installOrReport(suite, 'wine', installWine)) === undefined) return
+test(`Node ${NODE} for Windows, under wine: the smoke test`, async () => {
+  await required(installFromDebian('wine', ['wine', 'wine64', 'binutils'], await hasProgram('ld')))
   const tarball = await pack()
-  await suite.check(CHECK, () => smokeTestPasses(suite, tarball), TIMEOUT_MS)
-}
-
-async function installWine(): Promise<Installed> {
-  return installFromDebian('wine', ['wine', 'wine64', 'binutils'], await hasProgram('ld'))
-}
-
-async function smokeTestPasses(suite: Suite, tarball: string): Promise<void> {
   const [project, prefix] = [temporaryFolder('windows'), temporaryFolder('wine')]
   const env = {
     WINEPREFIX: prefix,
@@ -64,11 +55,8 @@ async function smokeTestPasses(suite: Suite, tarball: string): Promise<void> {
   // Under wine, Node cannot use a pipe of Linux as a standard stream.
   const wine = async (...args: readonly string[]): Promise<void> => {
     const line = ['-c', 'exec wine "$@" </dev/null >"$0" 2>&1', log, ...args]
-    const { code } = await run('sh', line, { cwd: project, env, timeoutMs: TIMEOUT_MS })
-    for (const text of readFileSync(log, 'utf8').split('\n')) {
-      if (code !== 0 || text.startsWith('ok')) suite.note(text)
-    }
-    if (code !== 0) throw new Error(`run wine ${args.join(' ')}: exit ${code}`)
+    const { code } = await run('sh', line, { cwd: project, env, timeoutMs: SMOKE_TIMEOUT_MS })
+    expect(code, `wine ${args.join(' ')}:\n${readFileSync(log, 'utf8')}`).toBe(0)
   }
   try {
     const [node] = await Promise.all([
@@ -82,14 +70,14 @@ async function smokeTestPasses(suite: Suite, tarball: string): Promise<void> {
     endWine()
     forget()
   }
-}
+})
 
 async function installForWindows(project: string, tarball: string): Promise<void> {
   writeSmokeProject(project)
   writeFileSync(join(project, 'no-keep-alive.cjs'), NO_KEEP_ALIVE)
   const flags = ['--os=win32', '--cpu=x64', '--ignore-scripts', '--prefer-offline', '--no-audit']
   const args = ['install', ...flags, tarball, ...smokePackages('win32')]
-  await runOk('npm', args, { cwd: project, timeoutMs: TIMEOUT_MS })
+  await runOk('npm', args, { cwd: project, timeoutMs: INSTALL_TIMEOUT_MS })
 }
 
 async function addRandomLibrary(cwd: string): Promise<void> {

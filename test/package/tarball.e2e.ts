@@ -4,19 +4,17 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
-import { pack } from './project.ts'
+import { START_TIMEOUT_MS } from './checks.ts'
+import { bareProject } from './installed.ts'
 
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
-const MINUTES = 60_000
 
 let project = ''
 
 beforeAll(async () => {
-  project = temporaryFolder('project')
-  write('package.json', JSON.stringify({ name: 'empty', private: true }))
-  const args = ['install', '--no-audit', '--no-fund', '--ignore-scripts', await pack()]
-  await runOk('npm', args, { cwd: project, timeoutMs: 3 * MINUTES })
-}, 6 * MINUTES)
+  project = (await bareProject()).folder
+  write('program.mjs', `import { openLog, LogError } from 'highwater/log'\n${PROGRAM}`)
+})
 
 function write(name: string, text: string): void {
   writeFileSync(join(project, name), text)
@@ -49,7 +47,6 @@ main()
 
 describe('highwater/log', () => {
   it('works from an ES module and from CommonJS, on the same files', async () => {
-    write('program.mjs', `import { openLog, LogError } from 'highwater/log'\n${PROGRAM}`)
     write('program.cjs', `const { openLog, LogError } = require('highwater/log')\n${PROGRAM}`)
     expect(await node('program.mjs', 'shared')).toBe('0 hello\ntrue INVALID 0\n')
     expect(await node('program.cjs', 'shared')).toBe('0 hello\n1 hello\ntrue INVALID 1\n')
@@ -243,7 +240,7 @@ describe('a node', () => {
     const settings = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listener=', 'log.dirs=killed']
     const child = startNode(settings, { NODE_COMPILE_CACHE: cache })
     try {
-      await child.waitForOutput(/is ready/, MINUTES)
+      await child.waitForOutput(/is ready/, START_TIMEOUT_MS)
       await expect.poll(() => readdirSync(cache, { recursive: true }).length).toBeGreaterThan(20)
     } finally {
       child.kill('SIGKILL')
@@ -259,7 +256,7 @@ describe('the backup', () => {
     const settings = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listener=', 'log.dirs=backed-up']
     const child = startNode([...settings, url])
     try {
-      await expect.poll(() => child.stderr, { timeout: MINUTES }).toContain('The backup works')
+      await child.waitForOutput(/The backup works/, START_TIMEOUT_MS)
     } finally {
       await child.stop()
     }
@@ -272,7 +269,7 @@ describe('the web console', () => {
     const settings = [`listeners=PLAINTEXT://127.0.0.1:${kafka}`, `http.listener=127.0.0.1:${http}`]
     const child = startNode(settings)
     try {
-      await child.waitForOutput(/^Console: /m, MINUTES)
+      await child.waitForOutput(/^Console: /m, START_TIMEOUT_MS)
       const origin = `http://127.0.0.1:${http}`
       const script = /src="(.*?)"/.exec(await (await fetch(origin)).text())?.[1]
       expect(await (await fetch(`${origin}/${script}`)).text()).toContain('The walk of a record')

@@ -1,0 +1,60 @@
+/** A checkout on other versions of Node: each test runs some of our other tests there, in a vitest of its own. */
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+
+import { byDepth, type Depth } from '../harness/depth.ts'
+import { NODES, pathWithNode } from '../harness/nodes.ts'
+import { projectRoot, run } from '../harness/processes.ts'
+
+/** They use the parts of Node that differ between its versions. */
+const NEAR_NODE = ['src/io/', 'src/records/compression/']
+/** Their simulated faults judge our own logic, not Node's. The clients' tests run their code. */
+const SIMULATED_ROOMS = ['log', 'node', 'quorum', 'replication']
+const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
+  .filter((room) => room !== 'io' && !SIMULATED_ROOMS.includes(room))
+  .map((room) => `src/${room}/`)
+
+const KCAT = 'test/clients/kcat.e2e.ts'
+const KAFKAJS = 'test/clients/kafkajs/kafkajs.e2e.ts'
+const PLATFORMATIC = 'test/clients/platformatic/platformatic.e2e.ts'
+
+const CLIENTS_DEPTH = byDepth<Depth>('ci', 'ci', 'long')
+/** The test's own timeout comes first. */
+const RUN_TIMEOUT_MS = 3_600_000
+
+for (const version of [NODES.oldestForSources, NODES.newest]) {
+  describe(`the sources on Node ${version}`, () => {
+    const isOldest = version === NODES.oldestForSources
+
+    test('the unit tests of io and compression', () => pass(version, 'quick', NEAR_NODE))
+
+    test('the unit tests of other rooms', { tags: 'long' }, () =>
+      pass(version, 'quick', OTHER_ROOMS),
+    )
+
+    test('kcat', { tags: isOldest ? [] : ['long'] }, () => pass(version, CLIENTS_DEPTH, [KCAT]))
+
+    test('kafkajs', { tags: 'long' }, () => pass(version, CLIENTS_DEPTH, [KAFKAJS]))
+
+    // It needs Node 22.22.
+    if (isOldest) return
+    test('@platformatic/kafka', { tags: 'long' }, () =>
+      pass(version, CLIENTS_DEPTH, [PLATFORMATIC]),
+    )
+  })
+}
+
+/** Fails unless the tests under `paths` pass, and at least one has run. */
+async function pass(version: string, depth: Depth, paths: readonly string[]): Promise<void> {
+  // Vitest ignores a path that matches nothing, as long as another one does.
+  expect(paths.filter((path) => !existsSync(join(projectRoot, path)))).toEqual([])
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', '--no-cache']
+  const PATH = await pathWithNode(version)
+  const { code, stdout, stderr } = await run('node', [...vitest, ...paths], {
+    env: { PATH, NO_COLOR: '1', TEST_DEPTH: depth, TEST_FROM_SOURCES: '1' },
+    timeoutMs: RUN_TIMEOUT_MS,
+  })
+  expect(code, `${stdout.slice(-3000)}\n${stderr.slice(-12_000)}`).toBe(0)
+  expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed, \d+ skipped$/m)
+}
