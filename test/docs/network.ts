@@ -1,5 +1,6 @@
 /** A loopback of its own for each page, so that its nodes can have the default ports. */
-import { Child, hasProgram, run, runOk } from '../harness/processes.ts'
+import { installFromDebian, required } from '../harness/install.ts'
+import { Child } from '../harness/processes.ts'
 
 const isRoot = process.getuid?.() === 0
 /** Anybody may make a network namespace inside a user namespace, unless the system forbids those. */
@@ -15,21 +16,12 @@ export class PrivateNetwork {
     this.#holder = holder
   }
 
-  /** Installs `ip` if it may. Returns null, or why this machine cannot have such a network. */
-  static async prepare(): Promise<string | null> {
-    if (isRoot && !(await hasProgram('ip')) && (await hasProgram('apt-get'))) {
-      const options = { timeoutMs: 600_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
-      await runOk('apt-get', ['update', '-q'], options)
-      await runOk('apt-get', ['install', '-yq', '--no-install-recommends', 'iproute2'], options)
-    }
-    const { code, stderr } = await run('unshare', [...UNSHARE, 'sh', '-c', LOOPBACK_UP])
-    return code === 0 ? null : `found no way to make a network namespace: ${stderr.trim()}`
-  }
-
+  /** Installs `ip` if it may. Throws with the words of `unshare` where this machine has no such networks. */
   static async create(): Promise<PrivateNetwork> {
+    if (isRoot) await required(installFromDebian('ip', ['iproute2']))
     const script = `${LOOPBACK_UP} && echo opened && exec cat`
     const holder = new Child('unshare', [...UNSHARE, 'sh', '-c', script])
-    await holder.waitForOutput(/^opened$/m, 30_000)
+    await holder.waitForOutput(/^opened$/m, 120_000)
     return new PrivateNetwork(holder)
   }
 

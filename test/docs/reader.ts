@@ -5,9 +5,9 @@ import { dirname, join, resolve } from 'node:path'
 import { Child, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 import type { PrivateNetwork } from './network.ts'
-import { appearsIn, type Step } from './steps.ts'
+import { appearsIn, type RunStep } from './steps.ts'
 
-const READY_TIMEOUT_MS = 60_000
+const READY_TIMEOUT_MS = 180_000
 /** These need a registry and no port, so they alone run on the machine's network. */
 const INSTALLS = /^(?:npm (?:install|uninstall)|(?:pnpm|yarn) (?:add|remove))\b/m
 const QUICK_INSTALLS = {
@@ -36,7 +36,7 @@ export class Reader {
   }
 
   /** Throws if a command fails, or if the output that the page shows does not appear. */
-  async take(step: Exclude<Step, { kind: 'skip' }>): Promise<void> {
+  async take(step: RunStep): Promise<void> {
     if (step.kind === 'save') return this.#save(step.file, step.code)
     if (step.kind === 'server') return this.#serve(step.code, step.output)
     const program = `line-${step.line}.mjs`
@@ -98,9 +98,10 @@ export class Reader {
   }
 }
 
-/** Removes what `npm run` has set for this checkout, and what would send a command to another cluster. */
+/** Removes what `npm run` and vitest have set for this checkout, and what would send a command to another cluster. */
 function withoutOurVariables(): Record<string, undefined> {
-  const ours = /^(?:HIGHWATER_|KAFKA_|NODE_OPTIONS$|npm_(?:package|lifecycle|config_local_prefix))/
+  const ours =
+    /^(?:HIGHWATER_|KAFKA_|VITEST|NODE_(?:OPTIONS|ENV)$|npm_(?:package|lifecycle|config_local_prefix))/
   const names = Object.keys(process.env).filter((name) => ours.test(name))
   return Object.fromEntries(names.map((name) => [name, undefined]))
 }

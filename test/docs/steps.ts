@@ -6,6 +6,8 @@ export type Step = { readonly line: number; readonly code: string } & (
   | { readonly kind: 'skip'; readonly reason: string }
 )
 
+export type RunStep = Exclude<Step, { kind: 'skip' }>
+
 interface Block {
   readonly line: number
   readonly language: string

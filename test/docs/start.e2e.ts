@@ -1,0 +1,19 @@
+/** The README and `docs/start/`. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'vitest'
+
+import { runOk } from '../harness/processes.ts'
+import { freshClone, testPages } from './follow.ts'
+import { PARTS, stepsOfPage } from './pages.ts'
+
+testPages(PARTS.start)
+
+// The README offers this way to run its examples, where nothing is built or installed.
+for (const { file, code } of stepsOfPage('README.md').filter((step) => step.kind === 'save')) {
+  test(`README.md: npm run example ${file}`, async () => {
+    const { folder } = await freshClone()
+    writeFileSync(join(folder, file), code)
+    await runOk('npm', ['run', 'example', file], { cwd: folder })
+  })
+}
