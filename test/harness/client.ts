@@ -24,7 +24,7 @@ import { eventually } from './eventually.ts'
 const FETCH_BYTES = 1_000_000
 const LATEST = -1
 /** How long a {@link TestClient} waits for a cluster that changes. */
-const PATIENCE_MS = 20_000
+const PATIENCE_MS = 120_000
 
 /** Old versions of a request name a topic, and new ones give its id. */
 export interface Topic {

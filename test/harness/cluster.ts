@@ -8,7 +8,8 @@ import { MAIN } from './command.ts'
 import type { Settings } from './broker.ts'
 import { Child, freePorts, temporaryFolder } from './processes.ts'
 
-const START_TIMEOUT_MS = 120_000
+/** It only ends a start or a stop that hangs. */
+const TIMEOUT_MS = 120_000
 
 /** One node of the cluster; it keeps its ports and its data over restarts. */
 export class ClusterNode {
@@ -64,7 +65,7 @@ export class ClusterNode {
 
   /** Waits until it serves clients. */
   async ready(): Promise<void> {
-    await this.child.waitForOutput(/^Highwater is ready/m, START_TIMEOUT_MS)
+    await this.child.waitForOutput(/^Highwater is ready/m, TIMEOUT_MS)
   }
 
   /** kill -9, and waits until the process is gone. */
@@ -75,7 +76,7 @@ export class ClusterNode {
 
   /** Stops it by SIGTERM; it must end by itself with exit code 0. */
   async stop(): Promise<void> {
-    const ended = await this.child.stop()
+    const ended = await this.child.stop(TIMEOUT_MS)
     if (ended.code === 0) return
     throw new Error(
       `stop node ${this.id}: wanted exit code 0, found ${ended.code} (${ended.signal}); ${this.child.lastWords()}`,
