@@ -3,9 +3,13 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
-import { Child, freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
+import { once } from '../harness/once.ts'
+import { Child, freePortRange, temporaryFolder } from '../harness/processes.ts'
 import type { ChildOptions, Finished } from '../harness/processes.ts'
+import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const MAY_LOSE = ['may lose', 'may lose', 'may lose']
 const NOTHING = { records: 0, atWorst: 0 }
@@ -14,7 +18,8 @@ const VICTIM = 3
 
 const SECRET = 'ssl.key.password=not-for-the-screen'
 
-let home = ''
+const home = temporaryFolder('cluster-cli')
+const data = join(home, 'data')
 let bootstrap = ''
 let http = ''
 let cluster: Child
@@ -27,11 +32,11 @@ function options(more: ChildOptions = {}): ChildOptions {
     XDG_CONFIG_HOME: home,
     NODE_OPTIONS: undefined,
   }
-  return { timeoutMs: 30_000, cwd: home, env, ...more }
+  return { env, ...more }
 }
 
 function hw(args: readonly string[], more: ChildOptions = {}): Promise<Finished> {
-  return run(process.execPath, [MAIN, ...args], options(more))
+  return highwater(args, options(more))
 }
 
 /** Runs a command that must succeed; returns what it printed. */
@@ -45,31 +50,20 @@ async function json(args: readonly string[]): Promise<unknown> {
   return JSON.parse(await ok([...args, '--format', 'json'])) as unknown
 }
 
-/** The first of `count` ports in a row that are free now. */
-async function freePortRow(count: number): Promise<number> {
-  for (;;) {
-    const [first] = (await freePorts(1)) as [number]
-    const row = Array.from({ length: count }, (_, index) => first + index)
-    const free = await Promise.all(row.map(isFree))
-    if (free.every(Boolean)) return first
-  }
+/** Creates a topic, and waits until every broker knows it: the next command may ask any of them. */
+async function createTopic(name: string, ...flags: readonly string[]): Promise<void> {
+  await ok(['topic', 'create', name, ...flags])
+  for (const address of bootstrap.split(','))
+    await expect.poll(() => ok(['topic', 'describe', name, '-b', address])).toContain(name)
 }
 
-function isFree(port: number): Promise<boolean> {
-  const server = createServer()
-  return new Promise((resolve) => {
-    server.once('error', () => resolve(false))
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)))
-  })
-}
-
-/** Processes that have all of `words` in their command line, and this cluster's data directory. */
+/** Processes that have all of `words` in their command line. */
 function processesWith(...words: readonly string[]): number[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   return pids.map(Number).filter((pid) => {
     try {
       const line = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').join(' ')
-      return [join(home, 'data'), ...words].every((word) => line.includes(word))
+      return words.every((word) => line.includes(word))
     } catch {
       return false // It has ended meanwhile.
     }
@@ -78,34 +72,26 @@ function processesWith(...words: readonly string[]): number[] {
 
 describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => {
   beforeAll(async () => {
-    home = temporaryFolder('cluster-cli')
-    const first = await freePortRow(9)
+    const first = await freePortRange(9)
     bootstrap = [0, 1, 2].map((index) => `127.0.0.1:${first + index}`).join(',')
     http = [3, 4, 5].map((index) => `127.0.0.1:${first + index}`).join(',')
     const ports = { '--kafka-port': 0, '--http-port': 3, '--controller-port': 6 }
     const portArgs = Object.entries(ports).flatMap(([key, by]) => [key, String(first + by)])
-    const args = [
-      'start',
-      '--nodes',
-      '3',
-      '--data',
-      join(home, 'data'),
-      ...portArgs,
-      '--set',
-      SECRET,
-    ]
+    const settings = [SECRET, ...Object.entries(longTimeouts).map((pair) => pair.join('='))]
+    const setArgs = settings.flatMap((setting) => ['--set', setting])
+    const args = ['start', '--nodes', '3', '--data', data, ...portArgs, ...setArgs]
     cluster = new Child(process.execPath, [MAIN, ...args], options())
-    await cluster.waitForOutput(/^Highwater is ready: bootstrap\.servers=/m, 45_000)
+    await cluster.waitForOutput(/^Highwater is ready: bootstrap\.servers=/m, WAIT_MS)
   })
 
   afterAll(async () => {
-    await cluster.stop()
+    await cluster.stop(WAIT_MS)
   })
 
   it('says where it is, and is healthy with three brokers in three racks', async () => {
     expect(cluster.stdout).toMatch(/^Starting node 1: Kafka port \d+, HTTP port \d+, process \d+\n/)
     await expect.poll(() => cluster.stdout).toContain(`bootstrap.servers=${bootstrap}\n`)
-    expect(await json(['cluster', 'health', '--nodes', '3', '--wait', '20s'])).toMatchObject({
+    expect(await json(['cluster', 'health', '--nodes', '3', '--wait', '5m'])).toMatchObject({
       isHealthy: true,
       nodes: 3,
       fenced: [],
@@ -113,9 +99,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     const brokers = [1, 2, 3].map((id) => ({ id, rack: `rack-${id}`, isFenced: false }))
     expect(await json(['broker', 'list'])).toMatchObject({ brokers })
     expect(await json(['broker', 'describe', '2', '--replicas'])).toMatchObject({
-      brokers: [
-        { id: 2, leads: 0, logDirs: [{ path: join(home, 'data', 'node-2'), error: null }] },
-      ],
+      brokers: [{ id: 2, leads: 0, logDirs: [{ path: join(data, 'node-2'), error: null }] }],
     })
     expect(await ok(['feature', 'list'])).toMatch(/^metadata\.version +30 \(4\.3-IV0\)/m)
   })
@@ -131,7 +115,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
   })
 
   it('carries records with three replicas', async () => {
-    await ok(['topic', 'create', 'carried', '-p', '3', '-r', '3'])
+    await createTopic('carried', '-p', '3', '-r', '3')
     await ok(['produce', 'carried', '-K:'], 'a:1\nb:2\nc:3\n')
     const consumed = await ok(['consume', 'carried', '-e', '-f', '%k=%s\\n'])
     expect(consumed.trim().split('\n').toSorted()).toEqual(['a=1', 'b=2', 'c=3'])
@@ -144,9 +128,9 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
 
   it('explains three topics, and says what of them is on disks', async () => {
     const copied = ['-r', '3', '-c', 'min.insync.replicas=2']
-    await ok(['topic', 'create', 'alone', '-r', '1', '-c', 'flush.before.ack=false'])
-    await ok(['topic', 'create', 'copied', ...copied])
-    await ok(['topic', 'create', 'flushed', ...copied, '-c', 'flush.before.ack=true'])
+    await createTopic('alone', '-r', '1', '-c', 'flush.before.ack=false')
+    await createTopic('copied', ...copied)
+    await createTopic('flushed', ...copied, '-c', 'flush.before.ack=true')
     const names = ['alone', 'copied', 'flushed'].flatMap((name) => ['-t', name])
     // Of one node, of all; of one node, of one rack, of all; the disk of one.
     const kill = ['kept', 'kept']
@@ -210,14 +194,14 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
   })
 
   it('plans, starts, checks and undoes moves of replicas', async () => {
-    await ok(['topic', 'create', 'moved', '-p', '2', '-r', '1'])
+    await createTopic('moved', '-p', '2', '-r', '1')
     await ok(['produce', 'moved'], 'x\n'.repeat(1000))
     const plan = ['reassign', 'plan', 'moved', '--replicas', '3', '--format', 'json']
     const planned = JSON.parse(await ok(plan)) as { rollback: unknown; partitions: unknown[] }
     expect(planned.partitions).toHaveLength(2)
     const file = join(home, 'plan.json')
     writeFileSync(file, JSON.stringify(planned))
-    await ok(['reassign', 'start', file, '--throttle', '50MB', '--wait', '20s'])
+    await ok(['reassign', 'start', file, '--throttle', '50MB', '--wait', '5m'])
     const done = {
       moving: [],
       logDirMoves: [],
@@ -226,7 +210,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       throttles: { topics: [], brokers: [] },
     }
     expect(await json(['reassign', 'status', file])).toEqual(done)
-    const start = ['reassign', 'start', '-', '--wait', '20s']
+    const start = ['reassign', 'start', '-', '--wait', '5m']
     await ok(start, JSON.stringify(planned.rollback))
     expect(await hw(['reassign', 'status', file])).toMatchObject({
       code: 1,
@@ -236,22 +220,25 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect((await hw(['topic', 'elect-leaders', 'moved', '--unclean'])).code).toBe(2)
   })
 
-  it('goes on without a node that is killed, and every command says what is missing', async () => {
-    const [pid] = processesWith(`node.id=${VICTIM}`)
+  const killVictim = once(async () => {
+    await createTopic('bereft', '-p', '3', '-r', '3')
+    const [pid] = processesWith(data, `node.id=${VICTIM}`)
     process.kill(pid as number, 'SIGKILL')
-    await cluster.waitForOutput(new RegExp(`node ${VICTIM}\\] stopped: SIGKILL`), 5_000)
-    const health = (): Promise<Finished> => hw(['cluster', 'health'])
-    await expect
-      .poll(health, { timeout: 20_000, interval: 300 })
-      .toMatchObject({ code: 1, stdout: expect.stringContaining(`Fenced brokers: ${VICTIM}.`) })
-    await ok(['produce', 'carried'], 'still\n')
+    await cluster.waitForOutput(new RegExp(`To start node ${VICTIM} again.*\n`), WAIT_MS)
+  })
+
+  it('goes on without a node that is killed, and every command says what is missing', async () => {
+    await killVictim()
+    expect(cluster.stderr).toContain(`node ${VICTIM}] stopped: SIGKILL`)
+    for (const address of bootstrap.split(',').toSpliced(VICTIM - 1, 1)) {
+      await expect
+        .poll(() => hw(['cluster', 'health', '-b', address]), { timeout: WAIT_MS })
+        .toMatchObject({ code: 1, stdout: expect.stringContaining(`Fenced brokers: ${VICTIM}.`) })
+    }
+    await ok(['produce', 'bereft'], 'still\n')
     const { topics } = (await json(['topic', 'describe', '--under-replicated'])) as Described
-    const carried = topics.find(({ name }) => name === 'carried')
-    expect(carried?.partitions.map(({ offline }) => offline)).toEqual([
-      [VICTIM],
-      [VICTIM],
-      [VICTIM],
-    ])
+    const bereft = topics.find(({ name }) => name === 'bereft')
+    expect(bereft?.partitions.map(({ offline }) => offline)).toEqual([[VICTIM], [VICTIM], [VICTIM]])
     expect(await ok(['cluster', 'info'])).toContain('3 brokers (1 fenced)')
     expect(await ok(['broker', 'list'])).toMatch(new RegExp(`^ +${VICTIM} .*fenced$`, 'm'))
     const events = await hw(['cluster', 'events', '--http', http])
@@ -262,58 +249,65 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('have a replica') })
   })
 
-  it('starts the killed node again with its settings, by the command that it and the console show', async () => {
-    const again = ['start', '--data', join(home, 'data'), '--again']
-    const command = `highwater ${again.join(' ')}`
-    expect(cluster.stderr).toContain(`To start node ${VICTIM} again: ${command} ${VICTIM}\n`)
-    const views = encodeURIComponent('[["session",{}]]')
-    const live = await fetch(`http://${http.split(',')[0]}/console/live?views=${views}`)
-    const reader = live.body?.pipeThrough(new TextDecoderStream()).getReader()
-    expect((await reader?.read())?.value).toContain(`"startAgain":"${command}"`)
-    await reader?.cancel()
+  it(
+    'starts the killed node again with its settings, by the command that it and the console show',
+    { tags: 'ci' },
+    async () => {
+      await killVictim()
+      const again = ['start', '--data', data, '--again']
+      const command = `highwater ${again.join(' ')}`
+      expect(cluster.stderr).toContain(`To start node ${VICTIM} again: ${command} ${VICTIM}\n`)
+      const views = encodeURIComponent('[["session",{}]]')
+      const live = await fetch(`http://${http.split(',')[0]}/console/live?views=${views}`)
+      const reader = live.body?.pipeThrough(new TextDecoderStream()).getReader()
+      expect((await reader?.read())?.value).toContain(`"startAgain":"${command}"`)
+      await reader?.cancel()
 
-    const both = await Promise.all([1, 2].map(() => hw([...again, String(VICTIM)])))
-    const pids = processesWith(`node.id=${VICTIM}`, SECRET)
-    expect(both.toSorted((a, b) => Number(a.code) - Number(b.code))).toMatchObject([
-      { code: 0, stdout: `Node ${VICTIM} is ready again: process ${pids.join()}\n` },
-      { code: 1, stderr: expect.stringContaining(`it is running, as process ${pids.join()}`) },
-    ])
-    expect(await ok(['broker', 'describe', String(VICTIM)])).toMatch(/^Broker 3, up.* LEADS$/ms)
-    expect(cluster.stdout + cluster.stderr).not.toContain('not-for-the-screen')
+      const both = await Promise.all([1, 2].map(() => hw([...again, String(VICTIM)])))
+      const pids = processesWith(data, `node.id=${VICTIM}`, SECRET)
+      expect(both.toSorted((a, b) => Number(a.code) - Number(b.code))).toMatchObject([
+        { code: 0, stdout: `Node ${VICTIM} is ready again: process ${pids.join()}\n` },
+        { code: 1, stderr: expect.stringContaining(`it is running, as process ${pids.join()}`) },
+      ])
+      await expect
+        .poll(() => ok(['broker', 'describe', String(VICTIM)]))
+        .toMatch(/^Broker 3, up.* LEADS$/ms)
+      expect(cluster.stdout + cluster.stderr).not.toContain('not-for-the-screen')
 
-    const refusals = await Promise.all([
-      hw([...again, '4']),
-      hw(['start', '--data', 'elsewhere', '--again', '1']),
-      hw([...again, '1', '--set', 'a=b']),
-    ])
-    expect(refusals).toMatchObject([
-      { code: 1, stderr: expect.stringContaining('the cluster has the nodes 1 to 3') },
-      { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
-      { code: 2, stderr: expect.stringContaining('cannot be used with') },
-    ])
-    expect(readdirSync(join(home, 'data')).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
-  })
+      const refusals = await Promise.all([
+        hw([...again, '4']),
+        hw(['start', '--data', 'elsewhere', '--again', '1']),
+        hw([...again, '1', '--set', 'a=b']),
+      ])
+      expect(refusals).toMatchObject([
+        { code: 1, stderr: expect.stringContaining('the cluster has the nodes 1 to 3') },
+        { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
+        { code: 2, stderr: expect.stringContaining('cannot be used with') },
+      ])
+      expect(readdirSync(data).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
+    },
+  )
 
   it('stops all nodes at one SIGTERM', async () => {
     // To the first process only, not to its group as a terminal's Ctrl-C would.
     process.kill(cluster.pid, 'SIGTERM')
     expect(await cluster.ended).toEqual({ code: 0, signal: null })
-    expect(processesWith()).toEqual([])
+    expect(processesWith(data)).toEqual([])
   })
 
-  it('gives up at once when a node cannot start, and says which', async () => {
-    const port = await freePortRow(6)
+  it('gives up at once when a node cannot start, and says which', { tags: 'ci' }, async () => {
+    const port = await freePortRange(6)
     const taken = createServer().listen(port, '127.0.0.1')
     await new Promise((resolve) => taken.once('listening', resolve))
     const ports = ['--kafka-port', port, '--http-port', port + 2, '--controller-port', port + 4]
-    const data = join(home, 'data', 'another')
-    const args = ['start', '--nodes', '2', '--data', data, ...ports.map(String)]
+    const another = join(home, 'another')
+    const args = ['start', '--nodes', '2', '--data', another, ...ports.map(String)]
     const { code, stderr } = await hw(args)
     taken.close()
-    expect([code, processesWith()]).toEqual([1, []])
+    expect([code, processesWith(another)]).toEqual([1, []])
     expect(stderr).toContain('node 1 could not start')
     expect(stderr).not.toContain('the others go on')
-    const alone = await hw(['start', '--data', data])
+    const alone = await hw(['start', '--data', another])
     expect(alone.stderr).toContain('a cluster of several nodes')
   })
 })

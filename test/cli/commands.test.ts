@@ -1,14 +1,15 @@
 /** The commands as a user calls them. */
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { TestCluster } from '../../src/testing/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { Child, freePorts, run, temporaryFolder } from '../harness/processes.ts'
 import type { ChildOptions, Finished } from '../harness/processes.ts'
-import { startTestCluster } from '../harness/test-cluster.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 let kafka: TestCluster
 let home = ''
@@ -30,12 +31,12 @@ function options(more: ChildOptions): ChildOptions {
     XDG_CONFIG_HOME: home,
     NODE_OPTIONS: undefined,
   }
-  return { timeoutMs: 30_000, cwd: home, ...more, env: { ...env, ...more.env } }
+  return { ...more, env: { ...env, ...more.env } }
 }
 
 /** Runs a command to its end. */
 function hw(args: readonly string[], more: ChildOptions = {}): Promise<Finished> {
-  return run(process.execPath, [MAIN, ...args], options(more))
+  return highwater(args, options(more))
 }
 
 /** Runs a command that must succeed; returns what it printed. */
@@ -221,9 +222,9 @@ describe('produce and consume', () => {
     await ok(['topic', 'create', 'live'])
     const consumer = new Child(process.execPath, [MAIN, 'consume', 'live'], options({}))
     await ok(['produce', 'live'], 'one\n')
-    await consumer.waitForOutput(/one/, 10_000)
+    await consumer.waitForOutput(/one/, WAIT_MS)
     await ok(['produce', 'live'], 'two\n')
-    await consumer.waitForOutput(/two/, 10_000)
+    await consumer.waitForOutput(/two/, WAIT_MS)
     consumer.kill('SIGINT')
     expect(await consumer.ended).toEqual({ code: 0, signal: null })
   })
@@ -270,41 +271,48 @@ describe('what people bring', () => {
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('0xfc') })
   })
 
-  it('means the same time in every zone, and is told before anything moves', async () => {
-    const ts = Date.UTC(2026, 0, 31, 12)
-    // The records are older than the default retention, which could delete them during the test.
-    await ok(['topic', 'create', 'zones', '-c', 'retention.ms=-1'])
-    await ok(['produce', 'zones', '-f', 'json'], `{"value":"a","ts":${ts - 1}}\n{"ts":${ts}}\n`)
-    const env = { TZ: 'Asia/Tokyo' }
-    const time = '@2026-01-31T12:00:00'
-    const told = `${time} is 2026-01-31T12:00:00.000Z`
-    const trim = await hw(['topic', 'trim', 'zones', '--before', time, '--format', 'json'], { env })
-    expect(trim).toMatchObject({ stdout: expect.stringContaining('"newStart":1') })
-    expect(trim.stderr).toContain(told)
-    const reset = ['group', 'reset-offsets', 'zones', '-t', 'zones', '--format', 'json', '--to']
-    const moved = await hw([...reset, time], { env })
-    expect(moved).toMatchObject({ stdout: expect.stringContaining('"offset":1') })
-    expect(moved.stderr).toContain(told)
-    const consumed = await hw(['consume', 'zones', '-e', '-f', '%o', '-o', time], { env })
-    expect(consumed).toMatchObject({ stdout: '1', stderr: expect.stringContaining(told) })
-    const seconds = await hw([...reset, `@${ts / 1000}`])
-    expect(seconds).toMatchObject({ code: 2, stderr: expect.stringContaining('seconds') })
-  })
+  it(
+    'means the same time in every zone, and is told before anything moves',
+    { tags: 'ci' },
+    async () => {
+      const ts = Date.UTC(2026, 0, 31, 12)
+      // The records are older than the default retention, which could delete them during the test.
+      await ok(['topic', 'create', 'zones', '-c', 'retention.ms=-1'])
+      await ok(['produce', 'zones', '-f', 'json'], `{"value":"a","ts":${ts - 1}}\n{"ts":${ts}}\n`)
+      const env = { TZ: 'Asia/Tokyo' }
+      const time = '@2026-01-31T12:00:00'
+      const told = `${time} is 2026-01-31T12:00:00.000Z`
+      const trim = await hw(['topic', 'trim', 'zones', '--before', time, '--format', 'json'], {
+        env,
+      })
+      expect(trim).toMatchObject({ stdout: expect.stringContaining('"newStart":1') })
+      expect(trim.stderr).toContain(told)
+      const reset = ['group', 'reset-offsets', 'zones', '-t', 'zones', '--format', 'json', '--to']
+      const moved = await hw([...reset, time], { env })
+      expect(moved).toMatchObject({ stdout: expect.stringContaining('"offset":1') })
+      expect(moved.stderr).toContain(told)
+      const consumed = await hw(['consume', 'zones', '-e', '-f', '%o', '-o', time], { env })
+      expect(consumed).toMatchObject({ stdout: '1', stderr: expect.stringContaining(told) })
+      const seconds = await hw([...reset, `@${ts / 1000}`])
+      expect(seconds).toMatchObject({ code: 2, stderr: expect.stringContaining('seconds') })
+    },
+  )
 })
 
 describe('produce and consume across a kill of the node', () => {
-  it('lose and repeat nothing', async () => {
+  it('lose and repeat nothing', { tags: 'ci' }, async () => {
     const other = await HighwaterNode.create()
     await other.start()
     const env = { HIGHWATER_BOOTSTRAP: other.bootstrap }
     await hw(['topic', 'create', 'kill', '-p', '2'], { env })
-    const following = new Child(process.execPath, [MAIN, 'consume', 'kill'], options({ env }))
-    const producer = new Child(process.execPath, [MAIN, 'produce', 'kill'], options({ env }))
+    const launch = (command: string): Child =>
+      new Child(process.execPath, [MAIN, command, 'kill', '--timeout', '5m'], options({ env }))
+    const [following, producer] = [launch('consume'), launch('produce')]
     const written: string[] = []
     for (let number = 0; number < 40; number++) {
       written.push(`record-${number}`)
       producer.write(`record-${number}\n`)
-      if (number === 15) await following.waitForOutput(/record-/, 10_000)
+      if (number === 15) await following.waitForOutput(/record-/, WAIT_MS)
       if (number === 20) await other.kill()
       if (number === 30) await other.start()
       await new Promise((resolve) => {
@@ -314,7 +322,7 @@ describe('produce and consume across a kill of the node', () => {
     producer.endStdin()
     expect((await producer.ended).code).toBe(0)
     const all = (): number => following.stdout.split('\n').length - 1
-    await expect.poll(all, { timeout: 20_000 }).toBe(written.length)
+    await expect.poll(all).toBe(written.length)
     following.kill('SIGTERM')
     expect((await following.ended).code).toBe(0)
     expect(following.stdout.trimEnd().split('\n').toSorted()).toEqual(written.toSorted())
@@ -335,54 +343,69 @@ describe('start', () => {
     expect(existsSync(join(other.logDir, '.kafka_cleanshutdown'))).toBe(true)
   })
 
-  it.each(['one node', 'a cluster'])('goes on when nobody reads what it says: %s', async (what) => {
-    const [kafka, http, controller] = await freePorts(3)
-    const bootstrap = `127.0.0.1:${kafka}`
-    const ports = `--kafka-port ${kafka} --http-port ${http} --controller-port ${controller}`
-    const alone = `--set listeners=PLAINTEXT://${bootstrap} --set http.listener=`
-    const args = what === 'one node' ? alone : `--nodes 1 ${ports}`
-    const data = temporaryFolder('unread')
-    const command = `"${process.execPath}" "${MAIN}" start --data ${data} ${args} | true; echo ended`
-    const shell = new Child('bash', ['-c', command], options({}))
-    const health = ['cluster', 'health', '--wait', '25s', '-b', bootstrap]
-    // The second time it has said that it is ready.
-    for (const _ of [1, 2]) expect((await hw(health)).code).toBe(0)
-    expect(shell.stdout).toBe('')
-    await shell.stop()
-  })
+  it.each(['one node', 'a cluster'])(
+    'goes on when nobody reads what it says: %s',
+    { tags: 'ci' },
+    async (what) => {
+      const [kafka, http, controller] = await freePorts(3)
+      const bootstrap = `127.0.0.1:${kafka}`
+      const ports = `--kafka-port ${kafka} --http-port ${http} --controller-port ${controller}`
+      const alone = `--set listeners=PLAINTEXT://${bootstrap} --set http.listener=`
+      const args = what === 'one node' ? alone : `--nodes 1 ${ports}`
+      const data = temporaryFolder('unread')
+      const command = `"${process.execPath}" "${MAIN}" start --data ${data} ${args} | true; echo ended`
+      const shell = new Child('bash', ['-c', command], options({}))
+      const health = ['cluster', 'health', '--wait', '5m', '-b', bootstrap]
+      // The second time it has said that it is ready.
+      for (const _ of [1, 2]) expect((await hw(health)).code).toBe(0)
+      expect(shell.stdout).toBe('')
+      await shell.stop()
+    },
+  )
 
-  it('takes log levels from the environment and the flag, and `config` changes them', async () => {
-    const [kafka, http, controller] = await freePorts(3)
-    const ports = `--kafka-port ${kafka} --http-port ${http} --controller-port ${controller}`
-    const start = [
-      'start',
-      '--nodes',
-      '1',
-      '--data',
-      temporaryFolder('levels'),
-      ...ports.split(' '),
-    ]
-    const refused = await hw([...start, '--log-level', 'qourum=debug'])
-    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining("logger 'qourum'") })
+  it(
+    'takes log levels from the environment and the flag, and `config` changes them',
+    { tags: 'ci' },
+    async () => {
+      const [kafka, http, controller] = await freePorts(3)
+      const ports = `--kafka-port ${kafka} --http-port ${http} --controller-port ${controller}`
+      const start = [
+        'start',
+        '--nodes',
+        '1',
+        '--data',
+        temporaryFolder('levels'),
+        ...ports.split(' '),
+      ]
+      const refused = await hw([...start, '--log-level', 'qourum=debug'])
+      expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining("logger 'qourum'") })
 
-    const env = {
-      KAFKA_LOG4J_ROOT_LOGLEVEL: 'WARN',
-      KAFKA_LOG4J_LOGGERS: 'kafka.raft=ERROR,kafka.controller=ERROR,kafka.producer.async=INFO',
-    }
-    const args = [MAIN, ...start, '--log-level', 'quorum=debug']
-    const node = new Child(process.execPath, args, options({ env }))
-    await node.waitForOutput(/^Highwater is ready/m, 30_000)
-    const atController = ['-b', `127.0.0.1:${controller}`]
-    await ok(['config', 'set', 'broker-logger', '1', 'group=trace', ...atController])
-    const table = await ok(['config', 'describe', 'broker-logger', '1', '-b', `127.0.0.1:${kafka}`])
-    await node.stop()
-    for (const row of ['root +WARN', 'controller +ERROR', 'quorum +DEBUG', 'group +TRACE']) {
-      expect(table).toMatch(new RegExp(`^${row}`, 'm'))
-    }
-    expect(node.stderr).toContain("no logger 'kafka.producer.async'")
-    expect(node.stderr).toMatch(/"level":"(info|debug)".*"event":"quorum\./)
-    expect(node.stderr).not.toMatch(/"level":"(info|debug)".*"event":"(?!quorum\.)/)
-  })
+      const env = {
+        KAFKA_LOG4J_ROOT_LOGLEVEL: 'WARN',
+        KAFKA_LOG4J_LOGGERS: 'kafka.raft=ERROR,kafka.controller=ERROR,kafka.producer.async=INFO',
+      }
+      const args = [MAIN, ...start, '--log-level', 'quorum=debug']
+      const node = new Child(process.execPath, args, options({ env }))
+      await node.waitForOutput(/^Highwater is ready/m, WAIT_MS)
+      const atController = ['-b', `127.0.0.1:${controller}`]
+      await ok(['config', 'set', 'broker-logger', '1', 'group=trace', ...atController])
+      const table = await ok([
+        'config',
+        'describe',
+        'broker-logger',
+        '1',
+        '-b',
+        `127.0.0.1:${kafka}`,
+      ])
+      await node.stop()
+      for (const row of ['root +WARN', 'controller +ERROR', 'quorum +DEBUG', 'group +TRACE']) {
+        expect(table).toMatch(new RegExp(`^${row}`, 'm'))
+      }
+      expect(node.stderr).toContain("no logger 'kafka.producer.async'")
+      expect(node.stderr).toMatch(/"level":"(info|debug)".*"event":"quorum\./)
+      expect(node.stderr).not.toMatch(/"level":"(info|debug)".*"event":"(?!quorum\.)/)
+    },
+  )
 })
 
 describe('group', () => {
@@ -397,7 +420,7 @@ describe('group', () => {
     expect(await lines(['group', 'list'])).toContainEqual(expect.stringMatching(/^workers +Empty/))
   })
 
-  it('shares partitions, and takes over those of one that leaves', async () => {
+  it('shares partitions, and takes over those of one that leaves', { tags: 'ci' }, async () => {
     await ok(['topic', 'create', 'shared', '-p', '2'])
     const args = [MAIN, 'consume', 'shared', '-G', 'sharing', '-f', '%p\\n']
     const first = new Child(process.execPath, args, options({}))
@@ -406,17 +429,17 @@ describe('group', () => {
       const text = await ok(['group', 'describe', 'sharing', '--format', 'json']).catch(() => '')
       return /"state":"Stable"/.test(text) && text.split('"memberId"').length === 3
     }
-    await expect.poll(isShared, { timeout: 20_000 }).toBe(true)
+    await expect.poll(isShared).toBe(true)
     await ok(['produce', 'shared', '-p', '0'], 'a\n')
     await ok(['produce', 'shared', '-p', '1'], 'a\n')
-    await Promise.all([first, second].map((child) => child.waitForOutput(/[01]/, 10_000)))
+    await Promise.all([first, second].map((child) => child.waitForOutput(/[01]/, WAIT_MS)))
     expect([first.stdout, second.stdout].toSorted()).toEqual(['0\n', '1\n'])
     second.kill('SIGTERM')
     expect((await second.ended).code).toBe(0)
     await ok(['produce', 'shared', '-p', '0'], 'b\n')
     await ok(['produce', 'shared', '-p', '1'], 'b\n')
     const both = (): boolean => ['0', '1'].every((p) => first.stdout.includes(p))
-    await expect.poll(both, { timeout: 20_000 }).toBe(true)
+    await expect.poll(both).toBe(true)
     first.kill('SIGTERM')
     expect((await first.ended).code).toBe(0)
     expect(`${first.stdout}${second.stdout}`.trim().split('\n')).toHaveLength(4)
@@ -469,7 +492,7 @@ describe('group', () => {
     const take = ['consume', 'poison', '-G', 'stuck', '--group-type', 'share', '-c', '1']
     await ok([...take, '--ack', 'reject', '-b', own.bootstrap])
     await expect
-      .poll(() => ok(['group', 'describe', 'stuck', '-b', own.bootstrap]), { timeout: 30_000 })
+      .poll(() => ok(['group', 'describe', 'stuck', '-b', own.bootstrap]))
       .toContain('Dead letters of poison-0 cannot be written: topic dlq.closed lacks')
   })
 
@@ -490,12 +513,12 @@ describe('cluster', () => {
     expect(await ok(['cluster', 'id'])).toMatch(/^[\w-]{22}\n$/)
   })
 
-  it('is waited for until it is there', async () => {
+  it('is waited for until it is there', { tags: 'ci' }, async () => {
     const [port] = await freePorts(1)
     const bootstrap = `127.0.0.1:${port}`
     const wait = ['cluster', 'health', '-b', bootstrap, '--wait']
     expect(await hw([...wait, '300ms'])).toMatchObject({ code: 1 })
-    const waiting = hw([...wait, '25s'])
+    const waiting = hw([...wait, '5m'])
     const args = ['start', '--set', `listeners=PLAINTEXT://${bootstrap}`]
     const settings = ['--set', `log.dirs=${join(home, 'late')}`, '--set', 'http.listener=']
     const late = new Child(process.execPath, [MAIN, ...args, ...settings], options({}))
@@ -522,10 +545,7 @@ describe('dump', () => {
     })
     const metadata = await ok(['dump', join(logDir, '__cluster_metadata-0', segment)])
     expect(metadata).toContain('type: topic value: {"name":"dumped"')
-    const offsets = await run('sh', [
-      '-c',
-      `"${process.execPath}" "${MAIN}" dump "${logDir}"/__consumer_offsets-*/*.log`,
-    ])
+    const offsets = await hw(['dump', ...globSync(`${logDir}/__consumer_offsets-*/*.log`)])
     expect(offsets.stdout).toContain('type: offset group: dumpers topic: dumped partition: 0')
     expect(offsets.code).toBe(0)
   })
@@ -590,7 +610,7 @@ describe('every command', () => {
     }
   })
 
-  it('finds its cluster by context', async () => {
+  it('finds its cluster by context', { tags: 'ci' }, async () => {
     const env = { HIGHWATER_BOOTSTRAP: undefined }
     await ok(['context', 'set', 'test', kafka.bootstrap])
     expect((await hw(['cluster', 'health'], { env })).code).toBe(0)
@@ -608,14 +628,15 @@ describe('every command', () => {
     expect(used.stderr).toContain(`${join(project, '.highwater.json')} says otherwise`)
   })
 
-  it('is completed, with the names of topics', async () => {
+  it('is completed, with the names of topics', { tags: 'ci' }, async () => {
     await ok(['topic', 'create', 'completed'])
     expect(await lines(['complete', '--', 'topic', 'cr'])).toContainEqual(
       expect.stringMatching(/^create\t/),
     )
-    expect(await lines(['complete', '--', 'topic', 'describe', 'compl'])).toContain(
-      'completed\ttopic',
-    )
+    // Completion offers no names if the cluster is slow to answer.
+    await expect
+      .poll(() => lines(['complete', '--', 'topic', 'describe', 'compl']))
+      .toContain('completed\ttopic')
     expect(await ok(['completion', 'bash'])).toContain('highwater complete --')
   })
 })

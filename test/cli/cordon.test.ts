@@ -1,10 +1,10 @@
 /** `broker cordon` and `broker uncordon`, and where a cordon shows. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
 import { Metrics } from '../harness/metrics.ts'
-import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 
 const folder = temporaryFolder('cordon')
 const [a, b] = [`${folder}/a`, `${folder}/b`]
@@ -22,9 +22,9 @@ afterAll(() => node.stop())
 
 /** Returns the exit code, a colon, and all output. */
 async function broker(...words: string[]): Promise<string> {
-  const args = [MAIN, 'broker', ...words, '-b', `127.0.0.1:${node.port('PLAINTEXT')}`]
+  const args = ['broker', ...words, '-b', `127.0.0.1:${node.port('PLAINTEXT')}`]
   const env = { XDG_CONFIG_HOME: folder }
-  const { code, stdout, stderr } = await run(process.execPath, args, { env })
+  const { code, stdout, stderr } = await highwater(args, { env })
   return `${code}: ${stdout}${stderr}`
 }
 
@@ -40,4 +40,4 @@ test('a cordon shows in list, describe and the metrics', async () => {
     metrics.value('kafka_log_logmanager_logdirectorycordoned', { logdirectory })
   expect([flagOf(a), flagOf(b)]).toEqual([0, 1])
   expect(metrics.value('kafka_log_logmanager_cordonedlogdirectorycount')).toBe(1)
-}, 120_000)
+})

@@ -16,8 +16,9 @@ import type { ConfigTarget } from '../../src/client/admin/index.ts'
 import { errorCodes } from '../../src/protocol/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
+import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
-import { Child, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { Child, projectRoot, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
@@ -46,11 +47,13 @@ function environment(): NodeJS.ProcessEnv {
 }
 
 function hw(line: string, stdin = ''): Promise<Finished> {
-  const options = { timeoutMs: 60_000, cwd: home, stdin, env: environment() }
-  return run(process.execPath, [MAIN, ...line.split(' ')], options)
+  return highwater(line.split(' '), { stdin, env: environment() })
 }
 
-/** Runs a command on a pseudo-terminal, and types `keys` if it asks. The last line has the exit code. */
+/**
+ * Runs a command on a pseudo-terminal, and types `keys` if it asks. The last line has the exit code.
+ * It needs Python, so its tests have the tag `ci`.
+ */
 async function onTerminal(line: string, keys = 'n\n'): Promise<string> {
   const args = [join(projectRoot, 'test/harness/in-terminal.py'), process.execPath, MAIN]
   const child = new Child('python3', [...args, ...line.split(' ')], {
@@ -76,7 +79,11 @@ describe('settings with units', () => {
       .toBe('1610612736')
     const { stdout } = await hw('topic describe timed')
     expect(stdout).toContain('  retention.bytes=9007199254740993\n  retention.ms=604800000\n')
-    expect(await onTerminal('config describe topic timed')).toMatch(
+  })
+
+  it('are shown with units on a terminal', { tags: 'ci' }, async () => {
+    await client.createTopic('shown', { configs: { 'retention.ms': '604800000' } })
+    expect(await onTerminal('config describe topic shown')).toMatch(
       /^retention.ms +604800000 \(7d\)/m,
     )
   })
@@ -120,7 +127,7 @@ describe('a destructive command', () => {
     ['Enter', '\n'],
     ['Ctrl-C', '\x03'],
     ['Ctrl-D', '\x04'],
-  ])('takes %s for no', async (_, keys) => {
+  ])('takes %s for no', { tags: 'ci' }, async (_, keys) => {
     const output = await onTerminal('topic delete orders', keys)
     expect(output).toMatch(LOSS)
     expect(output).toMatch(
@@ -129,7 +136,7 @@ describe('a destructive command', () => {
     expect(await visibleTopics(client)).toContain('orders')
   })
 
-  it('goes on after y, with --yes, and without a terminal', async () => {
+  it('goes on after y, with --yes, and without a terminal', { tags: 'ci' }, async () => {
     for (const name of ['a', 'b', 'c']) await createTopic(client, { name })
     await expect.poll(() => visibleTopics(client), { timeout: WAIT_MS }).toContain('c')
     expect(await onTerminal('topic delete a', 'y\n')).toMatch(/\] y\nDeleted topic 'a'\n\nexit 0/)
@@ -145,7 +152,7 @@ describe('a destructive command', () => {
     ['quorum remove-voter 3 -d AAAAAAAAAAAAAAAAAAAAAQ', 'Would take the vote from node 3'],
     ['quorum unregister 9', 'Would unregister controller 9'],
     ['feature downgrade share.version=0', 'turn off queues'],
-  ])('%s asks', async (line, loss) => {
+  ])('%s asks', { tags: 'ci' }, async (line, loss) => {
     const output = await onTerminal(line)
     expect(output).toContain(loss)
     expect(output).toMatch(/Nothing was changed\n\nexit 1\n$/)
@@ -160,11 +167,11 @@ describe('a destructive command', () => {
     expect(kafka.requests({ api })).toEqual([])
   })
 
-  it('does not ask if nothing is lost', async () => {
+  it('does not ask if nothing is lost', { tags: 'ci' }, async () => {
     expect(await onTerminal('topic alter orders -s retention.ms=3d')).toMatch(/^Changed /)
   })
 
-  it('keeps a feature level and a quota in a dry run', async () => {
+  it('keeps a feature level and a quota in a dry run', { tags: 'ci' }, async () => {
     const quotas = async (): Promise<string> => (await hw('quota list')).stdout
     await hw('quota set --user ann producer_byte_rate=1000')
     await expect.poll(quotas, { timeout: WAIT_MS }).toContain('ann')
@@ -205,6 +212,7 @@ describe('what a change of settings loses', () => {
   })
 
   it('the removal of a value that hides a lower default', async () => {
+    await set(ORDERS, 'retention.ms', '-1')
     await eventually(ORDERS, 'retention.ms', null).toBe(
       "Would remove retention.ms=-1 from topic 'orders'",
     )

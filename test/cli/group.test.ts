@@ -13,9 +13,9 @@ import {
   resourceTypes,
 } from '../../src/security/acls/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { commitInTransaction, joinIdly } from '../harness/groups.ts'
-import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startTeams } from '../harness/teams.ts'
 import type { Commands, Teams } from '../harness/teams.ts'
@@ -36,6 +36,9 @@ beforeAll(async () => {
     'transaction.state.log.num.partitions': '1',
     'share.coordinator.state.topic.num.partitions': '1',
     'group.consumer.assignment.interval.ms': '0',
+    // The idle members send no heartbeats.
+    'group.consumer.session.timeout.ms': '600000',
+    'group.consumer.max.session.timeout.ms': '600000',
   }
   teams = await startTeams(settings, saslPort)
   client = new TestClient(bootstrap)
@@ -219,11 +222,7 @@ describe.concurrent('group', () => {
     writeFileSync(file, '\uFEFFcsv,csv,0,2\r\n"a,b",csv,0,99\r\n', 'utf16le')
     const script = `kafka-script kafka-consumer-groups --bootstrap-server ${bootstrap} --reset-offsets`
     const asScript = async (line: string): Promise<string> =>
-      (
-        await run(process.execPath, [MAIN, ...`${script} ${line}`.split(' ')], {
-          env: { NODE_OPTIONS: undefined },
-        })
-      ).stdout
+      (await highwater(`${script} ${line}`.split(' '))).stdout
     expect(await asScript(`--all-groups --from-file ${file}`)).toMatch(/^csv +csv +0 +1 +2 /m)
     expect(await offsetsOf('csv')).toEqual([1, 0])
     expect((await teams.admin(`group import-offsets ${file}`)).stderr).toContain(

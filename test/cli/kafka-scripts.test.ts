@@ -4,8 +4,7 @@ import { translate } from '../../src/cli/kafka-scripts/table.ts'
 import { listUsers } from '../../src/client/security/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
-import { run } from '../harness/processes.ts'
+import { highwater } from '../harness/cli.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
@@ -29,16 +28,16 @@ async function lines(line: string): Promise<readonly string[]> {
   return step(client)
 }
 
-function inProcess(line: string, stdin = ''): Promise<Finished> {
+function script(line: string, stdin = ''): Promise<Finished> {
   const words = [...line.split(' '), '--bootstrap-server', kafka.bootstrap]
-  return run(process.execPath, [MAIN, 'kafka-script', ...words], { stdin })
+  return highwater(['kafka-script', ...words], { stdin })
 }
 
 test('kafka-topics', async () => {
   const create = 'kafka-topics --create --topic t1 --partitions 2 --config retention.ms=5'
   expect(await lines(create)).toEqual(['Created topic t1.'])
   expect(await lines(`${create} --if-not-exists`)).toEqual([])
-  expect(await inProcess(create)).toMatchObject({
+  expect(await script(create)).toMatchObject({
     code: 1,
     stdout: "Error while executing topic command : Topic 't1' already exists.\n",
   })
@@ -82,15 +81,15 @@ test('kafka-configs', async () => {
 })
 
 test('the console tools, and the offsets that they leave', async () => {
-  await inProcess('kafka-console-producer --topic r --property parse.key=true', 'a\n1\tb\nc\n')
+  await script('kafka-console-producer --topic r --property parse.key=true', 'a\n1\tb\nc\n')
   const consume = 'kafka-console-consumer --topic r'
   const two = '--group g --from-beginning --max-messages 2 --property print.key=true'
-  expect(await inProcess(`${consume} ${two}`)).toMatchObject({
+  expect(await script(`${consume} ${two}`)).toMatchObject({
     code: 0,
     stdout: 'null\ta\n1\tb\n',
     stderr: 'Processed a total of 2 messages\n',
   })
-  expect(await inProcess(`${consume} --timeout-ms 1`)).toMatchObject({ code: 0, stdout: '' })
+  expect(await script(`${consume} --timeout-ms 1`)).toMatchObject({ code: 0, stdout: '' })
   expect(await lines('kafka-get-offsets --topic r')).toEqual(['r:0:3'])
   expect(await lines('kafka-consumer-groups --list')).toEqual(['g'])
   const [, , row, , none] = await lines('kafka-consumer-groups --describe --group g --group h')

@@ -9,10 +9,10 @@ import {
   describeLogDirs,
 } from '../../src/client/admin/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
-import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 
 const RATE = 'replica.alter.log.dirs.io.max.bytes.per.second'
@@ -28,7 +28,7 @@ let client: TestClient
 beforeAll(async () => {
   bootstrap = `127.0.0.1:${(await freePorts(1))[0]}`
   node = await startInProcess({ listeners: `PLAINTEXT://${bootstrap}`, 'log.dirs': DIRS.join() })
-  client = new TestClient(bootstrap, 30_000)
+  client = new TestClient(bootstrap)
   await client.createTopic('t', { assignments: [[1]] })
   for (const value of VALUES) await client.mustWrite('t', value)
 })
@@ -38,8 +38,7 @@ afterAll(async () => {
 })
 
 function hw(line: string, stdin = ''): Promise<Finished> {
-  const env = { HIGHWATER_BOOTSTRAP: bootstrap, NODE_OPTIONS: undefined }
-  return run(process.execPath, [MAIN, ...line.split(' ')], { timeoutMs: 60_000, stdin, env })
+  return highwater(line.split(' '), { stdin, env: { HIGHWATER_BOOTSTRAP: bootstrap } })
 }
 
 async function ok(line: string, stdin?: string): Promise<string> {

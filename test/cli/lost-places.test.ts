@@ -5,9 +5,9 @@ import { expect, it, onTestFinished } from 'vitest'
 import { setGroupOffsets } from '../../src/client/admin/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
@@ -24,9 +24,9 @@ async function oneBroker(): Promise<TestCluster> {
 
 /** Runs commands against one broker. */
 function commandsOn({ bootstrap }: { readonly bootstrap: string }) {
-  const env = { HIGHWATER_BOOTSTRAP: bootstrap, NODE_OPTIONS: undefined }
+  const env = { HIGHWATER_BOOTSTRAP: bootstrap }
   const hw = (args: readonly string[], stdin = ''): Promise<Finished> =>
-    run(process.execPath, [MAIN, ...args], { timeoutMs: 30_000, stdin, env })
+    highwater(args, { stdin, env })
   const json = async (args: readonly string[]): Promise<unknown> =>
     JSON.parse((await hw([...args, '--format', 'json'])).stdout) as unknown
   const evidenceOf = async (check: string): Promise<readonly string[] | undefined> => {
@@ -36,27 +36,31 @@ function commandsOn({ bootstrap }: { readonly bootstrap: string }) {
   return { hw, json, evidenceOf }
 }
 
-it('a partition restored from an older copy: the group misses no later record', async () => {
-  // This test replaces files, so it needs a real node.
-  const node = await HighwaterNode.create()
-  await node.start()
-  onTestFinished(() => node.stop())
-  const { hw } = commandsOn(node)
-  await hw(['produce', 'restored'], 'a\nb\n')
-  await node.stop()
-  const folder = join(node.logDir, 'restored-0')
-  const copy = join(temporaryFolder('copy'), 'restored-0')
-  cpSync(folder, copy, { recursive: true })
-  await node.start()
-  await hw(['produce', 'restored'], 'c\nd\ne\n')
-  expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('a\nb\nc\nd\ne\n')
-  await node.stop()
-  rmSync(folder, { recursive: true })
-  cpSync(copy, folder, { recursive: true })
-  await node.start()
-  await hw(['produce', 'restored'], 'f\ng\nh\ni\n')
-  expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('f\ng\nh\ni\n')
-})
+it(
+  'a partition restored from an older copy: the group misses no later record',
+  { tags: 'ci' },
+  async () => {
+    // This test replaces files, so it needs a real node.
+    const node = await HighwaterNode.create()
+    await node.start()
+    onTestFinished(() => node.stop())
+    const { hw } = commandsOn(node)
+    await hw(['produce', 'restored'], 'a\nb\n')
+    await node.stop()
+    const folder = join(node.logDir, 'restored-0')
+    const copy = join(temporaryFolder('copy'), 'restored-0')
+    cpSync(folder, copy, { recursive: true })
+    await node.start()
+    await hw(['produce', 'restored'], 'c\nd\ne\n')
+    expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('a\nb\nc\nd\ne\n')
+    await node.stop()
+    rmSync(folder, { recursive: true })
+    cpSync(copy, folder, { recursive: true })
+    await node.start()
+    await hw(['produce', 'restored'], 'f\ng\nh\ni\n')
+    expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('f\ng\nh\ni\n')
+  },
+)
 
 it('a group whose offset was set beyond the end', async () => {
   const kafka = await oneBroker()

@@ -7,8 +7,8 @@ import type { ConfigKind } from '../../src/client/admin/index.ts'
 import { listUsers } from '../../src/client/security/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { highwater } from '../harness/cli.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startTeams } from '../harness/teams.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
@@ -19,7 +19,7 @@ let client: TestClient
 
 beforeAll(async () => {
   kafka = await startTestCluster({ brokers: 3, config: { 'default.replication.factor': 1 } })
-  client = new TestClient(kafka.bootstrap, 30_000)
+  client = new TestClient(kafka.bootstrap)
 })
 afterAll(async () => {
   await client.close()
@@ -27,17 +27,8 @@ afterAll(async () => {
 })
 
 function hw(line: string, stdin = ''): Promise<Finished> {
-  const env = {
-    HIGHWATER_BOOTSTRAP: kafka.bootstrap,
-    XDG_CONFIG_HOME: home,
-    NODE_OPTIONS: undefined,
-  }
-  return run(process.execPath, [MAIN, ...line.split(' ')], {
-    timeoutMs: 60_000,
-    cwd: home,
-    stdin,
-    env,
-  })
+  const env = { HIGHWATER_BOOTSTRAP: kafka.bootstrap, XDG_CONFIG_HOME: home }
+  return highwater(line.split(' '), { stdin, env })
 }
 
 async function ok(line: string, stdin?: string): Promise<void> {
@@ -88,17 +79,18 @@ describe("reassign leaves an operator's throttles as they were", () => {
   beforeAll(async () => {
     await ok(`topic create moved -p 2 -r 1 -c ${LIST}=1:1`)
     await ok(`topic create other -r 1 -c ${LIST}=0:1`)
-    await ok('reassign start - --wait 50s', plan([1]))
+    await ok('reassign start - --wait 5m', plan([1]))
     await ok(`config set broker 1 ${RATE}=123456789`)
   })
 
   it('after start --wait', async () => {
     await expect.poll(throttles).toEqual(OPERATORS)
-    await ok('reassign start - --throttle 50MB --wait 50s', plan([1, 2]))
+    await ok('reassign start - --throttle 50MB --wait 5m', plan([1, 2]))
     await expect.poll(throttles).toEqual(OPERATORS)
   })
 
   it('after cancel', async () => {
+    await ok('reassign start - --wait 5m', plan([1, 2]))
     // The move cannot end, because its new broker is cut off from the leader.
     const cut = kafka.cut(kafka.broker(3), kafka.broker(1))
     await ok('reassign start - --throttle 123456789', plan([1, 2, 3]))

@@ -7,12 +7,12 @@ import { FetchLoop, planPartitions } from '../../src/client/consumer/index.ts'
 import type { ConsumedRecord } from '../../src/client/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { highwater } from '../harness/cli.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { startRegistry } from '../harness/registry.ts'
 import type { Registry } from '../harness/registry.ts'
-import { startTestCluster } from '../harness/test-cluster.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 import { fewCoordinators, ManualProducer } from '../harness/transactions.ts'
 
 const AVRO =
@@ -22,6 +22,7 @@ const ORDER = '{"id":9007199254740993,"item":{"string":"hi"}}'
 const ORDER_HEX = '828080808080802002046869'
 
 const folder = temporaryFolder('schemas')
+const [login, proto] = [join(folder, 'login'), join(folder, 'b.proto')]
 let kafka: TestCluster
 let client: TestClient
 let registry: Registry
@@ -38,8 +39,8 @@ beforeAll(async () => {
   }
   registry = await startRegistry(answers, `Basic ${btoa('ann:canary')}`)
   const properties = `schema.registry.url=${registry.url}\nbasic.auth.user.info=ann:canary\n`
-  writeFileSync(join(folder, 'login'), properties)
-  writeFileSync(join(folder, 'b.proto'), PROTO)
+  writeFileSync(login, properties)
+  writeFileSync(proto, PROTO)
 })
 
 afterAll(async () => {
@@ -48,13 +49,9 @@ afterAll(async () => {
 })
 
 function hw(command: string, stdin = ''): Promise<Finished> {
-  const env = { NODE_OPTIONS: undefined, XDG_CONFIG_HOME: folder }
+  const env = { XDG_CONFIG_HOME: folder }
   const cluster = /^context|--context|--bootstrap/.test(command) ? [] : ['-b', kafka.bootstrap]
-  return run(process.execPath, [MAIN, ...command.split(' '), ...cluster], {
-    env,
-    stdin,
-    cwd: folder,
-  })
+  return highwater([...command.split(' '), ...cluster], { env, stdin })
 }
 
 async function ok(command: string, stdin = ''): Promise<string> {
@@ -83,7 +80,7 @@ async function storedHex(topic: string): Promise<string[]> {
 }
 
 it('encodes and decodes Avro with a login, and stops at a line that does not fit', async () => {
-  const flags = '--command-config login -K = --key-schema-id 2 --value-subject orders-value'
+  const flags = `--command-config ${login} -K = --key-schema-id 2 --value-subject orders-value`
   const { code, stderr } = await hw(`produce orders ${flags}`, `7=${ORDER}\nb={"id":1.5}\n`)
   expect(stderr).toContain('line 2 of stdin: the value does not fit: Order.id cannot hold 1.5')
   expect(code).toBe(1)
@@ -92,13 +89,13 @@ it('encodes and decodes Avro with a login, and stops at a line that does not fit
   const refused = await hw('consume orders -e --context c --decode -f %S')
   expect(refused).toMatchObject({ code: 1, stdout: '17' })
   expect(refused.stderr).toMatch(/key at offset 0 of orders-0 is not decoded.*wants a login/)
-  expect(await ok('consume orders -e --decode --command-config login -f %k=%s')).toBe(
+  expect(await ok(`consume orders -e --decode --command-config ${login} -f %k=%s`)).toBe(
     `"7"=${ORDER}`,
   )
 })
 
 it('takes a Protobuf file without a registry, and numbers as Kafka writes them', async () => {
-  const flags = '--key-format double --value-schema b.proto --value-message B'
+  const flags = `--key-format double --value-schema ${proto} --value-message B`
   await ok(`produce plain -f json ${flags}`, '{"key":-1.5,"value":{"id":9007199254740993}}')
   expect(await storedHex('plain')).toEqual(['bff8000000000000 088180808080808010'])
   expect(await ok(`consume plain -e -f %k=%s ${flags}`)).toBe('-1.5={"id":"9007199254740993"}')
@@ -106,7 +103,11 @@ it('takes a Protobuf file without a registry, and numbers as Kafka writes them',
 
 it('takes back an export to the byte, also a decoded one', async () => {
   const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
-  const other = new Kafka({ brokers: [kafka.bootstrap], logLevel: logLevel.NOTHING })
+  const other = new Kafka({
+    brokers: [kafka.bootstrap],
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: WAIT_MS,
+  })
   const producer = other.producer({ createPartitioner: () => () => 0 })
   await client.createTopic('mixed')
   await producer.connect()
@@ -121,12 +122,12 @@ it('takes back an export to the byte, also a decoded one', async () => {
   await producer.send({ topic: 'mixed', messages })
   await producer.disconnect()
   const { stdout: lines, code } = await hw(
-    'consume mixed -e -f json --decode --command-config login',
+    `consume mixed -e -f json --decode --command-config ${login}`,
   )
   expect(code, 'one record names a schema that does not exist').toBe(1)
   expect(lines).toContain(`"decoded":{"key":42,"value":${ORDER}}}\n`)
   expect(lines).toContain('"decoded":{"value":{"a":1.10}}}\n')
-  expect(await ok('consume mixed -e -f json --command-config login')).toBe(
+  expect(await ok(`consume mixed -e -f json --command-config ${login}`)).toBe(
     lines.replaceAll(/,"decoded":.*/g, '}'),
   )
 

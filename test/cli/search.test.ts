@@ -6,11 +6,12 @@ import type { TestCluster } from '../../src/testing/index.ts'
 import { startRegistry } from '../console/content.ts'
 import { produceAll, shopOrders } from '../console/shop.ts'
 import { TestClient } from '../harness/client.ts'
+import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
-import { Child, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { Child, projectRoot, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
-import { startTestCluster } from '../harness/test-cluster.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const ORDERS = [...shopOrders(300, Date.now())]
 let kafka: TestCluster
@@ -18,7 +19,7 @@ let env: Record<string, string | undefined>
 
 beforeAll(async () => {
   kafka = await startTestCluster({ brokers: 1, config: { 'num.partitions': 1 } })
-  const client = new TestClient(kafka.bootstrap, 30_000)
+  const client = new TestClient(kafka.bootstrap)
   const broken = {
     key: Buffer.from('0000002a', 'hex'),
     value: Buffer.from('0000000009ff', 'hex'),
@@ -35,15 +36,8 @@ beforeAll(async () => {
 })
 afterAll(() => kafka.close())
 
-const argsOf = (line: string): string[] => [
-  MAIN,
-  'consume',
-  'shop',
-  '-f',
-  '%k,',
-  ...line.split(' '),
-]
-const search = (line: string): Promise<Finished> => run(process.execPath, argsOf(line), { env })
+const argsOf = (line: string): string[] => ['consume', 'shop', '-f', '%k,', ...line.split(' ')]
+const search = (line: string): Promise<Finished> => highwater(argsOf(line), { env })
 
 // This order is an hour late, so it lies behind newer ones.
 const LATE_MS = ORDERS[199]?.timestampMs ?? 0
@@ -72,7 +66,7 @@ it.each([
 })
 
 it('fails if it finds nothing and could not judge every record', async () => {
-  const { code, stdout, stderr } = await run(process.execPath, argsOf('--field id=7'), {
+  const { code, stdout, stderr } = await highwater(argsOf('--field id=7'), {
     env: { ...env, HIGHWATER_SCHEMA_REGISTRY: undefined },
   })
   expect([code, stdout]).toEqual([1, ''])
@@ -90,23 +84,23 @@ it.each([
 })
 
 it('a search that follows runs until it is stopped, and then says how far it came', async () => {
-  const child = new Child(process.execPath, argsOf('--key 42 --follow'), { env })
+  const child = new Child(process.execPath, [MAIN, ...argsOf('--key 42 --follow')], { env })
   await eventually('the record', () => child.stdout === '42,' || undefined)
   child.kill('SIGINT')
   expect(await child.ended).toMatchObject({ code: 0 })
   expect(child.stderr).toContain('stopped: 1 found in 301 records')
 })
 
-/** Searches on a pseudo-terminal, with stdout in a file. The last line has the exit code. */
+/** Searches on a pseudo-terminal, which needs Python, with stdout in a file. The last line has the exit code. */
 function onTerminal(line: string, file: string): Child {
   const terminal = join(projectRoot, 'test/harness/in-terminal.py')
-  const redirected = ['sh', '-c', 'exec "$@" > "$0"', file, process.execPath, ...argsOf(line)]
+  const redirected = ['sh', '-c', 'exec "$@" > "$0"', file, process.execPath, MAIN, ...argsOf(line)]
   return new Child('python3', [terminal, ...redirected], { env })
 }
 
 const ERASE = '\u001b[K\r'
 
-it('shows on a terminal how far it is, and erases that at its end', async () => {
+it('shows on a terminal how far it is, and erases that at its end', { tags: 'ci' }, async () => {
   const child = onTerminal('--key nobody', '/dev/null')
   await child.ended
   expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
@@ -114,14 +108,18 @@ it('shows on a terminal how far it is, and erases that at its end', async () => 
   )
 })
 
-it('keeps its progress in view during an export, and Ctrl-C leaves what was found', async () => {
-  const file = join(temporaryFolder('export'), 'found')
-  const child = onTerminal('--key order-0 --follow', file)
-  await eventually('the record', () => readFileSync(file, 'utf8') === 'order-0,' || undefined)
-  await child.waitForOutput(/1 found/, 30_000)
-  child.write('\u0003')
-  await child.ended
-  expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
-    /^(1 found in \d+ records?\|)+\^C.*stopped: 1 found in \d+ records?\s+exit 0/,
-  )
-})
+it(
+  'keeps its progress in view during an export, and Ctrl-C leaves what was found',
+  { tags: 'ci' },
+  async () => {
+    const file = join(temporaryFolder('export'), 'found')
+    const child = onTerminal('--key order-0 --follow', file)
+    await eventually('the record', () => readFileSync(file, 'utf8') === 'order-0,' || undefined)
+    await child.waitForOutput(/1 found/, WAIT_MS)
+    child.write('\u0003')
+    await child.ended
+    expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
+      /^(1 found in \d+ records?\|)+\^C.*stopped: 1 found in \d+ records?\s+exit 0/,
+    )
+  },
+)

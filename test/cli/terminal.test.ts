@@ -40,8 +40,12 @@ it.each([[['txn', 'describe', NAME]], [['group', `--${NAME}`]]])(
 )
 
 it('completion offers no name that a shell would run or a terminal obey', async () => {
-  const { stdout } = await teams.admin(['complete', '--', 'group', 'describe', ''])
-  expect(stdout.split('\n').filter((line) => line.includes('\t'))).toEqual(['plain\tgroup'])
+  const offered = async (): Promise<string[]> => {
+    const { stdout } = await teams.admin(['complete', '--', 'group', 'describe', ''])
+    return stdout.split('\n').filter((line) => line.includes('\t'))
+  }
+  // Completion offers no names if the cluster is slow to answer.
+  await expect.poll(offered).toEqual(['plain\tgroup'])
 })
 
 it('consume writes the bytes of a record into a pipe as they are', async () => {

@@ -3,9 +3,8 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { findHanging } from '../../src/client/transactions/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { commitInTransaction } from '../harness/groups.ts'
-import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
@@ -26,10 +25,7 @@ afterAll(async () => {
 })
 
 function hw(command: string): Promise<Finished> {
-  const args = [MAIN, ...command.split(' ')]
-  return run(process.execPath, [...args, '-b', kafka.bootstrap], {
-    env: { NODE_OPTIONS: undefined },
-  })
+  return highwater([...command.split(' '), '-b', kafka.bootstrap])
 }
 
 async function ok(command: string): Promise<string> {
@@ -136,7 +132,7 @@ describe('consume', () => {
       partition: 0,
       offset: 1,
     })
-    const reading = ok('consume pending -e -G pending --timeout 1m')
+    const reading = ok('consume pending -e -G pending --timeout 5m')
     await eventually('the member', async () =>
       (await ok('group describe pending')).includes('Stable') ? true : undefined,
     )

@@ -15,7 +15,7 @@ let client: TestClient
 
 beforeEach(async () => {
   kafka = await startTestCluster({ http: true, dir: temporaryFolder('durability') })
-  client = new TestClient(kafka.addresses.join(','), 10_000)
+  client = new TestClient(kafka.addresses.join(','))
 })
 
 afterEach(async () => {

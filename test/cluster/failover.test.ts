@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { errorCodes } from '../../src/protocol/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { runOk, temporaryFolder } from '../harness/processes.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
 import { eventually } from '../harness/eventually.ts'
 
@@ -16,9 +17,9 @@ let cluster: HighwaterCluster
 let client: TestClient
 
 beforeAll(async () => {
-  cluster = await HighwaterCluster.create()
+  cluster = await HighwaterCluster.create({ settings: longTimeouts })
   await cluster.start()
-  client = new TestClient(cluster.bootstrap, 10_000)
+  client = new TestClient(cluster.bootstrap)
 })
 
 afterAll(async () => {
@@ -64,52 +65,61 @@ describe('three nodes', () => {
     await expectReplicas('mortal', ALL, 40)
   })
 
-  test('one node alone acknowledges nothing; with a second it goes on', async () => {
-    const configs = { 'min.insync.replicas': '2' }
-    await client.createTopic('alone', { assignments: [ALL], configs })
-    await client.mustWrite('alone', 'before')
-    await Promise.all([cluster.node(2).kill(), cluster.node(3).kill()])
-    const code = await client.write('alone', 'lonely', SHORT_MS)
-    expect([
-      errorCodes.REQUEST_TIMED_OUT,
-      errorCodes.NOT_ENOUGH_REPLICAS,
-      errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
-    ]).toContain(code)
-    cluster.node(2).launch()
-    cluster.node(3).launch()
-    await Promise.all([cluster.node(2).ready(), cluster.node(3).ready()])
-    await client.mustWrite('alone', 'after')
-    await client.whenInSync('alone', ALL)
-    const values = await client.read('alone')
-    expect(values.filter((value) => value !== 'lonely')).toEqual(['before', 'after'])
-    await expectReplicas('alone', ALL, values.length)
-  })
+  test(
+    'one node alone acknowledges nothing; with a second it goes on',
+    { tags: 'ci' },
+    async () => {
+      const configs = { 'min.insync.replicas': '2' }
+      await client.createTopic('alone', { assignments: [ALL], configs })
+      await client.mustWrite('alone', 'before')
+      await Promise.all([cluster.node(2).kill(), cluster.node(3).kill()])
+      const code = await client.write('alone', 'lonely', SHORT_MS)
+      expect([
+        errorCodes.REQUEST_TIMED_OUT,
+        errorCodes.NOT_ENOUGH_REPLICAS,
+        errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+      ]).toContain(code)
+      cluster.node(2).launch()
+      cluster.node(3).launch()
+      await Promise.all([cluster.node(2).ready(), cluster.node(3).ready()])
+      await client.mustWrite('alone', 'after')
+      await client.whenInSync('alone', ALL)
+      const values = await client.read('alone')
+      expect(values.filter((value) => value !== 'lonely')).toEqual(['before', 'after'])
+      await expectReplicas('alone', ALL, values.length)
+    },
+  )
 
-  test('a node with an empty disk comes back and gets everything again', async () => {
-    const { logDir } = cluster.node(2)
-    const clusterId = /^cluster\.id=(.*)$/m.exec(
-      readFileSync(join(logDir, 'meta.properties'), 'utf8'),
-    )?.[1]
-    await client.whenInSync('mortal', ALL)
-    await cluster.node(2).stop()
-    rmSync(logDir, { recursive: true })
-    mkdirSync(logDir)
-    const properties = [...cluster.node(2).properties].map(([key, value]) => `${key}=${value}\n`)
-    const file = join(temporaryFolder('format'), 'server.properties')
-    writeFileSync(file, properties.join(''))
-    const format = ['format', '--config', file, '--cluster-id', clusterId ?? '']
-    await runOk(process.execPath, [MAIN, ...format], { env: { NODE_OPTIONS: undefined } })
-    await client.mustWrite('mortal', 'while it was away')
-    await restart(2)
-    await client.whenInSync('mortal', ALL)
-    const values = [...numbered(0, 40), 'while it was away']
-    await expectReplicas('mortal', ALL, values.length)
-    await cluster.node(1).kill()
-    await client.mustWrite('mortal', 'without the first')
-    expect(await client.read('mortal')).toEqual([...values, 'without the first'])
-    await restart(1)
-    await client.whenInSync('mortal', ALL)
-  })
+  test(
+    'a node with an empty disk comes back and gets everything again',
+    { tags: 'ci' },
+    async () => {
+      const { logDir } = cluster.node(2)
+      const clusterId = /^cluster\.id=(.*)$/m.exec(
+        readFileSync(join(logDir, 'meta.properties'), 'utf8'),
+      )?.[1]
+      await client.createTopic('refilled', { assignments: [ALL] })
+      for (const value of numbered(0, 40)) await client.mustWrite('refilled', value)
+      await cluster.node(2).stop()
+      rmSync(logDir, { recursive: true })
+      mkdirSync(logDir)
+      const properties = [...cluster.node(2).properties].map(([key, value]) => `${key}=${value}\n`)
+      const file = join(temporaryFolder('format'), 'server.properties')
+      writeFileSync(file, properties.join(''))
+      const format = ['format', '--config', file, '--cluster-id', clusterId ?? '']
+      expect(await highwater(format)).toMatchObject({ code: 0 })
+      await client.mustWrite('refilled', 'while it was away')
+      await restart(2)
+      await client.whenInSync('refilled', ALL)
+      const values = [...numbered(0, 40), 'while it was away']
+      await expectReplicas('refilled', ALL, values.length)
+      await cluster.node(1).kill()
+      await client.mustWrite('refilled', 'without the first')
+      expect(await client.read('refilled')).toEqual([...values, 'without the first'])
+      await restart(1)
+      await client.whenInSync('refilled', ALL)
+    },
+  )
 
   test('no process is left when they are stopped', async () => {
     await cluster.stop()

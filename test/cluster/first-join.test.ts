@@ -1,14 +1,12 @@
 /** The short form of `test/soak/first-join.ts`. */
-import { expect, test } from 'vitest'
+import { describe, test } from 'vitest'
 import { firstJoinOnCluster, firstJoinOnNode } from '../soak/first-join.ts'
 
-test.concurrent.each([
-  ['single node', firstJoinOnNode],
-  ['cluster of three', firstJoinOnCluster],
-])(
-  'a kafkajs consumer with default settings joins a new %s and reads on its first try',
-  async (_, firstJoin) => {
-    await expect(firstJoin()).resolves.toBeUndefined()
-  },
-  150_000,
-)
+describe.concurrent('a kafkajs consumer with default settings', () => {
+  test('joins a new single node and reads on its first try', firstJoinOnNode)
+  test(
+    'joins a new cluster of three and reads on its first try',
+    { tags: 'ci' },
+    firstJoinOnCluster,
+  )
+})

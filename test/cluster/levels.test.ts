@@ -1,31 +1,25 @@
 /** The levels of Apache Kafka 4.4, as an operator reaches them with the `highwater` command. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { MAIN } from '../harness/command.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { run } from '../harness/processes.ts'
-import type { Finished } from '../harness/processes.ts'
+import { highwater } from '../harness/cli.ts'
+import { startInProcess } from '../harness/in-process-node.ts'
+import type { InProcessNode } from '../harness/in-process-node.ts'
 
-let node: HighwaterNode
-
-function highwater(line: string): Promise<Finished> {
-  const env = { HIGHWATER_BOOTSTRAP: node.bootstrap, NODE_OPTIONS: undefined }
-  return run(process.execPath, [MAIN, ...line.split(' ')], { env, timeoutMs: 30_000 })
-}
+let node: InProcessNode
 
 /** What the command prints, on either stream. */
 async function said(line: string, code = 0): Promise<string> {
-  const ended = await highwater(line)
+  const env = { HIGHWATER_BOOTSTRAP: `127.0.0.1:${node.port('PLAINTEXT')}` }
+  const ended = await highwater(line.split(' '), { env })
   expect(ended, ended.stderr).toMatchObject({ code })
   return ended.stdout + ended.stderr
 }
 
 beforeAll(async () => {
-  const settings = {
+  node = await startInProcess({
+    listeners: 'PLAINTEXT://127.0.0.1:0',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'allow.everyone.if.no.acl.found': 'true',
-  }
-  node = await HighwaterNode.create({ settings })
-  await node.start()
+  })
 })
 
 afterAll(() => node.stop())

@@ -6,10 +6,10 @@ import type { Finding } from '../../src/durability/index.ts'
 import * as m from '../../src/protocol/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import type { InProcessNode } from '../harness/in-process-node.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { WAIT_MS } from '../harness/test-cluster.ts'
 import { entryOf } from '../quotas/entries.fixture.ts'
 
@@ -34,9 +34,9 @@ async function stop(): Promise<void> {
 
 /** Returns the exit code, a colon, and all output. */
 async function hw(line: string): Promise<string> {
-  const args = [MAIN, ...line.split(' '), '-b', address()]
+  const args = [...line.split(' '), '-b', address()]
   const env = { XDG_CONFIG_HOME: folder }
-  const { code, stdout, stderr } = await run(process.execPath, args, { env })
+  const { code, stdout, stderr } = await highwater(args, { env })
   return `${code}: ${stdout}${stderr}`
 }
 
@@ -90,7 +90,7 @@ test('a command changes only what it was asked to change', async () => {
     ]
     expect(found.toSorted(), `${command}\n${output}`).toEqual(changes.toSorted())
   }
-}, 120_000)
+})
 
 test('the commands, the log and doctor say that a key has no effect', async () => {
   const NOTE = 'Without effect in this version:'
@@ -121,7 +121,7 @@ test('the commands, the log and doctor say that a key has no effect', async () =
   await stop()
   await start()
   expect(warnings()).toEqual(logged)
-}, 120_000)
+})
 
 test('Sarama, which takes any message for a failure, gets none', async () => {
   const sarama = clientOf('sarama')
@@ -134,10 +134,11 @@ test('Sarama, which takes any message for a failure, gets none', async () => {
 })
 
 test('flush.before.ack is read-only for MirrorMaker, but changeable and visible', async () => {
-  const target = { kind: 'topic', name: 'a' } as const
+  await admin.createTopic('mirrored')
+  const target = { kind: 'topic', name: 'mirrored' } as const
   await alterConfigs(admin, target, [{ name: 'flush.before.ack', value: 'false' }], false)
   const { results } = await admin.send(m.DescribeConfigsRequest, m.DescribeConfigsResponse, {
-    resources: [{ resourceType: TOPIC, resourceName: 'a', configurationKeys: null }],
+    resources: [{ resourceType: TOPIC, resourceName: 'mirrored', configurationKeys: null }],
   })
   expect(results[0]?.configs.filter(({ readOnly }) => readOnly)).toMatchObject([
     { name: 'flush.before.ack', value: 'false', configSource: 1 },
@@ -145,12 +146,13 @@ test('flush.before.ack is read-only for MirrorMaker, but changeable and visible'
   expect(await describeConfigs(admin, target)).toContainEqual(
     expect.objectContaining({ name: 'flush.before.ack', source: 'topic', readOnly: false }),
   )
-  const [facts] = await gatherTopics(admin, ['a'])
+  const [facts] = await gatherTopics(admin, ['mirrored'])
   expect(facts?.flushBeforeAck).toMatchObject({ value: 'false', origin: 'topic' })
 })
 
 test("max.decompressed.message.bytes applies at once, the topic's before the broker's", async () => {
-  const [topic] = await describeTopics(admin, ['b'])
+  await admin.createTopic('packed')
+  const [topic] = await describeTopics(admin, ['packed'])
   const produce = async (): Promise<string> => {
     const record = { key: null, value: Buffer.alloc(2000), timestampMs: Date.now() }
     const partitionData = [{ index: 0, records: buildBatch([record], { codec: 'gzip' }) }]
@@ -158,7 +160,7 @@ test("max.decompressed.message.bytes applies at once, the topic's before the bro
       transactionalId: null,
       acks: 1,
       timeoutMs: WAIT_MS,
-      topicData: [{ name: 'b', topicId: topic?.topicId ?? '', partitionData }],
+      topicData: [{ name: 'packed', topicId: topic?.topicId ?? '', partitionData }],
     })
     return m.errorName(responses[0]?.partitionResponses[0]?.errorCode ?? -1)
   }
@@ -166,7 +168,7 @@ test("max.decompressed.message.bytes applies at once, the topic's before the bro
   expect(await produce()).toBe('NONE')
   await alterConfigs(admin, { kind: 'broker', name: '' }, [{ name, value: '1000' }], false)
   expect(await produce()).toBe('INVALID_RECORD')
-  await alterConfigs(admin, { kind: 'topic', name: 'b' }, [{ name, value: '3000' }], false)
+  await alterConfigs(admin, { kind: 'topic', name: 'packed' }, [{ name, value: '3000' }], false)
   expect(await produce()).toBe('NONE')
 })
 

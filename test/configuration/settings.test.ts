@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
 import { Child, freePorts, temporaryFolder } from '../harness/processes.ts'
+import { WAIT_MS } from '../harness/test-cluster.ts'
 
 interface Outcome {
   readonly isReady: boolean
@@ -25,9 +26,9 @@ async function start(
   const child = new Child(process.execPath, [MAIN, 'start', ...config, ...args], {
     env: { NODE_OPTIONS: undefined, ...env },
   })
-  await Promise.race([child.waitForOutput(/^Highwater is ready/m, 30_000), child.ended])
+  await Promise.race([child.waitForOutput(/^Highwater is ready/m, WAIT_MS), child.ended])
   const isReady = child.running
-  if (isReady) await child.stop()
+  if (isReady) await child.stop(WAIT_MS)
   const lines = child.stderr.split('\n').filter((line) => line !== '')
   const told = lines.flatMap((line) => {
     if (!line.startsWith('{')) return [line]
@@ -66,7 +67,7 @@ describe('one environment for the node and for applications', () => {
   })
 })
 
-describe('the configuration of a broker with ZooKeeper', () => {
+describe('the configuration of a broker with ZooKeeper', { tags: 'ci' }, () => {
   test('is refused before anything is written, but not to a node that has data', async () => {
     const node = await newNode()
     const old = { ...node, 'zookeeper.connect': 'zoo-1:2181' }
@@ -79,7 +80,7 @@ describe('the configuration of a broker with ZooKeeper', () => {
   })
 })
 
-describe("a compose file of bitnami's image", () => {
+describe("a compose file of bitnami's image", { tags: 'ci' }, () => {
   test('gives a node that is reached where it says', async () => {
     const { listeners, ...settings } = await newNode()
     const env = { KAFKA_CFG_LISTENERS: listeners, ALLOW_PLAINTEXT_LISTENER: 'yes' }

@@ -1,4 +1,4 @@
-/** The console's views and actions on a real node, which refuses some groups and topics. The tests build on each other. */
+/** The console's views and actions on a real node, which refuses some groups and topics. */
 import { afterAll, expect, test, vi } from 'vitest'
 import {
   alterConfigs,
@@ -6,6 +6,7 @@ import {
   committedOffsets,
   createTopic,
   describeConfigs,
+  setGroupOffsets,
 } from '../../src/client/admin/index.ts'
 import { ClusterClient } from '../../src/client/index.ts'
 import { AllTopics } from '../../src/console/core/all-topics.ts'
@@ -16,8 +17,10 @@ import { gatherTopics } from '../../src/durability/index.ts'
 import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/index.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
+import { once } from '../harness/once.ts'
 import { freePorts } from '../harness/processes.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { WAIT_MS } from '../harness/test-cluster.ts'
 
 const [httpPort = 0] = await freePorts(1)
 const node = await startInProcess({
@@ -30,7 +33,7 @@ const node = await startInProcess({
 })
 const io = { ...nodeIo(), fetchJson: nodeFetchJson }
 const kafka = [{ host: '127.0.0.1', port: node.port('PLAINTEXT') }]
-const client = new ClusterClient(io, kafka, 30_000, 'test')
+const client = new ClusterClient(io, kafka, WAIT_MS, 'test')
 const cluster = new Cluster(io, {
   session: { nodeId: 1, noChanges: null, noMessages: null, hasRegistry: false, startAgain: null },
   kafka,
@@ -48,7 +51,7 @@ const call = (table: Parameters<typeof bind>[0], name: string, query: object) =>
   bind(table, name, { search: '', limit: 50, ...query })(context)
 const view = (name: string, query = {}) => call(views, name, query)
 const change = (name: string, query: object) => call(changes, name, query)
-const soon = (check: () => Promise<unknown>) => vi.waitFor(check, 30_000)
+const soon = (check: () => Promise<unknown>) => vi.waitFor(check, WAIT_MS)
 const plan = (group: string, kind: string) =>
   call(questions, 'planOffsets', { group, topic: '', to: { kind } })
 
@@ -78,6 +81,40 @@ async function offsetsOf(group: string): Promise<string[]> {
 
 const RECORD = { acks: 'all', key: null, value: '', headers: [] }
 
+const createOrders = once(async () => {
+  await change('createTopic', { topic: 'orders', partitions: 3 })
+  for (const partition of [0, 1, 1])
+    await soon(() => change('produce', { ...RECORD, topic: 'orders', partition }))
+})
+
+/** Puts the group `ours` at these offsets of the partitions of `orders`. */
+async function placeOurs(...offsets: number[]): Promise<void> {
+  await createOrders()
+  const places = offsets.map((offset, partition) => ({ topic: 'orders', partition, offset }))
+  await setGroupOffsets(client, { group: 'ours', kind: 'classic' }, places)
+}
+
+/** Adds a topic and a group of another team. Our group reads that topic too, and has read nothing. */
+const addTheirs = once(async () => {
+  await placeOurs(0, 0, 0)
+  await change('createTopic', { topic: 'theirs', partitions: 1 })
+  await soon(() => change('produce', { ...RECORD, topic: 'theirs', partition: 0 }))
+  await commit('ours', 'theirs')
+  await commit('theirs', 'theirs')
+})
+
+const lockTheirs = once(async () => {
+  await addTheirs()
+  await allowOnly('DESCRIBE TOPIC', 'theirs')
+  const settings = () => describeConfigs(client, { kind: 'topic', name: 'theirs' })
+  await soon(() => expect(settings()).rejects.toThrow(/AUTHORIZATION/))
+})
+
+const createAlikeTopics = once(async () => {
+  for (const name of ['same-a', 'same-b', 'same-c', 'unread', 'unseen'])
+    await createTopic(client, { name, partitions: 21 })
+})
+
 test('looking at what does not exist creates nothing', async () => {
   await allowOnly('CREATE TOPIC', '__consumer_offsets')
   await soon(() => expect(client.topic('__consumer_offsets')).rejects.toThrow(/AUTHORIZATION/))
@@ -94,9 +131,7 @@ test('looking at what does not exist creates nothing', async () => {
 })
 
 test('a partition without a commit is not counted as 0, and is moved too', async () => {
-  await change('createTopic', { topic: 'orders', partitions: 3 })
-  for (const partition of [0, 1, 1])
-    await soon(() => change('produce', { ...RECORD, topic: 'orders', partition }))
+  await createOrders()
   await commit('ours', 'orders')
   expect(await view('group', { group: 'ours' })).toMatchObject({ lag: 1, uncounted: 1 })
   expect(await view('groups', { sort: 'lag' })).toMatchObject({ rows: [{ lag: 1, uncounted: 1 }] })
@@ -107,6 +142,7 @@ test('a partition without a commit is not counted as 0, and is moved too', async
 })
 
 test('an offset that stays where it is keeps its metadata', async () => {
+  await placeOurs(1, 2, 0)
   await commit('ours', 'orders')
   const moves = await plan('ours', 'start')
   expect(await change('moveOffsets', { group: 'ours', moves })).toEqual({
@@ -116,16 +152,14 @@ test('an offset that stays where it is keeps its metadata', async () => {
 })
 
 test("a group's page offers all its topics, also those beyond the rows shown", async () => {
-  await change('createTopic', { topic: 'theirs', partitions: 1 })
-  await soon(() => change('produce', { ...RECORD, topic: 'theirs', partition: 0 }))
-  await commit('ours', 'theirs')
-  await commit('theirs', 'theirs')
+  await addTheirs()
   expect(await view('group', { group: 'ours', limit: 1 })).toMatchObject({
     topics: ['orders', 'theirs'],
   })
 })
 
 test('a group of another team is marked, and hides no other', async () => {
+  await addTheirs()
   await allowOnly('DESCRIBE_CONFIGS GROUP', 'theirs')
   await soon(async () =>
     expect(await view('groups', { sort: 'name' })).toMatchObject({
@@ -138,7 +172,7 @@ test('a group of another team is marked, and hides no other', async () => {
 })
 
 test('settings that the user may not read are unknown, and not absent', async () => {
-  await allowOnly('DESCRIBE TOPIC', 'theirs')
+  await lockTheirs()
   await soon(async () => {
     cluster.topics.forget()
     expect(await view('topics', { search: 'theirs' })).toMatchObject({
@@ -149,6 +183,7 @@ test('settings that the user may not read are unknown, and not absent', async ()
 })
 
 test('a change that is refused in part says what was done', async () => {
+  await lockTheirs()
   const moves = await plan('ours', 'end')
   await expect(change('moveOffsets', { group: 'ours', moves })).rejects.toThrow(
     /theirs-0.*AUTHORIZATION.*Moved the offsets of group "ours" in 2 partitions of orders/,
@@ -172,6 +207,7 @@ test('a setting for all brokers names those that keep their own', async () => {
 })
 
 test("a key without effect is marked, and Highwater's own keys can be changed", async () => {
+  await createOrders()
   expect(await change('configure', { topics: [], key: 'num.io.threads', value: '9' })).toEqual({
     done: expect.stringMatching(/^Set num.io.threads on all brokers. Without effect.*event loop/),
   })
@@ -185,6 +221,7 @@ test("a key without effect is marked, and Highwater's own keys can be changed", 
 })
 
 test('a record sent with acks=0 is not called produced', async () => {
+  await createOrders()
   expect(
     await change('produce', { ...RECORD, acks: '0', topic: 'orders', partition: 2 }),
   ).toMatchObject({ done: 'Sent a record to orders-2. With acks=0, no broker confirms it' })
@@ -194,8 +231,7 @@ const askOwnNode = (path: string) => cluster.askNode(cluster.setup.http, path)
 const overKafka = () => gatherTopics(client, null, { skipsDenied: true })
 
 test("the node's own list of topics shows what Kafka's requests show this user", async () => {
-  for (const name of ['same-a', 'same-b', 'same-c', 'unread', 'unseen'])
-    await createTopic(client, { name, partitions: 21 })
+  await createAlikeTopics()
   await client.transactionCoordinator('creates its topic')
   await change('configure', { topics: ['same-c'], key: 'flush.before.ack', value: 'true' })
   await allowOnly('DESCRIBE TOPIC', 'unread')
@@ -212,6 +248,7 @@ test("the node's own list of topics shows what Kafka's requests show this user",
 })
 
 test('a setting that changes during the read is not shown for other topics', async () => {
+  await createAlikeTopics()
   const askAndChange = async (path: string) => {
     const answer = await askOwnNode(path)
     if (!Array.isArray(answer)) return answer

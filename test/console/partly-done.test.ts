@@ -5,8 +5,8 @@ import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { createUser, deleteUser, setPassword } from '../../src/console/access/users.ts'
 import type { Context } from '../../src/console/core/endpoint.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { highwater } from '../harness/cli.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const kafka = await startTestCluster({
@@ -38,7 +38,7 @@ function loseSecondAnswer(): void {
 }
 
 function hw(line: string) {
-  return run(process.execPath, [MAIN, ...line.split(' '), '-b', kafka.bootstrap])
+  return highwater([...line.split(' '), '-b', kafka.bootstrap])
 }
 
 test('a setting', async () => {

@@ -49,11 +49,14 @@ import {
 import { buildBatch } from '../../src/records/index.ts'
 import type { BatchOptions } from '../../src/records/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
+import { WAIT_MS } from '../harness/test-cluster.ts'
 
 /** Each node has its own metrics. */
 const quietIo = () => nodeIo({ telemetry: { level: 'error' } })
 const io = quietIo()
 const UNKNOWN_ID = 'AAAAAAAAQACAAAAAAACrzQ'
+/** The client gives up long before this, so a fetch that waits it out fails its test. */
+const FOR_EVER_MS = 3_600_000
 let dir: string
 let node: RunningNode
 let client: NodeConnection
@@ -76,7 +79,7 @@ function connect({ kafka }: RunningNode): Promise<NodeConnection> {
     host: '127.0.0.1',
     port: kafka[0]?.port ?? 0,
     clientId: 'test',
-    timeoutMs: 20_000,
+    timeoutMs: WAIT_MS,
   })
 }
 
@@ -107,7 +110,6 @@ interface Produced {
   readonly transactionalId?: string
 }
 
-/** The answer for partition 0. */
 /** Waits for the coordinator, and resolves with the new producer epoch. */
 function initTransactions(transactionalId: string): Promise<number> {
   const attempt = async (): Promise<number> => {
@@ -122,9 +124,10 @@ function initTransactions(transactionalId: string): Promise<number> {
     expect(answer.errorCode).toBe(0)
     return answer.producerEpoch
   }
-  return vi.waitFor(attempt, { timeout: 30_000 })
+  return vi.waitFor(attempt, { timeout: WAIT_MS })
 }
 
+/** The answer for partition 0. */
 async function produce(name: string, { records, transactionalId }: Produced) {
   const { responses } = await client.send(
     ProduceRequest,
@@ -132,7 +135,7 @@ async function produce(name: string, { records, transactionalId }: Produced) {
     {
       ...(transactionalId === undefined ? {} : { transactionalId }),
       acks: -1,
-      timeoutMs: 5_000,
+      timeoutMs: WAIT_MS,
       topicData: [{ name, partitionData: [{ index: 0, records }] }],
     },
     { version: 12 },
@@ -199,7 +202,7 @@ describe('Produce', () => {
       ProduceResponse,
       {
         acks: 1,
-        timeoutMs: 5_000,
+        timeoutMs: WAIT_MS,
         topicData: [{ topicId: ZERO_UUID, partitionData: [{ index: 0, records: batchOf(['a']) }] }],
       },
       { version: 13 },
@@ -239,26 +242,24 @@ describe('Fetch', () => {
   })
 
   test('with nothing that can be read it answers at once', async () => {
-    const startedMs = performance.now()
     for (const topicId of [UNKNOWN_ID, ZERO_UUID]) {
       const { responses } = await client.send(
         FetchRequest,
         FetchResponse,
-        fetchDraft([{ topicId }], 10_000),
+        fetchDraft([{ topicId }], FOR_EVER_MS),
       )
       expect(responses[0]?.partitions[0]?.errorCode).toBe(errorCodes.UNKNOWN_TOPIC_ID)
     }
-    expect(performance.now() - startedMs).toBeLessThan(5_000)
   })
 
   test('a fetch that waits hears of the deletion of its topic', async () => {
     const topicId = await createTopic('fetch-deleted')
     const other = await connect(node)
-    const waiting = other.send(FetchRequest, FetchResponse, fetchDraft([{ topicId }], 15_000))
+    const waiting = other.send(FetchRequest, FetchResponse, fetchDraft([{ topicId }], FOR_EVER_MS))
     await client.send(FetchRequest, FetchResponse, fetchDraft([{ topicId }], 50))
     await client.send(DeleteTopicsRequest, DeleteTopicsResponse, {
       topics: [{ name: null, topicId }],
-      timeoutMs: 5_000,
+      timeoutMs: WAIT_MS,
     })
     const { responses } = await waiting
     expect(responses[0]?.partitions[0]?.errorCode).toBe(errorCodes.UNKNOWN_TOPIC_ID)
@@ -533,7 +534,7 @@ describe('cleanup.policy', () => {
     await produce(name, { records: buildBatch([record]) })
     const { topics } = await client.send(DeleteRecordsRequest, DeleteRecordsResponse, {
       topics: [{ name, partitions: [{ partitionIndex: 0, offset: 1 }] }],
-      timeoutMs: 5_000,
+      timeoutMs: WAIT_MS,
     })
     expect(topics[0]?.partitions[0]).toMatchObject(expected)
   })

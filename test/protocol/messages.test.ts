@@ -10,6 +10,7 @@ import {
 } from '../../src/protocol/index.ts'
 import { Reader, WireError, Writer } from '../../src/wire/index.ts'
 import type { Steps } from '../../src/wire/index.ts'
+import { byDepth, firstSeed, sample } from '../harness/depth.ts'
 import { arbitraryMessage, arbitraryTags, encodeByTwin } from './arbitrary.fixture.ts'
 import type { AnyMessage } from './arbitrary.fixture.ts'
 
@@ -70,7 +71,7 @@ function countContainers(value: unknown): number {
 
 function samples(message: AnyMessage, version: number, count: number): Buffer[] {
   return fc
-    .sample(arbitraryMessage(message, version), { numRuns: count, seed: version + 1 })
+    .sample(arbitraryMessage(message, version), { numRuns: count, seed: firstSeed + version })
     .map((value) => message.toBuffer(version, value))
 }
 
@@ -87,14 +88,14 @@ describe('every message in every version', () => {
           expect(bytes).toEqual(encodeByTwin(message, version, value))
           expect(decode(message, version, bytes)).toEqual({ value, read: bytes.length })
         }),
-        { numRuns: 25 },
+        { numRuns: byDepth(4, 15, 50) },
       )
     })
   })
 
   it('is the same when it is read and written in steps', () => {
     forEveryVersion((message, version) => {
-      for (const bytes of samples(message, version, 5)) {
+      for (const bytes of samples(message, version, byDepth(2, 5, 10))) {
         const value = finish(message.decodeInSteps(new Reader(bytes), version))
         expect(value).toEqual(message.decode(new Reader(bytes), version))
         const writer = new Writer()
@@ -112,15 +113,15 @@ describe('every message in every version', () => {
           const bytes = encodeByTwin(message, version, value, tags)
           expect(decode(message, version, bytes)).toEqual({ value, read: bytes.length })
         }),
-        { numRuns: 10 },
+        { numRuns: byDepth(2, 5, 20) },
       )
     })
   })
 
   it('is refused when it is cut short at any byte', () => {
     forEveryVersion((message, version) => {
-      for (const bytes of samples(message, version, 3)) {
-        for (let size = 0; size < bytes.length; size++) {
+      for (const bytes of samples(message, version, byDepth(1, 1, 3))) {
+        for (const size of sample([...bytes.keys()], 10, Infinity)) {
           expect(decode(message, version, bytes.subarray(0, size))).toBeNull()
         }
       }
@@ -145,7 +146,7 @@ describe('every message in every version', () => {
           const decoded = decode(message, version, mutant)
           expect(countContainers(decoded?.value)).toBeLessThanOrEqual(mutant.length + 1)
         }),
-        { numRuns: 40 },
+        { numRuns: byDepth(5, 20, 80) },
       )
     })
   })
@@ -158,7 +159,7 @@ describe('every message in every version', () => {
           const decoded = decode(message, version, bytes)
           expect(countContainers(decoded?.value)).toBeLessThanOrEqual(bytes.length + 1)
         }),
-        { numRuns: 25 },
+        { numRuns: byDepth(4, 15, 50) },
       )
     })
   })

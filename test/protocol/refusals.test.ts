@@ -5,6 +5,7 @@ import { apis, errorCodes, ProduceApi } from '../../src/protocol/index.ts'
 import type { Api } from '../../src/protocol/index.ts'
 import { Reader } from '../../src/wire/index.ts'
 import type { Shape, Type } from '../../src/wire/index.ts'
+import { byDepth } from '../harness/depth.ts'
 import { arbitraryMessage } from './arbitrary.fixture.ts'
 
 const CODE = errorCodes.NOT_COORDINATOR
@@ -35,7 +36,9 @@ function sampleOf(shape: Shape): unknown {
 
 test('the refusal of any request can be encoded, and has no other error code', () => {
   for (const { api, version } of everyVersion) {
-    const requests = fc.sample(arbitraryMessage(api.request, version), { numRuns: 5, seed: 1 })
+    const requests = fc.sample(arbitraryMessage(api.request, version), {
+      numRuns: byDepth(5, 5, 20),
+    })
     const codes = requests.flatMap((request) => codesIn(api, version, request, 'why'))
     expect(
       codes.filter((code) => code !== CODE),

@@ -1,9 +1,8 @@
 /** What the simulator cannot show: the command, and delays on real sockets. */
 import { connect } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { run } from '../harness/processes.ts'
 import { admits, startSsl } from '../security/tls/nodes.fixture.ts'
 import { isAnswered } from '../harness/tls/ping.ts'
 import { nodeClock } from '../../src/io/index.ts'
@@ -12,11 +11,7 @@ test('highwater quota sets, lists and deletes quotas', async () => {
   const node = await startInProcess({ listeners: 'PLAINTEXT://127.0.0.1:0' })
   onTestFinished(() => node.stop())
   const quota = (words: string) =>
-    run(
-      process.execPath,
-      [MAIN, 'quota', ...words.split(' '), '-b', `127.0.0.1:${node.port('PLAINTEXT')}`],
-      { env: { NODE_OPTIONS: undefined } },
-    )
+    highwater(['quota', ...words.split(' '), '-b', `127.0.0.1:${node.port('PLAINTEXT')}`])
   const entity = '--user alice --default-client-id'
   const [set, dry, refused, wrong] = await Promise.all([
     quota(`set ${entity} producer_byte_rate=1MiB request_percentage=12.5`),

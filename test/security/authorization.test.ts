@@ -46,7 +46,7 @@ describe('the table of rights', () => {
     const { problems, outcomes } = await new SecuredWorld().trial()
     expect(problems).toEqual([])
     expect(outcomes.size).toBeGreaterThan(1_000)
-  }, 120_000)
+  })
 })
 
 describe('two brokers, of which the first is the controller', () => {

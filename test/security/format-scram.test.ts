@@ -9,12 +9,12 @@ import {
 } from '../../src/protocol/index.ts'
 import { readBootstrapRecords } from '../../src/quorum/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 
-async function highwater(...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await run(process.execPath, [MAIN, ...args])
+async function outputOf(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await highwater(args)
   expect(code, stderr).toBe(0)
   return stdout + stderr
 }
@@ -23,7 +23,7 @@ test('a user from format logs in, and format, the log and dump show no secret', 
   const io = nodeIo()
   const folder = temporaryFolder('scram')
   const data = join(folder, 'data')
-  const formatted = await highwater(
+  const formatted = await outputOf(
     'format',
     '-t',
     'cluster',
@@ -68,7 +68,7 @@ test('a user from format logs in, and format, the log and dump show no secret', 
 
   const segment = join(data, '__cluster_metadata-0', `${'0'.repeat(20)}.log`)
   expect(readFileSync(segment).includes('canary')).toBe(true)
-  const dumped = await highwater('dump', '-r', segment, join(data, 'bootstrap.checkpoint'))
+  const dumped = await outputOf('dump', '-r', segment, join(data, 'bootstrap.checkpoint'))
   expect(dumped.match(/userScramCredential|plugin\.token/g)).toHaveLength(3)
   const keys = readBootstrapRecords(io.disk, data).flatMap(({ type, value }) =>
     type === 'userScramCredential' ? [value.storedKey, value.serverKey] : [],

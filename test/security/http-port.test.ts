@@ -16,10 +16,12 @@ import type { Io } from '../../src/io/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { readClientSecurity } from '../../src/security/index.ts'
 import type { Settings } from '../harness/broker.ts'
-import { MAIN } from '../harness/command.ts'
+import { highwater } from '../harness/cli.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+import { WAIT_MS } from '../harness/test-cluster.ts'
 import { app, ca, server, stranger } from './tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
 
@@ -47,6 +49,7 @@ const seams: Partial<Io> = {
 function startMember(id: number, kafka: number, http: number) {
   const settings = {
     ...SECURED,
+    ...longTimeouts,
     'node.id': `${id}`,
     'process.roles': id === 1 ? 'broker,controller' : 'broker',
     'controller.quorum.voters': `1@127.0.0.1:${quorum}`,
@@ -74,7 +77,7 @@ function connect(user: string, port: number, principal?: string) {
     ...readClientSecurity((key) => clientKeys(user)[key], nodeIo()),
     ...(principal && { actsFor: encodeUser({ principal, clientHost: '127.0.0.1', secret: '' }) }),
   }
-  const to = { host: '127.0.0.1', port, clientId: 'test', timeoutMs: 30_000 }
+  const to = { host: '127.0.0.1', port, clientId: 'test', timeoutMs: WAIT_MS }
   return NodeConnection.connect({ ...nodeIo(), ...to, security })
 }
 
@@ -94,7 +97,7 @@ async function prepare(port: number, nodeId: number): Promise<void> {
         expect(errorsIn(await ask(admin, 'Produce', { name, transactionalId: null }, 9))).toEqual(
           [],
         ),
-      30_000,
+      WAIT_MS,
     )
   }
   admin.close()
@@ -214,20 +217,23 @@ test('the overviews work for a user with few rights, and name no hidden topic', 
   }
 })
 
-test('the client settings of a new user connect as the console shows them', async () => {
-  const rights = { produce: '', consume: 'topic', groups: '', transactionalIds: '', password: '' }
-  const create = (name: string) => call(admin, '/console/change/createUser', { ...rights, name })
-  expect(await create('*')).toMatch(/^400.*is everybody/)
-  const { secrets = [] } = JSON.parse((await create('mail')).slice(4)) as AccessDone
-  const cwd = temporaryFolder('user')
-  for (const [index, file] of ['password', 'java', 'librdkafka', 'ca.pem'].entries())
-    writeFileSync(join(cwd, file), secrets[index]?.[1] ?? '')
-  for (const file of ['java', 'librdkafka']) {
-    const list = () =>
-      run(process.execPath, [MAIN, 'topic', 'list', '--command-config', file], { cwd })
-    await expect.poll(list, { timeout: 20_000 }).toMatchObject({ code: 0 })
-  }
-})
+test(
+  'the client settings of a new user connect as the console shows them',
+  { tags: 'ci' },
+  async () => {
+    const rights = { produce: '', consume: 'topic', groups: '', transactionalIds: '', password: '' }
+    const create = (name: string) => call(admin, '/console/change/createUser', { ...rights, name })
+    expect(await create('*')).toMatch(/^400.*is everybody/)
+    const { secrets = [] } = JSON.parse((await create('mail')).slice(4)) as AccessDone
+    const cwd = temporaryFolder('user')
+    for (const [index, file] of ['password', 'java', 'librdkafka', 'ca.pem'].entries())
+      writeFileSync(join(cwd, file), secrets[index]?.[1] ?? '')
+    for (const file of ['java', 'librdkafka']) {
+      const list = () => highwater(['topic', 'list', '--command-config', file], { cwd })
+      await expect.poll(list).toMatchObject({ code: 0 })
+    }
+  },
+)
 
 test('a new user does not get the CA of a listener with another key store', async () => {
   const [port] = await freePorts(1)
@@ -248,7 +254,7 @@ test('a new user does not get the CA of a listener with another key store', asyn
   const client = new ClusterClient(
     { ...nodeIo(), fetchJson: nodeFetchJson },
     to,
-    30_000,
+    WAIT_MS,
     'test',
     security,
   )
@@ -274,26 +280,30 @@ test.each([
       .map((pair) => pair.join('='))
       .join('\n'),
   )
-  const ended = await run(process.execPath, [MAIN, 'cluster', ...args, '--command-config', file])
+  const ended = await highwater(['cluster', ...args, '--command-config', file])
   expect(ended).toMatchObject({ code: 0, stderr: '' })
 })
 
-test('a standalone node on loopback keeps its metrics open, and its console asks for a user', async () => {
-  const port = httpAlone
-  const node = await startInProcess({
-    ...SECURED,
-    listeners: 'IN://127.0.0.1:0',
-    'http.listener': `https://127.0.0.1:${port}`,
-  })
-  onTestFinished(() => node.stop())
-  await prepare(node.port('IN'), 1)
-  const path = '/console/messages/record'
-  expect(await call({ port }, '/metrics')).toMatch(/^200/)
-  expect(await call({ port }, path, record('topic'))).toMatch(/^401/)
-  expect(await call({ ...reader, port }, path, record('topic'))).toMatch(/^200/)
-  expect(await call({ ...reader, port }, path, record('hidden'))).toMatch(/^400/)
-  expect(await view({ ...reader, port }, 'topics')).toMatch(/"records":1,.*"total":1/)
-  // Its public listener knows no console users, like an earlier version. The node's rights must not stand in.
-  const refused = await connect('admin', node.port('IN'), 'User:reader')
-  await expect(ask(refused, 'Metadata')).rejects.toThrow('cannot act for a user of this console')
-})
+test(
+  'a standalone node on loopback keeps its metrics open, and its console asks for a user',
+  { tags: 'ci' },
+  async () => {
+    const port = httpAlone
+    const node = await startInProcess({
+      ...SECURED,
+      listeners: 'IN://127.0.0.1:0',
+      'http.listener': `https://127.0.0.1:${port}`,
+    })
+    onTestFinished(() => node.stop())
+    await prepare(node.port('IN'), 1)
+    const path = '/console/messages/record'
+    expect(await call({ port }, '/metrics')).toMatch(/^200/)
+    expect(await call({ port }, path, record('topic'))).toMatch(/^401/)
+    expect(await call({ ...reader, port }, path, record('topic'))).toMatch(/^200/)
+    expect(await call({ ...reader, port }, path, record('hidden'))).toMatch(/^400/)
+    expect(await view({ ...reader, port }, 'topics')).toMatch(/"records":1,.*"total":1/)
+    // Its public listener knows no console users, like an earlier version. The node's rights must not stand in.
+    const refused = await connect('admin', node.port('IN'), 'User:reader')
+    await expect(ask(refused, 'Metadata')).rejects.toThrow('cannot act for a user of this console')
+  },
+)

@@ -45,7 +45,6 @@ function lookupOf(keysUrl: string): (key: string) => string | undefined {
   return (key) => ({ [JWKS]: keysUrl, 'sasl.oauthbearer.expected.audience': 'kafka' })[key]
 }
 
-const PATIENT = { timeout: 20_000 }
 let skippedMs = 0
 const clock = {
   ...nodeClock,
@@ -209,9 +208,9 @@ test('a node without keys serves its other listeners, and is not ready until it 
   expect(await health('live')).toMatch(/^200/)
   const client = await RawClient.connect(io.network, '127.0.0.1', own.port('OPEN'))
   expect(await client.metadata()).toBe(3)
-  await expect.poll(() => own.log.join(), PATIENT).toContain('sasl.keys_unavailable')
+  await expect.poll(() => own.log.join()).toContain('sasl.keys_unavailable')
   provider.body = await keySetOf('old')
-  await expect.poll(() => health('ready'), PATIENT).toMatch(/^200/)
+  await expect.poll(() => health('ready')).toMatch(/^200/)
 })
 
 test('a token is renewed in the background, and used while it is valid', async () => {
@@ -457,7 +456,7 @@ test('nodes log in to each other with tokens, and the console takes them too', a
     )
     onTestFinished(() => started.stop())
     // The only controller has nobody to log in to, and still gets a token for the day it must.
-    await expect.poll(() => provider.requests.length, PATIENT).toBeGreaterThan(0)
+    await expect.poll(() => provider.requests.length).toBeGreaterThan(0)
   }
   expect(provider.requests).toContain(`Basic ${btoa('node:s')} grant_type=client_credentials`)
   const statusWith = async (claims: object): Promise<number> => {

@@ -25,10 +25,10 @@ test('the command gets the cluster, and its exit code is passed on', async () =>
   expect(code).toBe(7)
 })
 
-test('SIGTERM reaches the command', async () => {
+test('SIGTERM reaches the command', { tags: 'ci' }, async () => {
   const child = new Child(
     NODE,
-    [MAIN, 'test-cluster', 'sh', '-c', 'echo ready; exec sleep 60'],
+    [MAIN, 'test-cluster', 'sh', '-c', 'echo ready; exec sleep 600'],
     options,
   )
   await child.waitForOutput(/ready/, PATIENT.timeout)
@@ -36,7 +36,7 @@ test('SIGTERM reaches the command', async () => {
   expect((await child.ended).code).toBe(143)
 })
 
-test('a missing program and a bad setting are reported', async () => {
+test('a missing program and a bad setting are reported', { tags: 'ci' }, async () => {
   expect(await testCluster('--', 'no-such-program')).toMatchObject({
     code: 127,
     stderr: expect.stringContaining('there is no such program'),

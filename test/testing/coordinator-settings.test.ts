@@ -94,16 +94,13 @@ test('explain durability knows when the internal topics flush for transactions',
   const set = (name: string, value: string | null) =>
     alterConfigs(admin, { kind: 'topic', name }, [{ name: 'flush.before.ack', value }], false)
   const verdicts = (...names: string[]) =>
-    expect.poll(
-      async () => {
-        const topics = await gatherTopics(admin, names)
-        return topics.map((topic) => {
-          const { statements } = explainDurability(topic, new Map(), 'all')
-          return statements.find(({ failure }) => failure === 'powerOfAllNodes')?.verdict
-        })
-      },
-      { timeout: 10_000 },
-    )
+    expect.poll(async () => {
+      const topics = await gatherTopics(admin, names)
+      return topics.map((topic) => {
+        const { statements } = explainDurability(topic, new Map(), 'all')
+        return statements.find(({ failure }) => failure === 'powerOfAllNodes')?.verdict
+      })
+    })
   await commitOffset(kafka)
   await set('orders', 'true')
   await verdicts(OFFSETS, 'orders').toEqual(['may lose', 'kept'])

@@ -6,10 +6,12 @@ import type { KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Finding } from '../../../src/durability/index.ts'
 import type { Settings } from '../../harness/broker.ts'
-import { MAIN } from '../../harness/command.ts'
+import { highwater } from '../../harness/cli.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
-import { hasProgram, run, temporaryFolder } from '../../harness/processes.ts'
+import { installFromDebian, required } from '../../harness/install.ts'
+import { run, temporaryFolder } from '../../harness/processes.ts'
+import { WAIT_MS } from '../../harness/test-cluster.ts'
 import { ca, otherCa } from './nodes.fixture.ts'
 import { issue, storeFiles } from '../../harness/tls/pki.ts'
 
@@ -31,17 +33,17 @@ function config(changes: Settings = {}): string {
     'sasl.password': 'canary',
     ...changes,
   }
-  const name = `${files++}.properties`
+  const file = join(folder, `${files++}.properties`)
   const lines = Object.entries(all).map(([key, it]) => `${key}=${it.replaceAll('\n', '\\n')}`)
-  writeFileSync(join(folder, name), lines.join('\n'))
-  return `--command-config ${name}`
+  writeFileSync(file, lines.join('\n'))
+  return `--command-config ${file}`
 }
 
 /** Returns the exit code, a colon, and all output. A command that retries outlasts the test. */
-async function hw(line: string, stdin = ''): Promise<string> {
-  const args = [MAIN, ...line.split(' '), ...(line.startsWith('context') ? [] : ['--timeout=10m'])]
-  const options = { cwd: folder, env: { XDG_CONFIG_HOME: folder }, stdin }
-  const { code, stdout, stderr } = await run(process.execPath, args, options)
+async function hw(line: string, stdin = '', cwd?: string): Promise<string> {
+  const args = [...line.split(' '), ...(line.startsWith('context') ? [] : ['--timeout=10m'])]
+  const options = { cwd, env: { XDG_CONFIG_HOME: folder }, stdin }
+  const { code, stdout, stderr } = await highwater(args, options)
   expect(stdout + stderr).not.toContain('canary')
   return `${code}: ${stdout}${stderr}`
 }
@@ -59,7 +61,9 @@ beforeAll(async () => {
     'super.users': 'User:admin;User:CN=node',
     'allow.everyone.if.no.acl.found': 'true',
   })
-  expect(await hw(`context set test ${address()} ${config()}`)).toMatch(/^0/)
+  // The context must find its file from any directory.
+  const relative = config().replace(`${folder}/`, '')
+  expect(await hw(`context set test ${address()} ${relative}`, '', folder)).toMatch(/^0/)
   expect(await hw('topic create orders open')).toMatch(/^0/)
   expect(await hw('acl create --allow bob --consumer --topic ord --group b --prefixed')).toMatch(
     /^0/,
@@ -119,16 +123,17 @@ test('a user is created, gets a right, loses it, and is deleted', async () => {
 })
 
 test('one command gives a service a user, its rights and its client settings', async () => {
-  const create = 'user create mail --produce ord* --consume orders --client-config mail.properties'
+  const file = join(folder, 'mail.properties')
+  const create = `user create mail --produce ord* --consume orders --client-config ${file}`
   expect(await hw(`${create} --produce open --dry-run`)).toMatch(
     /^0: Would create user 'mail'[^]*READ group 'mail'[^]*Warning: .*first ACL on topic 'open'/,
   )
-  expect(existsSync(join(folder, 'mail.properties'))).toBe(false)
+  expect(existsSync(file)).toBe(false)
   expect(await hw(create)).toMatch(/^0: Created user 'mail'[^]*topic that starts with 'ord'/)
-  expect(statSync(join(folder, 'mail.properties')).mode & 0o077).toBe(0)
-  const asMail = '--command-config mail.properties'
+  expect(statSync(file).mode & 0o077).toBe(0)
+  const asMail = `--command-config ${file}`
   expect(await hw(`produce orders ${asMail}`, 'a\n')).toMatch(/^0/)
-  expect(await hw('user update mail --client-config mail.properties')).toMatch(/^2.*it exists/)
+  expect(await hw(`user update mail --client-config ${file}`)).toMatch(/^2.*it exists/)
   expect(await hw(`user delete mail --dry-run ${asMail}`)).toMatch(
     /^0: Would delete[^]*This ACL remains[^]*Warning: You are logged in as this user/,
   )
@@ -137,26 +142,29 @@ test('one command gives a service a user, its rights and its client settings', a
 })
 
 test('kafkajs connects with its client settings as they are written', async () => {
+  const file = join(folder, 'web.json')
   const create = 'user create web --consume orders --client-format kafkajs'
   expect(await hw(create)).toMatch(/^2.*without --client-config/)
-  expect(await hw(`${create} --client-config web.json`)).toMatch(/^0[^]*groupId to "web"/)
-  const settings = JSON.parse(readFileSync(join(folder, 'web.json'), 'utf8')) as KafkaConfig
-  const admin = new Kafka(settings).admin()
+  expect(await hw(`${create} --client-config ${file}`)).toMatch(/^0[^]*groupId to "web"/)
+  const settings = JSON.parse(readFileSync(file, 'utf8')) as KafkaConfig
+  const admin = new Kafka({ ...settings, connectionTimeout: WAIT_MS }).admin()
   await admin.connect()
   const topics = await admin.listTopics()
   await admin.disconnect()
   expect(topics).toContain('orders')
 })
 
-test('kcat connects with its client settings from another directory', async ({ skip }) => {
+test('kcat connects with its client settings from another directory', { tags: 'ci' }, async () => {
+  await required(installFromDebian('kcat', ['kcat']))
   const create = 'user create cat --consume orders --client-format librdkafka --client-config'
-  expect(await hw(`${create} cat.conf --password-stdin`, 'canary ')).toMatch(/^2[^]*one line/)
+  expect(await hw(`${create} cat.conf --password-stdin`, 'canary ', folder)).toMatch(
+    /^2[^]*one line/,
+  )
   writeFileSync(join(folder, 'taken.ca.pem'), '')
-  expect(await hw(`${create} taken`)).toMatch(/^2.*taken.ca.pem: it exists/)
+  expect(await hw(`${create} taken`, '', folder)).toMatch(/^2.*taken.ca.pem: it exists/)
   expect(existsSync(join(folder, 'taken'))).toBe(false)
-  expect(await hw(`${create} cat.conf`)).toMatch(/^0/)
-  skip(!(await hasProgram('kcat')), 'no kcat on the path')
-  const { stdout, stderr } = await run('kcat', ['-F', join(folder, 'cat.conf'), '-L', '-m', '30'])
+  expect(await hw(`${create} cat.conf`, '', folder)).toMatch(/^0/)
+  const { stdout, stderr } = await run('kcat', ['-F', join(folder, 'cat.conf'), '-L', '-m', '120'])
   expect(stdout + stderr).toContain('topic "orders"')
 })
 
@@ -190,6 +198,6 @@ test('config set reads secrets from stdin or a file, and prints none', async () 
   const login = config({ 'sasl.username': 'new', 'sasl.password': 'canary é' })
   expect(await hw(`topic list ${login}`)).toMatch(/^0/)
   writeFileSync(join(folder, 'torn'), users.replace('\\', ''))
-  expect(await hw(`${set} torn`)).toMatch(/^2.*entry 2 is no setting/)
+  expect(await hw(`${set} ${join(folder, 'torn')}`)).toMatch(/^2.*entry 2 is no setting/)
   expect(await hw(`${set} -`, `${key}=a\\usecret`)).toMatch(/^2(?!.*secr).*backslash/s)
 })

@@ -14,6 +14,7 @@ import { buildBatch } from '../../../src/records/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
+import { longTimeouts } from '../../harness/long-timeouts.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 import {
   admits,
@@ -150,6 +151,7 @@ test('nodes format, elect, forward and replicate over mutual TLS, and keep trust
   const ports = await freePorts(2)
   const start = async (id: number, stores: Settings) => {
     const settings = {
+      ...longTimeouts,
       'node.id': `${id}`,
       'process.roles': 'broker,controller',
       listeners: `SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:${ports[id - 1]}`,
