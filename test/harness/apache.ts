@@ -1,7 +1,7 @@
 /** Apache Kafka out of its own jars: the tools as oracle and client, a broker as peer. */
 import { randomBytes } from 'node:crypto'
 import { readdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { delimiter, join } from 'node:path'
 
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
 import { Child, freePorts, projectRoot, run, runOk, temporaryFolder } from './processes.ts'
@@ -30,11 +30,14 @@ const CLASS_PATHS = {
 const jarFolder = join(cache, CLASS_PATHS.tools.name)
 const logging = join(projectRoot, 'test', 'apache', 'log4j2.properties')
 
-/** Short-lived tools: the cheapest compiler and collector start fastest. */
-const TOOL_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
+/** What a test starts ends soon, so its start is most of its cost: the cheapest compiler and collector. */
+const QUICK_FLAGS = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData']
+const TOOL_FLAGS = ['-Xmx512m', ...QUICK_FLAGS]
 /** What generates a load runs long: as Apache Kafka's own scripts start a JVM, with all its compilers. */
 const LOAD_FLAGS = ['-Xmx512m', '-XX:+UseG1GC']
 const BROKER_HEAP_MIB = 512
+/** For a broker's start or stop. */
+const PATIENCE_MS = 240_000
 
 /** The folder with Apache Kafka's jars. The first call in a checkout fills it through Maven (test/apache/pom.xml). */
 export function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promise<string> {
@@ -52,32 +55,37 @@ export function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promis
   })
 }
 
+interface JavaOptions extends ChildOptions {
+  /** A folder of jars; default: those of the tools. */
+  readonly jars?: string
+  /** A folder of compiled classes, behind the jars. */
+  readonly classes?: string
+}
+
 function javaArgs(
   flags: readonly string[],
   className: string,
   args: readonly string[],
-  jars = jarFolder,
+  { jars = jarFolder, classes }: JavaOptions = {},
 ): string[] {
   const log = [`-Dlog4j2.configurationFile=${logging}`]
-  return [...flags, ...log, '-cp', join(jars, '*'), className, ...args]
+  const classPath = [join(jars, '*'), ...(classes === undefined ? [] : [classes])].join(delimiter)
+  return [...flags, ...log, '-cp', classPath, className, ...args]
 }
 
 /** Runs one of Apache Kafka's tools to its end. */
-export function javaTool(
-  className: string,
-  args: readonly string[],
-  options: ChildOptions = {},
-): Promise<Finished> {
-  return run('java', javaArgs(TOOL_FLAGS, className, args), options)
+export async function javaTool(className: string, args: readonly string[]): Promise<Finished> {
+  return run('java', javaArgs(TOOL_FLAGS, className, args, { jars: await kafkaJars() }))
 }
 
 /** Runs one of Apache Kafka's tools, which must succeed. */
-export function javaToolOk(
+export async function javaToolOk(
   className: string,
   args: readonly string[],
-  options: ChildOptions = {},
+  options: JavaOptions = {},
 ): Promise<Finished> {
-  return runOk('java', javaArgs(TOOL_FLAGS, className, args), options)
+  if (options.jars === undefined) await kafkaJars()
+  return runOk('java', javaArgs(TOOL_FLAGS, className, args, options), options)
 }
 
 /** Runs one of Apache Kafka's load generators, which must succeed. */
@@ -94,13 +102,13 @@ export function startJavaLoad(className: string, args: readonly string[]): Child
   return new Child('java', javaArgs(LOAD_FLAGS, className, args))
 }
 
-/** Starts one of Apache Kafka's tools and leaves it running. */
+/** Starts one of Apache Kafka's tools and leaves it running. Its jars must be there: see {@link kafkaJars}. */
 export function startJavaTool(
   className: string,
   args: readonly string[],
-  options: ChildOptions & { readonly jars?: string } = {},
+  options: JavaOptions = {},
 ): Child {
-  return new Child('java', javaArgs(TOOL_FLAGS, className, args, options.jars), options)
+  return new Child('java', javaArgs(TOOL_FLAGS, className, args, options), options)
 }
 
 /** A cluster id as kafka-storage makes them: 16 random bytes in Base64, not beginning with a dash. */
@@ -175,7 +183,7 @@ export class ApacheNode implements Broker {
   /** Formats the log directory with the kafka-storage of this node's release, which decides the default levels. */
   async format(clusterId: string, flags: readonly string[] = []): Promise<void> {
     const args = ['format', '-t', clusterId, '-c', this.configFile, ...flags]
-    await runOk('java', javaArgs(TOOL_FLAGS, 'kafka.tools.StorageTool', args, this.#jars))
+    await javaToolOk('kafka.tools.StorageTool', args, { jars: this.#jars })
   }
 
   /** The running process; throws when there is none. */
@@ -186,18 +194,24 @@ export class ApacheNode implements Broker {
 
   async start(): Promise<void> {
     this.launch()
-    await this.child.waitForOutput(/Kafka Server started/, 90_000)
+    await this.ready()
+  }
+
+  /** Waits until it serves clients. */
+  async ready(): Promise<void> {
+    await this.child.waitForOutput(/Kafka Server started/, PATIENCE_MS)
   }
 
   /** Starts the process without waiting for anything. */
   launch(heapMib = BROKER_HEAP_MIB): void {
-    const flags = [`-Xmx${heapMib}m`, '-XX:+UseSerialGC', '-Dlevel=INFO']
-    if (!this.runsLong) flags.push('-XX:TieredStopAtLevel=1')
-    this.#child = new Child('java', javaArgs(flags, 'kafka.Kafka', [this.configFile], this.#jars))
+    const speed = this.runsLong ? ['-XX:+UseSerialGC'] : QUICK_FLAGS
+    const flags = [`-Xmx${heapMib}m`, ...speed, '-Dlevel=INFO']
+    const args = javaArgs(flags, 'kafka.Kafka', [this.configFile], { jars: this.#jars })
+    this.#child = new Child('java', args)
   }
 
   async stop(): Promise<void> {
-    const ended = await this.child.stop(60_000)
+    const ended = await this.child.stop(PATIENCE_MS)
     // A JVM that ends on SIGTERM reports 143 when its shutdown hooks are done.
     if (ended.code !== 143 && ended.code !== 0) {
       throw new Error(`stop Apache Kafka: found exit ${ended.code}; ${this.child.lastWords()}`)

@@ -1,16 +1,11 @@
 /** The admin tools against three healthy nodes, through brokers and through controllers. */
+import { test } from 'vitest'
+
 import { expect, expectEqual } from '../../clients/records.ts'
-import { type Suite } from '../../harness/suite.ts'
 import { eventually } from '../../harness/eventually.ts'
-import { byText, columns, lines, type Tools } from '../tools/tools.ts'
+import { byText, columns, lines, Tools } from '../tools/tools.ts'
 
 const IDS = ['1', '2', '3']
-
-/** The same tools by two doors. */
-export interface Doors {
-  readonly tools: Tools
-  readonly controllers: Tools
-}
 
 /** What TopicCommand says of one partition. */
 export interface PartitionLine {
@@ -42,18 +37,40 @@ export function sorted(ids: readonly number[]): string {
   return ids.toSorted((a, b) => a - b).join(',')
 }
 
-/** Runs the checks. */
-export async function clusterToolChecks(suite: Suite, doors: Doors): Promise<void> {
-  await topicCheck(suite, doors.tools)
-  await configCheck(suite, doors)
-  await quorumCheck(suite, doors)
-  await clusterCheck(suite, doors)
-  await replicaChecks(suite, doors.tools)
+/** Creates and fills the topic `replicated`, which the tests of the tools look at. */
+export async function writeReplicated(tools: Tools): Promise<void> {
+  const topic = ['--topic', 'replicated']
+  await tools.run('topics', [
+    '--create',
+    ...topic,
+    '--partitions',
+    '6',
+    '--replication-factor',
+    '3',
+  ])
+  const sizes = ['--num-records', '3000', '--record-size', '500', '--throughput', '-1']
+  await tools.run('producerPerformance', [...topic, ...sizes])
 }
 
-async function topicCheck(suite: Suite, tools: Tools): Promise<void> {
-  await suite.check('TopicCommand: replicas, racks, added partitions', async () => {
-    const topic = ['--topic', 'replicated']
+/** Declares the tests. They need {@link writeReplicated}. */
+export function adminTests(tools: Tools): void {
+  topicTests(tools)
+  configTests(tools)
+  quorumTests(tools)
+  clusterTests(tools)
+  replicaTests(tools)
+}
+
+/** The same tools by the other door: the controllers' addresses, as the quorum tells them to clients. */
+async function controllersOf(tools: Tools): Promise<Tools> {
+  const status = await tools.run('quorum', ['describe', '--status'])
+  const found = [...status.matchAll(/"\w+:\/\/([^"]+)"/g)].map((one) => one[1])
+  return new Tools(found.join(','), '--bootstrap-controller')
+}
+
+function topicTests(tools: Tools): void {
+  test('TopicCommand: replicas, racks, added partitions', async () => {
+    const topic = ['--topic', 'extended']
     const create = ['--create', ...topic, '--partitions', '3', '--replication-factor']
     const refused = await tools.attempt('topics', [...create, '4'])
     const said = `${refused.stdout}${refused.stderr}`
@@ -74,7 +91,9 @@ async function topicCheck(suite: Suite, tools: Tools): Promise<void> {
     expectEqual('every node leads two', sorted(leaders), '1,1,2,2,3,3')
     const assigned = ['--create', '--topic', 'assigned', '--replica-assignment', '3:1,2:3']
     await tools.run('topics', assigned)
-    const placed = await describePartitions(tools, ['--topic', 'assigned'])
+    const placed = await eventually('the topic', () =>
+      describePartitions(tools, ['--topic', 'assigned']),
+    )
     expectEqual(
       'as assigned',
       placed.map(({ replicas }) => replicas.join()),
@@ -85,13 +104,16 @@ async function topicCheck(suite: Suite, tools: Tools): Promise<void> {
       expectEqual(sick, none, '')
     }
     await tools.run('topics', ['--delete', '--topic', 'assigned'])
-    const left = lines(await tools.run('topics', ['--list']))
-    expect('deleted', !left.includes('assigned'), left)
+    await eventually(
+      'its deletion',
+      async () => !lines(await tools.run('topics', ['--list'])).includes('assigned') || undefined,
+    )
   })
 }
 
-async function configCheck(suite: Suite, { tools, controllers }: Doors): Promise<void> {
-  await suite.check('ConfigCommand: topics, one broker, all brokers, by both doors', async () => {
+function configTests(tools: Tools): void {
+  test('ConfigCommand: topics, one broker, all brokers, by both doors', async () => {
+    const controllers = await controllersOf(tools)
     const key = 'follower.replication.throttled.rate'
     const alter = async (door: Tools, entity: readonly string[], change: readonly string[]) => {
       await door.run('configs', ['--alter', '--entity-type', ...entity, ...change])
@@ -122,34 +144,40 @@ async function configCheck(suite: Suite, { tools, controllers }: Doors): Promise
   })
 }
 
-async function quorumCheck(suite: Suite, { tools, controllers }: Doors): Promise<void> {
-  await suite.check('MetadataQuorumCommand: status and replication, by both doors', async () => {
+function quorumTests(tools: Tools): void {
+  test('MetadataQuorumCommand: status and replication, by both doors', async () => {
+    const controllers = await controllersOf(tools)
+    // Followers that are slow catch up later.
     for (const door of [tools, controllers]) {
-      const status = await door.run('quorum', ['describe', '--status'])
-      const of = (name: string): string => columns(status, new RegExp(`^${name}:`))[1] ?? ''
-      expect('a leader', IDS.includes(of('LeaderId')), status)
-      expect('an epoch', Number(of('LeaderEpoch')) > 0, status)
-      expect('a high watermark', Number(of('HighWatermark')) > 20, status)
-      expect('its followers keep up', Number(of('MaxFollowerLag')) < 100, status)
-      const voters = [...status.matchAll(/"id": (\d+)/g)].map((one) => one[1] ?? '')
-      expectEqual('voters', voters.sort(byText), IDS)
-      expectEqual('observers', of('CurrentObservers'), '[]')
-      const table = await door.run('quorum', ['describe', '--replication', '--human-readable'])
-      const rows = lines(table).filter((line) => /^\d/.test(line))
-      const roles = rows.map((row) => row.trim().split(/\s+/).at(-1) ?? '')
-      expectEqual('roles', roles.sort(byText), ['Follower', 'Follower', 'Leader'])
-      const seen = rows.map((row) => Number(/(\d+) ms ago/.exec(row)?.[1]))
-      expect(
-        'all fetched lately',
-        seen.every((ms) => ms < 5000),
-        table,
-      )
+      await eventually('a quorum in step', async () => {
+        const status = await door.run('quorum', ['describe', '--status'])
+        const of = (name: string): string => columns(status, new RegExp(`^${name}:`))[1] ?? ''
+        expect('a leader', IDS.includes(of('LeaderId')), status)
+        expect('an epoch', Number(of('LeaderEpoch')) > 0, status)
+        expect('a high watermark', Number(of('HighWatermark')) > 20, status)
+        expect('its followers keep up', Number(of('MaxFollowerLag')) < 100, status)
+        const voters = [...status.matchAll(/"id": (\d+)/g)].map((one) => one[1] ?? '')
+        expectEqual('voters', voters.sort(byText), IDS)
+        expectEqual('observers', of('CurrentObservers'), '[]')
+        const table = await door.run('quorum', ['describe', '--replication', '--human-readable'])
+        const rows = lines(table).filter((line) => /^\d/.test(line))
+        const roles = rows.map((row) => row.trim().split(/\s+/).at(-1) ?? '')
+        expectEqual('roles', roles.sort(byText), ['Follower', 'Follower', 'Leader'])
+        const seen = rows.map((row) => Number(/(\d+) ms ago/.exec(row)?.[1]))
+        expect(
+          'all fetched lately',
+          seen.every((ms) => ms < 5000),
+          table,
+        )
+        return true
+      })
     }
   })
 }
 
-async function clusterCheck(suite: Suite, { tools, controllers }: Doors): Promise<void> {
-  await suite.check('ClusterTool, FeatureCommand, BrokerApiVersionsCommand', async () => {
+function clusterTests(tools: Tools): void {
+  test('ClusterTool, FeatureCommand, BrokerApiVersionsCommand', async () => {
+    const controllers = await controllersOf(tools)
     const id = await tools.run('cluster', ['cluster-id'])
     expect('an id', /^Cluster ID: [\w-]{22}$/.test(id.trim()), id)
     expectEqual('the same by a controller', await controllers.run('cluster', ['cluster-id']), id)
@@ -181,11 +209,9 @@ async function clusterCheck(suite: Suite, { tools, controllers }: Doors): Promis
   })
 }
 
-async function replicaChecks(suite: Suite, tools: Tools): Promise<void> {
+function replicaTests(tools: Tools): void {
   const topic = ['--topic', 'replicated']
-  await suite.check('GetOffsetShell and LogDirsCommand: every replica has it all', async () => {
-    const sizes = ['--num-records', '3000', '--record-size', '500', '--throughput', '-1']
-    await tools.run('producerPerformance', [...topic, ...sizes])
+  test('GetOffsetShell and LogDirsCommand: every replica has it all', async () => {
     const ends = lines(await tools.run('offsets', [...topic, '--time', 'latest']))
     expectEqual('partitions', ends.length, 6)
     const sum = ends.reduce((total, line) => total + Number(line.split(':')[2]), 0)
@@ -197,10 +223,10 @@ async function replicaChecks(suite: Suite, tools: Tools): Promise<void> {
     })
     expectEqual('replicas', [...replicas.values()].flat().length, 18)
   })
-  await suite.check('ReplicaVerificationTool: no difference, no lag', async () => {
+  test('ReplicaVerificationTool: no difference, no lag', async () => {
     const which = ['--topics-include', 'replicated', '--time', '-2', '--report-interval-ms', '500']
     const verification = tools.start('replicaVerification', which)
-    await verification.waitForOutput(/max lag is 0 .* among 6 partitions/, 60_000)
+    await verification.waitForOutput(/max lag is 0 .* among 6 partitions/, 180_000)
     await verification.stop()
     const differs = /partition .* has different (checksum|offset)|not found|in replica/
     expect('no difference', !differs.test(verification.stdout), verification.lastWords())

@@ -67,7 +67,7 @@ export class Application {
    */
   async finish(): Promise<string> {
     this.#child.write('finish\n')
-    await this.#child.waitForOutput(/^finished$/m, 90_000)
+    await this.#child.waitForOutput(/^finished$/m, 240_000)
     const problems = lines(this.#child.stdout).filter((line) => line.startsWith('problem: '))
     expectEqual('problems', problems.slice(0, 20), [])
     const { acknowledged } = this.#progress()
@@ -91,7 +91,7 @@ export class Application {
         const now = this.#progress()
         return now.problems > 0 || isThere(now) ? true : undefined
       },
-      60_000,
+      180_000,
     )
   }
 

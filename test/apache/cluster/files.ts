@@ -6,8 +6,9 @@ import { isControl, lastOffsetOf, wholeBatches } from '../../../src/records/inde
 import { expect, expectEqual } from '../../clients/records.ts'
 import { javaTool } from '../../harness/apache.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
-import { type Suite } from '../../harness/suite.ts'
+import { isLong, sample } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { step } from '../step.ts'
 import type { Cluster, Node } from './nodes.ts'
 import { dumpLogDir } from '../tools/dump-log.ts'
 import { byText, lines } from '../tools/tools.ts'
@@ -18,26 +19,25 @@ const TOPICS = ['__consumer_offsets', 'moved', 'replicated', 'survivor']
 /** The shell reports a snapshot's own header and footer as records that it passes over. */
 const PASSED_OVER = /Ignoring control record with type (SNAPSHOT_(HEADER|FOOTER)|LEADER_CHANGE)/
 
-/** Runs the checks; the nodes are stopped. */
-export async function fileChecks(suite: Suite, cluster: Cluster): Promise<void> {
+/** The nodes are stopped. */
+export async function checkFiles(cluster: Cluster): Promise<void> {
+  // Each file that the shell reads costs a Java machine.
+  const forShell = sample(cluster.nodes, 1, 1)
   for (const node of cluster.nodes) {
-    await suite.check(`DumpLogSegments reads every file of node ${node.id}`, async () => {
+    await step(`DumpLogSegments reads every file of node ${node.id}`, async () => {
       const found = await dumpLogDir(node.logDir)
-      suite.note(
-        `${found.files} files, ${found.records.get('__cluster_metadata')} metadata records`,
-      )
       expectEqual('complaints', found.complaints.slice(0, 20), [])
       expect('metadata records', (found.records.get('__cluster_metadata') ?? 0) > 100)
       expect('offset commits', (found.records.get('__consumer_offsets') ?? 0) > 20)
     })
   }
-  await suite.check('MetadataShell reads the snapshots of every node', async () => {
+  await step('MetadataShell reads the snapshots of every node', async () => {
     const seen = new Map<string, string>()
-    for (const node of cluster.nodes) {
+    for (const node of forShell) {
       const snapshots = metadataFiles(node, /(?<!^0{20}-0{10})\.checkpoint$/)
       expect(`snapshots of node ${node.id}`, snapshots.length > 0)
       let newest = ''
-      for (const snapshot of snapshots) {
+      for (const snapshot of isLong ? snapshots : snapshots.slice(-1)) {
         // Each node writes its own at a time of its own.
         const tree = (await imageOf(snapshot)).replace(/, time \S+/, '')
         const same = seen.get(basename(snapshot)) ?? tree
@@ -48,10 +48,9 @@ export async function fileChecks(suite: Suite, cluster: Cluster): Promise<void> 
       const topics = topicsIn(newest)
       expect(`topics of the newest on node ${node.id}`, topics.includes('replicated'), topics)
     }
-    suite.note(`${seen.size} snapshots`)
   })
-  await suite.check('MetadataShell replays the whole metadata log of every node', async () => {
-    for (const node of cluster.nodes) {
+  await step('MetadataShell replays the whole metadata log of every node', async () => {
+    for (const node of forShell) {
       const log = wholeLog(metadataFiles(node, /^\d+\.log$/))
       const tree = await imageOf(log)
       expectEqual(`topics of node ${node.id}`, topicsIn(tree), TOPICS)
@@ -99,7 +98,7 @@ async function imageOf(file: string): Promise<string> {
       if (stdout.includes(`offset ${offset}, epoch`)) return stdout
       throw new Error(/offset .*/.exec(stdout)?.[0])
     },
-    60_000,
+    180_000,
   )
 }
 

@@ -1,7 +1,7 @@
-/** Three nodes, whoever wrote them: what the checks of a cluster need of it, and Apache Kafka's own for `--apache`. */
+/** Three nodes, whoever wrote them: what the checks of a cluster need of it, and Apache Kafka's own for `TEST_BROKER=apache`. */
 import { join } from 'node:path'
 
-import { ApacheNode, javaToolOk } from '../../harness/apache.ts'
+import { ApacheNode, newClusterId } from '../../harness/apache.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 
@@ -61,8 +61,8 @@ class ApacheClusterNode implements Node {
     this.#node.launch()
   }
 
-  async ready(): Promise<void> {
-    await this.#node.child.waitForOutput(/Kafka Server started/, 90_000)
+  ready(): Promise<void> {
+    return this.#node.ready()
   }
 
   stop(): Promise<void> {
@@ -81,7 +81,7 @@ export async function apacheCluster(settings: Settings): Promise<Cluster> {
   const clients = ids.map((_, index) => `127.0.0.1:${ports[index]}`)
   const controllers = ids.map((_, index) => `127.0.0.1:${ports[ids.length + index]}`)
   const voters = ids.map((id, index) => `${id}@${controllers[index]}`).join(',')
-  const clusterId = await javaToolOk('kafka.tools.StorageTool', ['random-uuid'])
+  const clusterId = newClusterId()
   const folder = temporaryFolder('apache-cluster')
   const nodes = await Promise.all(
     ids.map(async (id, index) => {
@@ -97,8 +97,7 @@ export async function apacheCluster(settings: Settings): Promise<Cluster> {
         'transaction.state.log.min.isr': '2',
         ...settings,
       })
-      const identity = ['-t', clusterId.stdout.trim(), '-c', node.configFile]
-      await javaToolOk('kafka.tools.StorageTool', ['format', ...identity])
+      await node.format(clusterId)
       return new ApacheClusterNode(id, node)
     }),
   )

@@ -11,67 +11,63 @@ import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { runOk, temporaryFolder } from '../../harness/processes.ts'
-import type { Suite } from '../../harness/suite.ts'
 import { fewCoordinators, ManualProducer } from '../../harness/transactions.ts'
 import { readCommitted } from '../exactly-once/common.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 
 const TOPIC = 'orders'
 const DAMAGED = 'damaged'
 const GROUP = 'readers'
 
-export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void> {
-  await suite.check('Apache Kafka serves a restored directory', async () => {
-    const folder = temporaryFolder('backups')
-    const url = `file://${folder}`
-    const highwater = await HighwaterNode.create({
-      settings: { ...fewCoordinators, 'backup.url': url, 'backup.interval.ms': '200' },
-    })
-    const client = new TestClient(highwater.bootstrap)
-    await highwater.start()
-    const archive = new FolderArchive(folder)
-    await writeAroundMarker(client, archive)
-    const producer = await writeHistory(client)
-    // A clean stop writes a last point.
-    await highwater.stop()
-    await archive.damage(DAMAGED, 1)
-
-    const logDir = join(temporaryFolder('apache'), 'data')
-    const apache = await ApacheNode.adopt(logDir, highwater.bootstrap, '1', fewCoordinators)
-    await runOk(process.execPath, [
-      MAIN,
-      'backup',
-      'restore',
-      '--from',
-      url,
-      '--config',
-      apache.configFile,
-      '--skip-damaged',
-    ])
-    await apache.start()
-    await producer.send('d:ended by Apache Kafka')
-    await producer.end('commit')
-    const wanted = ['committed', 'open at the point', 'ended by Apache Kafka']
-    expectEqual(
-      'records',
-      await readCommitted(new Tools(apache.bootstrap, host), TOPIC, wanted.length),
-      wanted,
-    )
-    expectEqual(
-      'records around a hole',
-      await readCommitted(new Tools(apache.bootstrap, host), DAMAGED, 1),
-      ['after the hole'],
-    )
-    const offsets = await committedOffsets(client, GROUP, null)
-    expectEqual(
-      "the group's offsets",
-      offsets.map(({ offset }) => offset),
-      [3],
-    )
-    await client.close()
-    await apache.kill()
+export async function checkRestored(): Promise<void> {
+  const folder = temporaryFolder('backups')
+  const url = `file://${folder}`
+  const highwater = await HighwaterNode.create({
+    settings: { ...fewCoordinators, 'backup.url': url, 'backup.interval.ms': '200' },
   })
+  const client = new TestClient(highwater.bootstrap)
+  await highwater.start()
+  const archive = new FolderArchive(folder)
+  await writeAroundMarker(client, archive)
+  const producer = await writeHistory(client)
+  // A clean stop writes a last point.
+  await highwater.stop()
+  await archive.damage(DAMAGED, 1)
+
+  const logDir = join(temporaryFolder('apache'), 'data')
+  const apache = await ApacheNode.adopt(logDir, highwater.bootstrap, '1', fewCoordinators)
+  await runOk(process.execPath, [
+    MAIN,
+    'backup',
+    'restore',
+    '--from',
+    url,
+    '--config',
+    apache.configFile,
+    '--skip-damaged',
+  ])
+  await apache.start()
+  await producer.send('d:ended by Apache Kafka')
+  await producer.end('commit')
+  const wanted = ['committed', 'open at the point', 'ended by Apache Kafka']
+  expectEqual(
+    'records',
+    await readCommitted(new Tools(apache.bootstrap), TOPIC, wanted.length),
+    wanted,
+  )
+  expectEqual(
+    'records around a hole',
+    await readCommitted(new Tools(apache.bootstrap), DAMAGED, 1),
+    ['after the hole'],
+  )
+  const offsets = await committedOffsets(client, GROUP, null)
+  expectEqual(
+    "the group's offsets",
+    offsets.map(({ offset }) => offset),
+    [3],
+  )
+  await client.close()
+  await apache.kill()
 }
 
 /** The marker at offset 1 aborts the first record, and lies in another extent than that and the last. */

@@ -3,8 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { temporaryFolder } from '../../harness/processes.ts'
-import { codecs } from '../single-node/records.ts'
-import { lines, type Tools } from '../tools/tools.ts'
+import { codecs, lines, type Tools } from '../tools/tools.ts'
 
 /** Segments of the smallest size that Kafka allows, so that little data fills several; many index entries. */
 const SMALL_SEGMENTS = { 'segment.bytes': '1048576', 'index.interval.bytes': '1024' }

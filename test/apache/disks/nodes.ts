@@ -5,7 +5,6 @@ import { ApacheNode, newClusterId, type Release } from '../../harness/apache.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { lines, Tools } from '../tools/tools.ts'
 
 export interface DiskNode {
@@ -33,7 +32,7 @@ interface DescribedDir {
 }
 
 /** Formats both nodes, and starts none. */
-export async function diskCluster(host: ToolHost, release: Release): Promise<DiskCluster> {
+export async function diskCluster(release: Release): Promise<DiskCluster> {
   const [first = '', second = '', controller = ''] = (await freePorts(3)).map(
     (port) => `127.0.0.1:${port}`,
   )
@@ -53,10 +52,10 @@ export async function diskCluster(host: ToolHost, release: Release): Promise<Dis
     const { configFile: file } = apache
     await runOk(process.execPath, [MAIN, 'format', '-t', clusterId, '-c', file])
     const highwater = await HighwaterNode.create({ config: { file, bootstrap, logDir } })
-    return { id, dirs, apache, highwater, tools: new Tools(bootstrap, host) }
+    return { id, dirs, apache, highwater, tools: new Tools(bootstrap) }
   }
   const [one, two] = await Promise.all([make(1, first), make(2, second)])
-  return { one, two, controllerTools: new Tools(controller, host, '--bootstrap-controller') }
+  return { one, two, controllerTools: new Tools(controller, '--bootstrap-controller') }
 }
 
 /** The node's log dirs, by `kafka-log-dirs`. */

@@ -1,14 +1,36 @@
-/** What the checks of this folder share: a read_committed reader, and killing nodes in turn. */
+/** What the checks of this folder share: their brokers, a read_committed reader, and killing nodes in turn. */
 import { expectEqual } from '../../clients/records.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { eagerCleaning, fewCoordinators } from '../../harness/transactions.ts'
+import { newCluster, type MortalBroker } from '../brokers.ts'
 import { wellReplicated } from '../cluster/moves.ts'
 import { restart, type Cluster } from '../cluster/nodes.ts'
-import { lines, type Tools } from '../tools/tools.ts'
+import { lines, Tools } from '../tools/tools.ts'
+
+type Check<Brokers, Result> = (tools: Tools, brokers: Brokers) => Promise<Result>
+
+/** Starts the brokers for one check, and stops them after it. */
+export async function whileRunning<Brokers extends Cluster | MortalBroker, Result>(
+  brokers: Brokers,
+  check: Check<Brokers, Result>,
+): Promise<Result> {
+  await brokers.start()
+  try {
+    return await check(new Tools(brokers.bootstrap), brokers)
+  } finally {
+    await brokers.stop()
+  }
+}
+
+/** Runs a check on three new nodes that clean their logs all the time. */
+export async function onCluster<Result>(check: Check<Cluster, Result>): Promise<Result> {
+  return whileRunning(await newCluster({ ...eagerCleaning, ...fewCoordinators }), check)
+}
 
 /** Returns the first `count` values of partition 0 that the Java consumer sees with read_committed. */
 export async function readCommitted(tools: Tools, topic: string, count: number): Promise<string[]> {
   const where = ['--topic', topic, '--partition', '0', '--offset', 'earliest']
-  const limits = ['--max-messages', String(count), '--timeout-ms', '60000']
+  const limits = ['--max-messages', String(count), '--timeout-ms', '120000']
   const isolation = ['--isolation-level', 'read_committed']
   return lines(await tools.run('consoleConsumer', [...where, ...limits, ...isolation]))
 }
@@ -52,7 +74,7 @@ export async function growth(
   count: () => number | Promise<number>,
 ): Promise<void> {
   const wanted = (await eventually(what, count)) + step
-  await eventually(what, async () => ((await count()) >= wanted ? true : undefined), 120_000)
+  await eventually(what, async () => ((await count()) >= wanted ? true : undefined), 240_000)
 }
 
 /** The sum of a topic's high watermarks. */

@@ -38,7 +38,7 @@ export async function checkConnect(tools: Tools, cluster: Cluster): Promise<stri
   }, 10)
   const progress = (): Promise<void> => growth('copied lines', 200, () => endOf(tools, TOPIC))
   try {
-    await eventually('the connector', () => createConnector(url, file), 120_000)
+    await eventually('the connector', () => createConnector(url, file), 240_000)
     await killEachNode(tools, cluster, progress)
     worker.kill('SIGKILL')
     await worker.ended

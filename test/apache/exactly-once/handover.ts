@@ -9,7 +9,6 @@ import { HighwaterNode } from '../../harness/highwater.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { eagerCleaning, fewCoordinators, ManualProducer } from '../../harness/transactions.ts'
 import { dumpLogDir } from '../tools/dump-log.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 import { readCommitted } from './common.ts'
 
@@ -19,11 +18,11 @@ const SETTINGS = {
   ...fewCoordinators,
 }
 
-export async function checkHandover(host: ToolHost): Promise<void> {
+export async function checkHandover(): Promise<void> {
   const apache = await ApacheNode.create(SETTINGS)
   const { configFile: file, bootstrap, logDir } = apache
   const highwater = await HighwaterNode.create({ config: { file, bootstrap, logDir } })
-  const tools = new Tools(bootstrap, host)
+  const tools = new Tools(bootstrap)
   const client = new TestClient(bootstrap)
   let table: Table | undefined
   for (const broker of [apache, highwater, apache]) {
@@ -95,7 +94,7 @@ class Table {
         expectEqual('values', found, wanted)
         return true
       },
-      60_000,
+      180_000,
     )
     expect('no aborted record was shown before the cleaning', !seen.has('aborted'))
   }

@@ -4,12 +4,13 @@
  * librdkafka (protocol 1, with a compacted topic) run all the time.
  */
 import { installConfluentKafka } from '../../clients/install.ts'
+import { firstSeed } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { required } from '../../harness/install.ts'
 import { eagerCleaning, fewCoordinators } from '../../harness/transactions.ts'
 import { transactionLoad } from '../../soak/transactions.ts'
 import { wellReplicated } from '../cluster/moves.ts'
 import { changingNodes } from '../mixed/changing-nodes.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 import { copyDuring } from './copier.ts'
 
@@ -19,13 +20,12 @@ const SETTINGS = {
 }
 const ELECT_ALL = ['--election-type', 'preferred', '--all-topic-partitions']
 
-export async function checkMixedCluster(host: ToolHost): Promise<string> {
-  const python = await installConfluentKafka()
-  if (python.missing !== undefined) throw new Error(python.missing)
+export async function checkMixedCluster(): Promise<string> {
+  const python = await required(installConfluentKafka())
   const nodes = await changingNodes(SETTINGS)
   await Promise.all(nodes.map((node) => node.start()))
-  const tools = new Tools(nodes.map(({ bootstrap }) => bootstrap).join(','), host)
-  const load = transactionLoad(python.command, tools.bootstrap, { rate: 200, seed: 1 })
+  const tools = new Tools(nodes.map(({ bootstrap }) => bootstrap).join(','))
+  const load = transactionLoad(python, tools.bootstrap, { rate: 200, seed: firstSeed })
   try {
     await load.nextAck()
     const note = await copyDuring(tools, async (progress) => {

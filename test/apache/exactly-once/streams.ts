@@ -20,7 +20,7 @@ export async function checkStreams(tools: Tools, cluster: Cluster): Promise<void
     'session.timeout.ms': '10000',
   }
   let application = await startApplication(CLASS, settings, 'process')
-  await application.waitForOutput(/SMOKE-TEST-CLIENT-STARTED/, 120_000)
+  await application.waitForOutput(/SMOKE-TEST-CLIENT-STARTED/, 240_000)
   const driver = await startApplication(CLASS, settings, 'run')
   try {
     await killEachNode(tools, cluster, () => growth('results', 10, () => endOf(tools, 'echo')))

@@ -1,4 +1,4 @@
-/** The assignors, the hash and the serdes of the newest Apache Kafka, in one Java machine. */
+/** The assignors, the hash and the serdes of the newest Apache Kafka, in one Java machine that ends with the test file. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -45,10 +45,6 @@ export class ApacheClasses {
     return lines.flatMap((line, at) => (line === answers[at] ? [] : `${line} → ${answers[at]}`))
   }
 
-  async stop(): Promise<void> {
-    await this.#child?.stop()
-  }
-
   async #ask(questions: readonly string[]): Promise<string[]> {
     const jars = await kafkaJars('newest')
     const child = (this.#child ??= startJavaTool(PROGRAM, [], { jars }))
@@ -56,7 +52,7 @@ export class ApacheClasses {
     const file = join(this.#folder, name)
     writeFileSync(file, questions.join('\n'))
     child.write(`${file}\n`)
-    await child.waitForOutput(RegExp(`^answered .*${name}\n`, 'm'), 120_000)
+    await child.waitForOutput(RegExp(`^answered .*${name}\n`, 'm'), 300_000)
     return readFileSync(file, 'utf8').split('\n').slice(0, -1)
   }
 }

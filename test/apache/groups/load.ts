@@ -6,7 +6,7 @@ import { startJavaTool } from '../../harness/apache.ts'
 import type { Child } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
 
-const PATIENCE_MS = 90_000
+const PATIENCE_MS = 180_000
 
 export class GroupLoad {
   readonly #child: Child

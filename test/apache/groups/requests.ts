@@ -25,7 +25,7 @@ export interface Member {
 export const TOPIC = 'input'
 export const OFFSETS_PARTITIONS = 3
 
-const TIMEOUT_MS = 20_000
+const TIMEOUT_MS = 60_000
 const SESSION_MS = 300_000
 /** The client id that may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client'

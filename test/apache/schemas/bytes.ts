@@ -4,13 +4,14 @@
  *
  *     node test/apache/schemas/bytes.ts DIRECTORY_OF_JARS
  */
-import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
+import { javaToolOk } from '../../harness/apache.ts'
+import { byDepth, firstSeed } from '../../harness/depth.ts'
 import { arbitraryMessage } from '../../protocol/arbitrary.fixture.ts'
 import { collectMessages } from './fields.ts'
 
-const SAMPLES_PER_VERSION = 20
+const SAMPLES_PER_VERSION = byDepth(8, 8, 20)
 
 export interface BytesComparison {
   /** Samples that Kafka's code read and wrote. */
@@ -25,16 +26,13 @@ export interface BytesComparison {
 export async function compareBytes(jarDir: string): Promise<BytesComparison> {
   const lines = await sampleLines()
   const program = join(import.meta.dirname, 'SchemasBytes.java')
-  const { status, stdout, stderr } = spawnSync('java', ['-cp', join(jarDir, '*'), program], {
-    input: lines.join('\n'),
-    encoding: 'utf8',
-    maxBuffer: 2 ** 30,
+  const { stdout, stderr } = await javaToolOk(program, [], {
+    jars: jarDir,
+    stdin: lines.join('\n'),
   })
   const output = stdout.trimEnd().split('\n')
   const compared = Number(/^read (\d+)$/.exec(output.pop() ?? '')?.[1])
-  if (status !== 0 || !(compared > 0)) {
-    throw new Error(`Cannot let Kafka read our samples: java ended with ${status}: ${stderr}`)
-  }
+  if (!(compared > 0)) throw new Error(`Cannot let Kafka read our samples: ${stderr}`)
   return { compared, differences: output }
 }
 
@@ -45,7 +43,7 @@ async function sampleLines(): Promise<string[]> {
     for (let version = first; version <= last; version++) {
       const values = fc.sample(arbitraryMessage(message, version), {
         numRuns: SAMPLES_PER_VERSION,
-        seed: version + 1,
+        seed: firstSeed + version,
       })
       for (const value of values) {
         lines.push(`${message.name} ${version} ${message.toBuffer(version, value).toString('hex')}`)

@@ -14,34 +14,33 @@ import type { Acl, Policy } from '../../../src/security/acls/index.ts'
 import { randomAcls, randomQuestion } from '../../../src/security/acls/random-acls.fixture.ts'
 import { expectEqual } from '../../clients/records.ts'
 import { javaToolOk } from '../../harness/apache.ts'
+import { byDepth, firstSeed } from '../../harness/depth.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
-import type { Suite } from '../../harness/suite.ts'
 
-const IMAGES = 2_000
+const IMAGES = byDepth(200, 200, 2_000)
 const QUESTIONS_PER_IMAGE = 50
 const FILTERS_PER_IMAGE = 10
 
 /** A line for AuthorizerTwin.java, with our answer if it is a question. */
 type Step = readonly [line: string, answer?: string]
 
-export async function compareAuthorizers(suite: Suite): Promise<void> {
-  const prng = new Prng(1)
+/** Returns a note on the answers. */
+export async function compareAuthorizers(): Promise<string> {
+  const prng = new Prng(firstSeed)
   const steps = Array.from({ length: IMAGES }, () => [...stepsOfImage(prng)]).flat()
   const folder = temporaryFolder('twin')
   const [script, output] = [join(folder, 'script'), join(folder, 'answers')]
   writeFileSync(script, steps.map(([line]) => line).join('\n'))
-  await javaToolOk(join(import.meta.dirname, 'AuthorizerTwin.java'), [script, output], {
-    timeoutMs: 170_000,
-  })
+  await javaToolOk(join(import.meta.dirname, 'AuthorizerTwin.java'), [script, output])
   const theirs = readFileSync(output, 'utf8').trim().split('\n')
   const count = (start: RegExp): number => theirs.filter((line) => start.test(line)).length
-  suite.note(`${count(/^ALLOWED/)} allowed, ${count(/^DENIED/)} denied, ${count(/^\d/)} filters`)
   const differences = steps
     .filter(([, ours]) => ours !== undefined)
     .flatMap(([line, ours], i) =>
       ours === theirs[i] ? [] : `${i}: ${line}: ${ours}, Apache ${theirs[i]}`,
     )
   expectEqual('differences', differences.slice(0, 20), [])
+  return `${count(/^ALLOWED/)} allowed, ${count(/^DENIED/)} denied, ${count(/^\d/)} filters`
 }
 
 function* stepsOfImage(prng: Prng): Generator<Step> {

@@ -1,13 +1,11 @@
 /** A node with SASL_SSL and an authorizer, whose SCRAM users come from kafka-storage. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { equal } from 'node:assert/strict'
 import { ApacheNode } from '../../harness/apache.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 import type { Finished } from '../../harness/processes.ts'
 import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
-import { Tools } from '../tools/tools.ts'
+import { formatStorage, Tools } from '../tools/tools.ts'
 import type { ToolName } from '../tools/tools.ts'
 
 const HOST = '127.0.0.1'
@@ -21,7 +19,7 @@ export interface User {
 }
 
 /** Formats the node with the users `admin` and `alice`. A password is `NAME-secret`. */
-export async function formatSecured(host: ToolHost) {
+export async function formatSecured() {
   const folder = temporaryFolder('secured')
   const ca = makeCa('ca')
   const stores = storeFiles(issue(ca, 'CN=node'), ca)
@@ -42,17 +40,9 @@ export async function formatSecured(host: ToolHost) {
     '--add-scram',
     `SCRAM-SHA-512=[name=${name},password=${name}-secret]`,
   ])
-  const formatted = await host.run('kafka.tools.StorageTool', [
-    'format',
-    '-t',
-    'secured',
-    '-c',
-    apache.configFile,
-    ...users,
-  ])
-  equal(formatted.code, 0, formatted.stderr)
+  await formatStorage(['-t', 'secured', '-c', apache.configFile, ...users])
 
-  const tools = new Tools(`${HOST}:${secured}`, host)
+  const tools = new Tools(`${HOST}:${secured}`)
   const as = (name: string): User => {
     const file = join(folder, `${name}.properties`)
     const properties = [

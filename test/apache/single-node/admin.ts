@@ -1,23 +1,23 @@
 /** The admin tools: topics, configs, offsets, deleted records, log directories, versions, the cluster. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import { expect, expectEqual } from '../../clients/records.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
-import { type Suite } from '../../harness/suite.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { byText, columns, lines, type Tools } from '../tools/tools.ts'
 
-/** Runs the checks of the admin tools. */
-export async function adminChecks(suite: Suite, tools: Tools): Promise<void> {
-  await topicChecks(suite, tools)
-  await configChecks(suite, tools)
-  await offsetChecks(suite, tools)
-  await clusterChecks(suite, tools)
+/** Declares the tests of the admin tools. */
+export function adminTests(tools: Tools): void {
+  topicTests(tools)
+  configTests(tools)
+  offsetTests(tools)
+  clusterTests(tools)
 }
 
-async function topicChecks(suite: Suite, tools: Tools): Promise<void> {
-  await suite.check('TopicCommand: create, describe, extend, list, delete', async () => {
+function topicTests(tools: Tools): void {
+  test('TopicCommand: create, describe, extend, list, delete', async () => {
     await tools.createTopic('topic-command', 2, { 'cleanup.policy': 'compact' })
     const again = await tools.attempt('topics', ['--create', '--topic', 'topic-command'])
     expectEqual('create again: exit code', again.code, 1)
@@ -53,11 +53,11 @@ async function topicChecks(suite: Suite, tools: Tools): Promise<void> {
   })
 }
 
-async function configChecks(suite: Suite, tools: Tools): Promise<void> {
+function configTests(tools: Tools): void {
   const topic = ['--entity-type', 'topics', '--entity-name', 'config-command']
   const describe = (entity: readonly string[]): Promise<string> =>
     tools.run('configs', ['--describe', ...entity])
-  await suite.check('ConfigCommand: set, describe and delete topic configs', async () => {
+  test('ConfigCommand: set, describe and delete topic configs', async () => {
     await tools.createTopic('config-command')
     const set = 'retention.ms=12345,cleanup.policy=[compact,delete]'
     await tools.run('configs', ['--alter', ...topic, '--add-config', set])
@@ -81,7 +81,7 @@ async function configChecks(suite: Suite, tools: Tools): Promise<void> {
     const refused = await tools.attempt('configs', bad)
     expect('a bad value', `${refused.stdout}${refused.stderr}`.includes('InvalidConfig'), refused)
   })
-  await suite.check('ConfigCommand: describe and change broker configs', async () => {
+  test('ConfigCommand: describe and change broker configs', async () => {
     const [id] = columns(await tools.run('cluster', ['list-endpoints']), /unfenced/)
     const broker = ['--entity-type', 'brokers', '--entity-name', id ?? '']
     const all = await describe([...broker, '--all'])
@@ -100,7 +100,7 @@ async function configChecks(suite: Suite, tools: Tools): Promise<void> {
     expect('its source', shown.includes('DYNAMIC_DEFAULT_BROKER_CONFIG'), shown)
     await tools.run('configs', ['--alter', ...defaults, '--delete-config', 'message.max.bytes'])
   })
-  await suite.check('ConfigCommand: describe and change log levels', async () => {
+  test('ConfigCommand: describe and change log levels', async () => {
     const [id] = columns(await tools.run('cluster', ['list-endpoints']), /unfenced/)
     const loggers = ['--entity-type', 'broker-loggers', '--entity-name', id ?? '']
     const levels = async (): Promise<Map<string, string>> => {
@@ -119,8 +119,8 @@ async function configChecks(suite: Suite, tools: Tools): Promise<void> {
   })
 }
 
-async function offsetChecks(suite: Suite, tools: Tools): Promise<void> {
-  await suite.check('GetOffsetShell and DeleteRecordsCommand', async () => {
+function offsetTests(tools: Tools): void {
+  test('GetOffsetShell and DeleteRecordsCommand', async () => {
     await tools.createTopic('offset-shell', 2)
     await tools.produce('offset-shell', ['a:1', 'b:2', 'c:3', 'd:4', 'e:5', 'f:6'])
     const offsets = async (time: string): Promise<number[]> => {
@@ -155,15 +155,15 @@ async function offsetChecks(suite: Suite, tools: Tools): Promise<void> {
   })
 }
 
-async function clusterChecks(suite: Suite, tools: Tools): Promise<void> {
-  await suite.check('ClusterTool: id and endpoints', async () => {
+function clusterTests(tools: Tools): void {
+  test('ClusterTool: id and endpoints', async () => {
     const id = await tools.run('cluster', ['cluster-id'])
     expect('a base64 uuid', /^Cluster ID: [\w-]{22}$/.test(id.trim()), id)
     const endpoint = columns(await tools.run('cluster', ['list-endpoints']), /broker/)
     expectEqual('endpoint', `${endpoint[1]}:${endpoint[2]}`, tools.bootstrap)
     expectEqual('state', endpoint[4], 'unfenced')
   })
-  await suite.check('BrokerApiVersionsCommand: every served API is usable', async () => {
+  test('BrokerApiVersionsCommand: every served API is usable', async () => {
     const found = await tools.run('apiVersions', [])
     expect('the broker', found.startsWith(`${tools.bootstrap} (id: `), found)
     const usable = new Map(
@@ -173,7 +173,7 @@ async function clusterChecks(suite: Suite, tools: Tools): Promise<void> {
       expect(`${api} at ${version} or later`, Number(usable.get(api)) >= version, found)
     }
   })
-  await suite.check('FeatureCommand: finalized features', async () => {
+  test('FeatureCommand: finalized features', async () => {
     const found = await tools.run('features', ['describe'])
     const version = columns(found, /metadata\.version/)
     expect(
@@ -182,7 +182,7 @@ async function clusterChecks(suite: Suite, tools: Tools): Promise<void> {
       found,
     )
   })
-  await suite.check('LogDirsCommand: sizes', async () => {
+  test('LogDirsCommand: sizes', async () => {
     await tools.produce('log-dirs', ['key:value'])
     const found = await tools.run('logDirs', ['--describe', '--topic-list', 'log-dirs'])
     const json = lines(found).find((line) => line.startsWith('{')) ?? '{}'
@@ -197,7 +197,7 @@ async function clusterChecks(suite: Suite, tools: Tools): Promise<void> {
     expectEqual('partition', partition?.partition, 'log-dirs-0')
     expect('its size', (partition?.size ?? 0) > 61, partition)
   })
-  await suite.check('TransactionsCommand: producers of a partition', async () => {
+  test('TransactionsCommand: producers of a partition', async () => {
     await tools.run('topics', ['--create', '--if-not-exists', '--topic', 'producers'])
     await tools.produce('producers', ['a:1', 'b:2', 'c:3'])
     const found = await tools.run('transactions', PRODUCERS)

@@ -1,46 +1,43 @@
 /** The group tools: list, describe with live members, reset, delete offsets, delete. */
+import { test } from 'vitest'
+
 import { expect, expectEqual } from '../../clients/records.ts'
-import { type Suite } from '../../harness/suite.ts'
 import { eventually } from '../../harness/eventually.ts'
+import { step } from '../step.ts'
 import { columns, lines, type Tools } from '../tools/tools.ts'
 
 const topic = 'group-tools'
 const group = ['--group', 'tools-group']
 
-/** Runs the checks of the group tools. */
-export async function groupChecks(suite: Suite, tools: Tools): Promise<void> {
-  const made = await suite.check('ConsumerGroupCommand: a group with a member', async () => {
-    await tools.createTopic(topic, 2)
-    await tools.produce(topic, ['a:1', 'b:2', 'c:3', 'd:4', 'e:5'])
-    const settings = [
-      '--from-beginning',
-      ...group,
-      '--command-property',
-      'auto.commit.interval.ms=200',
-    ]
-    const consumer = tools.start('consoleConsumer', ['--topic', topic, ...settings])
-    await eventually('5 records', () => (lines(consumer.stdout).length === 5 ? true : undefined))
-    await withMember(tools)
-    const refused = await tools.attempt('consumerGroups', ['--delete', ...group])
-    const said = `${refused.stdout}${refused.stderr}`
-    expect('delete a group with a member', said.includes('GroupNotEmptyException'), said)
-    await consumer.stop()
+/** Declares the tests of the group tools. */
+export function groupTests(tools: Tools): void {
+  test('ConsumerGroupCommand: the life of a group', async () => {
+    await step('a group with a member', () => consume(tools))
+    await step('reset offsets', () => resetOffsets(tools))
+    await step('delete offsets and the group', () => deleteGroup(tools))
   })
-  if (!made) {
-    suite.skip('ConsumerGroupCommand: reset offsets', 'there is no group')
-    return
-  }
-  await suite.check('ConsumerGroupCommand: reset offsets', () => resetOffsets(tools))
-  await suite.check('ConsumerGroupCommand: delete offsets and the group', async () => {
-    await tools.run('consumerGroups', ['--delete-offsets', ...group, '--topic', `${topic}:1`])
-    const left = lines(await tools.run('consumerGroups', ['--describe', ...group, '--offsets']))
-    const rows = left.filter((line) => line.startsWith('tools-group'))
-    const offsets = rows.map((line) => line.trim().split(/\s+/).slice(2, 4))
-    expectEqual('partition and offset that are left', offsets, [['0', '0']])
-    const deleted = await tools.run('consumerGroups', ['--delete', ...group])
-    expect('deleted', deleted.includes("('tools-group') was successful"), deleted)
-    expect('gone', !(await tools.run('consumerGroups', ['--list'])).includes('tools-group'))
-  })
+}
+
+async function consume(tools: Tools): Promise<void> {
+  await tools.createTopic(topic, 2)
+  await tools.produce(topic, ['a:1', 'b:2', 'c:3', 'd:4', 'e:5'])
+  const settings = [
+    '--from-beginning',
+    ...group,
+    '--command-property',
+    'auto.commit.interval.ms=200',
+  ]
+  const consumer = tools.start('consoleConsumer', ['--topic', topic, ...settings])
+  await eventually(
+    '5 records',
+    () => (lines(consumer.stdout).length === 5 ? true : undefined),
+    180_000,
+  )
+  await withMember(tools)
+  const refused = await tools.attempt('consumerGroups', ['--delete', ...group])
+  const said = `${refused.stdout}${refused.stderr}`
+  expect('delete a group with a member', said.includes('GroupNotEmptyException'), said)
+  await consumer.stop(120_000)
 }
 
 async function withMember(tools: Tools): Promise<void> {
@@ -84,4 +81,15 @@ async function resetOffsets(tools: Tools): Promise<void> {
   expectEqual('to the latest', await committed(), before)
   await reset('--to-datetime', '2020-01-01T00:00:00.000', '--execute')
   expectEqual('to a time before all', await committed(), ['0', '0'])
+}
+
+async function deleteGroup(tools: Tools): Promise<void> {
+  await tools.run('consumerGroups', ['--delete-offsets', ...group, '--topic', `${topic}:1`])
+  const left = lines(await tools.run('consumerGroups', ['--describe', ...group, '--offsets']))
+  const rows = left.filter((line) => line.startsWith('tools-group'))
+  const offsets = rows.map((line) => line.trim().split(/\s+/).slice(2, 4))
+  expectEqual('partition and offset that are left', offsets, [['0', '0']])
+  const deleted = await tools.run('consumerGroups', ['--delete', ...group])
+  expect('deleted', deleted.includes("('tools-group') was successful"), deleted)
+  expect('gone', !(await tools.run('consumerGroups', ['--list'])).includes('tools-group'))
 }

@@ -1,11 +1,11 @@
 /** PKCS12 files as `openssl pkcs12 -export` writes them. Many people make their Java stores so. */
 import { deepEqual, throws } from 'node:assert/strict'
 import { join } from 'node:path'
+import { test } from 'vitest'
 import { nodeDisk } from '../../../src/io/index.ts'
 import { readClientTls, StoreReader } from '../../../src/security/tls/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { runOk, temporaryFolder } from '../../harness/processes.ts'
-import type { Suite } from '../../harness/suite.ts'
 import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
 
 const VARIANTS = [
@@ -19,7 +19,8 @@ const VARIANTS = [
   { flags: '-export -nomac', password: 'secret' },
 ]
 
-export async function opensslChecks(suite: Suite): Promise<void> {
+/** Declares the tests. */
+export function opensslTests(): void {
   const ca = makeCa('ca')
   const pem = storeFiles(issue(ca, 'CN=node'), ca)
   const folder = temporaryFolder('openssl')
@@ -32,7 +33,7 @@ export async function opensslChecks(suite: Suite): Promise<void> {
       await runOk('openssl', ['pkcs12', ...flags.split(' '), ...files, ...more])
       return { [location]: file, [`ssl.${store}.password`]: password }
     }
-    await suite.check(`openssl pkcs12 ${flags}, password '${password}'`, async () => {
+    test(`openssl pkcs12 ${flags}, password '${password}'`, async () => {
       const stores = { ...(await convert('keystore')), ...(await convert('truststore', '-nokeys')) }
       deepEqual(read(stores), read(pem))
       throws(() => read({ ...stores, 'ssl.keystore.password': 'wrong' }), /password is wrong/)

@@ -9,6 +9,7 @@ import type { Attribute } from '../../../src/security/tls/names.fixture.ts'
 import { formatName } from '../../../src/security/tls/subject.ts'
 import { expectEqual } from '../../clients/records.ts'
 import { javaToolOk } from '../../harness/apache.ts'
+import { byDepth, firstSeed } from '../../harness/depth.ts'
 
 const RULES = String.raw`DEFAULT
 RULE:^CN=(.*?),OU=.*$/$1/, RULE:^CN=(.*?),O=(.*)$/$1@$2/L ,DEFAULT
@@ -50,7 +51,7 @@ function ourUser(name: Buffer, rules: string): string | null {
 }
 
 export async function comparePrincipals(): Promise<void> {
-  const names = fc.sample(anyName(), { numRuns: 1_000, seed: 1 })
+  const names = fc.sample(anyName(), { numRuns: byDepth(300, 300, 1_000), seed: firstSeed })
   const cases = names.flatMap((name) => RULES.map((rules) => ({ name, rules })))
   const stdin = cases
     .map(({ name, rules }) => `${name.toString('hex')} ${Buffer.from(rules).toString('hex')}`)

@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { ToolHost } from './tool-host.ts'
 
 const CLASS = 'org.apache.kafka.tools.DumpLogSegments'
+/** A Java machine without clients: what they say of a stopped node would be among the complaints. */
+const host = new ToolHost()
 
 /** What DumpLogSegments found in one log directory. */
 export interface Dump {
@@ -43,8 +45,6 @@ export async function dumpLogDir(logDir: string): Promise<Dump> {
   const complaints = indexes
     .filter((file) => statSync(file).size % (file.endsWith('.timeindex') ? 12 : 8) !== 0)
     .map((file) => `${file}: ${statSync(file).size} bytes are not a whole number of entries`)
-  // A Java machine without clients: what they say of a stopped node would be among the complaints.
-  const host = new ToolHost()
   const dump = async (files: readonly string[], args: readonly string[]): Promise<string> => {
     if (files.length === 0) return ''
     const list = ['--files', files.join(',')]
@@ -59,7 +59,6 @@ export async function dumpLogDir(logDir: string): Promise<Dump> {
   await dump(offsets, ['--deep-iteration', '--offsets-decoder'])
   await dump(transactions, ['--deep-iteration', '--transaction-log-decoder'])
   await dump(metadata, ['--deep-iteration', '--cluster-metadata-decoder'])
-  await host.stop()
   return { complaints, files: all.length + metadata.length, ...summarize(text) }
 }
 

@@ -2,17 +2,17 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { startJavaTool } from '../../harness/apache.ts'
-import { temporaryFolder } from '../../harness/processes.ts'
+import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import { runOk, temporaryFolder } from '../../harness/processes.ts'
 import type { Child, Finished } from '../../harness/processes.ts'
+import { folderOfRun } from '../../harness/shared-folders.ts'
 
-const TOOL_TIMEOUT_MS = 120_000
-const program = join(import.meta.dirname, 'ToolHost.java')
+const TOOL_TIMEOUT_MS = 300_000
 
+/** Its Java machine starts with the first call, and ends with the test file. */
 export class ToolHost {
   /** Where the last tool's output lies. */
   readonly #folder = temporaryFolder('tool-host')
-  /** Undefined before the first call, and after one that did not end: the next call starts a new one. */
   #child: Child | undefined
   #answered = 0
   #last: Promise<unknown> = Promise.resolve()
@@ -24,21 +24,23 @@ export class ToolHost {
     return result
   }
 
-  async stop(): Promise<void> {
-    const child = this.#child
-    this.#child = undefined
+  /** A call that has not ended takes its Java machine with it, so the next call starts a new one. */
+  async #running(): Promise<Child> {
+    if (this.#child?.running === true) return this.#child
+    const classes = await compiledHost()
     this.#answered = 0
-    await child?.stop()
+    this.#child = startJavaTool('ToolHost', [this.#folder], { classes })
+    return this.#child
   }
 
   async #call(words: readonly string[]): Promise<Finished> {
-    const child = (this.#child ??= startJavaTool(program, [this.#folder]))
+    const child = await this.#running()
     child.write(`${words.map((word) => Buffer.from(word).toString('base64')).join(' ')}\n`)
     this.#answered += 1
     try {
       await child.waitForOutput(new RegExp(`^(\\d+\\n){${this.#answered}}`), TOOL_TIMEOUT_MS)
     } catch (error) {
-      await this.stop()
+      await child.stop()
       throw new Error(`run ${words.join(' ').slice(0, 400)}`, { cause: error })
     }
     const stdoutBytes = readFileSync(join(this.#folder, 'stdout'))
@@ -50,4 +52,15 @@ export class ToolHost {
       stderr: readFileSync(join(this.#folder, 'stderr'), 'utf8'),
     }
   }
+}
+
+/** For all tools of a test file that talk to brokers. */
+export const toolHost = new ToolHost()
+
+/** Java could run the source, but would compile it again for each test file. */
+async function compiledHost(): Promise<string> {
+  const jars = join(await kafkaJars(), '*')
+  const source = join(import.meta.dirname, 'ToolHost.java')
+  const flags = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', jars]
+  return folderOfRun('tool-host', (folder) => runOk('javac', [...flags, '-d', folder, source]))
 }

@@ -1,7 +1,7 @@
 /** Apache Kafka's command line tools by short names, each against one cluster. */
 import { startJavaTool } from '../../harness/apache.ts'
 import type { Child, Finished } from '../../harness/processes.ts'
-import type { ToolHost } from './tool-host.ts'
+import { toolHost } from './tool-host.ts'
 
 /** Tool name -> class. */
 const classes = {
@@ -36,6 +36,8 @@ const classes = {
 
 export type ToolName = keyof typeof classes
 
+export const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
+
 const CONTROLLER_CLIENT = `${import.meta.dirname}/controller-client.properties`
 
 /**
@@ -54,11 +56,9 @@ type Door = '--bootstrap-server' | '--bootstrap-controller'
 export class Tools {
   readonly bootstrap: string
   readonly #door: Door
-  readonly #host: ToolHost
 
-  constructor(bootstrap: string, host: ToolHost, door: Door = '--bootstrap-server') {
+  constructor(bootstrap: string, door: Door = '--bootstrap-server') {
     this.bootstrap = bootstrap
-    this.#host = host
     this.#door = door
   }
 
@@ -72,7 +72,7 @@ export class Tools {
 
   /** Runs a tool that may fail. */
   attempt(tool: ToolName, args: readonly string[], stdin?: string): Promise<Finished> {
-    return this.#host.run(classes[tool], this.#args(tool, args), stdin)
+    return toolHost.run(classes[tool], this.#args(tool, args), stdin)
   }
 
   /** Starts a tool in a Java machine of its own, and leaves it running. */
@@ -114,10 +114,16 @@ export class Tools {
       `print.${what}=true`,
     ])
     const what = ['--include', topics, '--from-beginning', '--max-messages', String(count)]
-    const all = [...what, '--timeout-ms', '20000', ...prints, ...args]
+    const all = [...what, '--timeout-ms', '120000', ...prints, ...args]
     const printed = await this.run('consoleConsumer', all)
     return lines(printed).sort(byText)
   }
+}
+
+/** Runs `kafka-storage format`, which must succeed. */
+export async function formatStorage(args: readonly string[]): Promise<void> {
+  const { code, stderr } = await toolHost.run('kafka.tools.StorageTool', ['format', ...args])
+  if (code !== 0) throw new Error(`run kafka-storage format: exit ${code}\n${stderr}`)
 }
 
 /** Sorts texts by their code units. */

@@ -1,4 +1,4 @@
-/** The order of these records is judged by Apache Kafka itself in `test/apache/newest/groups.ts`. */
+/** The order of these records is judged by Apache Kafka itself in `test/apache/groups/directory.e2e.ts`. */
 import { describe, expect, test } from 'vitest'
 import { errorCodes } from '../../../protocol/index.ts'
 import { Reader, Writer } from '../../../wire/index.ts'

@@ -1,37 +1,32 @@
 /** Apache Kafka's tools manage and use a secured node. */
 import { doesNotMatch, equal, match, ok } from 'node:assert/strict'
-import type { ApacheNode } from '../../harness/apache.ts'
-import type { Broker } from '../../harness/broker.ts'
+import { beforeAll, describe, test } from 'vitest'
 import type { Finished } from '../../harness/processes.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
+import { brokerOn } from '../brokers.ts'
+import { saslTests } from './sasl.ts'
 import { formatSecured } from './secured-tools.ts'
 import type { User } from './secured-tools.ts'
 
 const READ_ALL = '--from-beginning --timeout-ms 60000'
 
-/** @param brokerOf the broker that runs on Apache Kafka's configuration and directory */
-export async function securedToolChecks(
-  suite: Suite,
-  host: ToolHost,
-  brokerOf: (apache: ApacheNode) => Promise<Broker>,
-): Promise<void> {
-  const { apache, as } = await formatSecured(host)
-  const broker = await brokerOf(apache)
-  await broker.start()
-  const admin = as('admin')
-  await suite.check('kafka-acls lets the console clients in and locks them out', () =>
-    acls(admin, as('alice')),
-  )
-  await suite.check('kafka-configs adds, describes and deletes a user', () =>
-    users(admin, as('bob')),
-  )
-  await suite.check('kafka-configs manages the quotas of users, clients and ips', () =>
-    quotas(admin),
-  )
-  await suite.check("Java's clients are throttled and lose nothing", () => throttling(admin))
-  await broker.stop()
-}
+describe('SASL', saslTests)
+
+describe('SASL_SSL with an authorizer', () => {
+  let as: (name: string) => User
+  beforeAll(async () => {
+    const secured = await formatSecured()
+    as = secured.as
+    const broker = await brokerOn(secured.apache)
+    await broker.start()
+    return () => broker.stop()
+  })
+
+  test('kafka-acls lets the console clients in and locks them out', () =>
+    acls(as('admin'), as('alice')))
+  test('kafka-configs adds, describes and deletes a user', () => users(as('admin'), as('bob')))
+  test('kafka-configs manages the quotas of users, clients and ips', () => quotas(as('admin')))
+  test("Java's clients are throttled and lose nothing", () => throttling(as('admin')))
+})
 
 async function says(finished: Promise<Finished>, pattern: RegExp): Promise<void> {
   const { stdout, stderr } = await finished

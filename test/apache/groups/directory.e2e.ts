@@ -2,7 +2,11 @@
  * A directory with every kind of group goes to Highwater and back. Apache Kafka's replay depends on
  * which records are left, so it loads the log three times: as written, compacted, and without its
  * tombstones. Members of both served kinds go on at their epochs, and a queue is worked on.
+ *
+ * @module-tag long
  */
+import { test } from 'vitest'
+
 import { present, ZERO_UUID } from '../../../src/base/index.ts'
 import {
   groupMetadataRecord,
@@ -15,11 +19,9 @@ import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
-import type { Broker } from '../../harness/broker.ts'
+import { testsApache, type Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import type { Tools } from '../tools/tools.ts'
 import { sharedDirectory } from '../newest/shared-directory.ts'
 import { logOf, QUICK_GROUPS, withDeadLetters } from './common.ts'
@@ -30,8 +32,6 @@ import type { Member, Protocol } from './requests.ts'
 const OFFSET = 42
 /** The first round fixes when a tombstone goes. Apache Kafka must start once before that. */
 const KEEP_MS = 20_000
-/** Apache Kafka starts four times, which takes minutes on a busy machine. */
-const CHECK_TIMEOUT_MS = 480_000
 
 const SETTINGS = {
   'offsets.topic.num.partitions': String(OFFSETS_PARTITIONS),
@@ -67,17 +67,15 @@ const PROBES = Array.from({ length: OFFSETS_PARTITIONS }, (_, partition) => {
   return ids.find((id) => coordinatorPartition(id, OFFSETS_PARTITIONS) === partition) ?? ''
 })
 
-/** Runs the check. */
-export async function directoryCheck(suite: Suite, host: ToolHost): Promise<void> {
-  const name = 'groups: a directory with all kinds, there and back, with compaction'
-  await suite.check(name, () => thereAndBack(host), CHECK_TIMEOUT_MS)
+if (!testsApache) {
+  test('a directory with all kinds of groups, there and back, with compaction', thereAndBack)
 }
 
 /** By group id, the member that the group was left with. */
 type Members = Map<string, Member>
 
-async function thereAndBack(host: ToolHost): Promise<void> {
-  const { apache, highwater, tools } = await sharedDirectory(host, SETTINGS)
+async function thereAndBack(): Promise<void> {
+  const { apache, highwater, tools } = await sharedDirectory(SETTINGS)
   const wanted = new Map([['classic-untouched', 'classic']])
   for (const { groupId, protocol, fate } of GROUPS) {
     if (fate === 'untouched') wanted.set(groupId, protocol)

@@ -1,4 +1,6 @@
 /** Our assignors and our hash beside Apache Kafka's, on random cases. */
+import { test } from 'vitest'
+
 import { Prng } from '../../../src/base/index.ts'
 import { isSame } from '../../../src/coordinators/groups/assignment/assignment.ts'
 import type {
@@ -13,39 +15,40 @@ import { assignSimple } from '../../../src/coordinators/groups/assignment/simple
 import { assignUniform } from '../../../src/coordinators/groups/assignment/uniform.ts'
 import { applyRecords, emptyImage } from '../../../src/metadata/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ApacheClasses } from './classes.ts'
+import { testsApache } from '../../harness/broker.ts'
+import { firstSeed, seeds } from '../../harness/depth.ts'
+import { ApacheClasses } from './classes.ts'
 
-const GROUP_COUNT = 1000
+const GROUP_SEEDS = seeds(100, 100, 1000)
 const STEP_COUNT = 10
-const HASH_COUNT = 500
+const HASH_SEEDS = seeds(100, 100, 500)
 
-export async function assignorChecks(suite: Suite, classes: ApacheClasses): Promise<void> {
+const classes = new ApacheClasses()
+
+if (!testsApache) {
   const assignors = { uniform: assignUniform, range: assignRange, simple: assignSimple }
   for (const [name, assignor] of Object.entries(assignors)) {
-    await suite.check(
-      `groups: ${name} is as balanced and as sticky as Apache's class`,
-      async () => {
-        suite.note(await compare(classes, name, assignor))
-      },
-    )
+    test(`${name} is as balanced and as sticky as Apache's class`, async ({ annotate }) => {
+      await annotate(await compare(name, assignor))
+    })
   }
-  await suite.check("groups: the hash over a group's topics is Apache's", async () => {
-    const logs = Array.from({ length: HASH_COUNT }, (_, seed) => randomLog(new Prng(seed)))
+
+  test("the hash over a group's topics is Apache's", async () => {
+    const logs = HASH_SEEDS.map((seed) => randomLog(new Prng(seed)))
     const theirs = await classes.hashes(logs)
-    logs.forEach((log, seed) => {
+    logs.forEach((log, index) => {
       const image = applyRecords(emptyImage, log)
       const names = Array.from(image.topics, ({ name }) => name)
-      expectEqual(`seed ${seed}`, String(groupHash([...names, 'no topic'], image)), theirs[seed])
+      const ours = String(groupHash([...names, 'no topic'], image))
+      expectEqual(`seed ${HASH_SEEDS[index]}`, ours, theirs[index])
     })
-    suite.note(`${HASH_COUNT} clusters`)
   })
 }
 
 /** Both sides start each step from the same targets: ours in half of the groups, else Apache's. */
-async function compare(classes: ApacheClasses, name: string, assignor: Assignor): Promise<string> {
+async function compare(name: string, assignor: Assignor): Promise<string> {
   const isShared = name === 'simple'
-  const groups = Array.from({ length: GROUP_COUNT }, (_, seed) => {
+  const groups = GROUP_SEEDS.map((seed) => {
     const size = seed % 50 < 3 ? 40 : 10
     const shape = { membersMax: size, topicsMax: 5, partitionsMax: size }
     return new RandomGroup(new Prng(seed), { ...shape, isEqual: seed % 3 === 0, isShared })
@@ -53,9 +56,10 @@ async function compare(classes: ApacheClasses, name: string, assignor: Assignor)
   const totals = { 'more balanced': 0, stickier: 0, equal: 0, "Apache's is not valid": 0 }
   for (let step = 0; step < STEP_COUNT; step++) {
     const answers = await classes.assign(name, groups)
-    groups.forEach((group, seed) => {
+    groups.forEach((group, index) => {
+      const seed = firstSeed + index
       const title = `seed ${seed}, step ${step}`
-      const [ours, theirs] = [group.assign(assignor), answers[seed] ?? null]
+      const [ours, theirs] = [group.assign(assignor), answers[index] ?? null]
       const we = verdictOf(group, ours, isShared)
       const they = theirs && verdictOf(group, theirs, isShared)
       expect(`${title}: valid`, we.isValid)
@@ -77,7 +81,7 @@ async function compare(classes: ApacheClasses, name: string, assignor: Assignor)
       group.change()
     })
   }
-  const cases = GROUP_COUNT * STEP_COUNT
+  const cases = groups.length * STEP_COUNT
   expect('most cases can be compared', totals["Apache's is not valid"] < cases / 2, totals)
   return `${cases} cases: ${Object.entries(totals)
     .map((entry) => entry.join(' '))

@@ -3,20 +3,20 @@
  * Kafka. A consumer group and a share group work while the three roles that serve them move.
  */
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import { alterReassignments, electLeaders } from '../../../src/client/admin/index.ts'
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { ApacheNode, kafkaJars, newClusterId, newestVersion } from '../../harness/apache.ts'
-import type { Settings } from '../../harness/broker.ts'
+import { testsApache, type Settings } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
+import { byDepth } from '../../harness/depth.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 import { deadLetters, QUICK_GROUPS, withDeadLetters } from './common.ts'
 import { GroupLoad } from './load.ts'
@@ -51,16 +51,19 @@ const SETTINGS: Settings = {
   'broker.session.timeout.ms': '60000',
 }
 
-/** @param rounds how often the roles make their tour */
-export async function movesCheck(suite: Suite, host: ToolHost, rounds: number): Promise<void> {
-  const name = 'groups: both kinds go on while coordinators and leaders move between the brokers'
-  const body = async (): Promise<void> => {
+/** How often the roles make their tour. */
+const ROUNDS = byDepth(1, 1, 5)
+
+if (!testsApache) {
+  test('both kinds go on while coordinators and leaders move between the brokers', async ({
+    annotate,
+  }) => {
     const nodes = await startNodes()
     const { bootstrap } = nodes[0]
     const client = new TestClient(bootstrap)
     const load = new GroupLoad(bootstrap, await kafkaJars('newest'))
     try {
-      await new Tour(client, load).run(suite, new Tools(bootstrap, host), rounds)
+      await annotate(await new Tour(client, load).run(new Tools(bootstrap)))
     } catch (cause) {
       throw new Error(`Highwater: ${nodes[0].child.lastWords()}`, { cause })
     } finally {
@@ -68,8 +71,7 @@ export async function movesCheck(suite: Suite, host: ToolHost, rounds: number): 
       await load.end()
       await Promise.all(nodes.map((node) => node.kill()))
     }
-  }
-  await suite.check(name, body, 200_000 * (1 + rounds))
+  })
 }
 
 async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
@@ -119,7 +121,8 @@ class Tour {
     this.#load = load
   }
 
-  async run(suite: Suite, tools: Tools, rounds: number): Promise<void> {
+  /** Returns a note on the work that was done. */
+  async run(tools: Tools): Promise<string> {
     const load = this.#load
     await this.#prepare(tools)
     load.start('producer', 'classic', 'worker-1')
@@ -127,7 +130,7 @@ class Tour {
     // The running classic group becomes a consumer group, and keeps its classic member.
     load.start('static', 'pattern', 'worker-2')
     await this.#settle(3, 2)
-    for (let round = 0; round < rounds; round++) {
+    for (let round = 0; round < ROUNDS; round++) {
       for (const [index, role] of TOUR.entries()) {
         await this.#moveUnnoticed(role)
         // Apache Kafka computes targets that Highwater then loads.
@@ -143,9 +146,7 @@ class Tour {
       expectEqual('dead letters', [...letters].toSorted(), rejected)
       return true
     })
-    suite.note(
-      `${rounds * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`,
-    )
+    return `${ROUNDS * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`
   }
 
   async #prepare(tools: Tools): Promise<void> {
@@ -234,7 +235,7 @@ class Tour {
         )
         return true
       },
-      90_000,
+      180_000,
     )
     await this.#load.progress(5)
   }

@@ -1,4 +1,6 @@
 /** Apache Kafka as the judge of the authorizer, and of the rights that each API needs. */
+import { test } from 'vitest'
+
 import { nodeIo } from '../../../src/io/index.ts'
 import { expectEqual } from '../../clients/records.ts'
 import { ApacheNode } from '../../harness/apache.ts'
@@ -7,26 +9,24 @@ import { SecuredWorld } from '../../harness/rights/secured-world.ts'
 import { runTrial, trialUsers } from '../../harness/rights/trial.ts'
 import type { TrialResult } from '../../harness/rights/trial.ts'
 import { securedSettings } from '../../harness/rights/users.ts'
-import type { Suite } from '../../harness/suite.ts'
 import { compareAuthorizers } from './authorizer-twin.ts'
 
-export async function authorizationChecks(suite: Suite): Promise<void> {
-  await suite.check('StandardAuthorizer decides 100,000 random cases as we do', () =>
-    compareAuthorizers(suite),
-  )
-  await suite.check('Apache Kafka allows and refuses each API as we do', async () => {
-    const theirs = await trialOfApache()
-    expectEqual('where Apache Kafka does not follow the table', theirs.problems, [])
-    const ours = await new SecuredWorld().trial()
-    expectEqual('where Highwater does not follow the table', ours.problems, [])
-    const shared = [...ours.outcomes].filter(([title]) => theirs.outcomes.has(title))
-    suite.note(`${shared.length} requests`)
-    const differences = shared
-      .filter(([title, outcome]) => theirs.outcomes.get(title) !== outcome)
-      .map(([title, outcome]) => `${title}: ${outcome}, Apache ${theirs.outcomes.get(title)}`)
-    expectEqual('differences', differences, [])
-  })
-}
+test('StandardAuthorizer decides random cases as we do', async ({ annotate }) => {
+  await annotate(await compareAuthorizers())
+})
+
+test('Apache Kafka allows and refuses each API as we do', async ({ annotate }) => {
+  const theirs = await trialOfApache()
+  expectEqual('where Apache Kafka does not follow the table', theirs.problems, [])
+  const ours = await new SecuredWorld().trial()
+  expectEqual('where Highwater does not follow the table', ours.problems, [])
+  const shared = [...ours.outcomes].filter(([title]) => theirs.outcomes.has(title))
+  await annotate(`${shared.length} requests`)
+  const differences = shared
+    .filter(([title, outcome]) => theirs.outcomes.get(title) !== outcome)
+    .map(([title, outcome]) => `${title}: ${outcome}, Apache ${theirs.outcomes.get(title)}`)
+  expectEqual('differences', differences, [])
+})
 
 async function trialOfApache(): Promise<TrialResult> {
   const ports = await freePorts(4)

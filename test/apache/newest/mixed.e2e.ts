@@ -1,8 +1,11 @@
 /**
  * A cluster with the default levels of the newest Apache Kafka. Node 1 is its only voter and a broker: first Apache
  * Kafka, then Highwater, then Apache Kafka again. Node 2 is a Highwater broker throughout.
+ *
+ * @module-tag long
  */
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import { nodeIo } from '../../../src/io/index.ts'
 import {
@@ -15,42 +18,39 @@ import {
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
 import { ApacheNode, newClusterId, newestVersion } from '../../harness/apache.ts'
-import type { Settings } from '../../harness/broker.ts'
+import { testsApache, type Settings } from '../../harness/broker.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, run, temporaryFolder } from '../../harness/processes.ts'
-import { type Suite } from '../../harness/suite.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
+import { step } from '../step.ts'
 import { Tools } from '../tools/tools.ts'
-import { tieringSettings } from './tiered.ts'
+import { tieringSettings } from './tiering.ts'
 
 const AUTHORIZER: Settings = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
 }
 
-/** Runs the checks. */
-export async function mixedChecks(suite: Suite, host: ToolHost): Promise<void> {
-  const cluster = await MixedCluster.create(host)
-  const steps: ReadonlyArray<readonly [name: string, body: () => Promise<void>]> = [
-    ['Highwater joins at the default levels', () => cluster.start()],
-    ['a DENY for a range counts on both brokers', () => cluster.denyRange('first')],
-    ['Highwater goes on when Apache Kafka unregisters a controller', () => cluster.unregister(3)],
-    ['Highwater leaves a tiered partition to Apache Kafka', () => cluster.createTieredTopic()],
-    ['Apache Kafka reads the same records from Highwater', () => cluster.changeController()],
-  ]
-  await suite.check(
-    'newest: a mixed cluster',
-    async () => {
-      for (const [name, body] of steps) {
-        await body().catch((error: unknown) => Promise.reject(new Error(name, { cause: error })))
-        suite.note(name)
-      }
-    },
-    300_000,
-  )
-  await cluster.kill()
+if (!testsApache) {
+  test('a mixed cluster at the default levels of the newest Apache Kafka', async () => {
+    const cluster = await MixedCluster.create()
+    try {
+      await step('Highwater joins at the default levels', () => cluster.start())
+      await step('a DENY for a range counts on both brokers', () => cluster.denyRange('first'))
+      await step('Highwater goes on when Apache Kafka unregisters a controller', () =>
+        cluster.unregister(3),
+      )
+      await step('Highwater leaves a tiered partition to Apache Kafka', () =>
+        cluster.createTieredTopic(),
+      )
+      await step('Apache Kafka reads the same records from Highwater', () =>
+        cluster.changeController(),
+      )
+    } finally {
+      await cluster.kill()
+    }
+  })
 }
 
 class MixedCluster {
@@ -61,13 +61,13 @@ class MixedCluster {
   /** By node id. */
   readonly #highwaters = new Map<number, HighwaterNode>()
 
-  private constructor(apache: ApacheNode, controllerAddress: string, host: ToolHost) {
+  private constructor(apache: ApacheNode, controllerAddress: string) {
     this.#apache = apache
     this.#controllerAddress = controllerAddress
-    this.#tools = new Tools(apache.bootstrap, host)
+    this.#tools = new Tools(apache.bootstrap)
   }
 
-  static async create(host: ToolHost): Promise<MixedCluster> {
+  static async create(): Promise<MixedCluster> {
     const [clients = '', controller = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
     const settings = {
       ...AUTHORIZER,
@@ -77,7 +77,7 @@ class MixedCluster {
     }
     const logDir = join(temporaryFolder('mixed-newest'), 'data')
     const apache = await ApacheNode.adopt(logDir, clients, '1', settings, newestVersion)
-    return new MixedCluster(apache, controller, host)
+    return new MixedCluster(apache, controller)
   }
 
   async start(): Promise<void> {

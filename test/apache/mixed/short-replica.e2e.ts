@@ -1,22 +1,27 @@
-/** A Highwater broker that has lost records, under Apache Kafka's controller and beside its broker. */
+/**
+ * A Highwater broker that has lost records, under Apache Kafka's controller and beside its broker.
+ *
+ * @module-tag long
+ */
 import { statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import { expectEqual } from '../../clients/records.ts'
 import { ApacheNode, newClusterId } from '../../harness/apache.ts'
+import { testsApache } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
-import { type Suite } from '../../harness/suite.ts'
 import { eventually } from '../../harness/eventually.ts'
 
 const VALUES = ['a', 'b', 'c', 'd']
 /** Node 2 leads both. The other replica is on Apache Kafka, or on a node that comes back late. */
 const TOPICS = { near: [2, 1], far: [2, 3] }
 
-export async function shortReplicaCheck(suite: Suite): Promise<void> {
-  await suite.check('a short replica gives way, although Apache Kafka elects it', async () => {
+if (!testsApache) {
+  test('a short replica gives way, although Apache Kafka elects it', async () => {
     const [one, two, three] = await nodes()
     for (const node of [one, two, three]) await node.start()
     await withClient(one.bootstrap, async (client) => {

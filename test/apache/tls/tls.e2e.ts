@@ -2,34 +2,35 @@
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { beforeAll, describe, test } from 'vitest'
 import { nodeDisk } from '../../../src/io/index.ts'
 import { readClientTls, StoreReader } from '../../../src/security/tls/index.ts'
 import { javaToolOk } from '../../harness/apache.ts'
-import type { Settings } from '../../harness/broker.ts'
+import { testsApache, type Settings } from '../../harness/broker.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
 import { runOk, temporaryFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
-import { opensslChecks } from './openssl.ts'
+import { opensslTests } from './openssl.ts'
 import { comparePrincipals } from './principals.ts'
 
 /** JKS, today's PKCS12, and the PKCS12 of Java 8. */
 const FORMATS = ['jks', 'p12', 'old']
 
-export async function tlsChecks(suite: Suite, host: ToolHost): Promise<void> {
-  await suite.check("subjects and mapping rules give Java's users", comparePrincipals)
-  await opensslChecks(suite)
+if (!testsApache) {
+  test("subjects and mapping rules give Java's users", comparePrincipals)
+  describe('stores of openssl', opensslTests)
+  describe('stores of keytool', keytoolTests)
+}
+
+function keytoolTests(): void {
   const folder = temporaryFolder('stores')
-  if (!(await suite.attempt('keytool makes stores', () => makeStores(folder)))) return
+  beforeAll(() => makeStores(folder))
   for (const format of FORMATS) {
-    await suite.check(`stores of format ${format} are read`, async () =>
-      checkFormat(folder, format),
-    )
+    test(`stores of format ${format} are read`, () => checkFormat(folder, format))
   }
-  await suite.check('kafka-configs replaces a key store over mutual TLS', async () => {
+  test('kafka-configs replaces a key store over mutual TLS', async () => {
     const node = await startInProcess({
       listeners: 'SSL://127.0.0.1:0',
       'inter.broker.listener.name': 'SSL',
@@ -37,7 +38,7 @@ export async function tlsChecks(suite: Suite, host: ToolHost): Promise<void> {
       ...storeSettings(folder, 'rsa', 'jks'),
     })
     try {
-      await replaceStore(node, folder, host)
+      await replaceStore(node, folder)
     } finally {
       await node.stop()
     }
@@ -85,8 +86,8 @@ function checkFormat(folder: string, format: string): void {
   throws(() => read(storeSettings(folder, 'cut', format)), /damaged/)
 }
 
-async function replaceStore(node: InProcessNode, folder: string, host: ToolHost): Promise<void> {
-  const tools = new Tools(`127.0.0.1:${node.port('SSL')}`, host)
+async function replaceStore(node: InProcessNode, folder: string): Promise<void> {
+  const tools = new Tools(`127.0.0.1:${node.port('SSL')}`)
   const configs = (args: string[], more: Settings = {}) => {
     const file = join(folder, 'client.properties')
     const client = { 'security.protocol': 'SSL', ...storeSettings(folder, 'ec', 'p12'), ...more }

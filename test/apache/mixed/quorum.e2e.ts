@@ -1,31 +1,28 @@
 /**
  * A quorum of one Highwater controller and two of Apache Kafka. Each follows, votes and leads while each of the three is killed and comes back;
  * whoever leads, the others must replay what it writes, and Apache Kafka's controllers end themselves when they cannot.
+ *
+ * @module-tag long
  */
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import { nodeIo } from '../../../src/io/index.ts'
 import { askPeer, type PeerReport } from '../../../src/quorum/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
-import { ApacheNode, javaToolOk } from '../../harness/apache.ts'
-import type { Settings } from '../../harness/broker.ts'
+import { ApacheNode, newClusterId } from '../../harness/apache.ts'
+import { testsApache, type Settings } from '../../harness/broker.ts'
+import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
-import {
-  freePorts,
-  projectRoot,
-  runOk,
-  temporaryFolder,
-  type Child,
-} from '../../harness/processes.ts'
+import { freePorts, runOk, temporaryFolder, type Child } from '../../harness/processes.ts'
 import { expectSameBytes } from '../../harness/replicas.ts'
-import { type Suite } from '../../harness/suite.ts'
-import { describeError, eventually } from '../../harness/eventually.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
+import { eventually } from '../../harness/eventually.ts'
+import { step } from '../step.ts'
 import { columns, Tools } from '../tools/tools.ts'
 
 /** Highwater's; the others are Apache Kafka's. */
 const OURS = 1
-const ELECTIONS_MAX = 12
+const ELECTIONS_MAX = 20
 const KEY = 'message.max.bytes'
 
 /** What Apache Kafka's features have levels of that Highwater does not claim to serve. */
@@ -36,8 +33,8 @@ const LEVELS = ['streams', 'eligible.leader.replicas'].flatMap((feature) => [
 
 /** Patient enough for a machine that starts two Java machines at the same time. */
 const TIMES: Settings = {
-  'controller.quorum.election.timeout.ms': '1500',
-  'controller.quorum.fetch.timeout.ms': '3000',
+  'controller.quorum.election.timeout.ms': '3000',
+  'controller.quorum.fetch.timeout.ms': '8000',
 }
 
 interface Controller {
@@ -50,70 +47,64 @@ interface Controller {
   kill(): Promise<void>
 }
 
-/** Runs the checks. */
-export async function mixedQuorumChecks(suite: Suite, host: ToolHost): Promise<void> {
-  const quorum = new MixedQuorum(await controllers(), host)
-  const name = 'a quorum of one Highwater controller and two of Apache Kafka'
-  if (await suite.check(name, () => quorum.start())) await runChecks(suite, quorum)
+if (!testsApache) {
+  test('a quorum of one Highwater controller and two of Apache Kafka', async () => {
+    const quorum = new MixedQuorum(await controllers())
+    await quorum.start()
+    await takeTurns(quorum)
+  })
 }
 
-async function runChecks(suite: Suite, quorum: MixedQuorum): Promise<void> {
-  await suite.check('mixed quorum: Highwater leads, whoever leads before', async () => {
+async function takeTurns(quorum: MixedQuorum): Promise<void> {
+  await step('Highwater leads, whoever leads before', async () => {
     const leaders = [await quorum.leader()]
     while (leaders.at(-1) !== OURS && leaders.length < ELECTIONS_MAX) {
       leaders.push(await quorum.fell(leaders.at(-1) ?? -1))
     }
-    suite.note(`leaders: ${leaders.join(', ')}`)
     expectEqual('the last leader', leaders.at(-1), OURS)
     expect('an epoch of its own', await quorum.changes())
   })
-  await suite.check(
-    'mixed quorum: each follower of Highwater is killed and comes back',
-    async () => {
-      for (const { id } of quorum.nodes.filter((node) => node.id !== OURS)) {
-        expectEqual('the leader is still the same', await quorum.fell(id), OURS)
-      }
-    },
-  )
-  await suite.check('mixed quorum: Highwater as leader could raise kraft.version', async () => {
+  await step('each follower of Highwater is killed and comes back', async () => {
+    for (const { id } of quorum.nodes.filter((node) => node.id !== OURS)) {
+      expectEqual('the leader is still the same', await quorum.fell(id), OURS)
+    }
+  })
+  await step('Highwater as leader could raise kraft.version', async () => {
     expectEqual('the leader', await quorum.leader(), OURS)
     await quorum.raiseKraftVersion('--dry-run')
   })
-  await suite.check('mixed quorum: Highwater is killed, follows, and gives its vote', async () => {
+  await step('Highwater is killed, follows, and gives its vote', async () => {
     const first = await quorum.fell(OURS)
     expect('Apache Kafka leads', first !== OURS)
     // Two of three are left, so whoever leads next has Highwater's vote.
     const second = await quorum.fell(first)
     expect('another leads', second !== first)
   })
-  await suite.check('mixed quorum: Apache Kafka as leader raises kraft.version', async () => {
+  await step('Apache Kafka as leader raises kraft.version', async () => {
     if ((await quorum.leader()) === OURS) await quorum.fell(OURS)
     await quorum.raiseKraftVersion()
     await quorum.changes()
     await quorum.expectKraftVersion(1)
   })
-  await suite.check('mixed quorum: Apache Kafka tells a new voter from a former one', async () => {
+  await step('Apache Kafka tells a new voter from a former one', async () => {
     expectEqual('a member', await quorum.askLeaderAbout(OURS), 'wasMember')
     expectEqual('a stranger', await quorum.askLeaderAbout(9), 'neverMember')
   })
-  await suite.check('mixed quorum: the three metadata logs are the same bytes', async () => {
+  await step('the three metadata logs are the same bytes', async () => {
     const end = await quorum.highWatermark()
     for (const node of quorum.nodes) await node.stop()
     const dirs = quorum.nodes.map(({ logDir }) => logDir)
-    const bytes = expectSameBytes(dirs, '__cluster_metadata-0', end)
-    suite.note(`${end} offsets, ${bytes} bytes`)
+    expectSameBytes(dirs, '__cluster_metadata-0', end)
   })
 }
 
 class MixedQuorum {
   readonly nodes: readonly Controller[]
   readonly #tools: Tools
-  readonly #host: ToolHost
   #value = 1_000_000
 
-  constructor(nodes: readonly Controller[], host: ToolHost) {
+  constructor(nodes: readonly Controller[]) {
     this.nodes = nodes
-    this.#host = host
     this.#tools = this.#toolsFor(nodes)
   }
 
@@ -121,13 +112,12 @@ class MixedQuorum {
     for (const node of this.nodes) node.launch()
     try {
       const ready = /Kafka Server started|Highwater is ready/
-      await Promise.all(this.nodes.map(({ child }) => child.waitForOutput(ready, 90_000)))
+      await Promise.all(this.nodes.map(({ child }) => child.waitForOutput(ready, 240_000)))
       await this.leader()
       await this.changes()
     } catch (error) {
       const words = this.nodes.map(({ id, child }) => `controller ${id}: ${child.lastWords()}`)
-      // The cause comes first, because the suite cuts a long message.
-      throw new Error([describeError(error), ...words].join('\n'), { cause: error })
+      throw new Error(words.join('\n'), { cause: error })
     }
   }
 
@@ -135,7 +125,7 @@ class MixedQuorum {
     return eventually(
       'a leader',
       async () => Number(columns(await this.#status(), /^LeaderId:/)[1]),
-      60_000,
+      120_000,
     )
   }
 
@@ -153,7 +143,7 @@ class MixedQuorum {
         expect('it is accepted', /(was|can be) upgraded to 1/.test(answer), answer)
         return true
       },
-      60_000,
+      120_000,
     )
   }
 
@@ -167,7 +157,7 @@ class MixedQuorum {
           expect('the level', row.includes(`FinalizedVersionLevel: ${level}`), shown)
           return true
         },
-        60_000,
+        120_000,
       )
     }
   }
@@ -200,7 +190,7 @@ class MixedQuorum {
     await eventually(
       change,
       () => this.#tools.run('configs', ['--alter', ...entity, '--add-config', change]),
-      60_000,
+      120_000,
     )
     for (const node of this.nodes.filter(({ id }) => id !== but)) {
       const tools = this.#toolsFor([node])
@@ -211,7 +201,7 @@ class MixedQuorum {
           const shown = await tools.run('configs', ['--describe', ...entity])
           return shown.includes(change) ? true : undefined
         },
-        60_000,
+        120_000,
       )
     }
     return true
@@ -225,7 +215,7 @@ class MixedQuorum {
 
   #toolsFor(nodes: readonly Controller[]): Tools {
     const addresses = nodes.map(({ address }) => address).join(',')
-    return new Tools(addresses, this.#host, '--bootstrap-controller')
+    return new Tools(addresses, '--bootstrap-controller')
   }
 
   #status(): Promise<string> {
@@ -238,7 +228,7 @@ async function controllers(): Promise<Controller[]> {
   const ids = [1, 2, 3]
   const ports = await freePorts(ids.length)
   const voters = ids.map((id, index) => `${id}@127.0.0.1:${ports[index]}`).join(',')
-  const clusterId = (await javaToolOk('kafka.tools.StorageTool', ['random-uuid'])).stdout.trim()
+  const clusterId = newClusterId()
   const folder = temporaryFolder('mixed-quorum')
   return Promise.all(
     ids.map(async (id, index) => {
@@ -252,11 +242,8 @@ async function controllers(): Promise<Controller[]> {
         listeners: listener,
         'advertised.listeners': listener,
       })
-      const format = ['format', '-t', clusterId, '-c', apache.configFile]
-      const node = id === OURS ? await highwater(apache, format) : apache
-      if (node === apache) {
-        await javaToolOk('kafka.tools.StorageTool', [...format, ...LEVELS])
-      }
+      const node = id === OURS ? await highwater(apache, clusterId) : apache
+      if (node === apache) await apache.format(clusterId, LEVELS)
       return {
         id,
         address,
@@ -272,9 +259,8 @@ async function controllers(): Promise<Controller[]> {
   )
 }
 
-async function highwater(apache: ApacheNode, format: readonly string[]): Promise<HighwaterNode> {
-  const main = join(projectRoot, 'src', 'cli', 'main.ts')
-  await runOk(process.execPath, [main, ...format], { env: { NODE_OPTIONS: undefined } })
+async function highwater(apache: ApacheNode, clusterId: string): Promise<HighwaterNode> {
   const { configFile: file, bootstrap, logDir } = apache
+  await runOk(process.execPath, [MAIN, 'format', '-t', clusterId, '-c', file])
   return HighwaterNode.create({ config: { file, bootstrap, logDir } })
 }

@@ -2,12 +2,15 @@
  * Three Highwater nodes become Apache Kafka one by one, each on its own directory and with its own server.properties, and then Highwater again. An application
  * writes and reads all the while, and each node has to catch up with several MiB for every partition: more than fits into one answer.
  */
+import { test } from 'vitest'
+
 import { expect, expectEqual } from '../../clients/records.ts'
+import { testsApache } from '../../harness/broker.ts'
+import { byDepth, sample } from '../../harness/depth.ts'
 import { expectSameBytes } from '../../harness/replicas.ts'
-import type { Suite } from '../../harness/suite.ts'
 import { Application, groupOf } from '../cluster/application.ts'
 import { wellReplicated } from '../cluster/moves.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
+import { step } from '../step.ts'
 import { lines, Tools } from '../tools/tools.ts'
 import { changingNodes, type ChangingNode } from './changing-nodes.ts'
 
@@ -19,41 +22,27 @@ const BACKLOG_RECORDS = Math.ceil((4 * 1024 * 1024) / VALUE_BYTES)
 /** A group that reads so many records while all is Highwater, and nothing later. */
 const BYSTANDER = 'bystander'
 const BYSTANDER_RECORDS = 100
-const STEP_MS = 240_000
+/** How often the nodes go there and back. In every second round they are killed instead of stopped. */
+const ROUNDS = byDepth(1, 1, 2)
 
-/**
- * Runs the checks.
- *
- * @param rounds how often the nodes go there and back; in every second round they are killed instead of stopped
- */
-export async function thereAndBackChecks(
-  suite: Suite,
-  host: ToolHost,
-  rounds: number,
-): Promise<void> {
-  const journey = new Journey(await changingNodes(), host)
-  let isWell = true
-  const step = async (name: string, body: () => Promise<void>): Promise<void> => {
-    const title = `there and back: ${name}`
-    if (isWell) isWell = await suite.check(title, body, STEP_MS)
-    else suite.skip(title, 'an earlier step failed')
-  }
-  await step('three nodes of Highwater serve an application', () => journey.begin())
-  for (let round = 1; round <= rounds; round++) {
-    const isKilled = round % 2 === 0
-    for (const wanted of ['Apache Kafka', 'Highwater']) {
-      for (const node of journey.nodes) {
-        const name = `round ${round}, node ${node.id} is ${isKilled ? 'killed' : 'stopped'} and becomes ${wanted}`
-        await step(name, () => journey.change(node, isKilled))
+if (!testsApache) {
+  test('there and back: nodes become Apache Kafka and Highwater again', async ({ annotate }) => {
+    const journey = new Journey(await changingNodes())
+    await step('three nodes of Highwater serve an application', () => journey.begin())
+    for (let round = 1; round <= ROUNDS; round++) {
+      const isKilled = round % 2 === 0
+      for (const wanted of ['Apache Kafka', 'Highwater']) {
+        for (const node of sample(journey.nodes, 1, 1)) {
+          const name = `round ${round}, node ${node.id} is ${isKilled ? 'killed' : 'stopped'} and becomes ${wanted}`
+          await step(name, () => journey.change(node, isKilled))
+        }
       }
     }
-  }
-  await step(
-    'no error reached the application, every record once, unchanged and in order',
-    async () => suite.note(await journey.finish()),
-  )
-  await step('what the groups have committed is what they had read', () => journey.checkGroups())
-  await step('the replicas are the same bytes', async () => suite.note(await journey.compare()))
+    const whole = 'no error reached the application, every record once, unchanged and in order'
+    await annotate(await step(whole, () => journey.finish()))
+    await step('what the groups have committed is what they had read', () => journey.checkGroups())
+    await annotate(await step('the replicas are the same bytes', () => journey.compare()))
+  })
 }
 
 class Journey {
@@ -62,9 +51,9 @@ class Journey {
   #application: Application | null = null
   #bystander: readonly string[] = []
 
-  constructor(nodes: readonly ChangingNode[], host: ToolHost) {
+  constructor(nodes: readonly ChangingNode[]) {
     this.nodes = nodes
-    this.#tools = new Tools(nodes.map(({ bootstrap }) => bootstrap).join(','), host)
+    this.#tools = new Tools(nodes.map(({ bootstrap }) => bootstrap).join(','))
   }
 
   async begin(): Promise<void> {

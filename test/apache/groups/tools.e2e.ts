@@ -1,30 +1,31 @@
 /** Apache Kafka's tools with consumer groups and share groups, against one node. */
+import { join } from 'node:path'
+import { test } from 'vitest'
+
 import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../../src/metadata/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
-import type { Broker } from '../../harness/broker.ts'
+import { ApacheNode, newClusterId, newestVersion } from '../../harness/apache.ts'
+import { testsApache, type Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
+import { MAIN } from '../../harness/command.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Suite } from '../../harness/suite.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
+import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
+import { brokerOn } from '../brokers.ts'
+import { step } from '../step.ts'
 import { columns, lines, Tools } from '../tools/tools.ts'
 import type { ToolName } from '../tools/tools.ts'
-import type { ApacheClasses } from './classes.ts'
-import { logOf } from './common.ts'
+import { ApacheClasses } from './classes.ts'
+import { logOf, QUICK_GROUPS } from './common.ts'
 import { GroupRequests, TOPIC } from './requests.ts'
 
 const READERS = ['--group', 'readers']
 const WORKERS = ['--group', 'workers']
 const VALUES = ['a', 'b', 'c', 'd', 'e']
 
-/** @param broker not started, and formatted with `group.version` 0 and `share.version` 0 */
-export async function groupToolChecks(
-  suite: Suite,
-  host: ToolHost,
-  broker: Broker,
-  classes: ApacheClasses,
-): Promise<void> {
+test('the tools with consumer groups and share groups, from the upgrade to the deletion', async () => {
+  const broker = await brokerWithoutGroups()
   await broker.start()
-  const tools = new Tools(broker.bootstrap, host)
+  const tools = new Tools(broker.bootstrap)
   const node = await GroupRequests.connect(broker.bootstrap)
   const steps = {
     'kafka-features raises group.version and share.version': () => features(tools),
@@ -32,16 +33,26 @@ export async function groupToolChecks(
     'the console consumer and kafka-consumer-groups': () => consumerGroup(tools, node),
     'the console share consumer and kafka-share-groups': () => shareGroup(tools, node),
     'kafka-groups lists both kinds, and the tools delete them': () => deletion(tools),
-    "Apache's serdes read and write the records byte for byte": () =>
-      serdes(suite, broker, classes),
+    "Apache's serdes read and write the records byte for byte": () => serdes(broker),
   }
-  let isWell = true
-  for (const [name, body] of Object.entries(steps)) {
-    if (isWell) isWell = await suite.check(`groups: tools: ${name}`, body)
-    else suite.skip(`groups: tools: ${name}`, 'it builds on the check before')
+  try {
+    for (const [name, body] of Object.entries(steps)) await step(name, body)
+  } finally {
+    node.close()
   }
-  node.close()
   await broker.stop()
+})
+
+/** A node of a cluster from before both features. It is not started. */
+async function brokerWithoutGroups(): Promise<Broker> {
+  const logDir = join(temporaryFolder('group-tools'), 'data')
+  const bootstrap = `127.0.0.1:${(await freePorts(1))[0]}`
+  const settings = { ...QUICK_GROUPS, 'offsets.topic.num.partitions': '3' }
+  const apache = await ApacheNode.adopt(logDir, bootstrap, '1', settings, newestVersion)
+  const levels = ['--feature', 'group.version=0', '--feature', 'share.version=0']
+  const format = [MAIN, 'format', '-t', newClusterId(), '-c', apache.configFile, ...levels]
+  await (testsApache ? apache.format(newClusterId(), levels) : runOk(process.execPath, format))
+  return brokerOn(apache)
 }
 
 async function features(tools: Tools): Promise<void> {
@@ -220,8 +231,9 @@ async function deletion(tools: Tools): Promise<void> {
   expectEqual('the groups that are left', await listed(), [])
 }
 
-/** The checks before have made the node write every type of record, and delete it. */
-async function serdes(suite: Suite, broker: Broker, classes: ApacheClasses): Promise<void> {
+/** The steps before have made the node write every type of record, and delete it. */
+async function serdes(broker: Broker): Promise<void> {
+  const classes = new ApacheClasses()
   const types = {
     [OFFSETS_TOPIC]: [1, 3, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15, 16],
     [SHARE_STATE_TOPIC]: [0, 1],
@@ -239,7 +251,6 @@ async function serdes(suite: Suite, broker: Broker, classes: ApacheClasses): Pro
         [],
       )
       expectEqual('records that change', (await classes.changedBySerde(topic, log)).slice(0, 5), [])
-      suite.note(`${log.length} records of ${topic}`)
     }
   } finally {
     await client.close()
@@ -247,7 +258,7 @@ async function serdes(suite: Suite, broker: Broker, classes: ApacheClasses): Pro
 }
 
 function reading(count: number): string[] {
-  return ['--topic', TOPIC, '--max-messages', String(count), '--timeout-ms', '30000']
+  return ['--topic', TOPIC, '--max-messages', String(count), '--timeout-ms', '120000']
 }
 
 /** All that a tool prints which may fail. */

@@ -1,30 +1,20 @@
 /** Every file that a mixed workload writes must be one that Apache Kafka's DumpLogSegments reads without complaint. */
+import { test } from 'vitest'
+
 import { expect, expectEqual } from '../../clients/records.ts'
-import type { Broker } from '../../harness/broker.ts'
-import type { Suite } from '../../harness/suite.ts'
+import { newBroker } from '../brokers.ts'
+import { step } from '../step.ts'
 import { dumpLogDir } from '../tools/dump-log.ts'
-import { codecs } from '../single-node/records.ts'
-import type { ToolHost } from '../tools/tool-host.ts'
-import { Tools } from '../tools/tools.ts'
+import { codecs, Tools } from '../tools/tools.ts'
 import { commitSome, createTopics, deleteSome, writeRound } from './workload.ts'
 
 const prefix = 'mixed'
 const bulkRecords = 3000
 
-/** A broker that can be killed. */
-export interface MortalBroker extends Broker {
-  readonly logDir: string
-  kill(): Promise<void>
-}
-
-/** Writes, stops, dumps; writes, kills, recovers, stops, dumps again. */
-export async function dumpChecks(
-  suite: Suite,
-  broker: MortalBroker,
-  host: ToolHost,
-): Promise<void> {
-  const tools = new Tools(broker.bootstrap, host)
-  const wrote = await suite.check('a mixed workload is written', async () => {
+test('DumpLogSegments reads every file of a mixed workload', async () => {
+  const broker = await newBroker()
+  const tools = new Tools(broker.bootstrap)
+  await step('a mixed workload is written', async () => {
     await broker.start()
     await createTopics(tools, prefix)
     await writeRound(tools, prefix, 1, bulkRecords)
@@ -32,14 +22,8 @@ export async function dumpChecks(
     await deleteSome(tools, prefix, 100)
     await broker.stop()
   })
-  if (!wrote) {
-    suite.skip('DumpLogSegments', 'the workload was not written')
-    return
-  }
-  await suite.check('DumpLogSegments reads every file after a clean stop', () =>
-    dump(suite, broker.logDir, 1),
-  )
-  const recovered = await suite.check('the workload goes on after kill -9', async () => {
+  await step('DumpLogSegments reads every file after a clean stop', () => dump(broker.logDir, 1))
+  await step('the workload goes on after kill -9', async () => {
     await broker.start()
     await writeRound(tools, prefix, 2, bulkRecords)
     await broker.kill()
@@ -47,15 +31,13 @@ export async function dumpChecks(
     await commitSome(tools, prefix, 500)
     await broker.stop()
   })
-  if (!recovered) return
-  await suite.check('DumpLogSegments reads every file after kill -9 and recovery', () =>
-    dump(suite, broker.logDir, 2),
+  await step('DumpLogSegments reads every file after kill -9 and recovery', () =>
+    dump(broker.logDir, 2),
   )
-}
+})
 
-async function dump(suite: Suite, logDir: string, rounds: number): Promise<void> {
+async function dump(logDir: string, rounds: number): Promise<void> {
   const found = await dumpLogDir(logDir)
-  suite.note(`${found.files} files`)
   expectEqual('complaints', found.complaints.slice(0, 20), [])
   for (const codec of codecs) {
     const topic = `${prefix}-${codec}`
