@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import { compileAutomaton } from './automaton.ts'
 
 const PIECES = String.raw`a b - . ^ $ | ( ( (?: (?<n> ) ) ) * + ? *? {2} {1,} {0,2} {,2} { ] [ab] [^a] [)|\]] [] \b \w \d \x61 \u0062 \x \. \( / 1`
@@ -17,7 +18,7 @@ it('matches what JavaScript matches', () => {
         expect(all.filter((text) => ours.test(text))).toEqual(all.filter((t) => theirs.test(t)))
       }
     }),
-    { numRuns: 1000 },
+    { numRuns: byDepth(100, 1000, 3000) },
   )
 })
 

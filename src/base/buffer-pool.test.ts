@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import { BufferPool } from './buffer-pool.ts'
 
 const KIB = 1024
@@ -83,7 +84,7 @@ describe('BufferPool', () => {
           expect(pool.heldBytes).toBeLessThanOrEqual(6 * MIB)
         }
       }),
-      { numRuns: 30 },
+      { numRuns: byDepth(5, 30, 90) },
     )
   })
 })

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import * as varint from './varint.ts'
 
 /** Reference encoder using BigInt: 64-bit zig-zag, seven bits per byte, lowest bits first. */
@@ -39,7 +40,7 @@ describe('varint', () => {
         expect(varint.readVarint64(bytes, 0, bytes.length)).toBe(value)
         expect(varint.next).toBe(bytes.length)
       }),
-      { numRuns: 2000 },
+      { numRuns: byDepth(200, 2000, 6000) },
     )
   })
 

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import { survival } from './survival.ts'
 import type { FailureKind, Ground, Guard, Verdict } from './survival.ts'
 
@@ -132,7 +133,7 @@ describe('survival', () => {
         const hit = isNamed('placement') ? one.hit : Math.min(other.hit, guard.replicas)
         expect(survival(changed, one.kind, hit).verdict).toBe(verdict)
       }),
-      { numRuns: 3000 },
+      { numRuns: byDepth(300, 1500, 9000) },
     )
   })
 })

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
+import { seeds } from '../../test/harness/depth.ts'
 import { World } from '../world/index.ts'
 import { folderStore } from './folder-store.ts'
 
@@ -21,7 +22,7 @@ async function mounted(seed = 1) {
 
 describe('a folder store', () => {
   it('keeps what it confirmed over a power cut, and shows no half object', async () => {
-    for (let seed = 1; seed <= 40; seed++) {
+    for (const seed of seeds(10, 40, 160)) {
       const { world, machine, open, store } = await mounted(seed)
       await world.settle(store.put('a/old', [BYTES]))
       await world.settle(store.put('a/packs/1', [BYTES]))
@@ -31,7 +32,7 @@ describe('a folder store', () => {
         () => (isConfirmed = true),
         () => {},
       )
-      await world.run({ forMs: seed / 4 })
+      await world.run({ forMs: (1 + (seed % 40)) / 4 })
       machine.powerCut(seed % 2 === 0 ? 0 : 0.5)
       machine.powerOn()
       const after = open().store

@@ -1,5 +1,6 @@
 /** Full and failing disks: no acknowledged record is lost, and waiting callers get an error. */
 import { afterEach, describe, expect, test } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import { DiskError } from '../io/index.ts'
 import type { LogError } from './errors.ts'
 import type { LogConfig } from './config.ts'
@@ -350,7 +351,7 @@ test.each([
 
 test('after a fault in each disk call in turn, every durable record survives a restart', async () => {
   // The n-th operation that changes the disk fails, for every n until nothing fails any more.
-  for (let nth = 1; ; nth++) {
+  for (let nth = 1; ; nth += byDepth(7, 1, 1)) {
     let count = 0
     const log = await open(1, { ...SMALL, segmentBytes: 500 })
     faults.fault = (action) => {

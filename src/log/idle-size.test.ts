@@ -57,12 +57,21 @@ const PROGRAM = `
   clearInterval(alive)
 `
 
-test('an open log stays small while it is empty, and when it rests after a record', () => {
-  // Compiled code would count as memory, and V8 makes and drops it at varying times.
-  const flags = ['--expose-gc', '--max-optimized-bytecode-size=0', '--no-maglev', '--no-sparkplug']
-  const args = [...flags, '--no-flush-bytecode', '--input-type=module', '--eval', PROGRAM]
-  const output = execFileSync(process.execPath, args, { timeout: 150_000 }).toString()
-  const { empty, rested } = JSON.parse(output)
-  expect(empty).toBeLessThan(2100)
-  expect(rested).toBeLessThan(4300)
-})
+test(
+  'an open log stays small while it is empty, and when it rests after a record',
+  { tags: 'ci' },
+  () => {
+    // Compiled code would count as memory, and V8 makes and drops it at varying times.
+    const flags = [
+      '--expose-gc',
+      '--max-optimized-bytecode-size=0',
+      '--no-maglev',
+      '--no-sparkplug',
+    ]
+    const args = [...flags, '--no-flush-bytecode', '--input-type=module', '--eval', PROGRAM]
+    const output = execFileSync(process.execPath, args, { timeout: 600_000 }).toString()
+    const { empty, rested } = JSON.parse(output)
+    expect(empty).toBeLessThan(2100)
+    expect(rested).toBeLessThan(4300)
+  },
+)

@@ -1,5 +1,6 @@
 /** The log dirs of a node: whose they are, what is in them, how they stop and start. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { isLong } from '../../test/harness/depth.ts'
 import { Checkpoints } from './dirs/checkpoints.ts'
 import type { LogManager } from './log-manager.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -214,12 +215,9 @@ describe('partitions', () => {
         .map(({ name }) => name)
         .filter((name) => name.startsWith('t-0'))
     const renamed = [expect.stringMatching(/^t-0\.[0-9a-f]{32}-delete$/)]
-    await vi.waitFor(() => expect(names()).toEqual(renamed))
+    await expect.poll(names).toEqual(renamed)
     // First the new name is made durable, which takes the device a while.
-    await vi.waitFor(async () => {
-      await clock.advance(61_000)
-      expect(names()).toEqual([])
-    })
+    await expect.poll(() => clock.advance(61_000).then(names)).toEqual([])
   })
 
   test('the remains of an interrupted deletion are removed', async () => {
@@ -291,7 +289,7 @@ test('a partition whose deletion a failed log dir did not finish is not recreate
   await new Promise((resolve) => setImmediate(resolve))
   faults.fault = (action) => (action === 'rename' ? 'IO' : null)
   await expect(manager.delete('t', 0)).rejects.toMatchObject({ code: 'FAILED' })
-  await vi.waitFor(() => expect(manager.dirs.some(({ failure }) => failure !== null)).toBe(true))
+  await expect.poll(() => manager.dirs.some(({ failure }) => failure !== null)).toBe(true)
   await expect(manager.openOrCreate('t', 0, freshUuid(), SMALL)).rejects.toThrow(/has failed/)
 })
 
@@ -429,7 +427,7 @@ describe('stop and start', () => {
     expect(later.get('t', 0)?.isRecovered).toBe(false)
     await clock.advance(3000)
     // It reads a real disk, which may be busy.
-    await vi.waitFor(() => expect(later.get('t', 0)?.isRecovered).toBe(true))
+    await expect.poll(() => later.get('t', 0)?.isRecovered).toBe(true)
     await later.close()
     expect(realDisk.exists(`${two}/.kafka_cleanshutdown`)).toBe(true)
   })
@@ -497,19 +495,23 @@ describe('a log of its own', () => {
   })
 })
 
-test('ten thousand partitions: few files open, little memory, a quick start', async () => {
+test('many partitions: few files open, little memory, a quick start', { tags: 'ci' }, async () => {
+  const count = isLong ? 10_000 : 1_400
   const path = directory()
   const manager = await open(path)
   await Promise.all(
-    Array.from({ length: 10_000 }, (_, i) =>
+    Array.from({ length: count }, (_, i) =>
       manager.openOrCreate(`topic-${i >> 5}`, i & 31, freshUuid(), SMALL),
     ),
   )
-  for (let i = 0; i < 700; i++) (await manager.get(`topic-${i}`, 3)?.open())?.append(batch(), EPOCH)
+  for (let i = 1; i < 1_400; i += 2) {
+    const log = await manager.get(`topic-${i >> 5}`, i & 31)?.open()
+    log?.append(batch(), EPOCH)
+  }
   expect(manager.openFileCount).toBeLessThanOrEqual(500)
   await manager.close()
   const again = await open(path)
-  expect([...again.list()].length).toBe(10_000)
+  expect([...again.list()].length).toBe(count)
   expect([
     (await again.get('topic-7', 3)?.open())?.logEnd,
     (await again.get('topic-7', 4)?.open())?.logEnd,

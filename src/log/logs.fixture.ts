@@ -79,7 +79,7 @@ export class MovableClock implements Clock {
     this.#jumpedMs += ms
   }
 
-  /** Lets time pass, runs what falls due, and gives it a while to finish its work with the disk. */
+  /** Lets time pass, runs what falls due, and waits for its work with the disk. */
   async advance(ms: number): Promise<void> {
     this.#advancedMs += ms
     for (let rounds = 0; rounds < 3; rounds++) {
@@ -93,10 +93,12 @@ export class MovableClock implements Clock {
   }
 }
 
-/** Gives pending disk work a moment to finish. */
+/** Waits until no disk call and no turn of the loop is pending, and short timers have run. */
 export async function settleDown(): Promise<void> {
-  for (let i = 0; i < 5; i++) {
+  const isPending = (kind: string): boolean => /^(FSReq|CloseReq|Immediate)/.test(kind)
+  for (let quietCount = 0; quietCount < 5;) {
     await new Promise<void>((resolve) => void realIo.clock.after(3, resolve))
+    if (!process.getActiveResourcesInfo().some(isPending)) quietCount += 1
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import type { LogConfig } from './config.ts'
 import type { LogManager } from './log-manager.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -334,6 +335,6 @@ test('a log agrees with its model across every kind of restart', async () => {
         await pair.close()
       }
     }),
-    { numRuns: 150 },
+    { numRuns: byDepth(10, 150, 450) },
   )
 })

@@ -1,5 +1,5 @@
 /** The everyday operations of one log: append, read, roll, truncate and delete. */
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { wholeBatches } from '../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import type { LogConfig } from './config.ts'
@@ -469,7 +469,7 @@ describe('retention', () => {
     log.highWatermark = log.logEnd
     await clock.advance(1000)
     // The files go one after the other, on a real disk.
-    await vi.waitFor(() => expect(log.sizeBytes).toBeLessThan(1000 + 400), 10_000)
+    await expect.poll(() => log.sizeBytes).toBeLessThan(1000 + 400)
     expect(log.sizeBytes).toBeGreaterThanOrEqual(1000)
     expect(baseOffsets(await readAll(log))[0]).toBe(log.logStart)
   })

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../test/harness/depth.ts'
 import { Prng } from '../base/index.ts'
 import { RecordSource } from './image/record-source.fixture.ts'
 import { twinOf } from './image/twin.fixture.ts'
@@ -101,7 +102,7 @@ describe('MetadataLoader', () => {
   })
 
   it('gives the same image whatever the batches', () => {
-    for (let seed = 0; seed < 50; seed++) {
+    for (const seed of seeds(10, 50, 200)) {
       const prng = new Prng(seed)
       const source = new RecordSource(prng)
       const batches = log(

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../test/harness/depth.ts'
 import {
   apis,
   ApiVersionsRequest,
@@ -119,7 +120,7 @@ describe('requests', () => {
       fc.property(fc.uint8Array({ maxLength: 40 }), (noise) => {
         expect(decodeRequest(Buffer.from(noise))).toHaveProperty('ok')
       }),
-      { numRuns: 1000 },
+      { numRuns: byDepth(100, 1000, 3000) },
     )
   })
 })

@@ -3,12 +3,13 @@
  * lost, and everybody gets the same.
  */
 import { expect, it } from 'vitest'
+import { seeds } from '../../test/harness/depth.ts'
 import { Prng } from '../base/index.ts'
 import { Cluster } from './quorum-cluster.fixture.ts'
 import type { Member } from './quorum-cluster.fixture.ts'
 import { marked, marksOf } from './quorum-node.fixture.ts'
 
-const SEEDS = 10
+const SEEDS = seeds(1, 10, 30)
 const ROUNDS = 25
 const VOTERS = 3
 
@@ -63,7 +64,7 @@ function failuresOf({ running }: Member): string[] {
 it('keeps what it acknowledged through kills, power cuts, freezes and partitions', async () => {
   let acknowledgedInAll = 0
   let epochs = 0
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const prng = new Prng(seed)
     const timings = { electionTimeoutMs: 200, fetchTimeoutMs: 400, electionBackoffMaxMs: 200 }
     const retention = { snapshotAfterBytes: 3000, snapshotDelayMs: 0, retainedBytes: 8000 }
@@ -101,6 +102,6 @@ it('keeps what it acknowledged through kills, power cuts, freezes and partitions
     epochs += Math.max(...cluster.members.map(({ running }) => running?.quorum.epoch ?? 0))
     for (const member of cluster.members) cluster.kill(member)
   }
-  expect(acknowledgedInAll).toBeGreaterThan(SEEDS * 30)
-  expect(epochs).toBeGreaterThan(SEEDS * 3)
+  expect(acknowledgedInAll).toBeGreaterThan(SEEDS.length * 30)
+  expect(epochs).toBeGreaterThan(SEEDS.length * 3)
 })

@@ -1,13 +1,14 @@
 /** The quorum over the real log on a simulated disk that loses power at any operation. */
 import { describe, expect, it } from 'vitest'
 import type { Machine, SimProcess } from '../../sim/index.ts'
+import { seeds } from '../../test/harness/depth.ts'
 import { Prng } from '../base/index.ts'
 import { LogManager } from '../log/index.ts'
 import { openMetadataLog } from './storage/log-driver.ts'
 import { FORMAT, formatted, LOG_DIR, marked, marksOf, start } from './quorum-node.fixture.ts'
 import type { Node } from './quorum-node.fixture.ts'
 
-const SEEDS = 80
+const SEEDS = seeds(8, 80, 200)
 const LIVES = 4
 
 interface Life extends Node {
@@ -48,7 +49,7 @@ describe.each([
 ])('a quorum of one %s', (_name, snapshots) => {
   it('keeps what it acknowledged over power cuts at any disk operation', async () => {
     let acknowledgedInAll = 0
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const prng = new Prng(seed)
       const { machine, directoryId } = await formatted(seed)
       const { world } = machine
@@ -97,7 +98,7 @@ describe.each([
       }
       acknowledgedInAll += acknowledged.size
     }
-    expect(acknowledgedInAll).toBeGreaterThan(SEEDS * 10)
+    expect(acknowledgedInAll).toBeGreaterThan(SEEDS.length * 10)
   })
 
   it('stops cleanly and goes on where it was', async () => {

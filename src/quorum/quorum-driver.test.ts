@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Machine } from '../../sim/index.ts'
+import { seeds } from '../../test/harness/depth.ts'
 import { Prng } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import { isControl, readControlRecord, readRecords } from '../records/index.ts'
@@ -250,7 +251,7 @@ describe('a restart', () => {
   })
 
   it('loses nothing acknowledged and repeats in order, whatever a crash leaves', async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(6, 60, 180)) {
       const prng = new Prng(seed)
       const node = await setup()
       let { log } = node

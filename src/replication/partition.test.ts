@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -229,11 +229,11 @@ describe('Partition', () => {
     const diverged = { errorCode: 0, records: null, highWatermark: 1, logStartOffset: 0 }
     partition.follower?.take({ ...diverged, divergingEpoch: { epoch: 3, endOffset: 1 } }, 3)
     partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
-    await vi.waitFor(() => expect(partition.isIdle).toBe(true))
+    await expect.poll(() => partition.isIdle).toBe(true)
     expect(partition.append(batchOf('d'), -1)).toMatchObject({ ok: false })
     isFull = false
     partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
-    await vi.waitFor(() => expect(partition.leader).not.toBeNull())
+    await expect.poll(() => partition.leader).not.toBeNull()
     expect([partition.highWatermark, partition.log.isHalfCut]).toEqual([1, false])
   })
 

@@ -107,7 +107,7 @@ test('metadata goes on where a log dir does not: a change and a deletion after i
   partition.append(batchOf('a'), -1)
   disk.isBroken = true
   partitions.apply(deltaOf(image, [topic]))
-  await vi.waitFor(() => expect(logs.dirs[0]?.failure).not.toBeNull())
+  await expect.poll(() => logs.dirs[0]?.failure).not.toBeNull()
   expect(partition.isUsable).toBe(false)
 })
 
@@ -133,14 +133,14 @@ test('no leader is followed before this process is registered', async () => {
   await logs.idle()
   expect([...logs.list()]).toEqual([])
   partitions.start(image)
-  await vi.waitFor(() => expect([...partitions.active()]).toHaveLength(1), 30_000)
+  await expect.poll(() => [...partitions.active()]).toHaveLength(1)
 })
 
 test('the controller hears where a replica lies also if the partition has no leader: it may be the one to be', async () => {
   const { image, topic, logs, partitions, assignReplicasToDirs } = await setup({ leader: -1 })
   await logs.openOrCreate('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
   partitions.start(image)
-  await vi.waitFor(() => expect(assignReplicasToDirs).toHaveBeenCalled())
+  await expect.poll(() => assignReplicasToDirs).toHaveBeenCalled()
 })
 
 test('the controller hears of a leaderless replica whose topic id could not be read at first', async () => {
@@ -202,5 +202,5 @@ test('a large change reaches a partition in a later turn, or with its first requ
 
   policy.now = policyWith({ retentionMs: 78 }, 1)
   partitions.apply(large)
-  await vi.waitFor(() => expect(partition.policy).toBe(policy.now), 30_000)
+  await expect.poll(() => partition.policy).toBe(policy.now)
 })

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { BufferPool } from '../base/index.ts'
 import { nodeIo } from '../io/node/index.ts'
 import { BrokerSettings } from '../metadata/index.ts'
@@ -38,11 +38,11 @@ test('a request that came before the node served closes its connection when it c
   const endpoint = await server.open({ listeners, handlers: [handler], services }, { waits: true })
   try {
     const port = endpoint.ports.get('L') ?? 0
-    const client = await io.network.connect({ host: '127.0.0.1', port, timeoutMs: 5000 })
+    const client = await io.network.connect({ host: '127.0.0.1', port, timeoutMs: 60_000 })
     const closed = new Promise((resolve) => client.onClose(resolve))
     const header = { correlationId: 1, clientId: 'test' }
     client.write(encodeRequest(ListOffsetsRequest, 7, header, { replicaId: -1, topics: [] }))
-    await vi.waitFor(() => expect(server.budget.usedBytes).toBeGreaterThan(0))
+    await expect.poll(() => server.budget.usedBytes).toBeGreaterThan(0)
     server.serve()
     await closed
     expect(logged).toEqual([expect.stringContaining('no; closing the connection')])

@@ -1,13 +1,12 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { sizeOf } from '../point.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
 import { LARGE_EXTENT_BYTES } from './rules.ts'
 
-const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 4)
-
 describe('every exact point is a state that the source had', () => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('seed %i', async (seed) => {
+  it.each(seeds(1, 4, 30))('seed %i', async (seed) => {
     const rig = new Rig(seed, { retentionMs: 4 * MINUTE_MS, intervalMs: 4_000 })
     const { source, store } = rig
     const prng = new Prng(seed)

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from '../archiver/model.fixture.ts'
 import type { ModelLog } from '../archiver/model.fixture.ts'
 
-const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 3)
 const FILLER = 'x'.repeat(1_000)
 
 /** Five points, each with a pack of its own that has one batch of each log. */
@@ -215,7 +215,7 @@ describe('damage in the source', () => {
 })
 
 describe('once the check has come round, a good status means that the point restores', () => {
-  it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('seed %i', async (seed) => {
+  it.each(seeds(1, 3, 20))('seed %i', async (seed) => {
     const rig = new Rig(seed, { intervalMs: 2_000, checkIntervalMs: 5_000 })
     const { source, store } = rig
     const prng = new Prng(seed)

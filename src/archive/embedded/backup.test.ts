@@ -114,7 +114,7 @@ it('archives no record that is not durable', async () => {
   log.append('b')
   const backup = await startBackup(log, { url })
   running.push({ log, backup })
-  await expect.poll(() => backup.status().point?.end, { timeout: 20_000 }).toBe(1)
+  await expect.poll(() => backup.status().point?.end).toBe(1)
 })
 
 it('a restored log does not continue the old archive', async () => {
@@ -252,7 +252,7 @@ it('finds a flipped bit in an encrypted archive, and copies the records again', 
   const path = at('store', backup.archive, 'packs', pack)
   writeFileSync(path, readFileSync(path).toReversed())
   const isTold = () => events.some(({ event }) => event === 'backup.damaged')
-  await expect.poll(isTold, { timeout: 60_000 }).toBe(true)
+  await expect.poll(isTold).toBe(true)
   const { id } = await backup.archiveNow()
   expect(await verifyArchive({ url, encryptionKey, point: id })).toMatchObject({ problems: [] })
   expect(await restoreLog(at('b'), { url, encryptionKey })).toMatchObject({ end: 1, missing: [] })

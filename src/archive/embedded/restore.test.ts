@@ -80,4 +80,4 @@ it('waits while the store is busy and says so, but not for a missing bucket', as
     verifyArchive({ ...store, onEvent: ({ message }) => notices.push(message) }),
   ).rejects.toMatchObject({ code: 'NO_STORE' })
   expect(notices).toEqual([expect.stringMatching(/^Waiting for up to 10 min .*503 SlowDown/)])
-}, 60_000)
+})

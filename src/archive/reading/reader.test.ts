@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { crc32c, present } from '../../base/index.ts'
 import { unwrap, wrap } from '../format/envelope.ts'
 import { ArchiveError, ArchiveReader, findArchives, inStoredOrder } from '../index.ts'
@@ -52,7 +53,8 @@ describe('damage', () => {
       for (const object of shelf.store.keys()) {
         const { length } = shelf.store.peek(object)
         // The checksum comes before the decryption, so a sample will do with a key.
-        for (let position = 0; position < length; position += key === undefined ? 1 : 41) {
+        const stride = key === undefined ? byDepth(17, 1, 1) : 41
+        for (let position = 0; position < length; position += stride) {
           shelf.store.flip(object, position)
           await expectNamed(shelf, object, 'DAMAGED', position === 0)
           shelf.store.flip(object, position)

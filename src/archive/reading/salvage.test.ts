@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Prng } from '../../base/index.ts'
 import {
   buildBatch,
@@ -52,7 +53,7 @@ function fatesIn(log: Buffer): Map<number, { producerId: number; fate: string }>
 
 it('changes nothing but what it names, commits nothing anew, and leaves no offset out', async () => {
   let widenedCount = 0
-  for (let seed = 1; seed <= 150; seed++) {
+  for (const seed of seeds(40, 150, 600)) {
     const shelf = new Shelf({ seed })
     const { writer } = await shelf.scribe()
     const batches = randomLog(shelf.prng)

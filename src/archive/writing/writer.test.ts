@@ -1,5 +1,6 @@
 import { inflateRawSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { ArchiveReader, findArchives, parseArchiveKey } from '../index.ts'
 import type { Block } from '../index.ts'
 import { HOUR_MS, KEY, Shelf } from '../shelf.fixture.ts'
@@ -33,25 +34,28 @@ async function edit({ prng }: Shelf, scribe: Scribe): Promise<void> {
 }
 
 describe('round trips', () => {
-  it.each([1, 2, 3])('keeps every listed point whole in a rough store, seed %i', async (seed) => {
-    const shelf = new Shelf({ seed, key: seed % 2 === 0 ? KEY : undefined })
-    const { prng, store, clock } = shelf
-    const chances = { failChance: 0.03, lostAnswerChance: 0.03, lateEffectChance: 0.03 }
-    store.faults = { ...chances, stallMsMax: 9 * HOUR_MS, pageSizeMax: 7, shortPageChance: 0.2 }
-    let scribe = await shelf.scribe()
-    let packs = 0
-    for (let round = 1; round <= 40; round++) {
-      if (prng.chance(0.1)) scribe = await shelf.scribe()
-      clock.advance(prng.int(0, HOUR_MS))
-      for (let count = prng.int(0, 6); count > 0; count--) await edit(shelf, scribe)
-      const { id } = await scribe.commit(prng.chance(0.2) ? ['A doubt.'] : [])
-      packs += (await scribe.writer.clean()).packs
-      if (round % 20 === 0) expect((await shelf.restoreAll()).at(-1)).toBe(id)
-    }
-    expect(packs).toBeGreaterThan(0)
-    expect((await (await shelf.reader()).verify({})).problems).toEqual([])
-    expect(shelf.warnings).toEqual([])
-  })
+  it.each(seeds(1, 3, 10))(
+    'keeps every listed point whole in a rough store, seed %i',
+    async (seed) => {
+      const shelf = new Shelf({ seed, key: seed % 2 === 0 ? KEY : undefined })
+      const { prng, store, clock } = shelf
+      const chances = { failChance: 0.03, lostAnswerChance: 0.03, lateEffectChance: 0.03 }
+      store.faults = { ...chances, stallMsMax: 9 * HOUR_MS, pageSizeMax: 7, shortPageChance: 0.2 }
+      let scribe = await shelf.scribe()
+      let packs = 0
+      for (let round = 1; round <= 40; round++) {
+        if (prng.chance(0.1)) scribe = await shelf.scribe()
+        clock.advance(prng.int(0, HOUR_MS))
+        for (let count = prng.int(0, 6); count > 0; count--) await edit(shelf, scribe)
+        const { id } = await scribe.commit(prng.chance(0.2) ? ['A doubt.'] : [])
+        packs += (await scribe.writer.clean()).packs
+        if (round % 20 === 0) expect((await shelf.restoreAll()).at(-1)).toBe(id)
+      }
+      expect(packs).toBeGreaterThan(0)
+      expect((await (await shelf.reader()).verify({})).problems).toEqual([])
+      expect(shelf.warnings).toEqual([])
+    },
+  )
 
   it('writes a change whose size follows what changed', async () => {
     const shelf = new Shelf()

@@ -1,5 +1,6 @@
 /** A second run goes on from what the first has written, and ends with the same files as one run. */
 import { expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { buildEndTransactionMarker } from '../../records/index.ts'
@@ -54,7 +55,7 @@ it('ends the same, whatever a power cut has left of the files', async () => {
   await scene.restore(1, ALONE)
   const wanted = filesOf(scene.world.node(1).io.disk)
   const { disk } = scene.world.node(2).io
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(5, 20, 100)) {
     const prng = new Prng(seed)
     disk.removeTree('/data')
     await interrupt(scene, 2, prng.int(3, BATCH_COUNT))

@@ -33,7 +33,7 @@ function joining() {
   const member = new Membership(client as unknown as ClusterClient, 'consumer', options)
   /** Answers the next heartbeat. Returns its epoch and the partitions that it has named. */
   async function answer(memberEpoch: number, partitions: number[] | null, errorCode = 0) {
-    await vi.waitUntil(() => pending.length > 0, { interval: 1, timeout: 10_000 })
+    await expect.poll(() => pending.length, { interval: 1 }).toBeGreaterThan(0)
     const [{ heartbeat, resolve }] = pending.splice(0) as [(typeof pending)[number]]
     const assignment = partitions && { topicPartitions: [{ topicId: 'id', partitions }] }
     resolve({ errorCode, memberEpoch, heartbeatIntervalMs: 5_000, assignment })

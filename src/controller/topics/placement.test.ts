@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { placeReplicas } from './placement.ts'
 import type { UsableBroker } from './placement.ts'
@@ -99,7 +100,7 @@ describe('placeReplicas', () => {
           expect(Math.max(...counts(leaders))).toBe(Math.ceil(12 / unfenced.length))
         }
       }),
-      { numRuns: 300 },
+      { numRuns: byDepth(30, 300, 900) },
     )
   })
 })

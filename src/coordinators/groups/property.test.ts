@@ -5,6 +5,7 @@
  */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { CoreHarness, NoAnswer } from './machine.fixture.ts'
 import type { JoinAnswer } from './classic/group.ts'
@@ -185,7 +186,7 @@ describe('random histories', () => {
         // A coordinator that takes over knows the same groups and offsets.
         core.reloaded().check()
       }),
-      { numRuns: 400, examples: [[DELETED_MEANWHILE]] },
+      { numRuns: byDepth(26, 400, 1200), examples: [[DELETED_MEANWHILE]] },
     )
   })
 
@@ -202,7 +203,7 @@ describe('random histories', () => {
         for (const request of world.joins) expect(core.answer(request)).not.toBeNull()
         for (const { members } of core.live.values()) expect(members.size).toBe(0)
       }),
-      { numRuns: 200 },
+      { numRuns: byDepth(13, 200, 600) },
     )
   })
 })

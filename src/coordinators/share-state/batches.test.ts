@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { mergeBatches } from './batches.ts'
 import type { StateBatch } from './batches.ts'
 
@@ -33,6 +34,6 @@ test('each offset keeps its highest delivery count and state, in whatever order 
       const merged = mergeBatches(mergeBatches([], first, -1), second, start)
       expect(merged).toEqual(model([...first, ...second], start))
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: byDepth(30, 300, 900) },
   )
 })

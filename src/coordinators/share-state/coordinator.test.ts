@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import {
@@ -222,7 +223,7 @@ describe('pruning', () => {
     expect(bench.log.logEnd - bench.log.logStart).toBe(1)
   })
 
-  test.each([1, 2, 3, 4])('never changes what a replay gives (seed %i)', async (seed) => {
+  test.each(seeds(1, 4, 12))('never changes what a replay gives (seed %i)', async (seed) => {
     const random = new Prng(seed)
     const bench = await initialized()
     for (let round = 0; round < 120; round++) {

@@ -16,10 +16,13 @@ export function clockConformance(name: string, make: MakeHarness): void {
 
     conforms(make, 'after() runs the sooner timer first', async ({ io }) => {
       const seen: string[] = []
+      const startMs = io.clock.monotonicMs()
       io.clock.after(30, () => seen.push('late'))
       io.clock.after(5, () => seen.push('soon'))
-      await sleep(io.clock, 60)
-      expect(seen).toEqual(['soon', 'late'])
+      // A process that stands still between the two calls makes the first timer the sooner one.
+      const hasStoodStill = io.clock.monotonicMs() - startMs > 20
+      while (seen.length < 2) await sleep(io.clock, 10)
+      if (!hasStoodStill) expect(seen).toEqual(['soon', 'late'])
     })
 
     conforms(make, 'after() never runs its callback within the call', async ({ io }) => {

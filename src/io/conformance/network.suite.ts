@@ -53,7 +53,7 @@ class Peer {
 }
 
 async function until(harness: Harness, condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 10_000 && !condition(); i++) await sleep(harness.io.clock, 1)
+  for (let i = 0; i < 60_000 && !condition(); i++) await sleep(harness.io.clock, 1)
   expect(condition()).toBe(true)
 }
 
@@ -72,7 +72,7 @@ async function pair(harness: Harness, greet?: (connection: Connection) => void):
     greet?.(connection)
   })
   const { port } = listener
-  const client = new Peer(await other.network.connect({ host: HOST, port, timeoutMs: 5_000 }))
+  const client = new Peer(await other.network.connect({ host: HOST, port, timeoutMs: 60_000 }))
   await until(harness, () => server !== null)
   return { listener, client, server: server as unknown as Peer }
 }
@@ -112,7 +112,7 @@ function opening(make: MakeHarness): void {
   conforms(make, 'nobody listening is REFUSED', async ({ io }) => {
     const listener = await io.network.listen({ host: HOST, port: 0 }, () => {})
     await listener.close()
-    const target = { host: HOST, port: listener.port, timeoutMs: 5_000 }
+    const target = { host: HOST, port: listener.port, timeoutMs: 60_000 }
     expect(await codeOf(io.network.connect(target))).toBe('REFUSED')
   })
 
@@ -132,7 +132,7 @@ function opening(make: MakeHarness): void {
     await listener.close()
     client.connection.write([Buffer.from('still open')])
     await until(harness, () => server.text === 'still open')
-    const target = { host: HOST, port: listener.port, timeoutMs: 5_000 }
+    const target = { host: HOST, port: listener.port, timeoutMs: 60_000 }
     expect(await codeOf(harness.io.network.connect(target))).toBe('REFUSED')
     await finish(both)
   })

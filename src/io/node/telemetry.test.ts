@@ -17,6 +17,7 @@ function linesOf(options: { level?: 'debug' | 'warn'; format: 'json' | 'pretty' 
 describe('log lines', () => {
   it('are JSON objects, one a line', () => {
     const { lines, telemetry } = linesOf({ format: 'json' })
+    const startMs = Date.now()
     telemetry.log('warn', 'disk.full', 'The disk\nis full.', { path: '/data', freeBytes: 0 })
     expect(lines).toHaveLength(1)
     const [line = ''] = lines
@@ -29,7 +30,8 @@ describe('log lines', () => {
       freeBytes: 0,
       msg: 'The disk\nis full.',
     })
-    expect(Math.abs(Date.parse(String(time)) - Date.now())).toBeLessThan(5_000)
+    expect(Date.parse(String(time))).toBeGreaterThanOrEqual(startMs)
+    expect(Date.parse(String(time))).toBeLessThanOrEqual(Date.now())
   })
 
   it('hold no control character as JSON either', () => {
@@ -80,13 +82,17 @@ describe('stderr', () => {
     expect(lines).toHaveLength(500)
   })
 
-  it('may be stalled by its reader: the process goes on, and keeps at most 16 MiB', async () => {
-    const child = spawn(process.execPath, logging(40_000, "console.log('alive')"))
-    await once(child.stdout, 'data')
-    const lines = (await text(child.stderr)).trimEnd().split('\n')
-    expect(Math.round(lines.join('').length / 2 ** 20)).toBe(16)
-    expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ event: 'test' })
-  })
+  it(
+    'may be stalled by its reader: the process goes on, and keeps at most 16 MiB',
+    { tags: 'ci' },
+    async () => {
+      const child = spawn(process.execPath, logging(40_000, "console.log('alive')"))
+      await once(child.stdout, 'data')
+      const lines = (await text(child.stderr)).trimEnd().split('\n')
+      expect(Math.round(lines.join('').length / 2 ** 20)).toBe(16)
+      expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ event: 'test' })
+    },
+  )
 })
 
 /** Arguments for a process that logs `count` JSON lines of 1 kB at once, and then runs `last`. */

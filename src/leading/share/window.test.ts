@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { assert, Prng } from '../../base/index.ts'
 import { ACCEPT, GAP, REJECT, RELEASE, RENEW } from './acknowledgements.ts'
 import type { LogBatch } from './batches.ts'
@@ -24,7 +25,6 @@ const WISH: Wish = {
   bytesMax: Infinity,
   isFirst: true,
 }
-const SEEDS = Number(process.env['SHARE_SEEDS'] ?? 30)
 
 function fresh(): ShareWindow {
   return new ShareWindow({ startOffset: 0, stateBatches: [] }, RULES)
@@ -76,7 +76,7 @@ describe('a share window', () => {
   })
 
   it('agrees with a model of single offsets, through lost writes and new leaders', () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds(4, 30, 200)) {
       expect(() => new Trial(seed).run(), `seed ${seed}`).not.toThrow()
     }
   })

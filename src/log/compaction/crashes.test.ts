@@ -1,10 +1,13 @@
 import { expect, test } from 'vitest'
 import { consume, History } from '../../../sim/compaction/history.ts'
 import { World } from '../../../sim/index.ts'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { marker } from '../logs.fixture.ts'
 import { inTransaction, keyed, Rig, withRig } from './cleaned-log.fixture.ts'
 
 const CALLS_MAX = 400
+/** A quick run tries only some of the disk calls. */
+const STRIDE = byDepth(13, 1, 1)
 
 interface Crash {
   readonly kind: 'kill' | 'powerCut'
@@ -51,9 +54,9 @@ async function crashRound(rig: Rig, effect: Crash, nth: number): Promise<boolean
 test.each<Crash>([
   { kind: 'kill', when: 'midway' },
   { kind: 'powerCut', when: 'after' },
-])('a round survives a $kind at each of its disk calls', { timeout: 120_000 }, async (crash) => {
+])('a round survives a $kind at each of its disk calls', async (crash) => {
   let nth = 1
-  for (; nth < CALLS_MAX; nth++) {
+  for (; nth < CALLS_MAX; nth += STRIDE) {
     // The calls are the same for each seed. What a power cut keeps differs.
     const world = new World({ seed: nth })
     if (!(await world.settle(crashRound(new Rig(world, 'a'), crash, nth)))) break

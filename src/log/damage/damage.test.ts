@@ -3,6 +3,7 @@
  */
 import { basename } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { readBatchHeader, wholeBatches } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
 import { offsetEntries } from '../segments/offset-index.ts'
@@ -113,7 +114,7 @@ test('a read finds a flipped bit anywhere in flushed data, refuses that batch an
   for (const [index, bytes] of inside.entries()) {
     const { baseOffset, lastOffsetDelta } = readBatchHeader(bytes, 0)
     const offsets = Array.from({ length: lastOffsetDelta + 1 }, (_, delta) => baseOffset + delta)
-    for (let at = index % 3; at < bytes.length; at += at < 61 ? 3 : 40) {
+    for (let at = index % 3; at < bytes.length; at += at < 61 ? byDepth(19, 3, 1) : 40) {
       const bit = (at * 5 + index) % 8
       flip(file, position + at, bit)
       telemetry.lines.length = 0

@@ -1,5 +1,6 @@
 /** Repair from another replica restores the original files, and never makes the damage worse. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -89,7 +90,7 @@ async function repairAll(fetch: FetchBatches): Promise<RepairOutcome[]> {
 
 test('repairs a changed byte anywhere, and restores the exact files and indexes', async () => {
   const size = right.get(middle)?.length ?? 0
-  for (let at = 0; at < size; at += 13) {
+  for (let at = 0; at < size; at += byDepth(131, 13, 5)) {
     spoil(at)
     expect(await repairAll(replica()), `byte ${at}`).toMatchObject([REPAIRED])
     expect(log.damage).toEqual([])

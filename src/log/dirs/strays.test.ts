@@ -2,7 +2,7 @@
  * Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed
  * where they are in the way.
  */
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -73,7 +73,7 @@ test('a log with the id of another topic is renamed when that one comes, and kep
   await reopenAsStranger()
   expect((await manager.openOrCreate('t', 0, freshUuid(), SMALL)).logEnd).toBe(0)
   // The new directory is created once the rename of the old one is durable.
-  await vi.waitFor(() => expect(names()).toEqual(['t-0', expect.stringMatching(STRAY)]))
+  await expect.poll(names).toEqual(['t-0', expect.stringMatching(STRAY)])
   const [, stray = ''] = names()
   await manager.delete('t', 0)
   await manager.close()

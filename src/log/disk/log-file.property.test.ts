@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { BufferPool } from '../../base/index.ts'
 import { keepBusy, writerOn } from '../logs.fixture.ts'
 import { LogFile } from './log-file.ts'
@@ -121,5 +122,5 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
 
 test('a log file reads and stores what a plain buffer holds, on a busy or idle device', async () => {
   const steps = fc.array(anyStep, { maxLength: 60, size: 'max' })
-  await fc.assert(fc.asyncProperty(fc.nat(), steps, compare), { numRuns: 200 })
+  await fc.assert(fc.asyncProperty(fc.nat(), steps, compare), { numRuns: byDepth(13, 200, 600) })
 })

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import { openLog } from './index.ts'
 
 const MIB = 1024 * 1024
@@ -47,6 +48,7 @@ describe('power cuts, in the simulator', () => {
 
   test('what a killed process had cut off does not come back once the log was opened', async () => {
     let cutCount = 0
+    // The seeds are fixed, because the test needs what they reach.
     for (let seed = 1; seed <= 30; seed++) {
       const world = new World({ seed })
       const machine = world.machine('a', { disk: { mayStopLoops: true } })
@@ -69,7 +71,7 @@ describe('power cuts, in the simulator', () => {
   })
 
   test('a new log that has rolled before its first flush keeps its start', async () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seeds(5, 30, 100)) {
       const world = new World({ seed })
       const machine = world.machine('a')
       const log = await world.settle(openLog('/log', { io: machine.process('one').io }))
@@ -87,7 +89,7 @@ describe('power cuts, in the simulator', () => {
   })
 
   test('what was durable is there, what is there is right, and offsets go on', async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(4, 60, 150)) {
       const world = new World({ seed })
       const machine = world.machine('a', { disk: { mayStopLoops: true } })
       machine.process('setup').io.disk.makeDirectory('/d')

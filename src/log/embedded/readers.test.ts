@@ -1,5 +1,5 @@
 /** What readers of the embedded log get, also while it grows, is cut or closed. */
-import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { FaultyDisk, PatientDisk, realDisk, realIo } from '../logs.fixture.ts'
 import type { LogRecord } from './index.ts'
 import { codeOf, log, open, path, soon, text, values, withLogs } from './embedded-logs.fixture.ts'
@@ -53,7 +53,7 @@ describe('reading', () => {
     await open(path, { segmentBytes: 2048, io: { ...realIo, disk: segment.disk } })
     segment.held = []
     const reading = codeOf(() => log.read(0))
-    await vi.waitFor(() => expect(segment.held).toHaveLength(1))
+    await expect.poll(() => segment.held).toHaveLength(1)
     await log.truncateBefore(9)
     segment.release()
     expect(await reading).toBe('OUT_OF_RANGE')
@@ -171,7 +171,7 @@ describe('tail', () => {
     await open(path, { io: { ...realIo, disk: segment.disk } })
     segment.held = []
     const next = log.tail(0).next()
-    await vi.waitFor(() => expect(segment.held).toHaveLength(1))
+    await expect.poll(() => segment.held).toHaveLength(1)
     await log.close()
     segment.release()
     expect(await next).toEqual({ done: true, value: undefined })
@@ -270,13 +270,13 @@ test('a tail that waits for a flush gets nothing that is being cut off', async (
   const reading = (async () => {
     for await (const record of log.tail(0, { durable: true })) found.push(text(record))
   })()
-  await vi.waitFor(() => expect(segment.held).toHaveLength(1))
+  await expect.poll(() => segment.held).toHaveLength(1)
   const cut = log.truncateFrom(5)
   await soon()
   segment.release()
   await cut
   log.append('new')
-  await vi.waitFor(() => expect(found).toContain('new'))
+  await expect.poll(() => found).toContain('new')
   expect(found).toEqual(['0', '1', '2', '3', '4', 'new'])
   await log.close()
   await reading

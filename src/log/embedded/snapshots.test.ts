@@ -1,5 +1,5 @@
 /** The embedded log is truncated at either end, and its snapshots go along. */
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import { FaultyDisk, PatientDisk, realDisk, realIo } from '../logs.fixture.ts'
 import type { Log, LogEvent } from './index.ts'
@@ -114,7 +114,7 @@ describe('truncation', () => {
     for (let i = 0; i < 5; i++) log.append(`${i}`)
     patient.held = []
     const cut = log.truncateFrom(2)
-    await vi.waitFor(() => expect(patient.held).toHaveLength(1))
+    await expect.poll(() => patient.held).toHaveLength(1)
     const tail = log.tail()
     patient.release()
     await cut
@@ -174,7 +174,7 @@ describe('truncation', () => {
     )
     // The first snapshot deletes the records that this truncation would keep.
     const work = log.truncateFrom(1)
-    await vi.waitFor(() => expect(snapshotFile.held).toHaveLength(1))
+    await expect.poll(() => snapshotFile.held).toHaveLength(1)
     snapshotFile.release()
     expect(await codeOf(() => work)).toBe('OUT_OF_RANGE')
     await first
@@ -299,7 +299,7 @@ describe('snapshots', () => {
     await soon()
     expect([asked, log.start, log.end]).toEqual([[], 0, 1])
     log.append('c')
-    await vi.waitFor(() => expect(log.stats().snapshotOffset).toBe(2))
+    await expect.poll(() => log.stats().snapshotOffset).toBe(2)
     expect([asked, events]).toEqual([[2], []])
   })
 
@@ -311,7 +311,7 @@ describe('snapshots', () => {
     const saved = [1, 2].map((offset) => log.saveSnapshot({ offset, data: Buffer.from('x') }))
     let isClosed = false
     const closing = log.close().then(() => (isClosed = true))
-    await vi.waitFor(() => expect(secondFile.held).toHaveLength(1))
+    await expect.poll(() => secondFile.held).toHaveLength(1)
     // Wait long enough to catch a close that returns too early.
     for (let i = 0; i < 20; i++) await soon()
     expect(isClosed).toBe(false)

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import { openLog } from './index.ts'
 
 test.each(['saveSnapshot', 'truncateFrom'] as const)(
   'no snapshot of truncated records is loaded after the directory sync of %s has failed',
   async (failing) => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(4, 20, 60)) {
       const world = new World({ seed })
       const machine = world.machine('a')
       const log = await world.settle(openLog('/d', { io: machine.process('one').io }))

@@ -49,7 +49,7 @@ async function busyLogDir(): Promise<Busy> {
   return { logs, quiet, load, settledEnd }
 }
 
-test('every log gets its turn, and then another', async () => {
+test('every log gets its turn, and then another', { tags: 'ci' }, async () => {
   const busy = await busyLogDir()
   await busy.load(100)
   busy.quiet.append(batch(), EPOCH)
@@ -62,14 +62,18 @@ test('every log gets its turn, and then another', async () => {
   expect(starved.map(({ partition }) => partition)).toEqual([])
 })
 
-test('a log that the cleaner waits for does not queue behind the aged ones', async () => {
-  const busy = await busyLogDir()
-  await busy.load(5500)
-  busy.quiet.append(batch(), EPOCH)
-  busy.quiet.roll()
-  await busy.load(1000)
-  expect(busy.quiet.durableEnd).toBe(1)
-})
+test(
+  'a log that the cleaner waits for does not queue behind the aged ones',
+  { tags: 'ci' },
+  async () => {
+    const busy = await busyLogDir()
+    await busy.load(5500)
+    busy.quiet.append(batch(), EPOCH)
+    busy.quiet.roll()
+    await busy.load(1000)
+    expect(busy.quiet.durableEnd).toBe(1)
+  },
+)
 
 /** Creates logs on a disk whose syncs take 0.1 to 3 ms, with a commit journal as in a broker. */
 async function manyLogs(count: number, config = LOG_CONFIG_DEFAULTS) {
@@ -88,29 +92,33 @@ async function manyLogs(count: number, config = LOG_CONFIG_DEFAULTS) {
   return { world, machine, open, appendToAll, unflushed }
 }
 
-test('records of 2,000 logs are on disk within 10 s, and producers do not wait for that', async () => {
-  const { world, machine, open, appendToAll, unflushed } = await manyLogs(2000)
-  const awaited = await world.settle(open(2000))
-  const round = async (): Promise<number> => {
-    const endMs = world.nowMs + 10_000
-    let longestMs = 0
-    appendToAll()
-    while (world.nowMs < endMs - 500) {
-      const startedMs = world.nowMs
-      awaited.append(batch(), EPOCH)
-      await world.settle(awaited.flush())
-      longestMs = Math.max(longestMs, world.nowMs - startedMs)
-      await world.run({ forMs: 200 })
+test(
+  'records of 2,000 logs are on disk within 10 s, and producers do not wait for that',
+  { tags: 'ci' },
+  async () => {
+    const { world, machine, open, appendToAll, unflushed } = await manyLogs(2000)
+    const awaited = await world.settle(open(2000))
+    const round = async (): Promise<number> => {
+      const endMs = world.nowMs + 10_000
+      let longestMs = 0
+      appendToAll()
+      while (world.nowMs < endMs - 500) {
+        const startedMs = world.nowMs
+        awaited.append(batch(), EPOCH)
+        await world.settle(awaited.flush())
+        longestMs = Math.max(longestMs, world.nowMs - startedMs)
+        await world.run({ forMs: 200 })
+      }
+      expect(unflushed()).toBe(0)
+      return longestMs
     }
-    expect(unflushed()).toBe(0)
-    return longestMs
-  }
-  // The journal declines new logs, so each syncs its own segment and directory.
-  expect(await round()).toBeLessThan(50)
-  // Now they share the journal's syncs, which is enough even on a slow disk.
-  machine.volume.extraSyncMs = SYNC_MS
-  expect(await round()).toBeLessThan(5 * SYNC_MS)
-})
+    // The journal declines new logs, so each syncs its own segment and directory.
+    expect(await round()).toBeLessThan(50)
+    // Now they share the journal's syncs, which is enough even on a slow disk.
+    machine.volume.extraSyncMs = SYNC_MS
+    expect(await round()).toBeLessThan(5 * SYNC_MS)
+  },
+)
 
 test('flush.ms holds for more logs than get a turn', async () => {
   const config = { ...LOG_CONFIG_DEFAULTS, flushMs: 1000 }

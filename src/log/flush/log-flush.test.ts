@@ -1,5 +1,5 @@
 /** When a log is made durable, and who shares it. */
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -126,17 +126,21 @@ test('flush.ms flushes in time, without it nothing is flushed so soon; all is se
   await open()
 })
 
-test('a log with much unsettled is settled without delay, with a snapshot in the middle of the segment', async () => {
-  const config = {
-    ...LOG_CONFIG_DEFAULTS,
-    segmentBytes: 500_000_000,
-    maxMessageBytes: 10_000_000,
-  }
-  const { log, clock } = await counting(config)
-  for (let i = 0; i < 9; i++) log.append(batch({ valueBytes: 8_000_000 }), EPOCH)
-  await vi.waitFor(() => expect(log.durableEnd).toBeGreaterThanOrEqual(8), 10_000)
-  await clock.advance(0)
-  expect(realDisk.list(`${path}/t-0`).some(({ name }) => /0000[89]\.snapshot$/.test(name))).toBe(
-    true,
-  )
-})
+test(
+  'a log with much unsettled is settled without delay, with a snapshot in the middle of the segment',
+  { tags: 'ci' },
+  async () => {
+    const config = {
+      ...LOG_CONFIG_DEFAULTS,
+      segmentBytes: 500_000_000,
+      maxMessageBytes: 10_000_000,
+    }
+    const { log, clock } = await counting(config)
+    for (let i = 0; i < 9; i++) log.append(batch({ valueBytes: 8_000_000 }), EPOCH)
+    await expect.poll(() => log.durableEnd).toBeGreaterThanOrEqual(8)
+    await clock.advance(0)
+    expect(realDisk.list(`${path}/t-0`).some(({ name }) => /0000[89]\.snapshot$/.test(name))).toBe(
+      true,
+    )
+  },
+)

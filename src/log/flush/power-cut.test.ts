@@ -5,6 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine, SimProcess } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Clock } from '../../io/index.ts'
 import { readBatchHeader, readRecords } from '../../records/index.ts'
 import { LogManager } from '../log-manager.ts'
@@ -115,7 +116,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
   }
 
   test('durable records survive at their offsets, and removed ones stay removed', async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(2, 32, 100)) {
       const world = new World({ seed })
       const machine = world.machine('a')
       machine.process('setup').io.disk.makeDirectory('/d')
@@ -164,7 +165,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
         await world.settle(manager.close())
       }
     }
-  }, 120_000)
+  })
 })
 
 describe('what an earlier process left in the page cache, in the simulator', () => {
@@ -198,7 +199,7 @@ describe('what an earlier process left in the page cache, in the simulator', () 
   }
 
   test('the name of a segment that was only begun is durable before anything in it is', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(4, 20, 60)) {
       const { live, liveAndStop, powerCut } = livesOn(seed)
       const append = async (log: PartitionLog): Promise<void> => {
         log.append(batch(), EPOCH)
@@ -219,7 +220,7 @@ describe('what an earlier process left in the page cache, in the simulator', () 
   })
 
   test("a producer's state is durable before its records are deleted", async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (const seed of seeds(4, 20, 60)) {
       const { live, liveAndStop, powerCut } = livesOn(seed)
       await liveAndStop((log) => log.append(numbered(7, 0), EPOCH))
       await live(async (log) => {

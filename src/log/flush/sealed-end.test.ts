@@ -3,12 +3,13 @@
  * in a sealed segment, and if they are there, they must not cost the later segments.
  */
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { LogConfig } from '../config.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH } from '../logs.fixture.ts'
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 
-const SEEDS = 60
+const SEEDS = seeds(3, 40, 120)
 /** More than a log dir needs before it makes a journal. */
 const COMMITS = 12
 const ALL_BATCHES = { batches: COMMITS + 3, damage: [] }
@@ -52,7 +53,7 @@ function rolled(log: PartitionLog): PartitionLog {
 
 describe.each(Object.entries(causes))('%s', (_, { config, leaveExcess }) => {
   test.each(Object.entries(ways))('a power cut after %s takes nothing', async (_, rollOver) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const lives = new Lives(seed, config)
       const first = await lives.open()
       await lives.commit(first, COMMITS)
@@ -66,7 +67,7 @@ describe.each(Object.entries(causes))('%s', (_, { config, leaveExcess }) => {
 
   // A truncation syncs the active segment and the directory, but not the sealed segment.
   test('the journal commits nothing while the excess can still come back', async () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const lives = new Lives(seed, { ...config, hasJournal: true })
       const first = await lives.open()
       await lives.commit(first, COMMITS)

@@ -3,13 +3,14 @@
  * one of them must not take or change flushed records.
  */
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, BY_COORDINATOR, EPOCH, marker, numbered } from '../logs.fixture.ts'
 import { CLEAN_ENDS, LEADER_EPOCHS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 import type { LivesOptions } from './processes.fixture.ts'
 
-const SEEDS = 60
+const SEEDS = seeds(4, 60, 120)
 const COMMITS = 12
 const NO_SPACE = { kind: 'fail', code: 'NO_SPACE' } as const
 
@@ -18,7 +19,7 @@ async function expectOfEachSeed(
   expected: unknown,
   run: (lives: Lives, log: PartitionLog) => Promise<unknown>,
 ): Promise<void> {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const lives = new Lives(seed, options)
     expect(await run(lives, await lives.open()), `seed ${seed}`).toEqual(expected)
   }
@@ -222,7 +223,7 @@ describe('the transaction index', () => {
 })
 
 test('a first gap that arrives during a flush counts as durable only with its mark', async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const lives = new Lives(seed, { hasJournal: seed % 2 === 0 })
     const log = await lives.open()
     const follow = (baseOffset: number) =>

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { crc32c, randomUuid, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import {
   decodeHeader,
@@ -181,7 +182,7 @@ describe('a ring', () => {
           }
         },
       ),
-      { numRuns: 200 },
+      { numRuns: byDepth(20, 200, 600) },
     )
   })
 

@@ -1,5 +1,6 @@
 /** What may happen while a log moves between log dirs. */
 import { expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
 import { settle } from '../flush/log-flush.ts'
@@ -275,7 +276,7 @@ test.each(['t-0', 'u-0'])(
 )
 
 test('a power cut never leaves the future of a new log without that log', async () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const seed of seeds(2, 8, 30)) {
     const scene = new Scene(seed)
     await scene.run(async () => {
       const { moves } = await scene.start()

@@ -4,6 +4,7 @@
  */
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { INT32_MAX } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -301,7 +302,7 @@ describe('what is remembered', () => {
         expect(unstable === null || unstable <= stable).toBe(true)
         await manager.close()
       }),
-      { numRuns: 60 },
+      { numRuns: byDepth(6, 60, 180) },
     )
   })
 })

@@ -1,5 +1,6 @@
 /** Recovery must tell a flipped bit in an unflushed header from a gap that compaction left. */
 import { expect, test } from 'vitest'
+import { sample } from '../../../test/harness/depth.ts'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import { LOG_SUFFIX, offsetFileName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -80,7 +81,9 @@ const PLACES: [name: string, index: number, later: Segments][] = [
 test.each(PLACES)(
   'a flipped header bit in %s cuts the log before that batch',
   async (_, index, later) => {
-    const flips = flipsOf(index).filter(({ raisesEpoch }) => !raisesEpoch)
+    const all = flipsOf(index).filter(({ raisesEpoch }) => !raisesEpoch)
+    // At `ci` that is about three bits of each byte.
+    const flips = sample(all, 15, 170)
     const cases = flips.map(({ bytes }) => ({ 0: bytes, ...later }))
     await recoverEach(cases, async (log, which) => {
       const what = `bit ${flips[which]?.bit}`
@@ -94,7 +97,8 @@ test.each(PLACES)(
 test.each(PLACES)(
   'a raised leader epoch in %s passes for a new leader, and moves no offset',
   async (_, index, later) => {
-    const flips = flipsOf(index).filter(({ raisesEpoch }) => raisesEpoch)
+    const all = flipsOf(index).filter(({ raisesEpoch }) => raisesEpoch)
+    const flips = sample(all, 3, all.length)
     const cases = flips.map(({ bytes }) => ({ 0: bytes, ...later }))
     await recoverEach(cases, async (log, which) => {
       expect(log.logEnd).toBe((index + 1) * 3)

@@ -1,5 +1,6 @@
 /** The disk loses the end of what was flushed. The log must keep its offsets and all else. */
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, numbered, readAll } from '../logs.fixture.ts'
@@ -113,7 +114,7 @@ describe('after recovery has found the last flushed batch damaged', () => {
   })
 
   test('a power cut during the repair takes no later segment', async () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (const seed of seeds(4, 60, 120)) {
       const lives = new Lives(seed, { preallocate: true, hasJournal: false })
       const { machine, world } = lives
       const [log, last] = await damageEnd(lives)

@@ -1,5 +1,6 @@
 /** Recovery after a crash, a power cut, an operator's mistake or bit rot. */
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -107,7 +108,9 @@ describe('above the recovery point', () => {
   test('a tail torn at any byte is truncated to the last whole batch, and earlier batches stay', async () => {
     const { path, bytes } = await crashed(4)
     const size = bytes.length / 12
-    for (let length = 8 * size; length <= bytes.length; length++) {
+    // The four batches are alike, so `ci` tears only the first at every byte.
+    const strideAt = (length: number): number => byDepth(31, length <= 9 * size ? 1 : 7, 1)
+    for (let length = 8 * size; length <= bytes.length; length += strideAt(length)) {
       const torn = copyOf(path)
       realDisk.writeFile(`${torn}/t-0/${LOG}`, bytes.subarray(0, length))
       const log = await open(torn)
@@ -126,7 +129,7 @@ describe('above the recovery point', () => {
   test('a flipped byte anywhere ends the log in front of its batch, with all that follows', async () => {
     const { path, bytes } = await crashed(4)
     const size = bytes.length / 12
-    for (let at = 8 * size; at < bytes.length; at += 7) {
+    for (let at = 8 * size; at < bytes.length; at += byDepth(47, 7, 3)) {
       // A raised leader epoch looks like a new leader: header-bits.test.ts covers that field.
       if (at % size >= 12 && at % size < 16) continue
       const rotten = copyOf(path)
@@ -173,7 +176,7 @@ describe('above the recovery point', () => {
     expect(recovered.logEnd).toBe(12)
     // The dropped segments are set aside in the background.
     const dropped = `${copy}/t-0/00000000000000000018.log`
-    await vi.waitFor(() => expect(realDisk.exists(dropped)).toBe(false))
+    await expect.poll(() => realDisk.exists(dropped)).toBe(false)
     expect(baseOffsets(await readAll(recovered))).toEqual([0, 3, 6, 9])
   })
 

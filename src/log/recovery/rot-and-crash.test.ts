@@ -1,5 +1,6 @@
 /** Recovery meets bit rot in flushed data. It loses that batch and none of the later ones. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import {
   batch,
@@ -50,7 +51,8 @@ test.each(ENDS)('any bit of any header below a recovery point behind batch %i', 
   const checkpoint = Buffer.from(`0\n1\nt 0 ${recoveryPoint}\n`)
   for (const index of [0, flushed - 2, flushed - 1]) {
     // Try every byte of the last flushed header, because it decides where the log continues.
-    for (let at = 0; at < BATCH_HEADER_SIZE; at += index === flushed - 1 ? 1 : 3) {
+    const stride = index === flushed - 1 ? byDepth(11, 1, 1) : byDepth(29, 3, 1)
+    for (let at = 0; at < BATCH_HEADER_SIZE; at += stride) {
       const copy = crashCopy(path)
       const rotten = Buffer.from(bytes)
       const bit = (at * 3 + index) % 8

@@ -4,6 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -16,6 +17,8 @@ const CONFIG = { ...SMALL, segmentBytes: 400, indexIntervalBytes: 100 }
 const OLD_START = 1
 const OLD_END = 15
 const CALLS_MAX = 500
+/** A quick run tries only some of the disk calls. */
+const STRIDE = byDepth(11, 1, 1)
 
 type Range = readonly [start: number, end: number]
 
@@ -133,7 +136,7 @@ async function atEveryCall(
   change: Change['run'],
   check: (run: Run) => Promise<void>,
 ): Promise<void> {
-  for (let nth = 1; nth < CALLS_MAX; nth++) {
+  for (let nth = byDepth(5, 1, 1); nth < CALLS_MAX; nth += STRIDE) {
     // The same seed gives the same calls, so none is skipped.
     const run = new Run(CRASHES.indexOf(crash) + 1, crash)
     const hasCrashed = await run.crashAt(nth, change)
@@ -175,7 +178,7 @@ async function expectWritable(
   expect(found.slice(-written.length)).toEqual(written)
 }
 
-describe.each(CRASHES)(
+describe.each(byDepth(CRASHES.slice(-1), CRASHES, CRASHES))(
   '$kind ($when) at every disk call, journal of $journalBytes bytes',
   (crash) => {
     test.each(CHANGES)(

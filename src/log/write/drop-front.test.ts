@@ -1,10 +1,9 @@
 /** Records that were deleted before they were flushed must stay deleted after a power cut. */
 import { expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Lives } from '../flush/processes.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH } from '../logs.fixture.ts'
-
-const SEEDS = 30
 
 function deleteAfterGap(log: PartitionLog): Promise<number> {
   log.appendFollower(batch({ baseOffset: 20, leaderEpoch: 0 }).buffer)
@@ -20,7 +19,7 @@ test.each<[string, number, (log: PartitionLog) => Promise<number>]>([
   ['the first batch after a gap is deleted', 65_536, deleteAfterGap],
   ['retention deletes all segments', 300, (log) => log.retain(Number.MAX_SAFE_INTEGER)],
 ])('a power cut after %s leaves no stray', async (_, segmentBytes, remove) => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seeds(3, 30, 90)) {
     const lives = new Lives(seed, { segmentBytes })
     const log = await lives.open()
     await lives.commit(log, 5)

@@ -1,6 +1,7 @@
 /** What must be durable after records or epochs were truncated. */
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import { readBatchHeader, stampBatch } from '../../records/index.ts'
 import { LogManager } from '../log-manager.ts'
 import type { LogError } from '../errors.ts'
@@ -97,7 +98,7 @@ test('an epoch that a start has cut off does not come back behind records of an 
 })
 
 test('nor does one that a follower has cut off, when the power goes', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(5, 40, 120)) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
     const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
@@ -119,7 +120,7 @@ test('nor does one that a follower has cut off, when the power goes', async () =
 })
 
 test('nor does anything by a journal whose removal a kill has interrupted', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(2, 20, 60)) {
     const { world, machine, openOn } = simulated(seed, 128 * 1024)
     const manager = await world.settle(openOn('before'))
     const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
@@ -383,7 +384,7 @@ test('a cut during the rebuild of an index leaves no entry for a removed batch',
   const log = await logOf(manager, 't', 0)
   const paused: (() => void)[] = (slowly.held = [])
   const retained = log.retain(0)
-  await vi.waitFor(() => expect(paused).toHaveLength(1))
+  await expect.poll(() => paused).toHaveLength(1)
   slowly.held = null
   await log.truncateTo(5)
   paused[0]?.()
@@ -392,7 +393,7 @@ test('a cut during the rebuild of an index leaves no entry for a removed batch',
 })
 
 test('what is durable stays behind segments that are on their way out when the power goes', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(4, 40, 120)) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
     const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { MetadataError } from '../error.ts'
 import { metadataRecord } from '../records/record.ts'
@@ -10,7 +11,7 @@ import type { MetadataDelta, MetadataImage } from './image.ts'
 import { RecordSource } from './record-source.fixture.ts'
 import { emptyTwin, twinOf } from './twin.fixture.ts'
 
-const SEEDS = Array.from({ length: 150 }, (_, i) => i)
+const SEEDS = seeds(10, 60, 300)
 const TOPIC_ID = '9iiqe6m8TGGSiCMo2GYFLw'
 const OTHER_ID = 'sVmTcWoAQmugxmYZqlQEcw'
 
@@ -292,7 +293,7 @@ describe('lookups', () => {
 })
 
 describe('diffImages', () => {
-  it.each(SEEDS.slice(0, 50))(
+  it.each(seeds(5, 20, 100))(
     'finds no difference between equal images, and every one between others (seed %i)',
     (seed) => {
       const records = (source: RecordSource, count: number): MetadataRecord[] => {

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { PersistentMap } from './persistent-map.ts'
 
 const sorted = (entries: Iterable<[string, number]>): Array<[string, number]> => {
@@ -39,7 +39,6 @@ describe('PersistentMap', () => {
           expect([...version.map.keys()].every((key) => version.map.has(key))).toBe(true)
         }
       }),
-      { numRuns: 100 },
     )
   })
 
@@ -68,18 +67,13 @@ describe('PersistentMap', () => {
   it('copies few entries for one change among many', () => {
     const editor = PersistentMap.empty<string, number>().edit()
     for (let n = 0; n < 10_000; n++) editor.set(`topic-${n}`, n)
-    let map = editor.finish()
-    const timed = (): number => {
-      const before = process.cpuUsage()
-      for (let n = 0; n < 2000; n++) {
-        const one = map.edit()
-        one.set(`topic-${n * 5}`, -n)
-        map = one.finish()
-      }
-      return process.cpuUsage(before).user / 2000
-    }
-    timed()
-    // A full copy takes about 500 microseconds; one shard and the shard list take about 3.
-    expect(Math.min(timed(), timed(), timed())).toBeLessThan(100)
+    const older = editor.finish()
+    const one = older.edit()
+    one.set('topic-5', -1)
+    // `changedSince` looks up each entry of the shards that the two versions do not share.
+    const newer = one.finish()
+    const lookUps = vi.spyOn(older, 'get')
+    expect([...newer.changedSince(older)]).toEqual([-1])
+    expect(lookUps.mock.calls.length).toBeLessThan(100)
   })
 })

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { MetadataError } from '../error.ts'
 import { anyRecord } from './arbitrary.fixture.ts'
 import { decodeRecord, encodeRecord, encodeRecordAs } from './framing.ts'
@@ -158,7 +159,7 @@ describe('record frames', () => {
       fc.property(anyRecord(type, version), (record) => {
         expect(decodeRecord(encodeRecordAs(record, version))).toEqual(record)
       }),
-      { numRuns: 50 },
+      { numRuns: byDepth(5, 25, 150) },
     )
   })
 
@@ -174,7 +175,7 @@ describe('record frames', () => {
           const longer = Buffer.concat([whole, Buffer.alloc(1)])
           expect(() => decodeRecord(longer)).toThrow(/1 bytes left over/)
         }),
-        { numRuns: 5 },
+        { numRuns: byDepth(1, 5, 15) },
       )
     },
   )

@@ -28,7 +28,11 @@ async function expectRefusal(
   message: RegExp,
   changes: Record<string, string> = {},
 ): Promise<void> {
-  const files = () => ['/a', '/b', '/new'].map((dir) => node.files(dir))
+  // As text, because `toEqual` takes seconds for buffers of some megabytes.
+  const files = () =>
+    ['/a', '/b', '/new'].map(
+      (dir) => new Map(Array.from(node.files(dir), ([name, it]) => [name, it.toString('base64')])),
+    )
   const before = files()
   await expect(node.start(changes)).rejects.toThrow(message)
   expect(files()).toEqual(before)

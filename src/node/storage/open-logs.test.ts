@@ -147,7 +147,7 @@ test('the cleaner does not trust the in-sync set while the controller is out of 
   const log = await logs.openOrCreate('t', 0, id, { ...LOG_CONFIG_DEFAULTS, cleanupCompact: true })
   const plans = vi.spyOn(log, 'planCompaction')
   const told = () => plans.mock.lastCall?.[0].isFullyReplicated
-  await expect.poll(told, { timeout: 5_000 }).toBe(false)
+  await expect.poll(told).toBe(false)
   isInTouch = true
-  await expect.poll(told, { timeout: 5_000 }).toBe(true)
+  await expect.poll(told).toBe(true)
 })

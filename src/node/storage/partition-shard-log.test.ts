@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { ShardLogError } from '../../coordinators/runtime/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -34,5 +34,5 @@ test('pruning a log whose dir has failed does nothing, and does not end the node
   const log = new PartitionShardLog(() => ({ log: failed, leader: null }) as unknown as Partition)
   await log.open()
   log.deleteBefore(5)
-  await vi.waitFor(() => expect(calls).toEqual(['flush']))
+  await expect.poll(() => calls).toEqual(['flush'])
 })

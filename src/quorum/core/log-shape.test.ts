@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import {
   afterSnapshot,
   compareLogs,
@@ -94,7 +95,7 @@ describe('the shape of a log', () => {
         expect(own.end).toBe(common)
         expect(own.epochs).toEqual(shapeOf(follower.slice(0, common)).epochs)
       }),
-      { numRuns: 2000 },
+      { numRuns: byDepth(200, 2000, 6000) },
     )
   })
 
@@ -113,7 +114,7 @@ describe('the shape of a log', () => {
         else if (before.kind === 'valid') expect(after).toEqual(before)
         else expect(after.kind).not.toBe('valid')
       }),
-      { numRuns: 2000 },
+      { numRuns: byDepth(200, 2000, 6000) },
     )
   })
 

@@ -2,6 +2,7 @@
 import { setImmediate as nextRealTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { Machine } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Io } from '../../io/index.ts'
 import { Lives } from '../../log/flush/processes.fixture.ts'
 import type { PartitionLog } from '../../log/index.ts'
@@ -18,10 +19,10 @@ const ioOn = (machine: Machine): Io => machine.process(`quorum ${++processes}`).
 
 /** Starts each seed with a settled log of three records. */
 async function eachSeed(
-  seeds: number,
+  allSeeds: readonly number[],
   run: (lives: Lives, log: PartitionLog) => Promise<void>,
 ): Promise<void> {
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of allSeeds) {
     const lives = new Lives(seed, OPTIONS)
     const log = await lives.open()
     await lives.commit(log, 3)
@@ -65,7 +66,7 @@ async function logEndAfterPowerCut(lives: Lives): Promise<number> {
 }
 
 test.each([1, 3])('a power cut at sync %i of emptying the log leaves a start possible', (nth) =>
-  eachSeed(300, async (lives, log) => {
+  eachSeed(seeds(10, 300, 600), async (lives, log) => {
     log.roll()
     await lives.commit(log, 1)
     await lives.world.settle(putSnapshot(lives, log, 2))
@@ -76,7 +77,7 @@ test.each([1, 3])('a power cut at sync %i of emptying the log leaves a start pos
 )
 
 test('a snapshot that a killed process renamed is durable before the log goes', () =>
-  eachSeed(80, async (lives, first) => {
+  eachSeed(seeds(8, 80, 240), async (lives, first) => {
     await interrupt(lives, 'kill', () => putSnapshot(lives, first, 100))
     const log = await lives.reopenAfter('kill')
     const nth = 1 + (lives.world.seed % 4)
@@ -85,7 +86,7 @@ test('a snapshot that a killed process renamed is durable before the log goes', 
   }))
 
 test('a vote that a start has read survives a power cut', () =>
-  eachSeed(20, async (lives, first) => {
+  eachSeed(seeds(4, 20, 60), async (lives, first) => {
     const { machine, world } = lives
     const vote = { epoch: 2, leaderId: null, votedFor: { id: 2, directoryId: 'A'.repeat(22) } }
     await interrupt(lives, 'kill', () => writeElection(ioOn(machine).disk, first.dir, vote, 1, []))

@@ -2,10 +2,14 @@ import { spawnSync } from 'node:child_process'
 import { constants, zstdCompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
+import { installFromDebian, required } from '../../../test/harness/install.ts'
+import { runOk } from '../../../test/harness/processes.ts'
 import { Prng } from '../../base/index.ts'
 import { RecordsError } from '../error.ts'
 import type { Codec } from './codec.ts'
 import { compress, decompress } from './compress.ts'
+import { withDecoderWork } from './decoder-work.fixture.ts'
 
 const MIB = 1024 * 1024
 const codecs = ['gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -46,7 +50,7 @@ describe.each(codecs)('%s', (codec) => {
         const back = decompress(codec, compress(codec, bytes), bytes.length)
         expect(back.equals(bytes)).toBe(true)
       }),
-      { numRuns: 40 },
+      { numRuns: byDepth(5, 40, 120) },
     )
   })
 
@@ -75,9 +79,9 @@ describe.each(codecs)('%s', (codec) => {
   })
 
   it('throws its own error for damaged input, or returns bytes within the limit', () => {
-    const prng = new Prng(3)
+    const prng = new Prng(firstSeed)
     const compressed = compress(codec, text.subarray(0, 3000))
-    for (let i = 0; i < 1500; i++) {
+    for (let i = 0; i < byDepth(150, 500, 4500); i++) {
       const broken = Buffer.from(compressed)
       for (let n = prng.int(1, 3); n > 0; n--) {
         broken[prng.int(0, broken.length - 1)] = prng.int(0, 255)
@@ -93,16 +97,17 @@ describe.each(codecs)('%s', (codec) => {
 
   it('stops at the limit exactly', () => {
     const compressed = compress(codec, text)
-    expect(decompress(codec, compressed, text.length)).toHaveLength(text.length)
+    const [output, work] = withDecoderWork(() => decompress(codec, compressed, text.length))
+    expect([output.length, work.outputBytes]).toEqual([text.length, text.length])
     expect(codeOf(() => decompress(codec, compressed, text.length - 1))).toBe('RECORDS_TOO_LARGE')
   })
 
   it('refuses a bomb in bounded memory and time', () => {
-    const bomb = compress(codec, Buffer.alloc(256 * MIB))
+    const bomb = compress(codec, Buffer.alloc(byDepth(12, 32, 256) * MIB))
     const rssBefore = process.memoryUsage().rss
-    const startMs = performance.now()
-    expect(codeOf(() => decompress(codec, bomb, 8 * MIB))).toBe('RECORDS_TOO_LARGE')
-    expect(performance.now() - startMs).toBeLessThan(1000)
+    const [code, work] = withDecoderWork(() => codeOf(() => decompress(codec, bomb, 8 * MIB)))
+    expect(code).toBe('RECORDS_TOO_LARGE')
+    expect(work.outputBytes).toBeLessThanOrEqual(8 * MIB)
     expect(process.memoryUsage().rss - rssBefore).toBeLessThan(64 * MIB)
   })
 })
@@ -208,10 +213,11 @@ describe('snappy', () => {
   })
 
   it('refuses a huge number of tiny blocks', () => {
-    const swarm = xerial(...Array.from({ length: 100_000 }, () => rawSnappy('a')))
-    const startMs = performance.now()
-    expect(codeOf(() => decompress('snappy', swarm, MIB))).toBe('RECORDS_DAMAGED')
-    expect(performance.now() - startMs).toBeLessThan(1000)
+    const swarm = xerial(
+      ...Array.from({ length: byDepth(1_000, 10_000, 100_000) }, () => rawSnappy('a')),
+    )
+    const [code, work] = withDecoderWork(() => codeOf(() => decompress('snappy', swarm, MIB)))
+    expect([code, work.calls]).toEqual(['RECORDS_DAMAGED', 0])
   })
 })
 
@@ -276,19 +282,23 @@ describe('lz4', () => {
     expect(decompress('lz4', largest, 65_536)).toHaveLength(65_536)
   })
 
-  const tool = 'lz4'
-  const hasTool = spawnSync(tool, ['--version']).status === 0
-  it.skipIf(!hasTool).each(['-B4', '-B7', '-BX', '--no-frame-crc', '--content-size'])(
-    'reads frames of the lz4 tool: %s',
-    (flags) => {
-      const run = spawnSync(tool, ['-z', '-c', ...flags.split(' ')], { input: text })
-      expect(decompress('lz4', run.stdout, 8 * MIB).equals(text)).toBe(true)
-    },
-  )
+  describe('with the lz4 tool', { tags: 'ci' }, () => {
+    async function tool(args: readonly string[], stdin: Buffer): Promise<Buffer> {
+      const [program = ''] = await required(installFromDebian('lz4', ['lz4']))
+      return (await runOk(program, args, { stdin })).stdoutBytes
+    }
 
-  it.skipIf(!hasTool)('writes frames that the lz4 tool reads', () => {
-    const run = spawnSync(tool, ['-d', '-c'], { input: compress('lz4', text) })
-    expect(run.stdout.equals(text)).toBe(true)
+    it.each(['-B4', '-B7', '-BX', '--no-frame-crc', '--content-size'])(
+      'reads frames of the lz4 tool: %s',
+      async (flag) => {
+        const frame = await tool(['-z', '-c', flag], text)
+        expect(decompress('lz4', frame, 8 * MIB).equals(text)).toBe(true)
+      },
+    )
+
+    it('writes frames that the lz4 tool reads', async () => {
+      expect((await tool(['-d', '-c'], compress('lz4', text))).equals(text)).toBe(true)
+    })
   })
 })
 

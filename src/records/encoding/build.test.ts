@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { INT64_MAX } from '../../base/index.ts'
 import { buildBatch } from './build.ts'
 import type { RecordDraft } from './build.ts'
@@ -74,7 +75,7 @@ describe('building, checking, reading', () => {
         expect(batch.equals(before)).toBe(true)
         expect(checked.decompressedBytes > 0).toBe(codec !== 'uncompressed')
       }),
-      { numRuns: 50 },
+      { numRuns: byDepth(5, 25, 150) },
     )
   })
 

@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
 import { crc32c, INT64_MAX, Prng, varint } from '../../base/index.ts'
 import { buildBatch } from '../encoding/build.ts'
 import type { RecordDraft } from '../encoding/build.ts'
@@ -7,6 +8,8 @@ import type { Checked, ProduceRules } from './check-rules.ts'
 import { readBatchHeader } from '../batch/header.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress } from '../compression/compress.ts'
+import { withDecoderWork } from '../compression/decoder-work.fixture.ts'
+import { RecordCursor } from '../encoding/record-cursor.ts'
 import { verifyBatch } from '../batch/iterate.ts'
 import { producedLimitBytes } from '../limits.ts'
 import { readRecords } from '../encoding/read.ts'
@@ -66,7 +69,7 @@ describe.each(codecs)('a damaged batch: %s', (codec) => {
   const batch = buildBatch(drafts, { codec })
 
   it('is refused for every flipped bit, except those that the leader overwrites', () => {
-    for (let at = 0; at < batch.length; at++) {
+    for (let at = 0; at < batch.length; at += byDepth(7, 1, 1)) {
       for (let bit = 0; bit < 8; bit++) {
         const broken = Buffer.from(batch)
         broken[at] = (broken[at] ?? 0) ^ (1 << bit)
@@ -77,7 +80,7 @@ describe.each(codecs)('a damaged batch: %s', (codec) => {
   })
 
   it('is safe with every byte changed and the CRC made right', () => {
-    for (let at = 21; at < batch.length; at++) {
+    for (let at = 21; at < batch.length; at += byDepth(7, 1, 1)) {
       for (const value of [0x00, 0x01, 0x02, 0x7f, 0x80, 0xff]) {
         const hostile = Buffer.from(batch)
         hostile[at] = value
@@ -87,8 +90,8 @@ describe.each(codecs)('a damaged batch: %s', (codec) => {
   })
 
   it('is safe after any number of changes, cuts and doublings', () => {
-    const prng = new Prng(11)
-    for (let round = 0; round < 3000; round++) {
+    const prng = new Prng(firstSeed)
+    for (let round = 0; round < byDepth(150, 1000, 9000); round++) {
       let hostile = Buffer.from(batch)
       const at = prng.int(61, batch.length - 1)
       if (prng.chance(0.2)) hostile = hostile.subarray(0, at)
@@ -102,8 +105,8 @@ describe.each(codecs)('a damaged batch: %s', (codec) => {
   })
 
   it('is safe if it is random bytes', () => {
-    const prng = new Prng(5)
-    for (let round = 0; round < 500; round++) {
+    const prng = new Prng(firstSeed)
+    for (let round = 0; round < byDepth(50, 500, 1500); round++) {
       const noise = prng.bytes(prng.int(0, 300))
       expectSafe(checkProduced(noise, rules))
       if (noise.length <= 61) continue
@@ -132,14 +135,14 @@ describe.each(compressing)('a bomb: %s', (codec) => {
   }
 
   it('is refused as too large, in bounded memory and time', () => {
-    const bomb = bombOf(200 * MIB)
+    const bomb = bombOf(byDepth(20, 32, 200) * MIB)
     const ample = { ...rules, maxMessageBytes: Math.max(rules.maxMessageBytes, bomb.length) }
     const rssBefore = process.memoryUsage().rss
-    const startMs = performance.now()
-    const checked = checkProduced(bomb, ample)
+    const [checked, work] = withDecoderWork(() => checkProduced(bomb, ample))
     expect(checked).toMatchObject({ ok: false, refusal: { kind: 'messageTooLarge' } })
     expect(checked.decompressedBytes).toBe(0)
-    expect(performance.now() - startMs).toBeLessThan(1000)
+    const limitBytes = producedLimitBytes(bomb.length, ample.maxMessageBytes)
+    expect(work.outputBytes).toBeLessThanOrEqual(limitBytes)
     expect(process.memoryUsage().rss - rssBefore).toBeLessThan(64 * MIB)
   })
 
@@ -149,13 +152,17 @@ describe.each(compressing)('a bomb: %s', (codec) => {
     expect(checked.decompressedBytes).toBeGreaterThan(3 * MIB)
   })
 
-  it('is not suspected when the topic would accept the records uncompressed', () => {
-    const value = Buffer.alloc(17_500_000)
-    const prng = new Prng(7)
-    for (let at = 0; at < value.length; at += 1000) value.writeUInt32BE(prng.uint32(), at)
-    const batch = buildBatch([{ key: null, value, timestampMs: NOW }], { codec })
-    expect(checkProduced(batch, { ...rules, maxMessageBytes: 18_000_000 }).ok).toBe(true)
-  })
+  it(
+    'is not suspected when the topic would accept the records uncompressed',
+    { tags: 'ci' },
+    () => {
+      const value = Buffer.alloc(17_500_000)
+      const prng = new Prng(7)
+      for (let at = 0; at < value.length; at += 1000) value.writeUInt32BE(prng.uint32(), at)
+      const batch = buildBatch([{ key: null, value, timestampMs: NOW }], { codec })
+      expect(checkProduced(batch, { ...rules, maxMessageBytes: 18_000_000 }).ok).toBe(true)
+    },
+  )
 })
 
 describe('a large JSON record compressed with zstd', () => {
@@ -182,9 +189,10 @@ describe('a bomb of records', () => {
     const batch = buildBatch(drafts)
     batch.writeInt32BE(2 ** 31 - 2, 23)
     batch.writeInt32BE(2 ** 31 - 1, 57)
-    const startMs = performance.now()
+    const reads = vi.spyOn(RecordCursor.prototype, 'next')
+    onTestFinished(() => reads.mockRestore())
     expect(checkProduced(sealed(batch), rules).ok).toBe(false)
-    expect(performance.now() - startMs).toBeLessThan(50)
+    expect(reads).not.toHaveBeenCalled()
   })
 
   /** Builds a small compressed batch of `count` minimal records. */
@@ -217,13 +225,13 @@ describe('a bomb of records', () => {
 
   it('is refused as too large with more, so that the client splits it', () => {
     const batch = manyRecords(200_001, () => 0)
-    const startMs = performance.now()
-    expect(checkProduced(batch, rules)).toMatchObject({
+    const [checked, work] = withDecoderWork(() => checkProduced(batch, rules))
+    expect(checked).toMatchObject({
       ok: false,
       refusal: { kind: 'messageTooLarge' },
       decompressedBytes: 0,
     })
-    expect(performance.now() - startMs).toBeLessThan(50)
+    expect(work.calls).toBe(0)
   })
 
   it('is rewritten only if it is small', () => {

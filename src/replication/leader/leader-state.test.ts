@@ -1,5 +1,6 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { byDepth } from '../../../test/harness/depth.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { IsrProposal } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
@@ -344,6 +345,6 @@ test('the high watermark never passes a member of the maximal set, and never fal
         highWatermark = next
       }
     }),
-    { numRuns: 300 },
+    { numRuns: byDepth(30, 300, 900) },
   )
 })

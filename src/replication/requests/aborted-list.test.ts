@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module'
 import { expect, it } from 'vitest'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
 import type { AbortedTransaction } from '../../log/index.ts'
@@ -53,8 +54,8 @@ function randomLog(prng: Prng) {
 }
 
 it("makes the filters of kafkajs and of Java's kind show exactly the committed records", () => {
-  const prng = new Prng(1)
-  for (let round = 0; round < 200; round++) {
+  const prng = new Prng(firstSeed)
+  for (let round = 0; round < byDepth(40, 200, 600); round++) {
     const { batches, aborted, committed } = randomLog(prng)
     const from = prng.int(0, 30)
     const end = from + prng.int(1, 20)

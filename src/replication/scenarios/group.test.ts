@@ -4,6 +4,7 @@
  * leader has every committed record.
  */
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { LeaderEpochs } from '../../log/epochs/leader-epochs.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -448,7 +449,7 @@ class Group {
 
 class Lost extends Error {}
 
-const SEEDS = Number(process.env['GROUP_SEEDS'] ?? 600)
+const SEEDS = seeds(60, 600, 5000)
 
 describe('what is committed stays', () => {
   test.each([
@@ -456,7 +457,7 @@ describe('what is committed stays', () => {
     ['on the disks of machines that lose power', { isFlushed: true, losesTail: false }],
   ])('%s', (_, rules) => {
     let committedCount = 0
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const group = new Group(seed, rules)
       try {
         group.run(1_000)
@@ -465,11 +466,12 @@ describe('what is committed stays', () => {
       }
       committedCount += group.committed.length
     }
-    expect(committedCount / SEEDS).toBeGreaterThan(5)
+    expect(committedCount / SEEDS.length).toBeGreaterThan(5)
   })
 
   test('but not in page caches of machines that lose power: the simulation can tell', () => {
     const lose = (): void => {
+      // The seeds are fixed, because the test needs what they reach.
       for (let seed = 1; seed <= 200; seed++) {
         new Group(seed, { isFlushed: false, losesTail: true }).run(1_000)
       }

@@ -1,5 +1,6 @@
 /** Partitions on which nothing happens rest in their fetch sessions, and still miss nothing. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { present } from '../../base/index.ts'
 import { metadataRecord } from '../../metadata/index.ts'
 import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
@@ -316,26 +317,29 @@ describe('a consumer in whose session the partitions rest', () => {
     expect(reads).toHaveBeenCalledTimes(2)
   })
 
-  test.each([1, 2, 3])('knows all that one without a session knows, seed %i', async (seed) => {
-    await startAndRest({ seed, partitionCount: 3 })
-    const prng = cluster.world.prng('changes')
-    const [withSession, without] = [new Consumer(true), new Consumer(false)]
-    for (let step = 0; step < 25; step++) {
-      const index = prng.int(0, 2)
-      const { leader, isr } = cluster.controller.partition(index)
-      const { log } = cluster.broker(leader).partition(index)
-      await prng.pick<() => unknown>([
-        () => produce(index),
-        () => void log.deleteRecordsBefore(log.highWatermark),
-        () => cluster.controller.change(index, { leader: prng.pick(isr) }),
-        () => cluster.controller.change(index, { leader: -1, isr: [leader] }),
-      ])()
-      for (const settle of [() => {}, () => cluster.controller.elect()]) {
-        settle()
-        await pass(1_200)
-        for (const consumer of [withSession, without, withSession, without]) await consumer.poll()
-        expect(withSession.known).toEqual(without.known)
+  test.each(seeds(1, 3, 10))(
+    'knows all that one without a session knows, seed %i',
+    async (seed) => {
+      await startAndRest({ seed, partitionCount: 3 })
+      const prng = cluster.world.prng('changes')
+      const [withSession, without] = [new Consumer(true), new Consumer(false)]
+      for (let step = 0; step < 25; step++) {
+        const index = prng.int(0, 2)
+        const { leader, isr } = cluster.controller.partition(index)
+        const { log } = cluster.broker(leader).partition(index)
+        await prng.pick<() => unknown>([
+          () => produce(index),
+          () => void log.deleteRecordsBefore(log.highWatermark),
+          () => cluster.controller.change(index, { leader: prng.pick(isr) }),
+          () => cluster.controller.change(index, { leader: -1, isr: [leader] }),
+        ])()
+        for (const settle of [() => {}, () => cluster.controller.elect()]) {
+          settle()
+          await pass(1_200)
+          for (const consumer of [withSession, without, withSession, without]) await consumer.poll()
+          expect(withSession.known).toEqual(without.known)
+        }
       }
-    }
-  })
+    },
+  )
 })

@@ -3,6 +3,7 @@
  * elections, a controller that is slow or silent.
  */
 import { describe, expect, test } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Prng } from '../../base/index.ts'
 import { readRecords, wholeBatches } from '../../records/index.ts'
 import { bytesOf, TestCluster } from '../cluster.fixture.ts'
@@ -182,22 +183,24 @@ class History {
   }
 }
 
-const SEEDS = Number(process.env['SOUP_SEEDS'] ?? 15)
-const FIRST = Number(process.env['SOUP_FIRST'] ?? 1)
+const SEEDS = seeds(1, 15, 60)
 
 describe.each([
   { isFlushed: false, hasPowerCuts: false },
   { isFlushed: true, hasPowerCuts: true },
 ])('flush before ack: $isFlushed, power cuts: $hasPowerCuts', (kind) => {
-  let ackedCount = 0
-  test.each(Array.from({ length: SEEDS }, (_, i) => FIRST + i))('seed %d', async (seed) => {
-    const history = new History({ seed, ...kind })
-    await history.run()
-    await history.check()
-    ackedCount += history.acked.size
-  })
-
-  test('and much was acknowledged', () => {
-    expect(ackedCount / SEEDS).toBeGreaterThan(20)
+  test('what was acknowledged stays, and much was acknowledged', async () => {
+    let ackedCount = 0
+    for (const seed of SEEDS) {
+      const history = new History({ seed, ...kind })
+      try {
+        await history.run()
+        await history.check()
+      } catch (cause) {
+        throw new Error(`Seed ${seed}`, { cause })
+      }
+      ackedCount += history.acked.size
+    }
+    expect(ackedCount / SEEDS.length).toBeGreaterThan(20)
   })
 })

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
 import { present, Prng } from '../../base/index.ts'
 import { LogLevels, MetricRegistry } from '../../io/index.ts'
 import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
@@ -83,8 +84,8 @@ function naively(
 }
 
 test('the indexes find the same ACLs as a loop over all of them', () => {
-  const prng = new Prng(8)
-  for (let round = 0; round < 100; round++) {
+  const prng = new Prng(firstSeed)
+  for (let round = 0; round < byDepth(20, 100, 300); round++) {
     const { list, acls } = randomAcls(prng)
     const policy = { acls, superUsers: new Set<string>(), allowsWithoutAcl: true }
     const wrong = Array.from({ length: 50 }, () => randomQuestion(prng)).filter(

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Io } from '../../io/index.ts'
 import { Trace, World } from '../index.ts'
 import type { SimProcess } from '../index.ts'
@@ -55,7 +56,7 @@ async function ask({ io }: SimProcess, host: string): Promise<void> {
 
 describe('a world', () => {
   it('gives the same trace for the same seed, and a different one for another', async () => {
-    for (const seed of [1, 2, 3]) {
+    for (const seed of seeds(1, 3, 10)) {
       const [one, two, other] = await Promise.all([
         busyWorld(seed),
         busyWorld(seed),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { PAGE_BYTES } from './file-image.ts'
@@ -94,7 +95,7 @@ describe('a failed sync', () => {
   })
 
   it('is undone for a page that is written again, and only for that one', async () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seeds(10, 30, 100)) {
       const { machine, disk, file } = await setup(seed)
       file.write([Buffer.alloc(2 * PAGE_BYTES, 'a')], 0)
       machine.volume.inject(failing)

@@ -1,11 +1,13 @@
 import { describe, expect, it } from 'vitest'
+import { byDepth, seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { GrowingBytes } from './bytes.ts'
 import { FileImage, PAGE_BYTES, SECTOR_BYTES } from './file-image.ts'
 import { World } from '../index.ts'
 import type { Machine } from '../index.ts'
 
-const SEEDS = 300
+/** Counted from 1 at every depth, because the tests need each outcome that these seeds reach. */
+const SEEDS = byDepth(100, 300, 300)
 
 function machineOf(seed: number): Machine {
   const machine = new World({ seed }).machine('a', { disk: { mayStopLoops: true } })
@@ -52,7 +54,7 @@ function namesIn(machine: Machine, path: string): string {
 
 describe('file content after a power cut', () => {
   it('each sector holds a state it went through since the last sync, and nothing else', () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of seeds(30, 300, 1500)) {
       const prng = new Prng(seed)
       const image = new FileImage()
       const twin = new GrowingBytes()
@@ -176,7 +178,7 @@ describe('file content after a power cut', () => {
   })
 
   it('a killed process loses nothing that it wrote', async () => {
-    for (let seed = 1; seed <= 50; seed++) {
+    for (const seed of seeds(10, 50, 200)) {
       const machine = machineOf(seed)
       const process = machine.process('victim')
       process.io.disk.open('/d/f', 'create').write([Buffer.from('all of it')], 0)

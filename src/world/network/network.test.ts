@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../test/harness/depth.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Connection, Network } from '../../io/index.ts'
 import { World } from '../index.ts'
@@ -84,7 +85,7 @@ describe('bytes', () => {
   })
 
   it('stay in order over stalls, partitions and back-pressure', async () => {
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seeds(5, 30, 100)) {
       const both = setup(seed, { stallChance: 0.1, windowBytes: 1_000, splitChance: 0.5 })
       const { world, a, b } = both
       const { left, right } = await joined(both)

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { byDepth, firstSeed } from '../../../../test/harness/depth.ts'
 import { Prng } from '../../../base/index.ts'
 import {
   assignmentOf,
@@ -30,9 +31,9 @@ it('sorts and merges what a request names', () => {
 })
 
 it('computes as sets do, and returns the first operand if the result equals it', () => {
-  const random = new Prng(1)
+  const random = new Prng(firstSeed)
   const some = () => [1, 2, 10, 100, 103].filter(() => random.chance(0.5))
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < byDepth(40, 200, 600); round++) {
     const [x, y] = [some(), some()]
     const [a, b] = [of(x), of(y)]
     const both = x.filter((n) => y.includes(n))

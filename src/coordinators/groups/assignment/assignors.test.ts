@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { seeds } from '../../../../test/harness/depth.ts'
 import { Prng } from '../../../base/index.ts'
 import { assignmentOf, isSame, NO_PARTITIONS } from './assignment.ts'
 import type { Assignment, Assignor, Subscriber } from './assignment.ts'
@@ -9,8 +10,8 @@ import { assignSimple } from './simple.ts'
 import { assignUniform } from './uniform.ts'
 
 /** Follows random groups through five changes each. */
-function* casesOf(assignor: Assignor, seeds: number, shape: Omit<Shape, 'isEqual'>) {
-  for (let seed = 1; seed <= seeds; seed++) {
+function* casesOf(assignor: Assignor, allSeeds: readonly number[], shape: Omit<Shape, 'isEqual'>) {
+  for (const seed of allSeeds) {
     const group = new RandomGroup(new Prng(seed), { ...shape, isEqual: seed % 3 === 0 })
     for (let step = 0; step < 5; step++) {
       const targets = group.assign(assignor)
@@ -62,7 +63,7 @@ describe.each([
 ])('%s', (_, assignor, isShared) => {
   it('assigns all, returns the same object for the same target, and then changes nothing', () => {
     const shape = { membersMax: 16, topicsMax: 5, partitionsMax: 12, isShared }
-    for (const { group, targets, name } of casesOf(assignor, 30, shape)) {
+    for (const { group, targets, name } of casesOf(assignor, seeds(10, 30, 100), shape)) {
       expect(group.judge(targets).isValid, name).toBe(true)
       const copies = group.members.filter(({ target: old }, index) => {
         return old !== targets[index] && isSame(old, targets[index] as Assignment)
@@ -97,7 +98,7 @@ describe.each([
 
 it('uniform is as even as can be, and then as sticky as can be', () => {
   const shape = { membersMax: 4, topicsMax: 3, partitionsMax: 3, isShared: false }
-  for (const { group, targets, name } of casesOf(assignUniform, 100, shape)) {
+  for (const { group, targets, name } of casesOf(assignUniform, seeds(20, 100, 300), shape)) {
     const partitions = group.partitions(targets)
     if (partitions.length > 7) continue
     expect(group.judge(targets), name).toEqual({ isValid: true, ...best(partitions, 1) })
@@ -106,7 +107,7 @@ it('uniform is as even as can be, and then as sticky as can be', () => {
 
 it('simple gives all partitions equally many members, as evenly and stickily as can be', () => {
   const shape = { membersMax: 5, topicsMax: 2, partitionsMax: 2, isShared: true }
-  for (const { group, targets, name } of casesOf(assignSimple, 100, shape)) {
+  for (const { group, targets, name } of casesOf(assignSimple, seeds(20, 100, 300), shape)) {
     for (const partitions of group.sharedSets(targets)) {
       const subscribers = partitions[0]?.subscribers ?? []
       const seats = Math.ceil(subscribers.length / partitions.length)

@@ -1,5 +1,6 @@
 /** Members of both protocols come and go at random, while answers get lost and the coordinator moves. */
 import { expect, test } from 'vitest'
+import { seeds } from '../../../../test/harness/depth.ts'
 import { assert, Prng } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { DraftRecord } from '../../runtime/index.ts'
@@ -191,7 +192,4 @@ function run(seed: number): void {
   world.core.checkReplay()
 }
 
-test.each(Array.from({ length: 12 }, (_, index) => index + 1))(
-  'a partition has one owner, and all have one in the end: seed %i',
-  run,
-)
+test.each(seeds(2, 12, 60))('a partition has one owner, and all have one in the end: seed %i', run)

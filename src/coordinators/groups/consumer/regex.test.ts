@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { byDepth, firstSeed } from '../../../../test/harness/depth.ts'
 import { Prng, ZERO_UUID } from '../../../base/index.ts'
 import { metadataRecord } from '../../../metadata/index.ts'
 import { Cluster, Harness } from './harness.fixture.ts'
@@ -40,7 +41,7 @@ describe('a pattern', () => {
   })
 
   test('agrees with JavaScript where both have the same syntax', () => {
-    const prng = new Prng(1)
+    const prng = new Prng(firstSeed)
     const part = (depth: number): string => {
       if (depth === 0) return prng.pick(['a', 'b', '.', '[^a]', '\\b', '^', '$', ''])
       const [left, right] = [part(depth - 1), part(depth - 1)]
@@ -50,7 +51,7 @@ describe('a pattern', () => {
         `(${left})${prng.pick(['*', '+', '?', '{2}', '{0,2}'])}`,
       ])
     }
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < byDepth(60, 300, 900); round++) {
       const regex = part(3)
       const [ours, theirs] = [new TopicPattern(regex), new RegExp(`^(?:${regex})$`)]
       const names = ['a', 'b', 'aa', 'ab', 'a-b', 'bba', 'abab']

@@ -1,5 +1,6 @@
 /** Random histories with failures. The bench checks the invariants after each heartbeat. */
 import { expect, test } from 'vitest'
+import { seeds } from '../../../../test/harness/depth.ts'
 import { Prng } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { DraftRecord } from '../../runtime/index.ts'
@@ -7,7 +8,6 @@ import { ShareBench } from './bench.fixture.ts'
 import { ShareGroups } from './stored.ts'
 import type { ShareGroup } from './stored.ts'
 
-const SEEDS = Number(process.env['SHARE_SEEDS'] ?? 12)
 const MEMBERS = ['a', 'b', 'c']
 const TOPICS = ['t', 'u']
 
@@ -52,7 +52,7 @@ async function disturb(bench: ShareBench, random: Prng): Promise<unknown> {
   return random.pick(events)()
 }
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed + 1))('seed %i', async (seed) => {
+test.each(seeds(2, 12, 100))('seed %i', async (seed) => {
   const random = new Prng(seed)
   const bench = new ShareBench()
   for (const topic of TOPICS) bench.grow(topic, 2)

@@ -5,6 +5,7 @@ import { mkdtempSync, openSync, closeSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import { byDepth } from '../../../../test/harness/depth.ts'
 import { lockByAddon } from './lock-addon.ts'
 import { lockFile } from './lock.ts'
 
@@ -59,14 +60,17 @@ async function take(name: string): Promise<string> {
   const [command = '', ...args] = HOLDERS[name] ?? []
   const child = spawn(command, [...args, path], { stdio: ['ignore', 'pipe', 'inherit'] })
   children.push(child)
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
+    child.once('error', reject)
     child.stdout.once('data', (chunk: Buffer) => resolve(chunk.toString().trim()))
     child.once('exit', () => resolve('exited'))
   })
 }
 
+// The holder `fcntl` needs python3.
 it.each(NAMES.flatMap((first) => NAMES.map((second) => [first, second])))(
   '%s keeps %s out',
+  { tags: 'ci' },
   async (first = '', second = '') => {
     expect([await take(first), await take(second)]).toEqual(['held', 'LOCKED'])
   },
@@ -78,7 +82,7 @@ it('is held once in a process, and free again when it was released', async () =>
   closeSync(openSync(path, 'r'))
   expect(() => lockByAddon(path)).toThrow(/another process holds it/)
   expect(() => lockFile(path)).toThrow(/another process holds it/)
-  expect(await take('fcntl')).toBe('LOCKED')
+  expect(await take(byDepth('sqlite', 'fcntl', 'fcntl'))).toBe('LOCKED')
   release()
   release()
   expect(await take('addon')).toBe('held')

@@ -45,7 +45,7 @@ test('a writer that waits goes on when the reader leaves', async () => {
   const response = await call('stream')
   expect(await seen()).toMatchObject({ open: 1 })
   await response.body?.cancel()
-  await expect.poll(seen, { timeout: 10_000 }).toMatchObject({ open: 0 })
+  await expect.poll(seen).toMatchObject({ open: 0 })
 })
 
 test('a HEAD request starts no stream', async () => {

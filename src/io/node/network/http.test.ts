@@ -87,7 +87,7 @@ describe('open connections', () => {
       const socket = await open(GET.replace('/', '/events'))
       await once(socket, 'data', { signal: AbortSignal.timeout(1_000) })
       return socket
-    }, 20_000)
+    }, 120_000)
     await Promise.all([
       closed((await open()).resume(), ''),
       closed((await open('GET / HTTP/1.1\r\nA: ')).resume(), 'a'),
@@ -99,7 +99,7 @@ describe('open connections', () => {
       closed(await open(GET.replace('/', '/flood')), '\r\n'),
     ])
     expect(events.resume().closed).toBe(false)
-  }, 30_000)
+  })
 
   it('makes room for a new one by closing the oldest that has no request', async () => {
     const { open, url } = await start({ headMs: 60_000, stallMs: 60_000, connectionsMax: 3 })

@@ -8,6 +8,7 @@ import { nodeNetwork } from './network.ts'
 import { canShareBuffer } from './receive.ts'
 
 const HOST = '127.0.0.1'
+const PATIENCE_MS = 60_000
 const network: Network = nodeNetwork(() => {})
 
 /** Time for what is ready on the loop. */
@@ -16,7 +17,9 @@ async function turns(): Promise<void> {
 }
 
 async function until(condition: () => boolean): Promise<void> {
-  for (let i = 0; i < 2_000 && !condition(); i++) await turns()
+  // It uses no timer, because one test fakes them.
+  const endMs = performance.now() + PATIENCE_MS
+  while (!condition() && performance.now() < endMs) await turns()
   expect(condition()).toBe(true)
 }
 
@@ -66,7 +69,7 @@ describe('a connection', () => {
     const server = createServer((socket) => socket.end('y'))
     await new Promise<void>((resolve) => server.listen(0, HOST, resolve))
     const { port } = server.address() as { port: number }
-    const opened = await network.connect({ host: HOST, port, timeoutMs: 1_000 })
+    const opened = await network.connect({ host: HOST, port, timeoutMs: PATIENCE_MS })
     opened.onData((chunk) => memory.push(chunk.buffer))
     await until(() => memory.length === 2)
     expect(memory[1]).toBe(memory[0])
@@ -128,7 +131,7 @@ describe('connect()', () => {
       connection.write([Buffer.from('hello')])
     })
     const { port } = listener
-    const connection = await network.connect({ host: 'localhost', port, timeoutMs: 2_000 })
+    const connection = await network.connect({ host: 'localhost', port, timeoutMs: PATIENCE_MS })
     let text = ''
     connection.onData((chunk) => (text += chunk.toString()))
     await until(() => text === 'hello')

@@ -30,12 +30,16 @@ const PROGRAM = `
   console.log(JSON.stringify({ first, idle, second: await load() }))
 `
 
-test('under load the young generation doubles until it has 8 MiB, also after V8 has shrunk it', () => {
-  const args = ['--input-type=module', '--eval', PROGRAM]
-  const { first, idle, second } = JSON.parse(execFileSync(process.execPath, args).toString())
-  expect(idle).toBeLessThan(8 * MIB)
-  for (const sizeBytes of [first, second]) {
-    expect(sizeBytes).toBeGreaterThanOrEqual(8 * MIB)
-    expect(sizeBytes).toBeLessThan(16 * MIB)
-  }
-})
+test(
+  'under load the young generation doubles until it has 8 MiB, also after V8 has shrunk it',
+  { tags: 'ci' },
+  () => {
+    const args = ['--input-type=module', '--eval', PROGRAM]
+    const { first, idle, second } = JSON.parse(execFileSync(process.execPath, args).toString())
+    expect(idle).toBeLessThan(8 * MIB)
+    for (const sizeBytes of [first, second]) {
+      expect(sizeBytes).toBeGreaterThanOrEqual(8 * MIB)
+      expect(sizeBytes).toBeLessThan(16 * MIB)
+    }
+  },
+)
