@@ -3,7 +3,9 @@
  * timestamps of their own. It is made from a seed and written to a file for the clients in other languages.
  */
 import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 
+import { temporaryFolder } from '../harness/processes.ts'
 import { randomNumbers } from '../harness/random.ts'
 
 /** One record as it was written. Header names may repeat; a null differs from an empty value. */
@@ -23,20 +25,21 @@ export interface Corpus {
 
 export const corpusPartitions = 3
 
-/** The first timestamp of the corpus: a fixed moment that no retention by time would reach in a test. */
-export function corpusStartMs(): number {
-  return Date.now() - 3_600_000
-}
+/** An hour ago, which no retention by time reaches in a test. */
+const START_MS = Date.now() - 3_600_000
 
-/** `count` records, the same for the same start. */
-export function makeCorpus(startMs: number, count = 240): CorpusRecord[] {
+export const fullCorpus = writeCorpus(makeRecords(240))
+/** For clients that cannot write a null header value. */
+export const corpusWithoutNullHeaders = writeCorpus(withoutNullHeaders(fullCorpus.records))
+
+function makeRecords(count: number): CorpusRecord[] {
   const random = randomNumbers(count)
   return Array.from({ length: count }, (_, index) => ({
     partition: index % corpusPartitions,
     key: keyOf(index, random),
     value: valueOf(index, random),
     headers: headersOf(index),
-    timestampMs: startMs + index * 1000,
+    timestampMs: START_MS + index * 1000,
   }))
 }
 
@@ -46,15 +49,16 @@ export function ofPartition(corpus: Corpus, partition: number): CorpusRecord[] {
 }
 
 /** The same without null header values, which become empty ones. */
-export function withoutNullHeaders(records: readonly CorpusRecord[]): CorpusRecord[] {
+function withoutNullHeaders(records: readonly CorpusRecord[]): CorpusRecord[] {
   return records.map((record) => ({
     ...record,
     headers: record.headers.map(([name, value]) => [name, value ?? Buffer.alloc(0)] as const),
   }))
 }
 
-/** Writes records to `file` for the clients that are not written in TypeScript: JSON, bytes as base64. */
-export function writeCorpus(file: string, records: readonly CorpusRecord[]): Corpus {
+/** Writes records to a file for the clients that are not written in TypeScript: JSON, bytes as base64. */
+function writeCorpus(records: readonly CorpusRecord[]): Corpus {
+  const file = join(temporaryFolder('corpus'), 'corpus.json')
   const base64 = (bytes: Buffer | null): string | null => bytes?.toString('base64') ?? null
   const plain = records.map((record) => ({
     partition: record.partition,

@@ -7,10 +7,10 @@ import { join } from 'node:path'
 
 import { kafkaJars } from '../harness/apache.ts'
 import { INSTALL_TIMEOUT_MS, installFromDebian, type Installed } from '../harness/install.ts'
-import { cache, cachedFolder } from '../harness/shared-folders.ts'
+import { cachedFolder, folderOfRun } from '../harness/shared-folders.ts'
 import { hasProgram, runOk } from '../harness/processes.ts'
 
-/** Checks run side by side, and two installations must not fill one folder. */
+/** Many tests of a file ask for the same client. */
 function once(install: () => Promise<Installed>): () => Promise<Installed> {
   let installed: Promise<Installed> | undefined
   return () => (installed ??= install())
@@ -37,13 +37,14 @@ async function installPython(client: string): Promise<Installed> {
 /** The Go program with franz-go's checks. */
 export const installFranzGo = once(async () => {
   if (!(await hasProgram('go'))) return { missing: 'no go here' }
-  const program = join(cache, 'franz-go-checks')
-  await runOk('go', ['build', '-mod=readonly', '-o', program, '.'], {
-    cwd: join(import.meta.dirname, 'franz-go'),
-    env: { CGO_ENABLED: '0' },
-    timeoutMs: INSTALL_TIMEOUT_MS,
-  })
-  return { command: [program] }
+  const folder = await folderOfRun('franz-go', (into) =>
+    runOk('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', join(into, 'checks'), '.'], {
+      cwd: join(import.meta.dirname, 'franz-go'),
+      env: { CGO_ENABLED: '0' },
+      timeoutMs: INSTALL_TIMEOUT_MS,
+    }),
+  )
+  return { command: [join(folder, 'checks')] }
 })
 
 /** Apache Kafka's jars. */

@@ -3,9 +3,7 @@
 import argparse
 import base64
 import json
-import sys
 import time
-import traceback
 import uuid
 
 from confluent_kafka import (
@@ -36,11 +34,7 @@ from confluent_kafka.admin import (
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 PARTITIONS = 3
-TIMEOUT_S = 30
-
-
-def report(**what):
-    print(json.dumps(what), flush=True)
+TIMEOUT_S = 120
 
 
 def expect_equal(what, found, wanted):
@@ -83,6 +77,10 @@ def load_corpus(file):
     return by_partition
 
 
+def rows_of(corpus):
+    return [(partition, *row) for partition in corpus for row in corpus[partition]]
+
+
 def to_row(message):
     kind, timestamp_ms = message.timestamp()
     expect_equal("timestamp type", kind, TIMESTAMP_CREATE_TIME)
@@ -90,26 +88,17 @@ def to_row(message):
 
 
 class Checks:
-    def __init__(self, bootstrap, only):
+    def __init__(self, bootstrap):
         self.bootstrap = bootstrap
-        self.only = only
         self.admin = AdminClient({"bootstrap.servers": bootstrap})
-        self.names = 0
+        #: each check by its name
+        self.bodies = {}
 
-    def check(self, name, body):
-        if self.only is not None and self.only not in f"confluent-kafka: {name}":
-            return
-        start = time.monotonic()
-        outcome, reason = "passed", ""
-        try:
-            body()
-        except Exception:
-            outcome, reason = "failed", "".join(traceback.format_exc().splitlines(True)[-6:])
-        report(check=name, outcome=outcome, seconds=time.monotonic() - start, reason=reason)
+    def add(self, name, body):
+        self.bodies[name] = body
 
     def name(self, what):
-        self.names += 1
-        return f"confluent-{what}-{self.names}"
+        return f"confluent-{what}-{uuid.uuid4().hex[:8]}"
 
     def create(self, what, partitions=1, config=None):
         topic = self.name(what)
@@ -128,7 +117,6 @@ class Checks:
                 "auto.offset.reset": "earliest",
                 "enable.auto.commit": False,
                 "fetch.wait.max.ms": 100,
-                "session.timeout.ms": 10_000,
                 "heartbeat.interval.ms": 200,
                 **config,
             }
@@ -198,21 +186,18 @@ class Checks:
 
 
 def produce_checks(checks, corpus):
-    rows = [(partition, *row) for partition in corpus for row in corpus[partition]]
-
     def round_trip(topic, **config):
-        checks.send(topic, rows, config)
+        checks.send(topic, rows_of(corpus), config)
         checks.expect_corpus(topic, corpus)
 
     def with_codec(codec):
         topic = checks.create(f"corpus-{codec}", PARTITIONS)
         round_trip(topic, acks="all", **{"compression.type": codec})
-        report(corpusTopic=topic)
 
     for codec in CODECS:
-        checks.check(f"produce and consume, {codec}", lambda codec=codec: with_codec(codec))
+        checks.add(f"produce and consume, {codec}", lambda codec=codec: with_codec(codec))
     for acks in (0, 1):
-        checks.check(
+        checks.add(
             f"produce with acks={acks}",
             lambda acks=acks: round_trip(checks.create(f"acks{acks}", PARTITIONS), acks=acks),
         )
@@ -246,8 +231,8 @@ def produce_checks(checks, corpus):
         expect_equal("delivery errors", reports, [None, None])
         expect_equal("value", checks.read_all(topic, 1, 1)[0][0][1], b"after")
 
-    checks.check("idempotent producer", idempotent)
-    checks.check("idempotent producer goes on when its topic is created again", topic_created_again)
+    checks.add("idempotent producer", idempotent)
+    checks.add("idempotent producer goes on when its topic is created again", topic_created_again)
 
 
 def size_checks(checks):
@@ -291,10 +276,10 @@ def size_checks(checks):
         checks.send(topic, [(0, None, b"first", [], 0)])
         expect_equal("value", checks.read_all(topic, 1, 1)[0][0][1], b"first")
 
-    checks.check("big messages", big)
-    checks.check("many partitions", many)
-    checks.check("tombstones in a compacted topic", tombstones)
-    checks.check("a topic is created by the first produce", auto_create)
+    checks.add("big messages", big)
+    checks.add("many partitions", many)
+    checks.add("tombstones in a compacted topic", tombstones)
+    checks.add("a topic is created by the first produce", auto_create)
 
 
 class Member:
@@ -399,12 +384,12 @@ def group_checks(checks):
         for member in (a, again, usurper):
             member.close()
 
-    checks.check("group of two members, rebalance, resume", rebalance)
-    checks.check(
+    checks.add("group of two members, rebalance, resume", rebalance)
+    checks.add(
         "cooperative group of two members",
         lambda: rebalance(**{"partition.assignment.strategy": "cooperative-sticky"}),
     )
-    checks.check("a static member comes back without a rebalance", static_member)
+    checks.add("a static member comes back without a rebalance", static_member)
 
 
 def offset_checks(checks, corpus):
@@ -437,7 +422,7 @@ def offset_checks(checks, corpus):
         expect_equal("greatest timestamp", listed(OffsetSpec.max_timestamp()), len(rows) - 1)
         expect_equal("by time", listed(OffsetSpec.for_timestamp(middle)), 30)
 
-    checks.check("offsets by time and at both ends", by_time)
+    checks.add("offsets by time and at both ends", by_time)
 
 
 def admin_checks(checks):
@@ -566,12 +551,12 @@ def admin_checks(checks):
         )
         expect_equal("last stable offset", futures[partition].result().offset, 1)
 
-    checks.check("create, extend, delete a topic", topics)
-    checks.check("describe topics and the cluster", describe)
-    checks.check("set, append to and reset configs", configs)
-    checks.check("list, describe, move and delete a group", groups)
-    checks.check("delete records", delete_records)
-    checks.check("read committed", read_committed)
+    checks.add("create, extend, delete a topic", topics)
+    checks.add("describe topics and the cluster", describe)
+    checks.add("set, append to and reset configs", configs)
+    checks.add("list, describe, move and delete a group", groups)
+    checks.add("delete records", delete_records)
+    checks.add("read committed", read_committed)
 
 
 def feature_checks(checks):
@@ -588,29 +573,32 @@ def feature_checks(checks):
         for what, future in (("create", created), ("delete", deleted)):
             expect_error(what, "SECURITY_DISABLED", future.result)
 
-    checks.check("feature: ACLs are refused without an authorizer", acls)
+    checks.add("feature: ACLs are refused without an authorizer", acls)
 
 
 def main():
     parser = argparse.ArgumentParser()
-    parser.add_argument("--bootstrap", required=True)
-    parser.add_argument("--only")
-    parser.add_argument("--corpus")
-    parser.add_argument("--read", nargs="*", default=[])
+    parser.add_argument("--list", action="store_true")
+    parser.add_argument("--bootstrap", default="")
+    for flag in ("--corpus", "--check", "--write", "--codec", "--read"):
+        parser.add_argument(flag)
     options = parser.parse_args()
-    checks = Checks(options.bootstrap, options.only)
-    for pair in options.read:
-        topic, file = pair.split("=", 1)
-        checks.check(f"read {topic}", lambda: checks.expect_corpus(topic, load_corpus(file)))
-    if options.corpus is not None:
-        corpus = load_corpus(options.corpus)
-        produce_checks(checks, corpus)
-        size_checks(checks)
-        group_checks(checks)
-        offset_checks(checks, corpus)
-        admin_checks(checks)
-        feature_checks(checks)
-    return 0
+    checks = Checks(options.bootstrap)
+    corpus = {} if options.list else load_corpus(options.corpus)
+    produce_checks(checks, corpus)
+    size_checks(checks)
+    group_checks(checks)
+    offset_checks(checks, corpus)
+    admin_checks(checks)
+    feature_checks(checks)
+    if options.list:
+        print(*checks.bodies, sep="\n")
+    elif options.write:
+        checks.send(options.write, rows_of(corpus), {"acks": "all", "compression.type": options.codec})
+    elif options.read:
+        checks.expect_corpus(options.read, corpus)
+    else:
+        checks.bodies[options.check]()
 
 
-sys.exit(main())
+main()

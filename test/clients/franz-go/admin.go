@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func (c *checks) offsetChecks(corpus []record) {
-	c.check("offsets by time and at both ends", func(ctx context.Context) error {
+func (c *checks) offsetChecks() {
+	c.add("offsets by time and at both ends", func(ctx context.Context) error {
 		topic, err := c.create(ctx, "times", 1, nil)
 		if err != nil {
 			return err
 		}
 		var records []record
-		for _, one := range corpus {
+		for _, one := range c.corpus {
 			if one.Partition == 0 {
 				records = append(records, one)
 			}
@@ -60,11 +60,11 @@ func (c *checks) offsetChecks(corpus []record) {
 }
 
 func (c *checks) adminChecks() {
-	c.check("create, extend, delete a topic", c.topics)
-	c.check("set, append to and reset configs", c.configs)
-	c.check("list, describe, move and delete a group", c.groups)
-	c.check("delete records", c.deleteRecords)
-	c.check("describe log directories and producers", c.describe)
+	c.add("create, extend, delete a topic", c.topics)
+	c.add("set, append to and reset configs", c.configs)
+	c.add("list, describe, move and delete a group", c.groups)
+	c.add("delete records", c.deleteRecords)
+	c.add("describe log directories and producers", c.describe)
 }
 
 func wantError(what string, found, wanted error) error {

@@ -42,7 +42,6 @@ func (c *checks) join(group, topic string, options ...kgo.Opt) (*member, error) 
 		kgo.ConsumerGroup(group),
 		kgo.ConsumeTopics(topic),
 		kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
-		kgo.SessionTimeout(10 * time.Second),
 		kgo.HeartbeatInterval(200 * time.Millisecond),
 		kgo.DisableAutoCommit(),
 		kgo.OnPartitionsAssigned(change(true)),
@@ -125,14 +124,26 @@ func share(ctx context.Context, members ...*member) error {
 	})
 }
 
+// awaitCommits waits until the group has committed this many records in all.
+func (c *checks) awaitCommits(ctx context.Context, group string, wanted int64) error {
+	return eventually(ctx, fmt.Sprintf("%d committed records", wanted), func() (bool, error) {
+		offsets, err := c.admin.FetchOffsets(ctx, group)
+		sum := int64(0)
+		for _, one := range offsets.Sorted() {
+			sum += one.At
+		}
+		return sum == wanted, err
+	})
+}
+
 func (c *checks) groupChecks() {
-	c.check("group of two members, rebalance, resume", func(ctx context.Context) error {
+	c.add("group of two members, rebalance, resume", func(ctx context.Context) error {
 		return c.rebalance(ctx, kgo.Balancers(kgo.RangeBalancer()))
 	})
-	c.check("cooperative group of two members", func(ctx context.Context) error {
+	c.add("cooperative group of two members", func(ctx context.Context) error {
 		return c.rebalance(ctx, kgo.Balancers(kgo.CooperativeStickyBalancer()))
 	})
-	c.check("a static member comes back without a rebalance", c.staticMember)
+	c.add("a static member comes back without a rebalance", c.staticMember)
 }
 
 func (c *checks) rebalance(ctx context.Context, balancer kgo.Opt) error {
@@ -182,7 +193,9 @@ func (c *checks) rebalance(ctx context.Context, balancer kgo.Opt) error {
 	if len(a.read()) != 20 {
 		return fmt.Errorf("each read its half: found %d and %d", len(a.read()), len(b.read()))
 	}
-	time.Sleep(200 * time.Millisecond)
+	if err := c.awaitCommits(ctx, group, 40); err != nil {
+		return err
+	}
 	b.close()
 	if err := share(ctx, a); err != nil {
 		return err

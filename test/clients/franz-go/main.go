@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,7 +19,7 @@ import (
 
 const (
 	partitions = 3
-	patience   = 30 * time.Second
+	patience   = 2 * time.Minute
 )
 
 // record is one record of the corpus; a nil slice is Kafka's null.
@@ -55,45 +57,47 @@ func loadCorpus(file string) ([]record, error) {
 	return records, json.Unmarshal(text, &records)
 }
 
-// checks runs checks against one broker and reports each on stdout.
+// checks holds each check by its name, and the broker that they use.
 type checks struct {
+	bodies    map[string]func(ctx context.Context) error
+	corpus    []record
 	bootstrap string
-	only      string
-	client    *kgo.Client
 	admin     *kadm.Client
-	names     int
 }
 
-func report(what map[string]any) {
-	line, err := json.Marshal(what)
+func newChecks() *checks {
+	c := &checks{bodies: map[string]func(ctx context.Context) error{}}
+	c.produceChecks()
+	c.sizeChecks()
+	c.groupChecks()
+	c.offsetChecks()
+	c.adminChecks()
+	return c
+}
+
+func (c *checks) add(name string, body func(ctx context.Context) error) {
+	c.bodies[name] = body
+}
+
+// run gives body the broker and the corpus.
+func (c *checks) run(bootstrap, corpusFile string, body func(ctx context.Context) error) error {
+	corpus, err := loadCorpus(corpusFile)
 	if err != nil {
-		panic(err)
+		return err
 	}
-	fmt.Println(string(line))
-}
-
-func (c *checks) check(name string, body func(ctx context.Context) error) {
-	if !strings.Contains("franz-go: "+name, c.only) {
-		return
+	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
+		return err
 	}
+	defer client.Close()
+	c.corpus, c.bootstrap, c.admin = corpus, bootstrap, kadm.NewClient(client)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
-	start := time.Now()
-	outcome, reason := "passed", ""
-	if err := body(ctx); err != nil {
-		outcome, reason = "failed", err.Error()
-	}
-	report(map[string]any{
-		"check":   name,
-		"outcome": outcome,
-		"seconds": time.Since(start).Seconds(),
-		"reason":  reason,
-	})
+	return body(ctx)
 }
 
 func (c *checks) name(what string) string {
-	c.names++
-	return fmt.Sprintf("franz-%s-%d", what, c.names)
+	return fmt.Sprintf("franz-%s-%08x", what, rand.Uint32())
 }
 
 func (c *checks) create(ctx context.Context, what string, count int32, configs map[string]*string) (string, error) {
@@ -173,13 +177,13 @@ func (c *checks) readAll(ctx context.Context, topic string, count int, options .
 	return rows, nil
 }
 
-func (c *checks) expectCorpus(ctx context.Context, topic string, corpus []record) error {
-	rows, err := c.readAll(ctx, topic, len(corpus))
+func (c *checks) expectCorpus(ctx context.Context, topic string) error {
+	rows, err := c.readAll(ctx, topic, len(c.corpus))
 	if err != nil {
 		return err
 	}
 	next := map[int32]int{}
-	for _, wanted := range corpus {
+	for _, wanted := range c.corpus {
 		index := next[wanted.Partition]
 		next[wanted.Partition]++
 		found := rows[wanted.Partition]
@@ -239,56 +243,45 @@ func eventually(ctx context.Context, what string, probe func() (bool, error)) er
 }
 
 func main() {
+	isList := flag.Bool("list", false, "print the names of the checks")
 	bootstrap := flag.String("bootstrap", "", "HOST:PORT")
-	only := flag.String("only", "", "part of the names of the checks to run")
-	corpusFile := flag.String("corpus", "", "the corpus to write")
-	read := flag.Bool("read", false, "read the topics TOPIC=FILE that follow")
+	corpusFile := flag.String("corpus", "", "the file with the corpus")
+	check := flag.String("check", "", "the check to run")
+	write := flag.String("write", "", "the topic that gets the corpus")
+	codec := flag.String("codec", "none", "the codec to write with")
+	read := flag.String("read", "", "the topic that must hold the corpus")
 	isProcessor := flag.Bool("processor", false, "run processor.go with the arguments that follow")
 	isSecured := flag.Bool("secured", false, "run secured.go")
 	isMembers := flag.Bool("members", false, "run members.go")
 	flag.Parse()
-	if *isMembers {
+	c := newChecks()
+	var err error
+	switch {
+	case *isMembers:
 		runMembers()
-		return
-	}
-	if *isSecured {
-		if err := runSecured(); err != nil {
-			panic(err)
+	case *isSecured:
+		err = runSecured()
+	case *isProcessor:
+		err = runProcessor(flag.Args())
+	case *isList:
+		for _, name := range slices.Sorted(maps.Keys(c.bodies)) {
+			fmt.Println(name)
 		}
-		return
+	case *write != "":
+		err = c.run(*bootstrap, *corpusFile, func(ctx context.Context) error {
+			return c.send(ctx, *write, c.corpus, kgo.ProducerBatchCompression(codecs[*codec]))
+		})
+	case *read != "":
+		err = c.run(*bootstrap, *corpusFile, func(ctx context.Context) error {
+			return c.expectCorpus(ctx, *read)
+		})
+	case c.bodies[*check] != nil:
+		err = c.run(*bootstrap, *corpusFile, c.bodies[*check])
+	default:
+		err = fmt.Errorf("no check is called %q", *check)
 	}
-	if *isProcessor {
-		if err := runProcessor(flag.Args()); err != nil {
-			panic(err)
-		}
-		return
-	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(*bootstrap), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
-		panic(err)
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
-	defer client.Close()
-	c := &checks{bootstrap: *bootstrap, only: *only, client: client, admin: kadm.NewClient(client)}
-	if *read {
-		for _, pair := range flag.Args() {
-			topic, file, _ := strings.Cut(pair, "=")
-			c.check("read "+topic, func(ctx context.Context) error {
-				corpus, err := loadCorpus(file)
-				if err != nil {
-					return err
-				}
-				return c.expectCorpus(ctx, topic, corpus)
-			})
-		}
-		return
-	}
-	corpus, err := loadCorpus(*corpusFile)
-	if err != nil {
-		panic(err)
-	}
-	c.produceChecks(corpus)
-	c.sizeChecks()
-	c.groupChecks()
-	c.offsetChecks(corpus)
-	c.adminChecks()
 }

@@ -11,44 +11,36 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func (c *checks) produceChecks(corpus []record) {
-	codecs := []struct {
-		name  string
-		codec kgo.CompressionCodec
-	}{
-		{"none", kgo.NoCompression()},
-		{"gzip", kgo.GzipCompression()},
-		{"snappy", kgo.SnappyCompression()},
-		{"lz4", kgo.Lz4Compression()},
-		{"zstd", kgo.ZstdCompression()},
-	}
-	roundTrip := func(ctx context.Context, what string, options ...kgo.Opt) (string, error) {
+var codecs = map[string]kgo.CompressionCodec{
+	"none":   kgo.NoCompression(),
+	"gzip":   kgo.GzipCompression(),
+	"snappy": kgo.SnappyCompression(),
+	"lz4":    kgo.Lz4Compression(),
+	"zstd":   kgo.ZstdCompression(),
+}
+
+func (c *checks) produceChecks() {
+	roundTrip := func(ctx context.Context, what string, options ...kgo.Opt) error {
 		topic, err := c.create(ctx, what, partitions, nil)
 		if err != nil {
-			return topic, err
-		}
-		if err := c.send(ctx, topic, corpus, options...); err != nil {
-			return topic, err
-		}
-		return topic, c.expectCorpus(ctx, topic, corpus)
-	}
-	for _, one := range codecs {
-		c.check("produce and consume, "+one.name, func(ctx context.Context) error {
-			topic, err := roundTrip(ctx, "corpus-"+one.name, kgo.ProducerBatchCompression(one.codec))
-			if err == nil {
-				report(map[string]any{"corpusTopic": topic})
-			}
 			return err
+		}
+		if err := c.send(ctx, topic, c.corpus, options...); err != nil {
+			return err
+		}
+		return c.expectCorpus(ctx, topic)
+	}
+	for name, codec := range codecs {
+		c.add("produce and consume, "+name, func(ctx context.Context) error {
+			return roundTrip(ctx, "corpus-"+name, kgo.ProducerBatchCompression(codec))
 		})
 	}
-	for _, acks := range []kgo.Acks{kgo.NoAck(), kgo.LeaderAck()} {
-		name := map[kgo.Acks]string{kgo.NoAck(): "acks0", kgo.LeaderAck(): "acks1"}[acks]
-		c.check("produce with "+name, func(ctx context.Context) error {
-			_, err := roundTrip(ctx, name, kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite())
-			return err
+	for name, acks := range map[string]kgo.Acks{"acks0": kgo.NoAck(), "acks1": kgo.LeaderAck()} {
+		c.add("produce with "+name, func(ctx context.Context) error {
+			return roundTrip(ctx, name, kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite())
 		})
 	}
-	c.check("idempotent producer in order", c.idempotent)
+	c.add("idempotent producer in order", c.idempotent)
 }
 
 // idempotent sends many small batches, several in flight, and wants each record once and in order.
@@ -80,7 +72,7 @@ func (c *checks) idempotent(ctx context.Context) error {
 }
 
 func (c *checks) sizeChecks() {
-	c.check("big messages", func(ctx context.Context) error {
+	c.add("big messages", func(ctx context.Context) error {
 		usual, err := c.create(ctx, "big", 1, nil)
 		if err != nil {
 			return err
@@ -109,7 +101,7 @@ func (c *checks) sizeChecks() {
 		}
 		return expectEqual("size", len(rows[0][0].Value), 4_000_000)
 	})
-	c.check("many partitions", func(ctx context.Context) error {
+	c.add("many partitions", func(ctx context.Context) error {
 		const count = 100
 		topic, err := c.create(ctx, "many", count, nil)
 		if err != nil {

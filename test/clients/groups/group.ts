@@ -15,6 +15,7 @@ import {
 } from '../../../src/protocol/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import type { TestClient } from '../../harness/client.ts'
+import { isLong } from '../../harness/depth.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { nameMaker } from '../context.ts'
 import { expect, expectEqual } from '../records.ts'
@@ -23,8 +24,18 @@ import type { Load } from './load.ts'
 import type { Kind, MemberProgram } from './program.ts'
 
 /** More than a session's 45 s, which the group waits for a member whose goodbye was lost. */
-const PATIENCE_MS = 90_000
+const PATIENCE_MS = 180_000
 const name = nameMaker('groups')
+
+/** Each step of a rebalance waits for a heartbeat. Only a long run takes the default of five seconds. */
+export const heartbeatSettings: Settings = isLong
+  ? {}
+  : {
+      'group.consumer.heartbeat.interval.ms': '1000',
+      'group.consumer.min.heartbeat.interval.ms': '1000',
+      'group.share.heartbeat.interval.ms': '1000',
+      'group.share.min.heartbeat.interval.ms': '1000',
+    }
 
 /** A broker or a cluster. */
 export interface Stage {

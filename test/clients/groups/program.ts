@@ -12,16 +12,15 @@
 import { join } from 'node:path'
 
 import { startJavaTool } from '../../harness/apache.ts'
-import { installOrReport, type Installed } from '../../harness/install.ts'
+import { required, type Installed } from '../../harness/install.ts'
 import { Child } from '../../harness/processes.ts'
-import type { Suite } from '../../harness/suite.ts'
 import { installConfluentKafka, installFranzGo, installJava } from '../install.ts'
 import type { Report } from './history.ts'
 
 export type Kind = 'consumer' | 'share'
 export type Ability = Kind | 'regex' | 'static'
 
-interface Library {
+export interface Library {
   readonly name: string
   readonly abilities: readonly Ability[]
   readonly install: () => Promise<Installed>
@@ -32,7 +31,7 @@ interface Library {
 const ALL: readonly Ability[] = ['consumer', 'share', 'regex', 'static']
 const source = (path: string): string => join(import.meta.dirname, '..', path)
 
-const LIBRARIES: readonly Library[] = [
+export const LIBRARIES: readonly Library[] = [
   {
     name: 'java',
     abilities: ALL,
@@ -61,14 +60,11 @@ const LIBRARIES: readonly Library[] = [
 ]
 
 export class MemberProgram {
-  readonly library: string
-  readonly abilities: readonly Ability[]
+  static readonly #started = new Map<Library, Promise<MemberProgram>>()
   readonly child: Child
   readonly #listeners = new Map<string, (report: Report) => void>()
 
-  private constructor({ name, abilities }: Library, child: Child) {
-    this.library = name
-    this.abilities = abilities
+  private constructor(child: Child) {
     this.child = child
     child.onLine((line) => {
       const [member = '', event = '', ...items] = line.trim().split(' ')
@@ -76,15 +72,13 @@ export class MemberProgram {
     })
   }
 
-  /** Starts the programs of the chosen libraries, or of all. */
-  static async startAll(suite: Suite, chosen?: readonly string[]): Promise<MemberProgram[]> {
-    const programs: MemberProgram[] = []
-    for (const library of LIBRARIES) {
-      if (chosen?.includes(library.name) === false) continue
-      const command = await installOrReport(suite, library.name, library.install)
-      if (command) programs.push(new MemberProgram(library, library.launch(command[0] ?? '')))
-    }
-    return programs
+  /** Starts the library's program at the first call. It ends with the test file. */
+  static of(library: Library): Promise<MemberProgram> {
+    const program =
+      this.#started.get(library) ??
+      required(library.install()).then(([file = '']) => new MemberProgram(library.launch(file)))
+    this.#started.set(library, program)
+    return program
   }
 
   /** `words` are those of the order, from KIND on. */

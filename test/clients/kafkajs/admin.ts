@@ -1,5 +1,6 @@
 /** kafkajs's admin client: topics, partitions, configs, groups, deleted records. */
 import kafkajs from 'kafkajs'
+import { test } from 'vitest'
 
 import { eventually } from '../../harness/eventually.ts'
 import { expect, expectEqual, expectRefusal } from '../records.ts'
@@ -7,16 +8,16 @@ import { client, name, readAll, withProducer, type KafkajsContext } from './conn
 
 const { ConfigResourceTypes } = kafkajs
 
-/** Runs the admin client's checks. */
-export async function adminChecks(context: KafkajsContext): Promise<void> {
-  await topicChecks(context)
-  await configChecks(context)
-  await groupChecks(context)
-  await recordChecks(context)
+/** Adds the admin client's tests. */
+export function adminTests(context: KafkajsContext): void {
+  topicTests(context)
+  configTests(context)
+  groupTests(context)
+  recordTests(context)
 }
 
-async function topicChecks({ suite, admin }: KafkajsContext): Promise<void> {
-  await suite.check(`${client}: create, describe, extend, delete a topic`, async () => {
+function topicTests({ admin }: KafkajsContext): void {
+  test(`${client}: create, describe, extend, delete a topic`, async () => {
     const topic = name('admin')
     const topics = [{ topic, numPartitions: 2, replicationFactor: 1 }]
     expectEqual('created', await admin.createTopics({ topics }), true)
@@ -42,14 +43,14 @@ async function topicChecks({ suite, admin }: KafkajsContext): Promise<void> {
       (await admin.listTopics()).includes(topic) ? undefined : true,
     )
   })
-  await suite.check(`${client}: bad topic names and sizes are refused`, async () => {
+  test(`${client}: bad topic names and sizes are refused`, async () => {
     const create = (topic: string, numPartitions: number, replicationFactor: number) => () =>
       admin.createTopics({ topics: [{ topic, numPartitions, replicationFactor }] })
     await expectRefusal('name', create('no/slash', 1, 1), /INVALID_TOPIC|invalid topic/i)
     await expectRefusal('partitions', create(name('zero'), 0, 1), /INVALID_PARTITIONS|partitions/i)
     await expectRefusal('replicas', create(name('rf'), 1, 7), /REPLICATION_FACTOR|replication/i)
   })
-  await suite.check(`${client}: describe the cluster`, async () => {
+  test(`${client}: describe the cluster`, async () => {
     const cluster = await admin.describeCluster()
     expectEqual('brokers', cluster.brokers.length, 1)
     expectEqual('controller', cluster.controller, cluster.brokers[0]?.nodeId)
@@ -57,8 +58,8 @@ async function topicChecks({ suite, admin }: KafkajsContext): Promise<void> {
   })
 }
 
-async function configChecks({ suite, admin }: KafkajsContext): Promise<void> {
-  await suite.check(`${client}: read and replace a topic's configs`, async () => {
+function configTests({ admin }: KafkajsContext): void {
+  test(`${client}: read and replace a topic's configs`, async () => {
     const topic = name('configs')
     await admin.createTopics({ topics: [{ topic }] })
     const type = ConfigResourceTypes.TOPIC
@@ -89,9 +90,9 @@ async function configChecks({ suite, admin }: KafkajsContext): Promise<void> {
   })
 }
 
-async function groupChecks(context: KafkajsContext): Promise<void> {
-  const { suite, admin, kafka } = context
-  await suite.check(`${client}: list, describe, reset and delete a group`, async () => {
+function groupTests(context: KafkajsContext): void {
+  const { admin, kafka } = context
+  test(`${client}: list, describe, reset and delete a group`, async () => {
     const [topic, groupId] = [name('offsets'), name('admin-group')]
     await admin.createTopics({ topics: [{ topic, numPartitions: 2 }] })
     const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 200 })
@@ -125,8 +126,8 @@ async function groupChecks(context: KafkajsContext): Promise<void> {
   })
 }
 
-async function recordChecks({ suite, admin, kafka }: KafkajsContext): Promise<void> {
-  await suite.check(`${client}: delete records`, async () => {
+function recordTests({ admin, kafka }: KafkajsContext): void {
+  test(`${client}: delete records`, async () => {
     const topic = name('delete-records')
     await admin.createTopics({ topics: [{ topic }] })
     const messages = Array.from({ length: 10 }, (_, index) => ({ value: String(index) }))

@@ -14,8 +14,13 @@ import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { compressSync, uncompressSync } from 'snappy'
 
 import { eventually } from '../../harness/eventually.ts'
-import { nameMaker, type ClientContext, type Codec } from '../context.ts'
-import type { CorpusRecord } from '../corpus.ts'
+import { nameMaker, type Codec } from '../context.ts'
+import {
+  corpusPartitions,
+  corpusWithoutNullHeaders,
+  ofPartition,
+  type CorpusRecord,
+} from '../corpus.ts'
 import type { ReadRecord } from '../records.ts'
 
 export const client = 'kafkajs'
@@ -25,7 +30,7 @@ const { CompressionCodecs, CompressionTypes, Kafka: KafkaClient, logLevel } = ka
 export const name = nameMaker(client)
 
 /** Everything a kafkajs check needs. */
-export interface KafkajsContext extends ClientContext {
+export interface KafkajsContext {
   readonly kafka: Kafka
   readonly admin: Admin
 }
@@ -35,6 +40,7 @@ export function connectTo(bootstrap: string): Kafka {
     clientId: 'kafkajs-checks',
     brokers: [bootstrap],
     logLevel: logLevel.NOTHING,
+    connectionTimeout: 60_000,
     retry: { retries: 8, initialRetryTime: 100 },
   })
 }
@@ -72,7 +78,7 @@ function raw(block: Buffer): Buffer {
   return typeof bytes === 'string' ? Buffer.from(bytes) : bytes
 }
 
-export const codecType: Record<Codec, kafkajs.CompressionTypes> = {
+const codecType: Record<Codec, kafkajs.CompressionTypes> = {
   none: CompressionTypes.None,
   gzip: CompressionTypes.GZIP,
   snappy: CompressionTypes.Snappy,
@@ -96,6 +102,22 @@ export async function withProducer<T>(
   } finally {
     await producer.disconnect()
   }
+}
+
+/** Writes the corpus without null headers, one request for each partition. */
+export function sendCorpus(
+  kafka: Kafka,
+  topic: string,
+  codec: Codec,
+  acks = -1,
+  config: ProducerConfig = {},
+): Promise<void> {
+  return withProducer(kafka, config, async (producer) => {
+    for (let partition = 0; partition < corpusPartitions; partition += 1) {
+      const messages = ofPartition(corpusWithoutNullHeaders, partition).map(toMessage)
+      await producer.send({ topic, acks, compression: codecType[codec], messages })
+    }
+  })
 }
 
 /** A record of the corpus as kafkajs wants it. */

@@ -1,5 +1,6 @@
 /** @platformatic/kafka's admin client: topics, partitions, configs, groups, deleted records, log directories. */
 import { ConfigResourceTypes, IncrementalAlterConfigOperationTypes } from '@platformatic/kafka'
+import { test } from 'vitest'
 
 import { eventually } from '../../harness/eventually.ts'
 import { expect, expectEqual, expectRefusal } from '../records.ts'
@@ -15,20 +16,20 @@ import {
   type PlatformaticContext,
 } from './connection.ts'
 
-/** Runs the admin client's checks. */
-export async function adminChecks(context: PlatformaticContext): Promise<void> {
-  await topicChecks(context)
-  await configChecks(context)
-  await groupChecks(context)
-  await recordChecks(context)
+/** Adds the admin client's tests. */
+export function adminTests(context: PlatformaticContext): void {
+  topicTests(context)
+  configTests(context)
+  groupTests(context)
+  recordTests(context)
 }
 
-async function topicChecks({ suite, admin }: PlatformaticContext): Promise<void> {
+function topicTests({ admin }: PlatformaticContext): void {
   const partitionsOf = async (topic: string): Promise<number | undefined> => {
     const metadata = await admin.metadata({ topics: [topic], forceUpdate: true })
     return metadata.topics.get(topic)?.partitionsCount
   }
-  await suite.check(`${client}: create, describe, extend, delete a topic`, async () => {
+  test(`${client}: create, describe, extend, delete a topic`, async () => {
     const topic = name('admin')
     const configs = [{ name: 'cleanup.policy', value: 'compact' }]
     const create = () =>
@@ -57,8 +58,8 @@ async function topicChecks({ suite, admin }: PlatformaticContext): Promise<void>
   })
 }
 
-async function configChecks({ suite, admin }: PlatformaticContext): Promise<void> {
-  await suite.check(`${client}: set and reset a topic's config`, async () => {
+function configTests({ admin }: PlatformaticContext): void {
+  test(`${client}: set and reset a topic's config`, async () => {
     const topic = name('configs')
     await createTopic(admin, topic)
     const resourceType = ConfigResourceTypes.TOPIC
@@ -95,8 +96,8 @@ async function configChecks({ suite, admin }: PlatformaticContext): Promise<void
   })
 }
 
-async function groupChecks({ suite, admin, bootstrap }: PlatformaticContext): Promise<void> {
-  await suite.check(`${client}: list, describe, move and delete a group`, async () => {
+function groupTests({ admin, bootstrap }: PlatformaticContext): void {
+  test(`${client}: list, describe, move and delete a group`, async () => {
     const [topic, groupId] = [name('offsets'), name('admin-group')]
     await createTopic(admin, topic, 2)
     const member = await joinGroup(bootstrap, { groupId, topic })
@@ -127,8 +128,8 @@ async function groupChecks({ suite, admin, bootstrap }: PlatformaticContext): Pr
   })
 }
 
-async function recordChecks({ suite, admin, bootstrap }: PlatformaticContext): Promise<void> {
-  await suite.check(`${client}: delete records`, async () => {
+function recordTests({ admin, bootstrap }: PlatformaticContext): void {
+  test(`${client}: delete records`, async () => {
     const topic = name('delete-records')
     await createTopic(admin, topic)
     const values = Array.from({ length: 10 }, (_, index) => Buffer.from(String(index)))
@@ -143,7 +144,7 @@ async function recordChecks({ suite, admin, bootstrap }: PlatformaticContext): P
     const texts = left.map((record) => record.value?.toString())
     expectEqual('what is left', texts, ['6', '7', '8', '9'])
   })
-  await suite.check(`${client}: describe log directories`, async () => {
+  test(`${client}: describe log directories`, async () => {
     const topic = name('log-dirs')
     await createTopic(admin, topic, 2)
     await send(bootstrap, [toMessage(topic, { partition: 1, value: Buffer.alloc(1000) })])

@@ -12,7 +12,7 @@ import {
 } from '@platformatic/kafka'
 
 import { eventually } from '../../harness/eventually.ts'
-import { nameMaker, type ClientContext } from '../context.ts'
+import { nameMaker } from '../context.ts'
 import type { CorpusRecord } from '../corpus.ts'
 import type { ReadRecord } from '../records.ts'
 
@@ -22,20 +22,17 @@ export const client = '@platformatic/kafka'
 export const name = nameMaker('platformatic')
 
 /** Everything a check of this client needs. */
-export interface PlatformaticContext extends ClientContext {
+export interface PlatformaticContext {
+  readonly bootstrap: string
   readonly admin: Admin
 }
 
 /** What every client of this library is told. */
-export function connection(bootstrap: string): {
-  clientId: string
-  bootstrapBrokers: string[]
-  retries: number
-  retryDelay: number
-} {
+export function connection(bootstrap: string) {
   return {
     clientId: 'platformatic-checks',
     bootstrapBrokers: [bootstrap],
+    connectTimeout: 60_000,
     retries: 10,
     retryDelay: 200,
   }
@@ -125,8 +122,6 @@ export async function joinGroup(bootstrap: string, options: MemberOptions): Prom
     ...connection(bootstrap),
     groupId,
     ...(groupInstanceId === undefined ? {} : { groupInstanceId }),
-    sessionTimeout: 10_000,
-    rebalanceTimeout: 10_000,
     heartbeatInterval: 200,
   })
   const read: ReadRecord[] = []

@@ -7,7 +7,7 @@ import type { Login } from './logins.ts'
 
 /** Each node leads one of them. */
 export const PARTITIONS = [0, 1, 2]
-export const WAIT_MS = 60_000
+export const WAIT_MS = 180_000
 
 /**
  * Writes `value` to each partition, and returns the next three values that the group reads. Throws

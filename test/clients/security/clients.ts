@@ -13,7 +13,7 @@ import { securedKafkajs } from '../kafkajs/secured.ts'
 import { externalClient, type SecuredClient } from './client.ts'
 import { securedKcat } from './kcat.ts'
 
-interface ClientKind {
+export interface ClientKind {
   readonly name: string
   readonly install: () => Promise<Installed>
   /** `program` is what `install` has found. */

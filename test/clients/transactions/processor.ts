@@ -27,7 +27,7 @@ export interface Processor {
 /** Resolves when the producer has its id, and so has fenced its predecessor. */
 export type StartProcessor = (options: ProcessorOptions) => Promise<Processor>
 
-const ANSWER_TIMEOUT_MS = 90_000
+const ANSWER_TIMEOUT_MS = 180_000
 
 /**
  * Drives a processor in another language. It gets the options as arguments and one call per line on

@@ -1,15 +1,17 @@
 /** Leads the processor of any client library through commit, abort, fencing and time-out. */
+import { test } from 'vitest'
+
 import { committedOffsets } from '../../../src/client/admin/index.ts'
 import { logEnds } from '../../../src/client/offsets/index.ts'
 import { TestClient } from '../../harness/client.ts'
 import { completion, ManualProducer } from '../../harness/transactions.ts'
-import { nameMaker, type ClientContext } from '../context.ts'
+import { nameMaker } from '../context.ts'
 import { expectEqual, expectRefusal } from '../records.ts'
 import type { Processor, StartProcessor } from './processor.ts'
 
 const name = nameMaker('txn')
 const FENCED = /fenced|old epoch|INVALID_PRODUCER_EPOCH/i
-const LONG_TIMEOUT_MS = 120_000
+const LONG_TIMEOUT_MS = 600_000
 
 const SCENARIOS: Readonly<Record<string, (pipeline: Pipeline) => Promise<void>>> = {
   async 'records and offsets commit and abort together'(pipeline) {
@@ -55,13 +57,10 @@ const SCENARIOS: Readonly<Record<string, (pipeline: Pipeline) => Promise<void>>>
   },
 }
 
-export async function transactionChecks(
-  { suite, bootstrap }: ClientContext,
-  library: string,
-  start: StartProcessor,
-): Promise<void> {
+/** Adds a test for each scenario. */
+export function transactionTests(bootstrap: string, library: string, start: StartProcessor): void {
   for (const [title, scenario] of Object.entries(SCENARIOS)) {
-    await suite.check(`${library}: transactions: ${title}`, async () => {
+    test.concurrent(`${library}: transactions: ${title}`, async () => {
       const pipeline = new Pipeline(bootstrap, start)
       try {
         await pipeline.prepare()

@@ -1,15 +1,16 @@
 /** @platformatic/kafka, the modern client in plain JavaScript: producing, groups, offsets. */
 import { once } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Admin, type ProduceOptions } from '@platformatic/kafka'
+import { afterAll, describe, test } from 'vitest'
 
 import { eventually } from '../../harness/eventually.ts'
-import { codecs, type ClientContext, type Codec } from '../context.ts'
-import { corpusPartitions, ofPartition } from '../corpus.ts'
+import { useBroker } from '../broker.ts'
+import { codecs, type Codec } from '../context.ts'
+import { corpusPartitions, corpusWithoutNullHeaders as corpus, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords } from '../records.ts'
-import { transactionChecks } from '../transactions/checks.ts'
-import { adminChecks } from './admin.ts'
+import { transactionTests } from '../transactions/tests.ts'
+import { adminTests } from './admin.ts'
 import {
   client,
   connection,
@@ -21,38 +22,15 @@ import {
   send,
   toMessage,
   type Member,
-  type PlatformaticContext,
 } from './connection.ts'
 import { startProcessor } from './processor.ts'
 
-export { client }
+const bootstrap = await useBroker()
+const admin = new Admin(connection(bootstrap))
 
-/** Runs all checks of this client. */
-export async function run(context: ClientContext): Promise<void> {
-  const admin = new Admin(connection(context.bootstrap))
-  const all: PlatformaticContext = { ...context, admin }
-  await produceChecks(all)
-  await sizeChecks(all)
-  await groupChecks(all)
-  await staticMemberChecks(all)
-  await offsetChecks(all)
-  await adminChecks(all)
-  await transactionChecks(context, client, startProcessor)
-  await admin.close()
-}
+afterAll(() => admin.close())
 
-/** Reads every corpus topic with this client. */
-export async function readCorpora(context: ClientContext): Promise<void> {
-  for (const { topic, corpus } of context.corpusTopics) {
-    await context.suite.check(`${client}: read ${topic}`, async () => {
-      const found = await readAll(context.bootstrap, topic, corpus.records.length)
-      expectSameRecords(found, corpus.records)
-    })
-  }
-}
-
-async function produceChecks(context: PlatformaticContext): Promise<void> {
-  const { suite, bootstrap, admin, corpusWithoutNullHeaders: corpus, corpusTopics } = context
+describe('producing', () => {
   const roundTrip = async (
     topic: string,
     codec: Codec,
@@ -64,27 +42,21 @@ async function produceChecks(context: PlatformaticContext): Promise<void> {
     expectSameRecords(await readAll(bootstrap, topic, corpus.records.length), corpus.records)
   }
   for (const codec of codecs) {
-    await suite.check(`${client}: produce and consume, ${codec}`, async () => {
-      const topic = name(`corpus-${codec}`)
-      await roundTrip(topic, codec, { acks: -1 })
-      corpusTopics.push({ topic, corpus })
-    })
+    test(`${client}: produce and consume, ${codec}`, () =>
+      roundTrip(name(`corpus-${codec}`), codec, { acks: -1 }))
   }
   for (const acks of [0, 1]) {
-    await suite.check(`${client}: produce with acks=${acks}`, () =>
-      roundTrip(name(`acks${acks}`), 'none', { acks }),
-    )
+    test(`${client}: produce with acks=${acks}`, () =>
+      roundTrip(name(`acks${acks}`), 'none', { acks }))
   }
-  await suite.check(`${client}: idempotent producer`, () =>
-    roundTrip(name('idempotent'), 'none', { idempotent: true }),
-  )
-}
+  test(`${client}: idempotent producer`, () =>
+    roundTrip(name('idempotent'), 'none', { idempotent: true }))
+})
 
-async function sizeChecks(context: PlatformaticContext): Promise<void> {
-  const { suite, bootstrap, admin } = context
+describe('sizes', () => {
   const sendBytes = (topic: string, sizeBytes: number): Promise<void> =>
     send(bootstrap, [toMessage(topic, { partition: 0, value: Buffer.alloc(sizeBytes, 'x') })])
-  await suite.check(`${client}: big messages`, async () => {
+  test(`${client}: big messages`, async () => {
     const [usual, wide] = [name('big'), name('wide')]
     await admin.createTopics({ topics: [usual] })
     const configs = [{ name: 'max.message.bytes', value: '5000000' }]
@@ -96,7 +68,7 @@ async function sizeChecks(context: PlatformaticContext): Promise<void> {
     const [large] = await readAll(bootstrap, wide, 1)
     expectEqual('sizes', [small?.value?.length, large?.value?.length], [1_000_000, 4_000_000])
   })
-  await suite.check(`${client}: many partitions`, async () => {
+  test(`${client}: many partitions`, async () => {
     const topic = name('many')
     const partitions = 100
     await createTopic(admin, topic, partitions)
@@ -114,7 +86,7 @@ async function sizeChecks(context: PlatformaticContext): Promise<void> {
       numbers.map((n) => `${n}: in ${n}`),
     )
   })
-}
+})
 
 function assignedTo(member: Member, topic: string): number[] {
   return member.consumer.assignments?.find((one) => one.topic === topic)?.partitions ?? []
@@ -130,9 +102,20 @@ function shares(topic: string, ...members: Member[]): Promise<true> {
   })
 }
 
-async function groupChecks(context: PlatformaticContext): Promise<void> {
-  const { suite, bootstrap, admin } = context
-  await suite.check(`${client}: group of two members, rebalance, resume`, async () => {
+/** Waits until the group has committed this many records of a topic with four partitions. */
+function whenCommitted(groupId: string, topic: string, count: number): Promise<true> {
+  const groups = [{ groupId, topics: [{ name: topic, partitionIndexes: [0, 1, 2, 3] }] }]
+  return eventually(`${count} committed records`, async () => {
+    const [offsets] = await admin.listConsumerGroupOffsets({ groups })
+    const partitions = offsets?.topics[0]?.partitions ?? []
+    return (
+      partitions.reduce((sum, it) => sum + Number(it.committedOffset), 0) === count || undefined
+    )
+  })
+}
+
+describe('groups', () => {
+  test(`${client}: group of two members, rebalance, resume`, async () => {
     const [topic, groupId] = [name('group'), name('group')]
     await createTopic(admin, topic, 4)
     const sendForty = (from: number): Promise<void> => {
@@ -151,7 +134,7 @@ async function groupChecks(context: PlatformaticContext): Promise<void> {
     await sendForty(0)
     await eventually('40 records', () => (a.read.length + b.read.length >= 40 ? true : undefined))
     expectEqual('each read its half', [a.read.length, b.read.length], [20, 20])
-    await sleep(300)
+    await whenCommitted(groupId, topic, 40)
     await leaveGroup(b)
     await shares(topic, a)
     await leaveGroup(a)
@@ -167,11 +150,10 @@ async function groupChecks(context: PlatformaticContext): Promise<void> {
       Array.from({ length: 80 }, (_, index) => index),
     )
   })
-}
+})
 
-async function staticMemberChecks(context: PlatformaticContext): Promise<void> {
-  const { suite, bootstrap, admin } = context
-  await suite.check(`${client}: static members join, leave and come back`, async () => {
+describe('static members', () => {
+  test(`${client}: static members join, leave and come back`, async () => {
     const [topic, groupId] = [name('static'), name('static')]
     await createTopic(admin, topic, 4)
     const a = await joinGroup(bootstrap, { groupId, topic, groupInstanceId: 'a' })
@@ -188,11 +170,10 @@ async function staticMemberChecks(context: PlatformaticContext): Promise<void> {
     await leaveGroup(again)
     await leaveGroup(a)
   })
-}
+})
 
-async function offsetChecks(context: PlatformaticContext): Promise<void> {
-  const { suite, bootstrap, admin, corpusWithoutNullHeaders: corpus } = context
-  await suite.check(`${client}: offsets by time and at both ends`, async () => {
+describe('offsets', () => {
+  test(`${client}: offsets by time and at both ends`, async () => {
     const topic = name('times')
     await createTopic(admin, topic)
     const records = ofPartition(corpus, 0)
@@ -215,4 +196,8 @@ async function offsetChecks(context: PlatformaticContext): Promise<void> {
     expectEqual('latest', await at(-1), records.length)
     expectEqual('greatest timestamp', await at(-3), records.length - 1)
   })
-}
+})
+
+describe('admin', () => adminTests({ bootstrap, admin }))
+
+transactionTests(bootstrap, client, startProcessor)

@@ -1,90 +1,65 @@
 /** kafkajs, the old client that many still run: its producer, consumer groups and offsets. */
 import type { Consumer, Kafka, ProducerConfig } from 'kafkajs'
+import { afterAll, beforeAll, describe, test } from 'vitest'
 
 import { eventually } from '../../harness/eventually.ts'
-import { codecs, type ClientContext, type Codec } from '../context.ts'
-import { corpusPartitions, ofPartition } from '../corpus.ts'
+import { useBroker } from '../broker.ts'
+import { codecs, type Codec } from '../context.ts'
+import { corpusPartitions, corpusWithoutNullHeaders as corpus, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords, type ReadRecord } from '../records.ts'
-import { transactionChecks } from '../transactions/checks.ts'
-import { adminChecks } from './admin.ts'
+import { transactionTests } from '../transactions/tests.ts'
+import { adminTests } from './admin.ts'
 import {
   client,
-  codecType,
   connectTo,
   name,
   readAll,
   registerCodecs,
+  sendCorpus,
   toMessage,
   toRecord,
   withProducer,
-  type KafkajsContext,
 } from './connection.ts'
 import { startProcessor } from './processor.ts'
 
-export { client }
+const bootstrap = await useBroker()
+const kafka = connectTo(bootstrap)
+const admin = kafka.admin()
 
-/** Runs all of kafkajs's checks. */
-export async function run(context: ClientContext): Promise<void> {
-  registerCodecs()
-  const kafka = connectTo(context.bootstrap)
-  const admin = kafka.admin()
-  const all: KafkajsContext = { ...context, kafka, admin }
-  if (!(await context.suite.check(`${client}: connect`, () => admin.connect()))) return
-  await produceChecks(all)
-  await sizeChecks(all)
-  await groupChecks(all)
-  await offsetChecks(all)
-  await adminChecks(all)
-  await transactionChecks(context, client, startProcessor)
-  await admin.disconnect()
-}
+registerCodecs()
+beforeAll(() => admin.connect())
+afterAll(() => admin.disconnect())
 
-/** Reads every corpus topic with kafkajs. */
-export async function readCorpora(context: ClientContext): Promise<void> {
-  const kafka = connectTo(context.bootstrap)
-  for (const { topic, corpus } of context.corpusTopics) {
-    await context.suite.check(`${client}: read ${topic}`, async () => {
-      expectSameRecords(await readAll(kafka, topic, corpus.records.length), corpus.records)
-    })
-  }
-}
+test(`${client}: connect`, async () => {
+  const another = kafka.admin()
+  await another.connect()
+  await another.disconnect()
+})
 
-async function produceChecks(context: KafkajsContext): Promise<void> {
-  const { suite, kafka, admin, corpusWithoutNullHeaders: corpus, corpusTopics } = context
+describe('producing', () => {
   const roundTrip = async (topic: string, codec: Codec, acks: number, config: ProducerConfig) => {
     await admin.createTopics({ topics: [{ topic, numPartitions: corpusPartitions }] })
-    await withProducer(kafka, config, async (producer) => {
-      for (let partition = 0; partition < corpusPartitions; partition += 1) {
-        const messages = ofPartition(corpus, partition).map((record) => toMessage(record))
-        await producer.send({ topic, acks, compression: codecType[codec], messages })
-      }
-    })
+    await sendCorpus(kafka, topic, codec, acks, config)
     expectSameRecords(await readAll(kafka, topic, corpus.records.length), corpus.records)
   }
   for (const codec of codecs) {
-    await suite.check(`${client}: produce and consume, ${codec}`, async () => {
-      const topic = name(`corpus-${codec}`)
-      await roundTrip(topic, codec, -1, {})
-      corpusTopics.push({ topic, corpus })
-    })
+    test(`${client}: produce and consume, ${codec}`, () =>
+      roundTrip(name(`corpus-${codec}`), codec, -1, {}))
   }
   for (const acks of [0, 1]) {
-    await suite.check(`${client}: produce with acks=${acks}`, () =>
-      roundTrip(name(`acks${acks}`), 'none', acks, {}),
-    )
+    test(`${client}: produce with acks=${acks}`, () =>
+      roundTrip(name(`acks${acks}`), 'none', acks, {}))
   }
-  await suite.check(`${client}: idempotent producer`, () =>
-    roundTrip(name('idempotent'), 'none', -1, { idempotent: true, maxInFlightRequests: 1 }),
-  )
-}
+  test(`${client}: idempotent producer`, () =>
+    roundTrip(name('idempotent'), 'none', -1, { idempotent: true, maxInFlightRequests: 1 }))
+})
 
-async function sizeChecks(context: KafkajsContext): Promise<void> {
-  const { suite, kafka, admin } = context
+describe('sizes', () => {
   const sendBytes = (topic: string, sizeBytes: number): Promise<unknown> =>
     withProducer(kafka, { retry: { retries: 1 } }, (producer) =>
       producer.send({ topic, messages: [{ value: Buffer.alloc(sizeBytes, 'x') }] }),
     )
-  await suite.check(`${client}: big messages`, async () => {
+  test(`${client}: big messages`, async () => {
     const [usual, wide] = [name('big'), name('wide')]
     const configEntries = [{ name: 'max.message.bytes', value: '5000000' }]
     await admin.createTopics({ topics: [{ topic: usual }, { topic: wide, configEntries }] })
@@ -95,7 +70,7 @@ async function sizeChecks(context: KafkajsContext): Promise<void> {
     const [large] = await readAll(kafka, wide, 1)
     expectEqual('sizes', [small?.value?.length, large?.value?.length], [1_000_000, 4_000_000])
   })
-  await suite.check(`${client}: many partitions`, async () => {
+  test(`${client}: many partitions`, async () => {
     const topic = name('many')
     const numPartitions = 100
     await admin.createTopics({ topics: [{ topic, numPartitions }] })
@@ -115,7 +90,7 @@ async function sizeChecks(context: KafkajsContext): Promise<void> {
       messages.map(({ partition, value }) => `${partition}: ${value}`).sort(),
     )
   })
-}
+})
 
 /** A member of a group that notes what it was assigned and what it read. */
 interface Member {
@@ -127,7 +102,6 @@ interface Member {
 async function joinGroup(kafka: Kafka, groupId: string, topic: string): Promise<Member> {
   const consumer = kafka.consumer({
     groupId,
-    sessionTimeout: 10_000,
     heartbeatInterval: 200,
     maxWaitTimeInMs: 200,
   })
@@ -147,15 +121,14 @@ async function joinGroup(kafka: Kafka, groupId: string, topic: string): Promise<
   return member
 }
 
-async function groupChecks(context: KafkajsContext): Promise<void> {
-  const { suite, kafka, admin } = context
+describe('groups', () => {
   const shares = (...members: Member[]) =>
     eventually('a balanced group', () => {
       const all = members.flatMap((member) => member.assigned).sort((a, b) => a - b)
       const each = members.every((member) => member.assigned.length === 4 / members.length)
       return each && all.join() === '0,1,2,3' ? true : undefined
     })
-  await suite.check(`${client}: group of two members, rebalance, resume`, async () => {
+  test(`${client}: group of two members, rebalance, resume`, async () => {
     const [topic, groupId] = [name('group'), name('group')]
     await admin.createTopics({ topics: [{ topic, numPartitions: 4 }] })
     const send = (from: number): Promise<unknown> =>
@@ -186,11 +159,10 @@ async function groupChecks(context: KafkajsContext): Promise<void> {
       Array.from({ length: 80 }, (_, index) => index),
     )
   })
-}
+})
 
-async function offsetChecks(context: KafkajsContext): Promise<void> {
-  const { suite, kafka, admin, corpus } = context
-  await suite.check(`${client}: offsets by time and at both ends`, async () => {
+describe('offsets', () => {
+  test(`${client}: offsets by time and at both ends`, async () => {
     const topic = name('times')
     await admin.createTopics({ topics: [{ topic }] })
     const records = ofPartition(corpus, 0)
@@ -207,4 +179,8 @@ async function offsetChecks(context: KafkajsContext): Promise<void> {
     const [ends] = await admin.fetchTopicOffsets(topic)
     expectEqual('ends', [ends?.low, ends?.high], ['0', String(records.length)])
   })
-}
+})
+
+describe('admin', () => adminTests({ kafka, admin }))
+
+transactionTests(bootstrap, client, startProcessor)

@@ -1,16 +1,23 @@
 /** What groups offer beyond plain consuming, as real clients use it, on a broker without faults. */
-import type { Suite } from '../../harness/suite.ts'
+import { afterAll, test } from 'vitest'
+
+import { TestClient } from '../../harness/client.ts'
+import { useBroker } from '../broker.ts'
 import { nameMaker } from '../context.ts'
 import { expectEqual } from '../records.ts'
-import { Group, type Stage } from './group.ts'
+import { Group, heartbeatSettings, type Stage } from './group.ts'
 import { DELIVERY_LIMIT } from './history.ts'
 import { Load } from './load.ts'
-import type { Ability, MemberProgram } from './program.ts'
+import { LIBRARIES, MemberProgram, type Ability } from './program.ts'
 
 /** The shortest that a broker allows by default. */
 const LOCK_MS = 15_000
 const EXPLICIT = { 'share.acknowledgement.mode': 'explicit' }
 const name = nameMaker('features')
+const bootstrap = await useBroker(heartbeatSettings)
+const stage: Stage = { bootstrap, client: new TestClient(bootstrap) }
+
+afterAll(() => stage.client.close())
 
 interface Feature {
   readonly title: string
@@ -18,7 +25,7 @@ interface Feature {
   readonly needs: Ability | 'java'
   readonly kind?: 'share'
   readonly partitions: number
-  readonly check: (group: Group, load: Load, stage: Stage) => Promise<void>
+  readonly check: (group: Group, load: Load) => Promise<void>
 }
 
 const FEATURES: readonly Feature[] = [
@@ -26,7 +33,8 @@ const FEATURES: readonly Feature[] = [
     title: 'a regular expression finds old and new topics, and no others',
     needs: 'regex',
     partitions: 1,
-    async check(group, { topic }, { client }) {
+    async check(group, { topic }) {
+      const { client } = stage
       const first = await Load.create(client, `${topic}-1`, 1)
       await client.createTopic(`${topic}-1x`)
       const member = group.join(`^${topic}-[0-9]+$`)
@@ -140,29 +148,20 @@ const FEATURES: readonly Feature[] = [
   },
 ]
 
-/** They mostly wait for heartbeats, so all run at once. */
-export async function featureChecks(
-  suite: Suite,
-  programs: readonly MemberProgram[],
-  stage: Stage,
-): Promise<void> {
-  const checks = programs.flatMap((program) =>
-    FEATURES.filter(({ needs }) => [program.library, ...program.abilities].includes(needs)).map(
-      (feature) =>
-        suite.check(`${program.library}: groups: ${feature.title}`, () =>
-          checkFeature(feature, program, stage),
-        ),
-    ),
-  )
-  await Promise.all(checks)
+for (const library of LIBRARIES) {
+  const offers = [library.name, ...library.abilities]
+  for (const feature of FEATURES.filter(({ needs }) => offers.includes(needs))) {
+    test.concurrent(`${library.name}: groups: ${feature.title}`, async () =>
+      checkFeature(feature, await MemberProgram.of(library)))
+  }
 }
 
-async function checkFeature(feature: Feature, program: MemberProgram, stage: Stage): Promise<void> {
+async function checkFeature(feature: Feature, program: MemberProgram): Promise<void> {
   const group = new Group(program, stage, feature.kind ?? 'consumer')
   const load = await Load.create(stage.client, name('topic'), feature.partitions)
   try {
     if (group.kind === 'share') await group.configure({ 'share.auto.offset.reset': 'earliest' })
-    await feature.check(group, load, stage)
+    await feature.check(group, load)
     await group.leaveAll()
   } finally {
     await load.stop()
