@@ -3,12 +3,12 @@ import assert from 'node:assert/strict'
 
 import type { ArchiverReport, BackupReport } from '../../src/http/index.ts'
 import type { Settings } from '../harness/broker.ts'
+import { highwater } from '../harness/cli.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
-import { MAIN } from '../harness/command.ts'
-import { freePorts, run, type Child, type Finished } from '../harness/processes.ts'
+import { freePorts, type Child, type Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 
-export const PATIENCE_MS = 90_000
+const PATIENCE_MS = 180_000
 
 export class ArchivingCluster {
   readonly cluster: HighwaterCluster
@@ -54,7 +54,7 @@ export class ArchivingCluster {
 
   /** Runs `highwater`. */
   async command(args: readonly string[]): Promise<Finished> {
-    const finished = await run(process.execPath, [MAIN, ...args])
+    const finished = await highwater(args)
     this.#answers.push(finished.stdout, finished.stderr)
     return finished
   }

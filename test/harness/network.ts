@@ -32,7 +32,7 @@ export class HostNetwork {
   /** Null, or why this machine cannot have one. */
   static async obstacle(): Promise<string | null> {
     if (!(await hasProgram('ip'))) return 'there is no ip command (iproute2)'
-    const name = `hw${randomInt(1_000_000)}`
+    const name = newTag()
     const added = await run('ip', ['netns', 'add', name])
     if (added.code !== 0) return `ip netns add: ${added.stderr.trim()}`
     await run('ip', ['netns', 'del', name])
@@ -40,7 +40,7 @@ export class HostNetwork {
   }
 
   static async create(hosts: number): Promise<HostNetwork> {
-    const network = new HostNetwork(`hw${randomInt(100_000)}`, hosts)
+    const network = new HostNetwork(newTag(), hosts)
     const hub = network.#space(HUB)
     await ip('netns', 'add', hub)
     await ip('-n', hub, 'link', 'add', 'br0', 'type', 'bridge')
@@ -137,6 +137,11 @@ export class HostNetwork {
   #within(host: number): readonly string[] {
     return ['ip', 'netns', 'exec', this.#space(host)]
   }
+}
+
+/** The whole machine shares the names of namespaces, and test files run side by side. */
+function newTag(): string {
+  return `hw${process.pid}-${randomInt(1_000_000)}`
 }
 
 function bothWays(a: number, b: number): Loss[] {

@@ -11,9 +11,8 @@ import { AwsClient } from 'aws4fetch'
 
 import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.ts'
 import { openStore } from '../../src/io/node/store/open-store.ts'
-import { installFromCondaForge, installOrReport } from './install.ts'
+import { installFromCondaForge, required } from './install.ts'
 import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
-import { type Suite } from './suite.ts'
 import { eventually } from './eventually.ts'
 
 /** `writer` has the rights that archiving needs, and `reader` those of a restore. */
@@ -33,21 +32,10 @@ const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
 
 export const installS3 = () => installFromCondaForge('weed', ['seaweedfs=4.18'])
 
-let shared: Promise<S3Server | undefined> | undefined
-
-/**
- * The server that the parts of a suite share, each under a prefix of its own. Undefined if it cannot
- * be had here, which `suite` reports.
- */
-export function sharedS3(suite: Suite): Promise<S3Server | undefined> {
-  shared ??= installOrReport(suite, 'SeaweedFS', installS3).then(([program] = []) =>
-    program === undefined ? undefined : S3Server.start(program),
-  )
-  return shared
-}
-
-export async function stopSharedS3(): Promise<void> {
-  await (await shared)?.stop()
+/** Installs the server if it is missing, and starts one. The caller stops it. */
+export async function startS3(): Promise<S3Server> {
+  const [program = ''] = await required(installS3())
+  return S3Server.start(program)
 }
 
 export class S3Server {
@@ -102,13 +90,7 @@ export class S3Server {
       AWS_ACCESS_KEY_ID: undefined,
     }
     this.#child = new Child(program, args, { cwd: this.#folder, env })
-    onEnd(() => {
-      // A killed server leaves its Unix sockets behind, each named after one of its ports.
-      for (const name of readdirSync('/tmp')) {
-        const port = Number(/^seaweedfs-.*-(\d+)\.sock$/.exec(name)?.[1])
-        if (ports.includes(port)) rmSync(join('/tmp', name), { force: true })
-      }
-    })
+    onEnd(() => this.#removeSockets())
   }
 
   /** Resolves when the bucket takes objects. */
@@ -123,7 +105,7 @@ export class S3Server {
       await eventually(
         'a write',
         () => store.put('a', [randomBytes(300_000)]).then(() => true),
-        60_000,
+        120_000,
       )
     } catch (cause) {
       throw new Error(`start SeaweedFS: ${server.#child.lastWords()}`, { cause })
@@ -174,6 +156,15 @@ export class S3Server {
     this.goAway()
     this.#child.kill('SIGKILL')
     await this.#child.ended
+    this.#removeSockets()
+  }
+
+  /** A killed server leaves its Unix sockets behind, each named after one of its ports. */
+  #removeSockets(): void {
+    for (const name of readdirSync('/tmp')) {
+      const port = Number(/^seaweedfs-.*-(\d+)\.sock$/.exec(name)?.[1])
+      if (this.#ports.includes(port)) rmSync(join('/tmp', name), { force: true })
+    }
   }
 
   #keyOf(key: KeyName): { accessKeyId: string; secretAccessKey: string } {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import kafkajs from 'kafkajs'
 import type { Kafka } from 'kafkajs'
+import { test } from 'vitest'
 
 import { ArchiveReader } from '../../src/archive/index.ts'
 import { ArchiveWriter } from '../../src/archive/writing/writer.ts'
@@ -13,12 +14,12 @@ import { partitionName } from '../../src/base/index.ts'
 import { createTopic, deleteRecords, describeTopics } from '../../src/client/admin/index.ts'
 import { END, listOffsets } from '../../src/client/offsets/index.ts'
 import { folderStore, nodeIo } from '../../src/io/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { MAIN } from '../harness/command.ts'
-import { run, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
-import type { Suite } from '../harness/suite.ts'
+import { noFailover } from '../harness/no-failover.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 
 const TOPIC = 'orders'
@@ -29,62 +30,65 @@ const PARTITIONS = [0, 1, 2]
 const READ_COUNT = 400
 const RECORD_COUNT = 500
 
-export async function topic(suite: Suite): Promise<void> {
-  await suite.check('topic: a deleted topic comes back, equal to the byte', async () => {
-    const folder = temporaryFolder('backup')
-    const url = pathToFileURL(folder).href
-    const settings = {
-      ...fewCoordinators,
-      'backup.url': url,
-      'backup.interval.ms': '1000',
-      'group.initial.rebalance.delay.ms': '0',
-    }
-    const cluster = await HighwaterCluster.create({ settings })
-    const client = new TestClient(cluster.bootstrap)
-    const kafka = new kafkajs.Kafka({ brokers: cluster.bootstrap.split(','), logLevel: 0 })
-    const highwater = (...args: string[]) =>
-      run(process.execPath, [MAIN, ...args, '--bootstrap', cluster.bootstrap])
-    try {
-      await cluster.start()
-      await client.createTopic(TOPIC, { partitions: PARTITIONS.length, replicationFactor: 3 })
-      // An unfinished restore of another topic must not hold up the backup.
-      await createTopic(client, { name: UNFINISHED, configs: { 'highwater.restoring': 'a/b/9' } })
-      await fill(kafka)
-      await deleteRecords(client, [{ topic: TOPIC, partition: 1, newStart: 7 }])
-      await whenArchived(client, folder)
-      const before = PARTITIONS.map((partition) => bytesOf(cluster.node(1).logDir, partition))
-
-      // Of several archives, the command takes the running cluster's.
-      await beginOtherArchive(folder)
-      assert.equal((await highwater('topic', 'delete', TOPIC)).code, 0)
-      const restored = await highwater('backup', 'restore', '--from', url, '--topic', TOPIC)
-      assert.equal(restored.code, 0, restored.stderr)
-      assert.match(restored.stdout, /3 partition\(s\), 3 replica\(s\).* offsets of 1 group/)
-      for (const { id, logDir } of cluster.nodes) {
-        await eventually(`equal bytes on node ${id}`, () =>
-          before.every((bytes, partition) => bytes.equals(bytesOf(logDir, partition)))
-            ? true
-            : undefined,
-        )
-      }
-      const rest = PARTITIONS.flatMap((partition) => [
-        ...valuesOf(partition).slice(READ_COUNT),
-        `${partition} committed`,
-      ])
-      assert.deepEqual((await readAsGroup(kafka)).sort(), rest.sort())
-
-      // The restored topic is backed up again.
-      await whenArchived(client, folder)
-
-      const again = await highwater('backup', 'restore', '--from', url, '--topic', TOPIC)
-      assert.equal(again.code, 1)
-      assert.match(again.stderr, /^highwater: Cannot restore topic 'orders': .* never overwrites/)
-    } finally {
-      await client.close()
-      await Promise.all(cluster.nodes.filter((node) => node.isRunning).map((node) => node.kill()))
-    }
+test('topic: a deleted topic comes back, equal to the byte', async () => {
+  const folder = temporaryFolder('backup')
+  const url = pathToFileURL(folder).href
+  const settings = {
+    ...fewCoordinators,
+    ...noFailover,
+    'backup.url': url,
+    'backup.interval.ms': '1000',
+    'group.initial.rebalance.delay.ms': '0',
+  }
+  const cluster = await HighwaterCluster.create({ settings })
+  const client = new TestClient(cluster.bootstrap)
+  const kafka = new kafkajs.Kafka({
+    brokers: cluster.bootstrap.split(','),
+    logLevel: 0,
+    connectionTimeout: 60_000,
+    retry: { retries: 30, maxRetryTime: 2_000 },
   })
-}
+  const hw = (...args: string[]) => highwater([...args, '--bootstrap', cluster.bootstrap])
+  try {
+    await cluster.start()
+    await client.createTopic(TOPIC, { partitions: PARTITIONS.length, replicationFactor: 3 })
+    // An unfinished restore of another topic must not hold up the backup.
+    await createTopic(client, { name: UNFINISHED, configs: { 'highwater.restoring': 'a/b/9' } })
+    await fill(kafka)
+    await deleteRecords(client, [{ topic: TOPIC, partition: 1, newStart: 7 }])
+    await whenArchived(client, folder)
+    const before = PARTITIONS.map((partition) => bytesOf(cluster.node(1).logDir, partition))
+
+    // Of several archives, the command takes the running cluster's.
+    await beginOtherArchive(folder)
+    assert.equal((await hw('topic', 'delete', TOPIC)).code, 0)
+    const restored = await hw('backup', 'restore', '--from', url, '--topic', TOPIC)
+    assert.equal(restored.code, 0, restored.stderr)
+    assert.match(restored.stdout, /3 partition\(s\), 3 replica\(s\).* offsets of 1 group/)
+    for (const { id, logDir } of cluster.nodes) {
+      await eventually(`equal bytes on node ${id}`, () =>
+        before.every((bytes, partition) => bytes.equals(bytesOf(logDir, partition)))
+          ? true
+          : undefined,
+      )
+    }
+    const rest = PARTITIONS.flatMap((partition) => [
+      ...valuesOf(partition).slice(READ_COUNT),
+      `${partition} committed`,
+    ])
+    assert.deepEqual((await readAsGroup(kafka)).sort(), rest.sort())
+
+    // The restored topic is backed up again.
+    await whenArchived(client, folder)
+
+    const again = await hw('backup', 'restore', '--from', url, '--topic', TOPIC)
+    assert.equal(again.code, 1)
+    assert.match(again.stderr, /^highwater: Cannot restore topic 'orders': .* never overwrites/)
+  } finally {
+    await client.close()
+    await Promise.all(cluster.nodes.filter((node) => node.isRunning).map((node) => node.kill()))
+  }
+})
 
 function valuesOf(partition: number): string[] {
   return Array.from({ length: RECORD_COUNT }, (_, index) =>

@@ -1,19 +1,15 @@
-/**
- * Three nodes archive to S3 under the exactly-once load of pipeline.py, while nodes are killed and
- * the store fails. Then all disks are lost, and the pipeline goes on from one point after another.
- */
+/** The steps of pipeline.e2e.ts. Each needs those before it. */
 import assert from 'node:assert/strict'
-import { randomBytes, randomInt } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import type { PointSummary } from '../../src/archive/index.ts'
-import { installConfluentKafka } from '../clients/install.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
-import { installOrReport } from '../harness/install.ts'
+import { firstSeed, isLong } from '../harness/depth.ts'
 import { Metrics } from '../harness/metrics.ts'
-import { sharedS3, type S3Server } from '../harness/s3.ts'
-import type { Suite } from '../harness/suite.ts'
+import { randomNumbers } from '../harness/random.ts'
+import type { S3Server } from '../harness/s3.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { ArchivingCluster, asFlags } from './archiving-cluster.ts'
@@ -28,61 +24,7 @@ const DOCTOR_MS = 60_000
 /** By partition and offset. Null: the input was never acknowledged. */
 type InputTimes = ReadonlyArray<ReadonlyArray<readonly [sentMs: number, ackedMs: number | null]>>
 
-export async function pipeline(
-  suite: Suite,
-  { isLong }: { readonly isLong: boolean },
-): Promise<void> {
-  const s3 = await sharedS3(suite)
-  const python = await installOrReport(suite, 'confluent-kafka', installConfluentKafka)
-  if (s3 === undefined || python === undefined) return
-  const key = randomBytes(32).toString('base64')
-  const original = await ArchivingCluster.create({
-    ...SETTINGS,
-    ...s3.settings(PREFIX),
-    'backup.encryption.key': key,
-    'backup.interval.ms': '1000',
-    'log.cleaner.backoff.ms': '300',
-  })
-  const story = new Story(s3, python, original, key)
-  try {
-    await tell(suite, story, isLong)
-  } finally {
-    await story.close()
-  }
-}
-
-async function tell(suite: Suite, story: Story, isLong: boolean): Promise<void> {
-  // Each step needs those before it, so `--only` must not leave one out.
-  const step = async (name: string, body: () => Promise<void>): Promise<boolean> => {
-    const title = `pipeline: ${name}`
-    const told = () => body().catch((cause: unknown) => Promise.reject(story.explain(cause)))
-    return suite.wants(title) ? suite.check(title, told) : suite.attempt(title, told)
-  }
-  const faults: Array<[string, () => Promise<void>]> = [
-    ['archiving goes on after kill -9 of the archiver', () => story.killArchiver()],
-    ['and after an outage of the store, in which a node is killed', () => story.loseStore()],
-  ]
-  const steps: typeof faults = [
-    ['three nodes archive, and the cleaner removes tombstones', () => story.begin()],
-    ...Array.from({ length: isLong ? 3 : 1 }, () => faults).flat(),
-    ['a revoked key stops no producer, and does not go unnoticed', () => story.revokeKey(isLong)],
-    ['all disks are lost, and the archive is whole', () => story.loseDisks()],
-  ]
-  for (const [name, body] of steps) if (!(await step(name, body))) return
-
-  const points = story.choosePoints(isLong ? 10 : 2)
-  suite.note(story.summary())
-  for (const [index, point] of points.entries()) {
-    const nodes = index % 2 === 0 ? 3 : 1
-    await suite.check(
-      `pipeline: point ${index + 1} on ${nodes} node(s) has each input exactly once`,
-      async () => suite.note(await story.restore(point, nodes)),
-    )
-  }
-  await suite.check('pipeline: no log, output or answer holds a secret', () => story.checkSecrets())
-}
-
-class Story {
+export class Story {
   readonly #s3: S3Server
   readonly #python: readonly string[]
   readonly #original: ArchivingCluster
@@ -90,11 +32,17 @@ class Story {
   readonly #load: Load
   /** The first exact point after each fault. */
   readonly #afterFaults: string[] = []
+  readonly #random = randomNumbers(firstSeed)
   #beganMs = 0
   #points: readonly PointSummary[] = []
   #times: InputTimes = []
 
-  constructor(s3: S3Server, python: readonly string[], original: ArchivingCluster, key: string) {
+  private constructor(
+    s3: S3Server,
+    python: readonly string[],
+    original: ArchivingCluster,
+    key: string,
+  ) {
     this.#s3 = s3
     this.#python = python
     this.#original = original
@@ -102,6 +50,19 @@ class Story {
     this.#load = this.#loadOn(original.cluster)
   }
 
+  static async create(s3: S3Server, python: readonly string[]): Promise<Story> {
+    const key = randomBytes(32).toString('base64')
+    const original = await ArchivingCluster.create({
+      ...SETTINGS,
+      ...s3.settings(PREFIX),
+      'backup.encryption.key': key,
+      'backup.interval.ms': '1000',
+      'log.cleaner.backoff.ms': '300',
+    })
+    return new Story(s3, python, original, key)
+  }
+
+  /** Three nodes archive, and the cleaner removes tombstones. */
   async begin(): Promise<void> {
     await this.#original.start()
     await ask(this.#load, 'start')
@@ -110,6 +71,7 @@ class Story {
     assert((await this.#original.nextPoint()).isEncrypted)
   }
 
+  /** Archiving goes on after kill -9 of the archiver. */
   async killArchiver(): Promise<void> {
     const { archiverId } = await this.#original.nextPoint()
     const victim = this.#original.cluster.node(archiverId)
@@ -118,10 +80,11 @@ class Story {
     await this.#bringBack(victim)
   }
 
+  /** Archiving goes on after an outage of the store, in which a node is killed. */
   async loseStore(): Promise<void> {
     const { archiverId } = await this.#original.nextPoint()
     this.#s3.goAway()
-    const victim = this.#original.cluster.node(((archiverId + randomInt(2)) % 3) + 1)
+    const victim = this.#original.cluster.node(((archiverId + this.#below(2)) % 3) + 1)
     await victim.kill()
     await this.#bringBack(victim)
     await this.#original.archiver('an old point', ({ ageMs }) => ageMs > OUTAGE_MS)
@@ -129,7 +92,8 @@ class Story {
     await this.#notePoint()
   }
 
-  async revokeKey(isLong: boolean): Promise<void> {
+  /** A revoked key stops no producer, and does not go unnoticed. */
+  async revokeKey(): Promise<void> {
     const original = this.#original
     this.#s3.isRevoked = true
     const ageMs = isLong ? DOCTOR_MS : 2000
@@ -157,6 +121,7 @@ class Story {
     await original.nextPoint()
   }
 
+  /** All disks are lost, and the archive is whole. */
   async loseDisks(): Promise<void> {
     await this.#original.killAll()
     this.#times = (await ask(this.#load, 'history'))['times'] as InputTimes
@@ -174,7 +139,7 @@ class Story {
     const exact = this.#points.filter(({ isExact, timeMs }) => isExact && timeMs > this.#beganMs)
     assert(exact.length >= count, `only ${exact.length} points are exact`)
     const ids = new Set([exact.at(-1)?.id, ...this.#afterFaults.slice(-Math.ceil(count / 2))])
-    while (ids.size < count) ids.add(exact[randomInt(exact.length)]?.id)
+    while (ids.size < count) ids.add(exact[this.#below(exact.length)]?.id)
     return exact.filter(({ id }) => ids.has(id))
   }
 
@@ -223,13 +188,11 @@ class Story {
   explain(cause: unknown): Error {
     const events = this.#original.everythingSaid.match(/^.*"event":"backup\..*$/gm) ?? []
     const reason = cause instanceof Error ? cause.message : String(cause)
-    return new Error([reason, ...events.slice(-8), this.#load.log].join('\n'))
+    return new Error([reason, ...events.slice(-8), this.#load.log].join('\n'), { cause })
   }
 
   async close(): Promise<void> {
     await Promise.all([this.#load.stop(), this.#original.killAll()])
-    await this.#s3.comeBack()
-    this.#s3.isRevoked = false
   }
 
   /** A key that can only read is enough. */
@@ -238,9 +201,13 @@ class Story {
     return asFlags(Object.entries(settings))
   }
 
+  #below(end: number): number {
+    return Math.floor(this.#random() * end)
+  }
+
   #loadOn({ bootstrap }: HighwaterCluster): Load {
     const script = join(import.meta.dirname, 'pipeline.py')
-    return new Load(this.#python, bootstrap, { script, rate: 90, seed: randomInt(1_000_000) })
+    return new Load(this.#python, bootstrap, { script, rate: 90, seed: this.#below(1_000_000) })
   }
 
   async #notePoint(): Promise<void> {

@@ -1,32 +1,34 @@
 /** `highwater backup list | verify | restore`, as a user runs them on a folder. */
+import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { beforeAll, describe, test } from 'vitest'
 
 import { ArchiveReader } from '../../src/archive/index.ts'
 import { present } from '../../src/base/index.ts'
 import { folderStore } from '../../src/io/folder-store.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import { readIdentity } from '../../src/quorum/index.ts'
-import { expect, expectEqual } from '../clients/records.ts'
 import { FolderArchive } from '../harness/archive.ts'
+import { highwater } from '../harness/cli.ts'
 import { fetchValues, TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { run, runOk, temporaryFolder } from '../harness/processes.ts'
-import { type Suite } from '../harness/suite.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 import { fewCoordinators, ManualProducer } from '../harness/transactions.ts'
 
 const TOPIC = 'orders'
 const io = nodeIo()
 
-const backup = (...args: string[]) => run(process.execPath, [MAIN, 'backup', ...args])
-const backupOk = (...args: string[]) => runOk(process.execPath, [MAIN, 'backup', ...args])
+const backup = (...args: string[]) => highwater(['backup', ...args])
 const newDir = (): string => join(temporaryFolder('restored'), 'data')
 
-function expectText(text: string, wanted: RegExp): void {
-  expect(`${wanted} in ${text}`, wanted.test(text))
+/** Returns what the command printed. It must succeed. */
+async function backupOk(...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await backup(...args)
+  assert.equal(code, 0, stdout + stderr)
+  return stdout
 }
 
 /** A node that backs itself up into `folder`. */
@@ -79,80 +81,88 @@ class Site {
   }
 }
 
-export async function restore(suite: Suite): Promise<void> {
-  const folder = temporaryFolder('backups')
-  const from = ['--from', `file://${folder}`]
-  const original = await Site.start(folder, newDir())
+let folder: string
+let original: Site
+/** It has come back as of the original's first record, and archives into the same folder. */
+let restored: Site
+let outputOfRestore: string
+
+const from = (): string[] => ['--from', `file://${folder}`]
+const archiveOf = ({ clusterId }: Site): string[] => [...from(), '--archive', clusterId]
+
+beforeAll(async () => {
+  folder = temporaryFolder('backups')
+  original = await Site.start(folder, newDir())
   await original.client.createTopic(TOPIC)
-  const timeMs = await original.write('early')
+  const time = new Date(await original.write('early')).toISOString()
   await original.write('late')
   const dir = newDir()
-  const { stdout } = await backupOk(
-    'restore',
-    ...from,
-    '--data',
-    dir,
-    '--time',
-    new Date(timeMs).toISOString(),
-  )
-  const restored = await Site.start(folder, dir)
-  const ofOriginal = [...from, '--archive', original.clusterId]
+  outputOfRestore = await backupOk('restore', ...from(), '--data', dir, '--time', time)
+  restored = await Site.start(folder, dir)
   await new FolderArchive(folder, restored.clusterId).awaitEnd(TOPIC, 1)
+})
 
-  await suite.check('a node comes back as of a time, and gives no producer id twice', async () => {
-    expectText(stdout, /^Point .* ago\).*highwater start --data \S+\n$/s)
-    expectEqual('records', await restored.client.read(TOPIC), ['early'])
-    expect('a new producer id', (await restored.producerId()) > (await original.producerId()) + 1e6)
-    const again = await backup('restore', ...ofOriginal, '--data', dir)
-    expectEqual('exit code', again.code, 1)
-    expectText(again.stderr, /never overwrites/)
+test('a node comes back as of a time, and gives no producer id twice', async () => {
+  assert.match(outputOfRestore, /^Point .* ago\).*highwater start --data \S+\n$/s)
+  assert.deepEqual(await restored.client.read(TOPIC), ['early'])
+  assert.ok((await restored.producerId()) > (await original.producerId()) + 1e6)
+  const again = await backup('restore', ...archiveOf(original), '--data', restored.node.logDir)
+  assert.equal(again.code, 1)
+  assert.match(again.stderr, /never overwrites/)
+})
+
+describe('when both have written and stopped', () => {
+  beforeAll(async () => {
+    await restored.write('of the restored')
+    await original.write('of the original')
+    await Promise.all([original.stop(), restored.stop()])
   })
-  await restored.write('of the restored')
-  await original.write('of the original')
-  await Promise.all([original.stop(), restored.stop()])
 
-  await suite.check('a restored cluster never continues the old archive', async () => {
-    const { stderr } = await backup('list', ...from)
+  test('a restored cluster never continues the old archive', async () => {
+    const { stderr } = await backup('list', ...from())
     for (const { clusterId } of [original, restored]) {
-      expectText(stderr, new RegExp(`--archive ${clusterId}\\n.*begun.*\\n *newest point \\d{4}-`))
+      assert.match(
+        stderr,
+        new RegExp(`--archive ${clusterId}\\n.*begun.*\\n *newest point \\d{4}-`),
+      )
     }
     const data = newDir()
-    await backupOk('restore', ...ofOriginal, '--data', data, '--nodes', '2', '--suspend-retention')
-    const { logDir } = original.node
+    const options = ['--data', data, '--nodes', '2', '--suspend-retention']
+    await backupOk('restore', ...archiveOf(original), ...options)
     const segment = join(`${TOPIC}-0`, `${'0'.repeat(20)}.log`)
     const copies = ['node-1', 'node-2']
       .map((node) => join(data, node, segment))
       .filter((path) => io.disk.exists(path))
-    expectEqual(
-      'its one replica',
+    assert.deepEqual(
       copies.map((path) => readFileSync(path, 'hex')),
-      [readFileSync(join(logDir, segment), 'hex')],
+      [readFileSync(join(original.node.logDir, segment), 'hex')],
     )
   })
-  await suite.check('three nodes are restored by the command that the first one prints', () =>
-    restoreThree([...from, '--archive', restored.clusterId], ['early', 'of the restored']),
-  )
-  await suite.check('three nodes leave out the same damaged records', async () => {
-    const archive = [...from, '--archive', restored.clusterId]
+
+  test('three nodes are restored by the command that the first one prints', () =>
+    restoreThree(archiveOf(restored), ['early', 'of the restored']))
+
+  test('three nodes leave out the same damaged records', async () => {
     await new FolderArchive(folder, restored.clusterId).damage(TOPIC, 0)
-    const into = [...archive, '--data', newDir()]
+    const into = [...archiveOf(restored), '--data', newDir()]
     const refused = await backup('restore', ...into)
-    expectEqual('exit code', refused.code, 1)
-    expectText(refused.stderr, /is damaged.*--skip-damaged restores the rest/)
-    const { stdout: text } = await backupOk('restore', ...into, '--skip-damaged')
-    expectText(text, /Going on with.*orders-0: offsets 0 to 0\n/s)
-    await restoreThree(archive, ['of the restored'], ['--skip-damaged'])
+    assert.equal(refused.code, 1)
+    assert.match(refused.stderr, /is damaged.*--skip-damaged restores the rest/)
+    const output = await backupOk('restore', ...into, '--skip-damaged')
+    assert.match(output, /Going on with.*orders-0: offsets 0 to 0\n/s)
+    await restoreThree(archiveOf(restored), ['of the restored'], ['--skip-damaged'])
   })
-  await suite.check('verify names a damaged object', async () => {
-    expectText((await backupOk('verify', ...ofOriginal)).stdout, /nothing is damaged/)
+
+  test('verify names a damaged object', async () => {
+    assert.match(await backupOk('verify', ...archiveOf(original)), /nothing is damaged/)
     const packs = join(folder, original.clusterId, 'packs')
     const pack = present(readdirSync(packs).sort().at(-1), 'a pack')
     writeFileSync(join(packs, pack), readFileSync(join(packs, pack)).fill('rot', 0, 3))
-    const verified = await backup('verify', ...ofOriginal, '--json')
-    expectEqual('exit code', verified.code, 1)
-    expect('its name', verified.stdout.includes(`packs/${pack}`))
+    const { code, stdout } = await backup('verify', ...archiveOf(original), '--json')
+    assert.equal(code, 1)
+    assert.ok(stdout.includes(`packs/${pack}`), stdout)
   })
-}
+})
 
 async function restoreThree(
   archive: readonly string[],
@@ -166,7 +176,7 @@ async function restoreThree(
     writeFileSync(file, Array.from(properties, (pair) => `${pair.join('=')}\n`).join(''))
     return file
   })
-  const { stdout } = await backupOk('restore', ...archive, '--config', first, '--json', ...more)
+  const stdout = await backupOk('restore', ...archive, '--config', first, '--json', ...more)
   const { commands } = JSON.parse(stdout) as { commands: { otherNodes: string } }
   await Promise.all(
     others.map((file) => backupOk(...commands.otherNodes.replace(first, file).split(' ').slice(2))),
@@ -177,7 +187,7 @@ async function restoreThree(
     const state = await client.state(TOPIC)
     return fetchValues(await client.node(state.leader), state)
   })
-  expectEqual('records', found.values, values)
+  assert.deepEqual(found.values, values)
   await client.close()
   await Promise.all(cluster.nodes.map((node) => node.kill()))
 }
