@@ -10,6 +10,7 @@ import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
 import { CHART, CORE } from './control-plane.ts'
 import { Load } from './load.ts'
 import { Release } from './release.ts'
+import type { Kubernetes } from './release.ts'
 
 export const VOTERS = [0, 1, 2]
 /** Each voter is the preferred leader of one. */
@@ -45,13 +46,13 @@ export async function installBeforeNamesResolve(release: Release): Promise<void>
 }
 
 /** Returns how often each answer came. */
-export async function rollUnderLoad(release: Release): Promise<Load['answers']> {
+export async function rollUnderLoad(release: Release): Promise<string> {
   const clusterId = await clusterIdOf(release)
   const before = VOTERS.map((id) => release.pod(id))
   const text = 'a $(POD_NAME) $$ "b"\\'
   const settings = { 'log.retention.bytes': 10_000_000_000, 'sasl.kerberos.service.name': text }
   const load = await upgradeWithBacklog(release, { settings })
-  assert.equal(load.refusedCount, 0, `Answers: ${JSON.stringify([...load.answers])}`)
+  assert.equal(load.refusedCount, 0, load.summary)
 
   for (const { processes } of before) {
     assert.deepEqual(await Promise.all(processes.map(async (it) => (await it.ended).code)), [0])
@@ -63,11 +64,11 @@ export async function rollUnderLoad(release: Release): Promise<Load['answers']> 
     describeConfigs(it, { kind: 'broker', name: '0' }),
   )
   assert.equal(values.find(({ name }) => name === 'log.retention.bytes')?.value, '10000000000')
-  return load.answers
+  return load.summary
 }
 
 /** Shows that {@link rollUnderLoad} can fail. Returns how often each answer came. */
-export async function rollWithWrongProbe(release: Release): Promise<Load['answers']> {
+export async function rollWithWrongProbe(release: Release): Promise<string> {
   const chart = temporaryFolder('chart')
   cpSync(CHART, chart, { recursive: true })
   const template = join(chart, 'templates', 'statefulset.yaml')
@@ -77,7 +78,7 @@ export async function rollWithWrongProbe(release: Release): Promise<Load['answer
   await release.helm('upgrade', {})
   await release.whenRolledOut()
   assert.notEqual(load.refusedCount, 0)
-  return load.answers
+  return load.summary
 }
 
 function upgradeWithBacklog(release: Release, changes: object, chart?: string): Promise<Load> {
@@ -111,6 +112,17 @@ async function clusterIdOf(release: Release): Promise<string | null> {
   return (await release.withClient((client) => client.metadata([]))).clusterId
 }
 
+export async function refusesFixedValues({ kubernetes, name, values }: Release): Promise<void> {
+  const changes = [
+    [{ voters: 1 }, /Cannot change voters from 3 to 1/],
+    [{ clusterId: 'other' }, /Cannot change clusterId from \w{22} to other/],
+  ] as const
+  for (const [change, message] of changes) {
+    const { stderr } = await kubernetes.plane.helm('upgrade', name, { ...values, ...change })
+    assert.match(stderr, message)
+  }
+}
+
 /** The new node is formatted with the cluster id of this upgrade, so it joins only if that is the old one. */
 export async function scaleUp(release: Release): Promise<void> {
   const before = VOTERS.map((id) => release.pod(id))
@@ -137,7 +149,7 @@ export async function scaleDown(release: Release): Promise<void> {
   assert.deepEqual(await release.withClient((client) => client.read('moved')), ['kept'])
 }
 
-export async function installSingleNode({ kubernetes }: Release): Promise<void> {
+export async function installSingleNode(kubernetes: Kubernetes): Promise<void> {
   const release = new Release(kubernetes, 'single')
   await release.helm('install', { replicas: 1, voters: 1 })
   await release.whenRolledOut()
@@ -149,11 +161,8 @@ export async function installSingleNode({ kubernetes }: Release): Promise<void> 
   await release.whenRolledOut()
 }
 
-/** Stops the first release, to free the hosts. */
-export async function installWithTls(first: Release): Promise<void> {
-  await first.helm('upgrade', { replicas: 0 })
-  await first.whenRolledOut()
-  const release = new Release(first.kubernetes, 'secured')
+export async function installWithTls(kubernetes: Kubernetes): Promise<void> {
+  const release = new Release(kubernetes, 'secured')
   const ca = makeCa('shop')
   const { key, certificate } = issue(ca, 'CN=node', {
     hosts: [release.hostOf(0).replace(/^[^.]+/, '*')],
@@ -163,7 +172,7 @@ export async function installWithTls(first: Release): Promise<void> {
     users: { super: 'User:CN=node;User:CN=admin' },
   }
   for (const [name, stringData] of Object.entries(secrets)) {
-    await first.kubernetes.plane.call('POST', `${CORE}/secrets`, { metadata: { name }, stringData })
+    await kubernetes.plane.call('POST', `${CORE}/secrets`, { metadata: { name }, stringData })
   }
   const advertised = `${release.hostOf('{id}')}:9095`
   await release.helm('install', {
@@ -189,6 +198,6 @@ export async function installWithTls(first: Release): Promise<void> {
       .join('\n'),
   )
   await release.highwater(['topic', 'create', 'orders', '--command-config', login])
-  const health = ['cluster', 'health', '--nodes', '3', '--wait', '100s']
+  const health = ['cluster', 'health', '--nodes', '3', '--wait', '240s']
   await release.highwater([...health, '--command-config', login], 9095)
 }

@@ -68,7 +68,7 @@ const IMAGE_ENV = ['PATH=/image:/usr/bin:/bin', 'HIGHWATER_IMAGE_DEFAULTS=true']
 
 export class Runtime {
   /** The `highwater` command. */
-  readonly command: string
+  readonly #command: string
   readonly #plane: ControlPlane
   readonly #hostsFile: string
   readonly #folder = temporaryFolder('volumes')
@@ -76,7 +76,7 @@ export class Runtime {
   private constructor(plane: ControlPlane, hostsFile: string, command: string) {
     this.#plane = plane
     this.#hostsFile = hostsFile
-    this.command = command
+    this.#command = command
     chmodSync(join(command, '..', '..'), 0o755)
     chmodSync(command, 0o755)
     writeFileSync(join(this.#folder, 'nsswitch.conf'), 'hosts: files\n')
@@ -104,7 +104,7 @@ export class Runtime {
       ['--ro-bind', join(this.#folder, 'nsswitch.conf'), '/etc/nsswitch.conf'],
       ['--dir', '/image', '--ro-bind', process.execPath, '/image/node'],
       ['--symlink', '/image/package/bin/highwater.cjs', '/image/highwater'],
-      ['--ro-bind', join(this.command, '..', '..'), '/image/package'],
+      ['--ro-bind', join(this.#command, '..', '..'), '/image/package'],
       await this.#mounts(pod),
       files.flatMap((path) => ['--dir', join(path, '..'), '--ro-bind-try', path, path]),
       ['--remount-ro', '/', '--chdir', '/', 'setpriv', ...ids, '--clear-groups'],

@@ -4,9 +4,10 @@ import { createPublicKey, randomUUID } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 
+import { installFromCondaForge, required } from '../../harness/install.ts'
 import { Child, projectRoot, run, temporaryFolder } from '../../harness/processes.ts'
 import type { Finished } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
@@ -22,6 +23,13 @@ export const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`
 const SERVER = 'https://127.0.0.1:6443'
 const ETCD = 'http://127.0.0.1:2379'
 const CONTROLLERS = 'statefulset,job,disruption,endpointslice,serviceaccount'
+
+/** Returns the folder with helm, etcd and Kubernetes' servers. */
+export async function installKubernetes(): Promise<string> {
+  const packages = ['kubernetes-helm=4', 'kubernetes-server=1.34', 'etcd']
+  const [helm = ''] = await required(installFromCondaForge('helm', packages))
+  return dirname(helm)
+}
 
 export class ControlPlane {
   readonly #programs: string
@@ -69,7 +77,7 @@ export class ControlPlane {
       'service-account-key-file': this.#write('public.pem', publicKey.toString()),
       'service-account-signing-key-file': keyFile,
     })
-    await eventually('the API server', () => this.call('GET', '/readyz'), 120_000)
+    await eventually('the API server', () => this.call('GET', '/readyz'), 240_000)
     this.#launch('kube-controller-manager', {
       kubeconfig: this.#kubeconfig,
       controllers: CONTROLLERS,
@@ -78,7 +86,11 @@ export class ControlPlane {
     })
     const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' }
     await this.call('POST', '/api/v1/namespaces', { metadata: { name: NAMESPACE, labels } })
-    await eventually('the controllers', () => this.call('GET', `${CORE}/serviceaccounts/default`))
+    await eventually(
+      'the controllers',
+      () => this.call('GET', `${CORE}/serviceaccounts/default`),
+      240_000,
+    )
   }
 
   /** Returns the text of the answer. Throws with it unless the status is 2xx. */

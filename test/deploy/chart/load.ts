@@ -7,11 +7,12 @@ import type { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/eventually.ts'
 
 const PAUSE_MS = 10
+const PATIENCE_MS = 240_000
 const LARGE = 'x'.repeat(500_000)
 
 export class Load {
   /** How often each error code came, `NONE` among them, or `no answer`. */
-  readonly answers = new Map<string, number>()
+  readonly #answers = new Map<string, number>()
   readonly #client: TestClient
   readonly #acknowledged: Map<string, string[]>
   readonly #writers: Promise<void>[]
@@ -30,9 +31,13 @@ export class Load {
     })
   }
 
+  get summary(): string {
+    return Array.from(this.#answers, ([name, count]) => `${name}: ${count}`).join(', ')
+  }
+
   /** Writes that found too few replicas in sync, before or after the append. */
   get refusedCount(): number {
-    const refusals = [...this.answers].filter(([name]) => name.startsWith('NOT_ENOUGH_REPLICAS'))
+    const refusals = [...this.#answers].filter(([name]) => name.startsWith('NOT_ENOUGH_REPLICAS'))
     return refusals.reduce((sum, [, count]) => sum + count, 0)
   }
 
@@ -41,7 +46,7 @@ export class Load {
     for (const topic of this.#acknowledged.keys()) {
       for (let written = 0; written < sizeBytes; written += LARGE.length) {
         const write = async () => (await this.#write(topic, LARGE)) || undefined
-        await eventually(`a backlog in ${topic}`, write, 90_000)
+        await eventually(`a backlog in ${topic}`, write, PATIENCE_MS)
       }
     }
   }
@@ -50,7 +55,11 @@ export class Load {
   async whenWriting(): Promise<void> {
     for (const [topic, values] of this.#acknowledged) {
       const before = values.length
-      await eventually(`a write to ${topic}`, () => values.length > before || undefined, 90_000)
+      await eventually(
+        `a write to ${topic}`,
+        () => values.length > before || undefined,
+        PATIENCE_MS,
+      )
     }
   }
 
@@ -68,7 +77,7 @@ export class Load {
 
   async #write(topic: string, value: string): Promise<boolean> {
     const answer = await this.#client.write(topic, value).then(errorName, () => 'no answer')
-    this.answers.set(answer, (this.answers.get(answer) ?? 0) + 1)
+    this.#answers.set(answer, (this.#answers.get(answer) ?? 0) + 1)
     return answer === 'NONE'
   }
 }

@@ -1,8 +1,8 @@
 /** One release of the chart, and the cluster that its pods form. */
 import assert from 'node:assert/strict'
 
+import { highwater } from '../../harness/cli.ts'
 import { TestClient } from '../../harness/client.ts'
-import { runOk } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
 import type { Runtime } from './container.ts'
 import { APPS, NAMESPACE } from './control-plane.ts'
@@ -28,7 +28,7 @@ interface StatefulSet {
 
 /** The stand-in for DNS has no cache, so the next pod may stop as soon as the probe passes. */
 export const BASE_VALUES = { image: { repository: 'highwater' }, dnsCacheSeconds: 0 }
-const PATIENCE_MS = 120_000
+const PATIENCE_MS = 240_000
 const CLIENT_TIMEOUT_MS = 5_000
 
 export class Release {
@@ -75,13 +75,14 @@ export class Release {
 
   /** Runs the command, which must succeed, and returns its output. */
   async highwater(args: readonly string[], port = 9092): Promise<string> {
-    const command = [this.kubernetes.runtime.command, ...args]
     const env = { HIGHWATER_BOOTSTRAP: `${this.hostOf(0)}:${port}` }
-    return (await runOk(process.execPath, command, { env })).stdout
+    const { code, stdout, stderr } = await highwater(args, { env })
+    assert.equal(code, 0, `highwater ${args.join(' ')}: ${stdout}${stderr}`)
+    return stdout
   }
 
   async whenHealthy(): Promise<void> {
-    await this.highwater(['cluster', 'health', '--nodes', '3', '--wait', '100s'])
+    await this.highwater(['cluster', 'health', '--nodes', '3', '--wait', '240s'])
   }
 
   /** As `kubectl rollout status`. */

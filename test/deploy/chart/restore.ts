@@ -6,16 +6,15 @@ import { runOk } from '../../harness/processes.ts'
 import { isAllArchived, readPrepared } from '../prepared.ts'
 import { CORE, NAMESPACE } from './control-plane.ts'
 import { Release } from './release.ts'
+import type { Kubernetes } from './release.ts'
 
 const JOBS = `/apis/batch/v1/namespaces/${NAMESPACE}/jobs`
 const IDS = [0, 1, 2, 3]
 
-/** Stops the first release, to free the hosts. The fourth node is only a broker. */
-export async function restoreAfterLoss(first: Release): Promise<void> {
-  await first.helm('upgrade', { replicas: 0 })
-  await first.whenRolledOut()
-  const { plane, runtime, kubelet } = first.kubernetes
-  const release = new Release(first.kubernetes, 'saved')
+/** The fourth node is only a broker. */
+export async function restoreAfterLoss(kubernetes: Kubernetes): Promise<void> {
+  const { plane, runtime, kubelet } = kubernetes
+  const release = new Release(kubernetes, 'saved')
   const stringData = { key: Buffer.alloc(32, 7).toString('base64') }
   await plane.call('POST', `${CORE}/secrets`, { metadata: { name: 'archive' }, stringData })
   await release.helm('install', {

@@ -1,27 +1,27 @@
 /**
  * Builds `deploy/image/Dockerfile` with buildah. There is no image registry to pull a base from, so
  * the base is put together from this machine's Node and a few of its programs.
+ *
+ * Only a long run builds both stages. Otherwise the run's tarball stands in for the first one.
  */
-import { createHash } from 'node:crypto'
 import {
   chmodSync,
   cpSync,
-  existsSync,
-  globSync,
   mkdirSync,
   readFileSync,
   realpathSync,
   renameSync,
   rmSync,
-  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 
+import { isLong } from '../../harness/depth.ts'
 import { INSTALL_TIMEOUT_MS } from '../../harness/install.ts'
-import { cache } from '../../harness/shared-folders.ts'
+import { folderOfRun } from '../../harness/shared-folders.ts'
 import { projectRoot, runOk, temporaryFolder } from '../../harness/processes.ts'
+import { pack } from '../../package/project.ts'
 
 export interface Image {
   /** The folder that holds its files. */
@@ -42,16 +42,14 @@ const PROGRAMS = 'sh bash env cat chmod grep ln mkdir mv nc rm setpriv touch'.sp
 /** Native addons load these, and Node itself may not. */
 const LIBRARIES = ['libdl.so.2', 'libm.so.6', 'libpthread.so.0', 'librt.so.1']
 
-/** The image stays in `.cache` until a file changes from which it is built. */
+/** It is built once for each test run. */
 export async function buildImage(): Promise<Image> {
-  const folder = join(cache, 'image')
-  const [root, record] = [join(folder, 'root'), join(folder, 'image.json')]
-  const inputs = hashOfInputs()
-  if (existsSync(record)) {
-    const known = JSON.parse(readFileSync(record, 'utf8')) as Image & { inputs: string }
-    if (known.inputs === inputs) return { root, config: known.config }
-  }
-  rmSync(folder, { recursive: true, force: true })
+  const folder = await folderOfRun('image', build)
+  const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Image['config']
+  return { root: join(folder, 'root'), config }
+}
+
+async function build(folder: string): Promise<void> {
   const store = join(folder, 'store')
   const storage = ['--storage-driver=vfs', `--root=${store}`, `--runroot=${temporaryFolder('run')}`]
   const buildah = async (...args: string[]): Promise<string> => {
@@ -63,17 +61,30 @@ export async function buildImage(): Promise<Image> {
   await fillBase(await buildah('mount', base))
   await buildah('config', '--env=PATH=/usr/local/bin:/usr/bin', base)
   await buildah('commit', '--rm', '--quiet', base, 'localhost/base')
-  const flags = ['--isolation=chroot', '--pull-never', '--format=docker', ...(await npmAccess())]
+  const firstStage = isLong
+    ? await npmAccess()
+    : [`--build-context=build=${await installTarball()}`]
+  const flags = ['--isolation=chroot', '--pull-never', '--format=docker', ...firstStage]
   const names = [`--file=${DOCKERFILE}`, '--build-arg=BASE=localhost/base', '--tag=highwater']
   await buildah('bud', ...flags, ...names, '.')
 
   const inspected = await buildah('inspect', '--type=image', 'localhost/highwater')
   const { config } = (JSON.parse(inspected) as { Docker: Pick<Image, 'config'> }).Docker
   const container = await buildah('from', '--pull-never', 'localhost/highwater')
-  renameSync(await buildah('mount', container), root)
+  renameSync(await buildah('mount', container), join(folder, 'root'))
   rmSync(store, { recursive: true, force: true })
-  writeFileSync(record, JSON.stringify({ inputs, config }))
-  return { root, config }
+  writeFileSync(join(folder, 'config.json'), JSON.stringify(config))
+}
+
+/** Returns a folder with what the first stage leaves: `highwater`, with its own `node_modules`. */
+async function installTarball(): Promise<string> {
+  const cwd = temporaryFolder('stage')
+  writeFileSync(join(cwd, 'package.json'), '{}')
+  const flags = ['--install-strategy=shallow', '--ignore-scripts', '--prefer-offline', '--no-audit']
+  await runOk('npm', ['install', ...flags, await pack()], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
+  const stage = join(cwd, 'node_modules')
+  cpSync(join(projectRoot, 'deploy/image/bin'), join(stage, 'highwater/image'), { recursive: true })
+  return stage
 }
 
 /** Lets npm in the build reach the registry as it does on this machine, and use its cache. */
@@ -120,16 +131,4 @@ async function fillBase(root: string): Promise<void> {
 
 async function pathsOf(programs: readonly string[]): Promise<string[]> {
   return (await runOk('which', programs)).stdout.trim().split('\n')
-}
-
-function hashOfInputs(): string {
-  const rules = readFileSync(join(projectRoot, '.dockerignore'), 'utf8')
-  const included = [...(rules.match(/(?<=^!).*/gm) ?? []), 'deploy/image']
-  const patterns = included.flatMap((path) => [path, `${path}/**`])
-  const hash = createHash('sha256').update(readFileSync(import.meta.filename))
-  for (const path of globSync(patterns, { cwd: projectRoot }).sort()) {
-    const file = join(projectRoot, path)
-    if (statSync(file).isFile()) hash.update(path).update(readFileSync(file))
-  }
-  return hash.digest('hex')
 }

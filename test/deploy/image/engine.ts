@@ -5,12 +5,12 @@
 import { chmodSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { installFromCondaForge, installFromDebian, installOrReport } from '../../harness/install.ts'
+import { installFromCondaForge, installFromDebian, required } from '../../harness/install.ts'
 import { HostNetwork } from '../../harness/network.ts'
 import { Child, run, runOk, temporaryFolder } from '../../harness/processes.ts'
 import type { ChildOptions, Finished } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
-import type { Suite } from '../../harness/suite.ts'
+import { requireNamespaces } from '../namespaces.ts'
 import { buildImage } from './build.ts'
 import type { Image } from './build.ts'
 
@@ -41,33 +41,18 @@ export interface Engine {
 
 const DEBIAN_PACKAGES = {
   buildah: 'buildah',
-  bwrap: 'bubblewrap',
   kcat: 'kcat',
   nc: 'netcat-openbsd',
 }
+const PATIENCE_MS = 180_000
 
-let prepared: Promise<Engine | undefined> | undefined
-
-/** Installs the tools and builds the image, once. Undefined if that was skipped or has failed. */
-export function prepareEngine(suite: Suite): Promise<Engine | undefined> {
-  return (prepared ??= prepare(suite))
-}
-
-async function prepare(suite: Suite): Promise<Engine | undefined> {
-  const obstacle = await HostNetwork.obstacle()
-  if (obstacle !== null) {
-    suite.skip('image', obstacle)
-    return undefined
-  }
+/** Installs the tools, and builds the image. */
+export async function prepareEngine(): Promise<Engine> {
+  await requireNamespaces()
   for (const [program, name] of Object.entries(DEBIAN_PACKAGES)) {
-    if (!(await installOrReport(suite, name, () => installFromDebian(program, [name]))))
-      return undefined
+    await required(installFromDebian(program, [name]))
   }
-  const [compose] =
-    (await installOrReport(suite, 'docker-compose', () =>
-      installFromCondaForge('docker-compose', ['docker-compose']),
-    )) ?? []
-  if (compose === undefined) return undefined
+  const [compose = ''] = await required(installFromCondaForge('docker-compose', ['docker-compose']))
   const read = async (file: string, variables: readonly string[] = []): Promise<Services> => {
     const envFile = join(temporaryFolder('compose'), '.env')
     writeFileSync(envFile, variables.join('\n'))
@@ -75,11 +60,7 @@ async function prepare(suite: Suite): Promise<Engine | undefined> {
     const { stdout } = await runOk(compose, [...files, 'config', '--format', 'json'])
     return (JSON.parse(stdout.replaceAll('$$', '$')) as { services: Services }).services
   }
-  const built: Image[] = []
-  const startedMs = performance.now()
-  await suite.attempt('image: build', async () => void built.push(await buildImage()))
-  suite.note(`the image took ${((performance.now() - startedMs) / 1000).toFixed(1)} s`)
-  return built[0] && { image: built[0], read }
+  return { image: await buildImage(), read }
 }
 
 /** The containers of one compose file. */
@@ -121,10 +102,8 @@ export class Project {
     this.#services = { ...this.#services, ...services }
   }
 
-  async start(name: string): Promise<Child> {
-    const child = new Child('ip', await this.#container(name, this.#commandOf(name)))
-    this.#running.set(name, child)
-    return child
+  async start(name: string): Promise<void> {
+    this.#running.set(name, new Child('ip', await this.#container(name, this.#commandOf(name))))
   }
 
   /** Runs a service that ends by itself, as `docker compose run` does. */
@@ -144,22 +123,24 @@ export class Project {
     return this.exec(name, kind === 'CMD-SHELL' ? ['/bin/sh', '-c', ...command] : command)
   }
 
+  async whenReady(name: string): Promise<void> {
+    await this.#started(name).waitForOutput(/Highwater is ready/, PATIENCE_MS)
+  }
+
   async whenHealthy(name: string): Promise<void> {
-    const child = this.#running.get(name)
-    const isHealthy = async (): Promise<boolean> => {
-      if (child?.running !== true) return false
+    // Each health check starts a process or two, so they wait for the node.
+    await this.whenReady(name)
+    const check = async (): Promise<true> => {
       const { code, stdout, stderr } = await this.checkHealth(name)
       if (code === 0) return true
-      throw new Error(`${stdout}${stderr}\n${name}: ${child.lastWords()}`)
+      throw new Error(`${stdout}${stderr}\n${name}: ${this.#started(name).lastWords()}`)
     }
-    if (!(await eventually(`${name} to be healthy`, isHealthy, 90_000)))
-      throw new Error(`${name}: ${child?.lastWords()}`)
+    await eventually(`${name} to be healthy`, check, PATIENCE_MS)
   }
 
   /** Sends SIGTERM to the container's process 1 alone, and returns its exit code. */
   async stop(name: string): Promise<number | null> {
-    const child = this.#running.get(name)
-    if (child === undefined) throw new Error(`Cannot stop ${name}: it was not started`)
+    const child = this.#started(name)
     const { stdout } = await runOk('ps', ['-o', 'pid=', '--ppid', String(child.pid)])
     process.kill(Number.parseInt(stdout), 'SIGTERM')
     return (await child.ended).code
@@ -178,6 +159,12 @@ export class Project {
   /** Where a named volume lies on this machine. */
   volume(source: string): string {
     return join(this.#folder, `volume-${source.replaceAll('/', '-')}`)
+  }
+
+  #started(name: string): Child {
+    const child = this.#running.get(name)
+    if (child === undefined) throw new Error(`The service ${name} was not started`)
+    return child
   }
 
   #service(name: string): Service {

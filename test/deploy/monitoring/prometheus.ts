@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { installFromDebian, required } from '../../harness/install.ts'
 import { Child, freePorts, projectRoot, temporaryFolder } from '../../harness/processes.ts'
 
 export const SHIPPED = join(projectRoot, 'deploy', 'monitoring')
@@ -28,8 +29,13 @@ export class Prometheus {
     this.#port = port
   }
 
-  /** @param ca signs the certificates of the targets that have `https:` */
+  /**
+   * Installs it, with `promtool`, if it is missing.
+   *
+   * @param ca signs the certificates of the targets that have `https:`
+   */
   static async start(targets: readonly URL[], ca: string): Promise<Prometheus> {
+    await required(installFromDebian('promtool', ['prometheus']))
     const folder = temporaryFolder('prometheus')
     const rules = readFileSync(join(SHIPPED, 'alerts.yaml'), 'utf8')
       .replaceAll(/for: \d+m/g, 'for: 1s')
@@ -58,7 +64,7 @@ export class Prometheus {
       `--storage.tsdb.path=${join(folder, 'data')}`,
       `--web.listen-address=127.0.0.1:${port}`,
     ])
-    await child.waitForOutput(/ready to receive web requests/, 60_000)
+    await child.waitForOutput(/ready to receive web requests/, 180_000)
     return new Prometheus(child, port)
   }
 

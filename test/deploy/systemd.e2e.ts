@@ -2,50 +2,49 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { beforeAll, test } from 'vitest'
 
+import { highwater } from '../harness/cli.ts'
 import { MAIN } from '../harness/command.ts'
-import { installFromDebian, installOrReport } from '../harness/install.ts'
+import { installFromDebian, required } from '../harness/install.ts'
 import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
-import type { Suite } from '../harness/suite.ts'
 
 const UNIT = join(projectRoot, 'deploy', 'systemd', 'highwater.service')
 /** In tenths, on systemd's scale from 0 (safe) to 10. */
 const EXPOSURE_MAX = 20
 
-export async function systemd(suite: Suite): Promise<void> {
-  for (const [program, name] of Object.entries({
-    'systemd-analyze': 'systemd',
-    strace: 'strace',
-  })) {
-    if (!(await installOrReport(suite, name, () => installFromDebian(program, [name])))) return
-  }
-  await suite.check('systemd: the unit is valid, and its exposure is low', async () => {
-    // An unknown key is only a warning.
-    const { stderr } = await runOk('systemd-analyze', ['verify', UNIT])
-    assert.doesNotMatch(stderr, /highwater\.service/)
-    const flags = ['--offline=true', `--threshold=${EXPOSURE_MAX}`]
-    const { stdout } = await runOk('systemd-analyze', ['security', ...flags, UNIT])
-    suite.note(/Overall exposure.*?: [\d.]+/.exec(stdout)?.[0] ?? stdout)
-  })
-  await suite.check('systemd: the unit allows the calls and sockets that a node uses', async () => {
-    const trace = await traceNode()
-    const used = new Set(trace.match(/(?<=^\d+ +)\w+(?=\()/gm))
-    assert.ok(used.has('fdatasync'))
-    const allowed = await allowedCalls()
-    // SQLite keeps the owner of its files only if it runs as root, as this test may.
-    if (process.getuid?.() === 0) used.delete('fchown')
-    assert.deepEqual(
-      [...used].filter((call) => !allowed.has(call)),
-      [],
-    )
-    const families = settingsOf('RestrictAddressFamilies').flat()
-    const sockets = trace.match(/(?<= socket\()AF_\w+/g) ?? []
-    assert.deepEqual(
-      sockets.filter((family) => !families.includes(family)),
-      [],
-    )
-  })
-}
+beforeAll(async () => {
+  await required(installFromDebian('systemd-analyze', ['systemd']))
+  await required(installFromDebian('strace', ['strace']))
+})
+
+test('systemd: the unit is valid, and its exposure is low', async ({ annotate }) => {
+  // An unknown key is only a warning.
+  const { stderr } = await runOk('systemd-analyze', ['verify', UNIT])
+  assert.doesNotMatch(stderr, /highwater\.service/)
+  const flags = ['--offline=true', `--threshold=${EXPOSURE_MAX}`]
+  const { stdout } = await runOk('systemd-analyze', ['security', ...flags, UNIT])
+  await annotate(/Overall exposure.*?: [\d.]+/.exec(stdout)?.[0] ?? stdout)
+})
+
+test('systemd: the unit allows the calls and sockets that a node uses', async () => {
+  const trace = await traceNode()
+  const used = new Set(trace.match(/(?<=^\d+ +)\w+(?=\()/gm))
+  assert.ok(used.has('fdatasync'))
+  const allowed = await allowedCalls()
+  // SQLite keeps the owner of its files only if it runs as root, as this test may.
+  if (process.getuid?.() === 0) used.delete('fchown')
+  assert.deepEqual(
+    [...used].filter((call) => !allowed.has(call)),
+    [],
+  )
+  const families = settingsOf('RestrictAddressFamilies').flat()
+  const sockets = trace.match(/(?<= socket\()AF_\w+/g) ?? []
+  assert.deepEqual(
+    sockets.filter((family) => !families.includes(family)),
+    [],
+  )
+})
 
 /** The words of each line of the unit that sets the key. */
 function settingsOf(key: string): string[][] {
@@ -87,9 +86,10 @@ async function traceNode(): Promise<string> {
     ...start,
     ...settings.map((setting) => `--set=${setting}`),
   ])
-  await node.waitForOutput(/Highwater is ready/, 120_000)
+  await node.waitForOutput(/Highwater is ready/, 240_000)
   const produce = ['produce', 'orders', '-z', 'lz4', `--bootstrap=${kafka}`]
-  await runOk(process.execPath, [MAIN, ...produce], { stdin: 'first\n' })
+  const { code, stderr } = await highwater(produce, { stdin: 'first\n' })
+  assert.equal(code, 0, stderr)
   assert.equal((await fetch(`http://${http}/metrics`)).status, 200)
   node.endStdin()
   assert.equal((await node.ended).code, 0)

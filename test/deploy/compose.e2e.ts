@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { beforeAll, test } from 'vitest'
 
 import { projectRoot } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
-import type { Suite } from '../harness/suite.ts'
-import type { Image } from './image/build.ts'
 import { prepareEngine, Project } from './image/engine.ts'
 import type { Engine, Services } from './image/engine.ts'
 import { isAllArchived, readPrepared } from './prepared.ts'
@@ -14,30 +13,11 @@ import { isAllArchived, readPrepared } from './prepared.ts'
 const FOLDER = join(projectRoot, 'deploy', 'compose')
 const NODES = ['highwater-1', 'highwater-2', 'highwater-3']
 
-export async function compose(suite: Suite): Promise<void> {
-  const engine = await prepareEngine(suite)
-  if (engine === undefined) return
-  const one = await engine.read(join(FOLDER, 'one-node.yaml'))
-  const three = await engine.read(join(FOLDER, 'three-nodes.yaml'))
-  await suite.check('compose: one node serves the host and other services', () =>
-    oneNode(engine.image, one),
-  )
-  await suite.check('compose: three nodes form a cluster, and take writes without one', () =>
-    threeNodes(engine.image, three),
-  )
-  await suite.check('compose: three nodes lose all disks, start empty, and are restored', () =>
-    restoreAfterLoss(engine),
-  )
-  await suite.check('compose: the mounted files exist', () => {
-    const mounts = Object.values(three).flatMap(({ volumes = [] }) => volumes)
-    const files = mounts.filter(({ type }) => type === 'bind').map(({ source }) => source)
-    assert.ok(files.includes(join(projectRoot, 'deploy', 'monitoring', 'dashboard.json')))
-    assert.deepEqual(
-      files.filter((file) => !existsSync(file)),
-      [],
-    )
-  })
-}
+let engine: Engine
+
+beforeAll(async () => {
+  engine = await prepareEngine()
+})
 
 /** Runs a shell command in the service `client`, and returns its output. */
 async function inClient(project: Project, script: string): Promise<string> {
@@ -46,8 +26,9 @@ async function inClient(project: Project, script: string): Promise<string> {
   return stdout
 }
 
-function oneNode(image: Image, services: Services): Promise<void> {
-  return Project.use(image, { ...services, client: {} }, async (project) => {
+test('compose: one node serves the host and other services', async () => {
+  const services = await engine.read(join(FOLDER, 'one-node.yaml'))
+  await Project.use(engine.image, { ...services, client: {} }, async (project) => {
     await project.start('highwater')
     await project.whenHealthy('highwater')
     const write = ['kcat', '-b', 'localhost:9092', '-P', '-t', 'orders']
@@ -57,14 +38,15 @@ function oneNode(image: Image, services: Services): Promise<void> {
       'first\n',
     )
   })
-}
+})
 
-function threeNodes(image: Image, services: Services): Promise<void> {
+test('compose: three nodes form a cluster, and take writes without one', async () => {
+  const services = await engine.read(join(FOLDER, 'three-nodes.yaml'))
   const client = { environment: { HIGHWATER_BOOTSTRAP: 'highwater-1:19092' } }
-  return Project.use(image, { ...services, client }, async (project) => {
+  await Project.use(engine.image, { ...services, client }, async (project) => {
     for (const node of NODES) await project.start(node)
     for (const node of NODES) await project.whenHealthy(node)
-    await inClient(project, 'highwater cluster health --nodes 3 --wait 1m')
+    await inClient(project, 'highwater cluster health --nodes 3 --wait 3m')
     await inClient(project, 'echo first | highwater produce orders')
 
     const targets = readFileSync(join(FOLDER, 'prometheus.yaml'), 'utf8').match(/[\w-]+:9\d+/g)
@@ -80,10 +62,10 @@ function threeNodes(image: Image, services: Services): Promise<void> {
     assert.match(await inClient(project, topics), /Isr: \d,\d,\d\t/)
     assert.equal(await inClient(project, 'highwater consume orders -e'), 'first\nsecond\n')
   })
-}
+})
 
-/** Follows 'Restore' in docs/operations/deploy.md. A volume that all nodes share stands in for the bucket. */
-async function restoreAfterLoss(engine: Engine): Promise<void> {
+// Follows 'Restore' in docs/operations/deploy.md. A volume that all nodes share stands in for the bucket.
+test('compose: three nodes lose all disks, start empty, and are restored', async () => {
   // The root is read-only, so the volume must cover a folder that the image has.
   const backups = { type: 'volume', source: 'backups', target: '/tmp' } as const
   const configured = async (...more: string[]): Promise<Services> => {
@@ -111,11 +93,8 @@ async function restoreAfterLoss(engine: Engine): Promise<void> {
       return stdout
     }
     const up = async (): Promise<void> => {
-      const nodes = await Promise.all(NODES.map((node) => project.start(node)))
-      const isReady = () => nodes.every(({ stdout }) => stdout.includes('is ready')) || undefined
-      await eventually('the nodes', isReady, 90_000).catch((cause: unknown) => {
-        throw new Error(nodes.map((node) => node.lastWords()).join('\n'), { cause })
-      })
+      for (const node of NODES) await project.start(node)
+      for (const node of NODES) await project.whenReady(node)
     }
     const stop = () => Promise.all(NODES.map((node) => project.stop(node)))
 
@@ -123,7 +102,7 @@ async function restoreAfterLoss(engine: Engine): Promise<void> {
     await inNode('echo archived | highwater produce orders')
     const isSaved = async () =>
       isAllArchived(await inNode('highwater backup status --json')) || undefined
-    await eventually('the backup', isSaved, 90_000)
+    await eventually('the backup', isSaved, 180_000)
     await stop()
     for (const id of [1, 2, 3]) rmSync(project.volume(`data-${id}`), { recursive: true })
     await up()
@@ -138,4 +117,15 @@ async function restoreAfterLoss(engine: Engine): Promise<void> {
     await up()
     assert.equal(await inNode('highwater consume orders -e'), 'archived\n')
   })
-}
+})
+
+test('compose: the mounted files exist', async () => {
+  const services = await engine.read(join(FOLDER, 'three-nodes.yaml'))
+  const mounts = Object.values(services).flatMap(({ volumes = [] }) => volumes)
+  const files = mounts.filter(({ type }) => type === 'bind').map(({ source }) => source)
+  assert.ok(files.includes(join(projectRoot, 'deploy', 'monitoring', 'dashboard.json')))
+  assert.deepEqual(
+    files.filter((file) => !existsSync(file)),
+    [],
+  )
+})

@@ -1,9 +1,9 @@
 /** What the chart makes of values: refusals, and the parts that no pod shows. */
 import assert from 'node:assert/strict'
+import { beforeAll, test } from 'vitest'
 
-import type { ControlPlane } from './control-plane.ts'
+import { ControlPlane, installKubernetes } from './control-plane.ts'
 import { BASE_VALUES } from './release.ts'
-import type { Release } from './release.ts'
 
 const OUTSIDE = { name: 'OUTSIDE', port: 9095, protocol: 'PLAINTEXT', advertised: 'k{id}:9095' }
 const WRONG: readonly (readonly [object, RegExp])[] = [
@@ -19,15 +19,22 @@ const WRONG: readonly (readonly [object, RegExp])[] = [
   [{ restore: { archive: 'a', point: 'p' } }, /Cannot restore without .*restoredClusterId/],
 ]
 
-export async function refusesWrongValues(plane: ControlPlane): Promise<void> {
+/** Helm renders a chart without a server, so none is started. */
+let plane: ControlPlane
+
+beforeAll(async () => {
+  plane = new ControlPlane(await installKubernetes())
+})
+
+test('chart: refuses wrong values, and says why', async () => {
   for (const [values, message] of WRONG) {
     const { code, stderr } = await plane.helm('template', 'kafka', { ...BASE_VALUES, ...values })
     assert.match(stderr, message)
     assert.equal(code, 1)
   }
-}
+})
 
-export async function rendersMonitoring(plane: ControlPlane): Promise<void> {
+test('chart: renders a PodMonitor and scrape annotations', async () => {
   const render = async (values: object): Promise<string> =>
     (await plane.helm('template', 'kafka', { ...BASE_VALUES, ...values })).stdout
   const podMonitor = { enabled: true, labels: { team: 'a' }, endpoint: { interval: '15s' } }
@@ -38,9 +45,9 @@ export async function rendersMonitoring(plane: ControlPlane): Promise<void> {
   )
   assert.match(monitored, /prometheus\.io\/port: "9644"/)
   assert.doesNotMatch(await render({}), /PodMonitor|prometheus\.io/)
-}
+})
 
-export async function rendersRestore(plane: ControlPlane): Promise<void> {
+test('chart: renders a Job for each volume, and no node, during a restore', async () => {
   const { stdout } = await plane.helm('template', 'kafka', {
     ...BASE_VALUES,
     backup: { url: 's3://bucket/kafka', secret: 'store' },
@@ -60,15 +67,4 @@ export async function rendersRestore(plane: ControlPlane): Promise<void> {
     assert.match(job, /HIGHWATER_BACKUP_S3_SECRET_ACCESS_KEY\s+valueFrom:\s+.*"name":"store"/)
     assert.ok(job.includes(`claimName: data-kafka-${id} `))
   }
-}
-
-export async function refusesFixedValues({ kubernetes, name, values }: Release): Promise<void> {
-  const changes = [
-    [{ voters: 1 }, /Cannot change voters from 3 to 1/],
-    [{ clusterId: 'other' }, /Cannot change clusterId from \w{22} to other/],
-  ] as const
-  for (const [change, message] of changes) {
-    const { stderr } = await kubernetes.plane.helm('upgrade', name, { ...values, ...change })
-    assert.match(stderr, message)
-  }
-}
+})

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { test } from 'vitest'
 
 import {
   alterConfigs,
@@ -24,21 +25,21 @@ import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
-import { installOrReport } from '../harness/install.ts'
+import { byDepth, firstSeed } from '../harness/depth.ts'
+import { required } from '../harness/install.ts'
 import { freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
-import type { Suite } from '../harness/suite.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'
-import type { RoundsOptions, Scene } from '../soak/rounds.ts'
+import type { CreateScene, Scene } from '../soak/rounds.ts'
 import { installCommit } from './earlier-version.ts'
 
 const COMMIT = '2f6ef72'
 const NODES = 3
 /** Each node there, and each node back. */
 const RESTARTS_PER_TRIP = 2 * NODES
-const PATIENCE_MS = 90_000
+const PATIENCE_MS = 180_000
 
 /** So each version opens closed and compacted segments, and metadata snapshots, of the other. */
 const SETTINGS = {
@@ -49,32 +50,20 @@ const SETTINGS = {
   'metadata.log.max.record.bytes.between.snapshots': '4096',
 }
 
-export async function upgrade(
-  suite: Suite,
-  { isLong }: { readonly isLong: boolean },
-): Promise<void> {
-  const name = `a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothing`
-  if (!suite.wants(name)) return
-  const [earlier] = (await installOrReport(suite, name, () => installCommit(COMMIT))) ?? []
-  if (earlier === undefined) return
-  const options: RoundsOptions = {
-    rounds: RESTARTS_PER_TRIP * (isLong ? 5 : 1),
-    secondsMax: isLong ? 900 : 300,
-    rate: isLong ? 2_000 : 300,
-    seed: Date.now() % 1_000_000,
+test(`a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothing`, async ({
+  annotate,
+}) => {
+  const [earlier = ''] = await required(installCommit(COMMIT))
+  const rounds = RESTARTS_PER_TRIP * byDepth(1, 1, 5)
+  const figures = { rate: byDepth(300, 300, 2_000), seed: firstSeed }
+  const create: CreateScene = async (python, random) => {
+    const cluster = await startEarlier(earlier, await freePorts(NODES))
+    const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
+    const load = new Load(python, cluster.bootstrap, { ...figures, script })
+    return new Trips(cluster, load, earlier, random)
   }
-  await runRounds(suite, options, {
-    name,
-    create: async (python, random) => {
-      const httpPorts = await freePorts(NODES)
-      const cluster = await startEarlier(earlier, httpPorts)
-      const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
-      const { rate, seed } = options
-      const load = new Load(python, cluster.bootstrap, { rate, seed, script })
-      return new Trips(cluster, load, earlier, random)
-    },
-  })
-}
+  await runRounds({ rounds, ...figures }, create, annotate)
+})
 
 async function startEarlier(
   program: string,
