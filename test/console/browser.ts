@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import axe from 'axe-core'
 import { chromium } from 'playwright-core'
 import type { Browser, Locator, Page } from 'playwright-core'
-import { hasProgram, run, runOk } from '../harness/processes.ts'
+import { eventually } from '../harness/eventually.ts'
+import { installFromDebian, required } from '../harness/install.ts'
+import { run } from '../harness/processes.ts'
 
 const PROGRAMS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
 const TAB_STOPS_MAX = 120
 /** How long a check waits for one condition. Only a failing check uses it up. */
-export const PATIENCE_MS = 60_000
+export const PATIENCE_MS = 120_000
 
 const WHEN_LOADED = `new Promise((resolve, reject) => {
   const observer = new MutationObserver(() => setTimeout(look))
@@ -31,21 +33,18 @@ async function findChromium(): Promise<string | null> {
   return null
 }
 
-/** Installs Debian's Chromium and `fincore` if they are missing. Needs root. */
-export async function installBrowser(): Promise<void> {
-  if ((await findChromium()) !== null && (await hasProgram('fincore'))) return
-  const options = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
-  const packages = ['chromium-headless-shell', 'util-linux-extra']
-  await runOk('apt-get', ['update', '-q'], options)
-  await runOk('apt-get', ['install', '-y', '-q', '--no-install-recommends', ...packages], options)
+/** Installs Debian's Chromium if there is none on the path, which needs root. */
+export async function launchBrowser(): Promise<Browser> {
+  const name = 'chromium-headless-shell'
+  if ((await findChromium()) === null) await required(installFromDebian(name, [name]))
+  const executablePath = (await findChromium()) ?? assert.fail(`${name} is not on the path`)
+  const args = ['--disable-gpu', '--disable-quic']
+  return chromium.launch({ executablePath, args, timeout: PATIENCE_MS })
 }
 
-/** Null if there is no Chromium on the path. */
-export async function launchBrowser(): Promise<Browser | null> {
-  const executablePath = await findChromium()
-  return executablePath === null
-    ? null
-    : chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+/** Repeats assertions on a live page until they hold. */
+export async function soon(assertions: () => Promise<void>): Promise<void> {
+  await eventually('the page', () => assertions().then(() => true), PATIENCE_MS)
 }
 
 export class Tab {

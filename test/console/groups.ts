@@ -1,5 +1,4 @@
-/** The pages of a consumer group in the middle of a rebalance, and of a queue at work. */
-import assert from 'node:assert/strict'
+/** Groups whose pages have something to tell: one that stands still, a stalled rebalance, a queue at work. */
 import { alterConfigs, askCoordinator } from '../../src/client/admin/index.ts'
 import { consumeAsQueue } from '../../src/client/consumer/index.ts'
 import type { Verdict } from '../../src/client/consumer/index.ts'
@@ -10,9 +9,9 @@ import {
   ConsumerGroupHeartbeatResponse,
 } from '../../src/protocol/index.ts'
 import { eventually } from '../harness/eventually.ts'
+import { joinIdly } from '../harness/groups.ts'
 import { PATIENCE_MS } from './browser.ts'
-import { soon } from './checks.ts'
-import type { Checks } from './checks.ts'
+import { orders } from './site.ts'
 import type { Site } from './site.ts'
 
 function clientOf({ cluster }: Site, clientId: string): ClusterClient {
@@ -28,6 +27,17 @@ async function configure(site: Site, name: string, config: Record<string, string
   )
 }
 
+/**
+ * The group `packing` has a member that reads nothing. It stands at a record of `parcels-0`, and has
+ * read the other two partitions. Returns the function with which the member leaves.
+ */
+export async function standStill(site: Site, client: ClusterClient): Promise<() => Promise<void>> {
+  await site.create('parcels', 3)
+  await site.send('parcels', orders(0, 4))
+  await site.commit('packing', 'parcels', 1)
+  return joinIdly(client, 'packing', 'parcels')
+}
+
 /** In the group `shipping`, ann has all of `orders`. Bob joins, and she never gives anything up. */
 export async function stallRebalance(site: Site): Promise<void> {
   await configure(site, 'shipping', { 'consumer.assignment.interval.ms': '0' })
@@ -35,7 +45,7 @@ export async function stallRebalance(site: Site): Promise<void> {
   const join = {
     groupId: 'shipping',
     memberEpoch: 0,
-    rebalanceTimeoutMs: PATIENCE_MS,
+    rebalanceTimeoutMs: 3_600_000,
     subscribedTopicNames: ['orders'],
     topicPartitions: [],
   }
@@ -53,7 +63,7 @@ export async function stallRebalance(site: Site): Promise<void> {
     }).finally(() => void client.close())
   }
   const first = await epochOf('ann')
-  await eventually('a new target', async () => (await epochOf('bob')) > first)
+  await eventually('a new target', async () => (await epochOf('bob')) > first || undefined)
 }
 
 /**
@@ -97,53 +107,4 @@ export async function workOnQueue(site: Site): Promise<() => Promise<void>> {
     held.resolve()
     await running.finally(() => void client.close())
   }
-}
-
-export const groupChecks: Checks = {
-  async 'a consumer group shows who waits for which partition, and from whom'({ site, tab }) {
-    await stallRebalance(site)
-    await tab.go('group?group=shipping')
-    await tab.sees('Kind: consumer. State: Reconciling')
-    const members = (await tab.cells('Members')).map((row) => [row[0], row[2], row[4]].join())
-    assert.deepEqual(members.sort(), ['ann,3,gives up 1', 'bob,0,waits for 1'])
-    assert.match((await tab.cells('Partitions on their way')).join(';'), /^orders-\d,bob,ann$/)
-    await tab.assertAccessible()
-  },
-
-  async 'a queue shows what is in flight, delivered again and dead, and can be moved'({
-    site,
-    tab,
-  }) {
-    const stop = await workOnQueue(site)
-    try {
-      await tab.go('groups?q=workers')
-      await tab.sees('share (queue)')
-      await tab.use('workers', 'link')
-      await tab.sees('Queue workers has a backlog of 3 records')
-      await soon(async () => {
-        const [row] = await tab.cells('Partitions')
-        assert.deepEqual(row?.slice(3, 9), ['10', '3', '3', '0', '3', '2'])
-      })
-      assert.equal((await tab.cells('Members'))[0]?.at(-1), '3')
-      // Earlier checks may have made the internal topics flush.
-      await site.cli('config', 'set', 'topic', '__share_group_state', 'flush.before.ack=false')
-      await tab.sees('config set topic __share_group_state flush.before.ack=true')
-      await tab.assertAccessible()
-    } finally {
-      await stop()
-    }
-    await tab.sees('No consumer of this group is running')
-    await tab.choose('Move to', 'the oldest')
-    await tab.use('Preview')
-    await tab.use('Move the offsets')
-    await tab.sees('Moved the offsets')
-    await tab.press('Escape')
-    await tab.sees('Queue workers has a backlog of 10 records')
-    await tab.use('dlq.jobs', 'link')
-    await tab.page.getByRole('main', { name: 'Messages' }).waitFor()
-    assert.match(
-      await site.cli('explain', 'durability', '--topic', 'jobs'),
-      /one rack +never again[^]*power cut of all nodes +may come again +__share_group_state/,
-    )
-  },
 }

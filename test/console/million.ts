@@ -10,13 +10,13 @@
  * `--records N` changes the number; 0 only serves the registry. `--port` is the registry's, by default
  * 8081 with `--bootstrap`. For the console, start the nodes with `console.schema.registry.url`.
  */
-import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { checkError } from '../../src/client/index.ts'
 import { produce, TestClient } from '../harness/client.ts'
-import { endAllChildren } from '../harness/processes.ts'
+import { MAIN } from '../harness/command.ts'
+import { endAllChildren, runOk } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { startRegistry } from './content.ts'
 import { produceAll, shopOrders } from './shop.ts'
@@ -78,7 +78,7 @@ async function timed(
 }
 
 async function measure(registryUrl: string): Promise<void> {
-  const browser = (await launchBrowser()) ?? assert.fail('Cannot measure: no Chromium on the path')
+  const browser = await launchBrowser()
   const site = await Site.start(3, () => ({ 'console.schema.registry.url': registryUrl }))
   const client = new TestClient(site.cluster.bootstrap)
   const probeAlone = () => probe(client, AbortSignal.timeout(PROBE.aloneMs))
@@ -102,7 +102,10 @@ async function measure(registryUrl: string): Promise<void> {
       const flags = Object.entries(search).flatMap(([name, value]) => [`--${name}`, value])
       await timed(client, `consume ${flags.join(' ')}`, async () => {
         const args = [...flags, '--schema-registry', registryUrl, '--format', '%k ']
-        return site.cli('consume', TOPIC, ...args)
+        // In this process the search would hold up the probe.
+        const command = [MAIN, 'consume', TOPIC, ...args, '--bootstrap', site.cluster.bootstrap]
+        const { stdout, stderr } = await runOk(process.execPath, command)
+        return stdout || stderr
       })
       await timed(client, 'the same in the console', async () => {
         await tab.page.goto('about:blank')

@@ -10,13 +10,11 @@ import { TestClient } from '../harness/client.ts'
 import { endAllChildren, projectRoot } from '../harness/processes.ts'
 import { shootAccess } from './access-pictures.ts'
 import { launchBrowser, Tab } from './browser.ts'
-import { standStill } from './group-remedies.ts'
-import { stallRebalance, workOnQueue } from './groups.ts'
+import { stallRebalance, standStill, workOnQueue } from './groups.ts'
 import { orders, PANELS, Site } from './site.ts'
 
 const [folder, nodes = '3'] = process.argv.slice(2)
-const browser =
-  (await launchBrowser()) ?? assert.fail('Cannot take pictures: no Chromium on the path')
+const browser = await launchBrowser()
 const site = await Site.start(Number(nodes))
 const tab = await Tab.open(browser, site.origin())
 const { page } = tab

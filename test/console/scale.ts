@@ -133,7 +133,7 @@ async function measure(node: Child, name: string, action: () => Promise<unknown>
 }
 
 const { values } = parseArgs({ options: { nodes: { type: 'string', default: '1' } } })
-const browser = (await launchBrowser()) ?? assert.fail('Cannot measure: no Chromium on the path')
+const browser = await launchBrowser()
 try {
   const httpPorts = await freePorts(Number(values.nodes))
   const origin = `http://127.0.0.1:${httpPorts[0]}`

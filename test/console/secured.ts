@@ -1,5 +1,5 @@
 /**
- * One node with an authorizer and SCRAM users, which all checks of rights share.
+ * One node with an authorizer and SCRAM users, for the checks of rights.
  *
  * Its plaintext listener admits `User:ANONYMOUS` as a super user, so `site.kafka`, `site.cli` and
  * the other methods of {@link Site} may do everything. Only the tabs are logged in.
@@ -25,12 +25,6 @@ import { freePorts } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 import { Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
-
-/** Checks by name. `admin` is a super user. Give what you add names of your own. */
-export type SecuredChecks = Record<
-  string,
-  (given: { secured: Secured; site: Site; admin: Tab; guest: Tab }) => Promise<void>
->
 
 /** An operation, a type of resource and its name, as in `READ TOPIC orders`. */
 type Right = `${Operation} ${ResourceType} ${string}`
@@ -103,17 +97,8 @@ export class Secured {
     return this.#tabs.get(name) ?? assert.fail(`there is no user ${name}`)
   }
 
-  /** Runs a check, and leaves no page open that would keep the node busy. */
-  async run(check: SecuredChecks[string]): Promise<void> {
-    const { site } = this
-    const tabs = this.#tabs
-    try {
-      await check({ secured: this, site, admin: this.tabOf('admin'), guest: this.tabOf('guest') })
-    } finally {
-      for (const { page } of tabs.values()) await page.goto('about:blank')
-    }
-    const faults = [...tabs.values()].flatMap((tab) => tab.faults.splice(0))
-    assert.deepEqual(faults, [])
+  get tabs(): Tab[] {
+    return [...this.#tabs.values()]
   }
 }
 
@@ -128,16 +113,4 @@ function aclOf(user: string, right: Right): Acl {
     resourceName,
     patternType: patternTypes.LITERAL,
   }
-}
-
-export const loginChecks: SecuredChecks = {
-  async 'rights: each tab acts as its own user'({ admin, guest }) {
-    await admin.go('topics')
-    await admin.sees('You are User:admin')
-    await admin.sees('secret-payroll')
-    await guest.go('topics')
-    await guest.sees('You are User:guest')
-    await guest.sees('orders')
-    assert.doesNotMatch(await guest.page.innerText('body'), /secret/)
-  },
 }

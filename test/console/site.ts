@@ -1,15 +1,15 @@
 /** A running cluster with HTTP ports. kafkajs writes its records, because it shares no code with the console. */
-import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Admin, Kafka, Message, Producer } from 'kafkajs'
 import { checkError } from '../../src/client/index.ts'
 import { askCoordinator } from '../../src/client/admin/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { commitOffsets, outsider, partitionsOf } from '../../src/client/offsets/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { freePorts, projectRoot, run } from '../harness/processes.ts'
+import { freePorts } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 
 export class Site {
@@ -26,6 +26,7 @@ export class Site {
       clientId: 'shop',
       brokers: cluster.bootstrap.split(','),
       logLevel: kafkajs.logLevel.NOTHING,
+      connectionTimeout: 60_000,
       retry: { retries: 30, initialRetryTime: 100, maxRetryTime: 2_000 },
     })
     this.admin = this.kafka.admin()
@@ -48,6 +49,9 @@ export class Site {
         'share.coordinator.state.topic.num.partitions': '1',
         'offsets.topic.num.partitions': '3',
         'group.initial.rebalance.delay.ms': '0',
+        // The members that checks add send no heartbeats.
+        'group.consumer.session.timeout.ms': '3600000',
+        'group.consumer.max.session.timeout.ms': '3600000',
       },
       settingsOf: (id, planned) => ({
         'http.listener': `127.0.0.1:${ports[id - 1]}`,
@@ -101,13 +105,7 @@ export class Site {
 
   /** Runs the command line, and returns what it printed. */
   async cli(...args: string[]): Promise<string> {
-    const main = join(projectRoot, 'src', 'cli', 'main.ts')
-    const { stdout, stderr } = await run(process.execPath, [
-      main,
-      ...args,
-      '--bootstrap',
-      this.cluster.bootstrap,
-    ])
+    const { stdout, stderr } = await highwater([...args, '--bootstrap', this.cluster.bootstrap])
     return stdout || stderr
   }
 
