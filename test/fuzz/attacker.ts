@@ -6,7 +6,7 @@ import { Round } from './rounds.ts'
 import type { RoundMaker } from './rounds.ts'
 
 /** No answer and no end for so long: the node is stuck, or the answer was lost. */
-const PATIENCE_MS = 20_000
+const PATIENCE_MS = 120_000
 /** How long an attacker stays to wait for what may come late. */
 const WAIT_MS_MAX = 40
 /** One round in so many is sent in small pieces. */

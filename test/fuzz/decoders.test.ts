@@ -1,12 +1,25 @@
-/** A taste of `node test/fuzz/decoders.ts`: the corpus, and a few hundred mutants of it. */
+/** Every decoder reads its corpus, and mutants of it. `decoders.ts` tries more, and keeps what it finds. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { Prng } from '../../src/base/index.ts'
+import { present, Prng } from '../../src/base/index.ts'
+import { byDepth, firstSeed } from '../harness/depth.ts'
+import type { ChildReport } from './decoders/child.ts'
 import { readCorpus } from './decoders/corpus.ts'
-import { Inputs } from './decoders/inputs.ts'
 import { failureOf, watchBuffers } from './decoders/judge.ts'
+import { fuzzDecoders, problemOf } from './decoders/supervise.ts'
 import { targets } from './decoders/targets.ts'
 
-const MUTANTS = 150
+const MUTANTS = byDepth(100, 1_000, 10_000)
+
+/** One process serves all targets, because its start costs more than a target's mutants. */
+const reports = new Map<string, ChildReport>()
+beforeAll(() => {
+  const task = {
+    targets: targets.map(({ name }) => name),
+    seed: firstSeed,
+    inputsPerTarget: MUTANTS,
+  }
+  return fuzzDecoders(task, (report) => reports.set(report.target, report))
+})
 
 let stopWatching: () => void
 beforeAll(() => {
@@ -25,10 +38,7 @@ describe.each(targets.map((target) => [target.name, target] as const))('%s', (na
     }
   })
 
-  test('neither crashes nor takes more than it should of what was changed', async () => {
-    const inputs = new Inputs(target, 11)
-    for (let index = 0; index < MUTANTS; index++) {
-      expect(await failureOf(target, inputs.at(index)), `input ${index}`).toBeNull()
-    }
+  test('neither crashes nor takes more than it should of what was changed', () => {
+    expect(problemOf(present(reports.get(name), 'Each target has a report'))).toBeNull()
   })
 })

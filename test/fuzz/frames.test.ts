@@ -1,20 +1,31 @@
+/**
+ * Mutated frames against a running node. `frames.ts` sends ten million, and judges times as well.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
+import { firstSeed, isLong } from '../harness/depth.ts'
 import { fuzz } from './fuzz.ts'
 
-/** A taste of `node test/fuzz/frames.ts`, which sends ten million. Other tests run beside it: the loop gets more time here than it would there. */
+const FRAMES = isLong ? 50_000 : 5_000
+const FRAMES_PER_REPORT = 500
+/** For all frames between two reports. One request that stalls the loop takes more by itself. */
+const STEPS_MAX = 200_000_000
+
 test('mutated frames: no crash, no lost answer, nothing served that cannot be read, a well-behaved client served', async () => {
   const notes: string[] = []
-  const { problems, counts } = await fuzz({
-    frames: 10_000,
-    secondsMax: 120,
-    seed: 5,
+  const { problems, counts, mostSteps } = await fuzz({
+    frames: FRAMES,
+    framesPerReport: FRAMES_PER_REPORT,
+    seed: firstSeed,
     attackers: 6,
-    requestsPerVersion: 2,
+    requestsPerVersion: isLong ? 12 : 2,
     heavyEvery: 300,
-    stallMsMax: 400,
+    countsSteps: true,
     isMemoryJudged: false,
     note: (text) => notes.push(text),
   })
   expect(problems, notes.join('\n')).toEqual([])
-  expect(counts.sent).toBeGreaterThanOrEqual(10_000)
-}, 300_000)
+  expect(mostSteps, notes.join('\n')).toBeLessThan(STEPS_MAX)
+  expect(counts.sent).toBeGreaterThanOrEqual(FRAMES)
+})

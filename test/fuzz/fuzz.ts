@@ -20,15 +20,13 @@ const MIB = 1024 * 1024
 const HEAP_GROWTH_MAX = 24 * MIB
 const RSS_GROWTH_MAX = 96 * MIB
 const DESCRIPTORS_GROWTH_MAX = 20
-const SETTLE_MS_MAX = 40_000
-const ANOMALIES_MAX = 20
-/** No request of the good client may take longer. */
-const LATENCY_MS_MAX = 5_000
+/** Each takes a second or more. */
+const SETTLE_ROUNDS_MAX = 40
+const PROBLEMS_MAX = 20
 /** The memory that counts as the beginning is what is there after some of everything. */
 const WARM_UP_SHARE = 0.03
 const WARM_UP_FRAMES_MAX = 30_000
 const WARM_UP_HEAVY_EVERY = 50
-const REPORT_EVERY_MS = 30_000
 const CLEAN_EVERY_MS = 2_000
 
 /** Quick clocks where the node would otherwise remember for hours what the frames left behind. */
@@ -46,15 +44,16 @@ const GROUPS = ['fuzz-0', 'fuzz-1', 'fuzz-2', 'fuzz-3', '']
 
 export interface FuzzOptions {
   readonly frames: number
-  readonly secondsMax: number
+  /** After so many frames the attack pauses, and the node reports. */
+  readonly framesPerReport: number
   readonly seed: number
   /** Hostile connections at a time. */
   readonly attackers: number
   readonly requestsPerVersion: number
   /** One frame in so many is as costly as the limits allow. */
   readonly heavyEvery: number
-  /** The node may not stand still longer. */
-  readonly stallMsMax: number
+  /** Counting slows the node down, so the measured times then say little. */
+  readonly countsSteps: boolean
   /** Whether memory and descriptors must be back where they were: a short run is all beginning. */
   readonly isMemoryJudged: boolean
   readonly note: (text: string) => void
@@ -64,11 +63,15 @@ export interface FuzzResult {
   /** Why the node did not stand the test; empty: it did. */
   readonly problems: readonly string[]
   readonly counts: Counts
-  readonly seconds: number
+  /** The most steps that the node took between two reports. */
+  readonly mostSteps: number
+  readonly longestStallMs: number
+  /** Of the good client, for a produce and a fetch together. */
+  readonly longestWaitMs: number
 }
 
 export async function fuzz(options: FuzzOptions): Promise<FuzzResult> {
-  const node = await WatchedNode.start(SETTINGS)
+  const node = await WatchedNode.start(SETTINGS, options.countsSteps)
   const run = new FuzzRun(options, node)
   try {
     return await run.run()
@@ -82,8 +85,8 @@ class FuzzRun {
   readonly #node: WatchedNode
   readonly #problems: string[] = []
   readonly #keep = new Set(['__consumer_offsets', 'good'])
-  #anomalies = 0
   #worst: Stall | null = null
+  #mostSteps = 0
 
   constructor(options: FuzzOptions, node: WatchedNode) {
     this.#options = options
@@ -91,7 +94,7 @@ class FuzzRun {
   }
 
   async run(): Promise<FuzzResult> {
-    const { frames, secondsMax, note } = this.#options
+    const { frames, note } = this.#options
     await this.#node.report() // Starting is not counted.
     const admin = await connectTo(this.#node.port)
     const { maker, mutator } = await this.#prepare(admin)
@@ -100,14 +103,14 @@ class FuzzRun {
 
     mutator.heavyEvery = WARM_UP_HEAVY_EVERY
     const warmUpFrames = Math.min(Math.ceil(frames * WARM_UP_SHARE), WARM_UP_FRAMES_MAX)
-    await this.#attack(admin, maker, warmUpFrames, secondsMax)
+    await this.#attack(admin, maker, warmUpFrames)
     mutator.heavyEvery = this.#options.heavyEvery
     const before = await this.#settled(admin, null)
     note(`before: ${describe(before)}`)
 
     const startMs = performance.now()
     const sentBefore = maker.counts.sent
-    await this.#attack(admin, maker, frames, secondsMax)
+    await this.#attack(admin, maker, frames)
     const seconds = (performance.now() - startMs) / 1000
     const rate = Math.round((maker.counts.sent - sentBefore) / seconds)
     note(`${maker.counts.sent} frames, ${rate} a second; ${JSON.stringify(maker.counts)}`)
@@ -118,9 +121,15 @@ class FuzzRun {
     await running
     good.close()
     admin.close()
-    this.#judge(good, before, after, maker.counts, seconds)
+    this.#judge(good, before, after, maker.counts)
     await this.#stop()
-    return { problems: this.#problems, counts: maker.counts, seconds }
+    return {
+      problems: this.#problems,
+      counts: maker.counts,
+      mostSteps: this.#mostSteps,
+      longestStallMs: this.#worst?.ownMs ?? 0,
+      longestWaitMs: good.latenciesMs.reduce((a, b) => Math.max(a, b), 0),
+    }
   }
 
   async #prepare(admin: NodeConnection): Promise<{ maker: RoundMaker; mutator: Mutator }> {
@@ -162,37 +171,41 @@ class FuzzRun {
   }
 
   /** Attacks until `frames` have been sent in all. */
-  async #attack(
+  async #attack(admin: NodeConnection, maker: RoundMaker, frames: number): Promise<void> {
+    const { framesPerReport, note } = this.#options
+    while (maker.counts.sent < frames && this.#canGoOn()) {
+      const framesEnd = Math.min(frames, maker.counts.sent + framesPerReport)
+      await this.#attackWhile(admin, maker, () => maker.counts.sent < framesEnd && this.#canGoOn())
+      if (!this.#node.child.running) return
+      note(`${maker.counts.sent} frames; ${describe(await this.#report())}`)
+    }
+  }
+
+  #canGoOn(): boolean {
+    return this.#node.child.running && this.#problems.length < PROBLEMS_MAX
+  }
+
+  async #attackWhile(
     admin: NodeConnection,
     maker: RoundMaker,
-    frames: number,
-    secondsMax: number,
+    goesOn: () => boolean,
   ): Promise<void> {
     const { attackers, seed } = this.#options
-    const endMs = performance.now() + secondsMax * 1000
-    const goesOn = (): boolean =>
-      maker.counts.sent < frames &&
-      performance.now() < endMs &&
-      this.#node.child.running &&
-      this.#anomalies < ANOMALIES_MAX
     const all = Array.from({ length: attackers }, (_, index) =>
       attack({
         port: this.#node.port,
-        prng: new Prng(seed + index + 1),
+        prng: new Prng(seed + maker.counts.sent + index + 1),
         maker,
         goesOn,
         onAnomaly: (what, frame) => this.#onAnomaly(what, frame),
       }),
     )
-    const cleaning = this.#clean(admin, goesOn)
-    const reporting = this.#reportNow(maker, goesOn)
-    await Promise.all([...all, cleaning, reporting]).catch((error: unknown) => {
+    await Promise.all([...all, this.#clean(admin, goesOn)]).catch((error: unknown) => {
       this.#problems.push(`the attack ended: ${(error as Error).message}`)
     })
   }
 
   #onAnomaly(what: string, frame: Buffer): void {
-    this.#anomalies += 1
     const hex = frame.subarray(0, 200).toString('hex')
     this.#problems.push(`${what} (${frame.length} bytes): ${hex}`)
   }
@@ -204,63 +217,41 @@ class FuzzRun {
     }
   }
 
-  async #reportNow(maker: RoundMaker, goesOn: () => boolean): Promise<void> {
-    for (let ms = 50; goesOn(); ms += 50) {
-      await sleep(50)
-      if (ms % REPORT_EVERY_MS !== 0) continue
-      const report = await this.#report()
-      this.#options.note(`${maker.counts.sent} frames; ${describe(report)}`)
-    }
-  }
-
   async #report(): Promise<WatchReport> {
     const report = await this.#node.report()
     for (const stall of report.stalls) this.#options.note(`stall: ${describeStall(stall)}`)
     if (report.worst.ownMs > (this.#worst?.ownMs ?? 0)) this.#worst = report.worst
+    this.#mostSteps = Math.max(this.#mostSteps, report.steps)
     return report
   }
 
   /** What the node holds once it has forgotten what it may forget: not more than in `before`, if it can. */
   async #settled(admin: NodeConnection, before: WatchReport | null): Promise<WatchReport> {
-    const endMs = performance.now() + SETTLE_MS_MAX
-    let report = await this.#report()
-    for (;;) {
+    for (let round = 1; ; round++) {
       const topics = await deleteStrangeTopics(admin, this.#keep)
       const groups = await deleteGroups(admin)
       await sleep(1000)
-      report = await this.#report()
+      const report = await this.#report()
       if (!this.#options.isMemoryJudged) return report
       const isClean = topics === 0 && groups === 0
       const isBack = before === null || growthOf(before, report).length === 0
-      if ((isClean && isBack) || performance.now() > endMs) return report
+      if ((isClean && isBack) || round === SETTLE_ROUNDS_MAX) return report
     }
   }
 
-  #judge(
-    good: GoodClient,
-    before: WatchReport,
-    after: WatchReport,
-    counts: Counts,
-    seconds: number,
-  ): void {
-    const { frames, note, stallMsMax, isMemoryJudged } = this.#options
+  #judge(good: GoodClient, before: WatchReport, after: WatchReport, counts: Counts): void {
+    const { frames, note, isMemoryJudged } = this.#options
     const problems = this.#problems
     problems.push(...good.problems, ...this.#node.brokenLines())
     if (isMemoryJudged) problems.push(...growthOf(before, after))
     if (this.#worst !== null) note(`longest stall: ${describeStall(this.#worst)}`)
-    if ((this.#worst?.ownMs ?? 0) > stallMsMax) {
-      problems.push(`the loop stood still for ${this.#worst?.ownMs.toFixed(0)} ms`)
-    }
-    if (counts.sent < frames) {
-      problems.push(`only ${counts.sent} of ${frames} frames in ${seconds.toFixed(0)} s`)
-    }
+    if (counts.sent < frames) problems.push(`only ${counts.sent} of ${frames} frames were sent`)
     const latencies = good.latenciesMs.toSorted((a, b) => a - b)
     const at = (share: number): number => latencies[Math.floor(share * (latencies.length - 1))] ?? 0
     note(
       `good client: ${good.verified} records verified; produce and fetch together p50 ${at(0.5).toFixed(1)} ms, p99 ${at(0.99).toFixed(1)} ms, max ${at(1).toFixed(1)} ms`,
     )
     if (good.verified === 0) problems.push('the good client was not served')
-    if (at(1) > LATENCY_MS_MAX) problems.push(`the good client waited ${at(1).toFixed(0)} ms`)
   }
 
   async #stop(): Promise<void> {
@@ -290,8 +281,8 @@ function growthOf(before: WatchReport, after: WatchReport): string[] {
 
 function describe(report: WatchReport): string {
   const mib = (bytes: number): string => `${(bytes / MIB).toFixed(1)} MiB`
-  const { rssBytes, heapBytes, externalBytes, descriptors, cpuMs } = report
-  return `${mib(rssBytes)} memory, ${mib(heapBytes + externalBytes)} of it live, ${descriptors} descriptors, ${(cpuMs / 1000).toFixed(1)} s of CPU; longest stall ${describeStall(report.worst)}`
+  const { rssBytes, heapBytes, externalBytes, descriptors, cpuMs, steps } = report
+  return `${mib(rssBytes)} memory, ${mib(heapBytes + externalBytes)} of it live, ${descriptors} descriptors, ${(cpuMs / 1000).toFixed(1)} s of CPU, ${steps} steps; longest stall ${describeStall(report.worst)}`
 }
 
 function describeStall({ ownMs, wallMs, cpuMs, atMs }: Stall): string {

@@ -17,7 +17,7 @@ import { NodeConnection } from '../../src/rpc/index.ts'
 import type { Uuid } from '../../src/base/index.ts'
 
 const PAUSE_MS = 20
-const TIMEOUT_MS = 30_000
+const TIMEOUT_MS = 120_000
 const RECORDS_PER_BATCH = 3
 
 /** Connects to the node as a client of this project does. */

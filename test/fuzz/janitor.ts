@@ -12,7 +12,7 @@ import {
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Uuid } from '../../src/base/index.ts'
 
-const TIMEOUT_MS = 20_000
+const TIMEOUT_MS = 120_000
 
 /** Deletes every topic that is not in `keep`; how many there were. */
 export async function deleteStrangeTopics(

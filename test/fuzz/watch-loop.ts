@@ -1,12 +1,15 @@
 /**
  * Preloaded into a node under attack (`node --expose-gc --import watch-loop.ts …`): how long its loop stood still, and what it holds.
- * At SIGUSR2 it appends one line of JSON, a {@link WatchReport}, to the file that WATCH_FILE names, and begins a new period.
+ * At SIGUSR2 it appends one line of JSON, a {@link WatchReport}, to the file that WATCH_FILE names, and begins a new period. With WATCH_STEPS=1 it also counts the node's
+ * steps (`steps.ts`), which slows the node down.
  *
  * On a machine with other work the wall clock alone would blame the node for what the scheduler did. The kernel knows how long a thread was
  * ready to run and did not (`schedstat`): that is taken off, for the thread of the loop and for the helper that it may have waited for (V8 collects
  * garbage on several threads). What remains is the node's own: work on the loop, or a call that stood still in the kernel.
  */
 import { appendFileSync, openSync, readdirSync, readSync } from 'node:fs'
+
+const counter = process.env['WATCH_STEPS'] === '1' ? await import('./steps.ts') : null
 
 const TICK_MS = 5
 /** Gaps shorter than this are not listed one by one. */
@@ -28,6 +31,8 @@ export interface WatchReport {
   /** Since the report before. */
   readonly stalls: readonly Stall[]
   readonly worst: Stall
+  /** Since the report before; 0 if they are not counted. */
+  readonly steps: number
   /** Processor time of all threads, since the start. */
   readonly cpuMs: number
   /** After a collection of all garbage. */
@@ -127,23 +132,27 @@ function startOver(): void {
 
 setInterval(tick, TICK_MS).unref()
 
-const file = process.env['WATCH_FILE']
-if (file !== undefined) {
-  process.on('SIGUSR2', () => {
-    tick()
-    const seen = { stalls, worst }
-    globalThis.gc?.()
-    const { rss, heapUsed, external } = process.memoryUsage()
-    const { user, system } = process.cpuUsage()
-    const report: WatchReport = {
-      ...seen,
-      cpuMs: (user + system) / 1000,
-      rssBytes: rss,
-      heapBytes: heapUsed,
-      externalBytes: external,
-      descriptors: readdirSync('/proc/self/fd').length,
-    }
-    appendFileSync(file, `${JSON.stringify(report)}\n`)
-    startOver()
-  })
+async function appendReport(file: string): Promise<void> {
+  tick()
+  const seen = { stalls, worst, steps: (await counter?.takeSteps()) ?? 0 }
+  globalThis.gc?.()
+  const { rss, heapUsed, external } = process.memoryUsage()
+  const { user, system } = process.cpuUsage()
+  const report: WatchReport = {
+    ...seen,
+    cpuMs: (user + system) / 1000,
+    rssBytes: rss,
+    heapBytes: heapUsed,
+    externalBytes: external,
+    descriptors: readdirSync('/proc/self/fd').length,
+  }
+  appendFileSync(
+    file,
+    `${JSON.stringify(report)}
+`,
+  )
+  startOver()
 }
+
+const file = process.env['WATCH_FILE']
+if (file !== undefined) process.on('SIGUSR2', () => void appendReport(file))

@@ -2,8 +2,9 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { Child, freePorts, projectRoot, temporaryFolder } from '../harness/processes.ts'
+import { Child, freePorts, temporaryFolder } from '../harness/processes.ts'
 import { singleNodeSettings, type Settings } from '../harness/broker.ts'
+import { MAIN } from '../harness/command.ts'
 import { eventually } from '../harness/eventually.ts'
 import type { WatchReport } from './watch-loop.ts'
 
@@ -25,7 +26,7 @@ export class WatchedNode {
   }
 
   /** Starts a node with `settings` over those that every test node gets. */
-  static async start(settings: Settings): Promise<WatchedNode> {
+  static async start(settings: Settings, countsSteps: boolean): Promise<WatchedNode> {
     const [port = 0] = await freePorts(1)
     const folder = temporaryFolder('fuzz')
     const all: Settings = {
@@ -37,12 +38,12 @@ export class WatchedNode {
     }
     const watchFile = join(folder, 'watch.jsonl')
     const flags = ['--expose-gc', '--import', join(import.meta.dirname, 'watch-loop.ts')]
-    const main = join(projectRoot, 'src', 'cli', 'main.ts')
     const args = Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])
-    const child = new Child(process.execPath, [...flags, main, 'start', ...args], {
-      env: { NODE_OPTIONS: undefined, WATCH_FILE: watchFile },
+    const counting = countsSteps ? { WATCH_STEPS: '1', NODE_DISABLE_COMPILE_CACHE: '1' } : {}
+    const child = new Child(process.execPath, [...flags, MAIN, 'start', ...args], {
+      env: { NODE_OPTIONS: undefined, WATCH_FILE: watchFile, ...counting },
     })
-    await child.waitForOutput(/Highwater is ready/, 30_000)
+    await child.waitForOutput(/Highwater is ready/, 120_000)
     return new WatchedNode(port, child, watchFile)
   }
 

@@ -26,7 +26,8 @@ const MOUNT_OPTIONS = [
   'noatime,nodelalloc,data=writeback,commit=1',
 ]
 const SURVIVALS = [0, 0.1, 0.5, 0.9]
-const UNMOUNT_TRIES = 100
+/** A mount namespace that another test has made holds a copy of our mounts until it ends. */
+const UNMOUNT_TRIES = 3_000
 const READY_MS_MAX = 60_000
 
 export class PoweredDisks {

@@ -1,18 +1,20 @@
 /**
  * Where a node can be reached, on a machine of its own: a network namespace with a hosts file, a name and an address 10.77.7.7 beside loopback. Clients run on the same
  * machine, and use that address as those of other machines would.
+ *
+ * @module-tag ci
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
-import { projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { MAIN } from '../harness/command.ts'
+import { run, temporaryFolder } from '../harness/processes.ts'
 
 const ADDRESS = '10.77.7.7'
 const HOSTS = `127.0.0.1 localhost
 ::1 localhost ip6-localhost
 ${ADDRESS} kafka-1.example.org kafka-1
 `
-const main = join(projectRoot, 'src', 'cli', 'main.ts')
 
 /** $1: the hosts file, $2: its folder, $3: what to ask, then the options of the node. Prints the answer. */
 const ON_THE_MACHINE = `
@@ -20,7 +22,7 @@ mount --bind "$1" /etc/hosts && hostname kafka-1 && ip link set lo up && ip addr
 data=$2 question=$3; shift 3
 "$NODE" "$MAIN" start --log-format json --data "$data/data" --set http.listener= "$@" >"$data/out" 2>"$data/err" &
 node=$!
-for _ in $(seq 300); do grep -q 'is ready' "$data/out" && break; kill -0 $node || break; sleep 0.1; done
+for _ in $(seq 1200); do grep -q 'is ready' "$data/out" && break; kill -0 $node || break; sleep 0.1; done
 eval "$question"
 kill $node; wait $node
 cat "$data/err" >&2; exit 0
@@ -35,8 +37,7 @@ function onMachine(
   writeFileSync(hosts, HOSTS)
   const args = ['-rnmu', 'bash', '-c', ON_THE_MACHINE, 'bash', hosts, folder, question]
   return run('unshare', [...args, ...options], {
-    env: { NODE: process.execPath, MAIN: main, NODE_OPTIONS: undefined, ...env },
-    timeoutMs: 50_000,
+    env: { NODE: process.execPath, MAIN, NODE_OPTIONS: undefined, ...env },
   })
 }
 

@@ -3,24 +3,25 @@
  * them, configurations that cannot be meant, places that are no log directories, a second process, a disk that fills up.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { errorCodes } from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { simulate } from '../../src/testing/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { connectTo, consume, endOf, produce } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { Child, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 
 const MIB = 1024 * 1024
+/** A node waits half a minute for the rest of a frame. */
+const SLOW_LIFE_MS_MIN = 29_000
 /** Programs of the system, where it has them. */
 const [MOUNT, UNMOUNT] = ['mount', 'umount']
 
@@ -39,9 +40,12 @@ class Raw {
   readonly socket: Socket
   bytes = Buffer.alloc(0)
   isClosed = false
+  /** How long it was open; Infinity while it is. */
+  lifeMs = Infinity
   readonly closed: Promise<void>
 
   constructor(node: HighwaterNode, localAddress = '127.0.0.1') {
+    const startMs = performance.now()
     this.socket = connect({ port: portOf(node), host: '127.0.0.1', localAddress })
     this.socket.on('error', () => {}) // The node may reset what it will not read.
     this.socket.on('data', (chunk: Buffer) => {
@@ -50,15 +54,10 @@ class Raw {
     this.closed = new Promise((resolve) => {
       this.socket.on('close', () => {
         this.isClosed = true
+        this.lifeMs = performance.now() - startMs
         resolve()
       })
     })
-  }
-
-  /** True when the connection is closed within the time. */
-  async closesWithin(timeoutMs: number): Promise<boolean> {
-    await Promise.race([this.closed, sleep(timeoutMs)])
-    return this.isClosed
   }
 }
 
@@ -71,6 +70,7 @@ function int32(value: number): Buffer {
 let node: HighwaterNode
 let client: NodeConnection
 const slow: Raw[] = []
+const shortestLifeMs = (): number => Math.min(...slow.map(({ lifeMs }) => lifeMs))
 
 beforeAll(async () => {
   node = await startNode()
@@ -102,9 +102,13 @@ describe('on the Kafka port', () => {
     ['2 GiB', int32(0x7fff_ffff).toString('latin1'), ''],
     ['a length of zero', int32(0).toString('latin1'), ''],
   ])('%s: closed without a byte, one line of log, others are served', async (name, text, says) => {
-    const raw = new Raw(node)
+    const [unfinished, raw] = [new Raw(node), new Raw(node)]
+    unfinished.socket.write('x')
     raw.socket.write(Buffer.from(text, 'latin1'))
-    expect(await raw.closesWithin(5_000)).toBe(true)
+    await raw.closed
+    // It was refused, and not merely closed like a frame that never ends.
+    expect(unfinished.isClosed).toBe(false)
+    unfinished.socket.destroy()
     expect(raw.bytes).toHaveLength(0)
     if (says !== '') {
       await eventually('the line of log', () => node.child.stderr.includes(says) || undefined)
@@ -117,7 +121,7 @@ describe('on the Kafka port', () => {
   test('a hundred of one kind do not make a hundred lines of log', async () => {
     const all = Array.from({ length: 100 }, () => new Raw(node))
     for (const raw of all) raw.socket.write('PUT / HTTP/1.1\r\n\r\n')
-    for (const raw of all) expect(await raw.closesWithin(5_000)).toBe(true)
+    for (const raw of all) await raw.closed
     expect(node.child.stderr.split('Cannot serve HTTP here').length).toBeLessThan(5)
   })
 
@@ -128,15 +132,16 @@ describe('on the Kafka port', () => {
     }
     // Memory follows the bytes that came, not the two gigabytes that were announced.
     expect(memoryOf(node)).toBeLessThan(400 * MIB)
-    expect(slow.every(({ isClosed }) => !isClosed)).toBe(true)
+    expect(shortestLifeMs()).toBeGreaterThan(SLOW_LIFE_MS_MIN)
     expect((await consume(client, topic)).length).toBe(20)
   })
 })
 
 /** Resident bytes; 0 where the system does not tell. */
 function memoryOf({ child }: HighwaterNode): number {
-  const { stdout } = spawnSync('ps', ['-o', 'rss=', '-p', String(child.pid)], { encoding: 'utf8' })
-  return Number(stdout.trim()) * 1024
+  const path = `/proc/${child.pid}/status`
+  if (!existsSync(path)) return 0
+  return Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(path, 'utf8'))?.[1]) * 1024
 }
 
 describe('connections', () => {
@@ -146,17 +151,21 @@ describe('connections', () => {
   const QUESTION = Buffer.from('000000120002000100000001ffffffffffff00000000', 'hex')
   const ANSWER = '000000080000000100000000'
 
-  test('of one address, and all together, are limited; who was there first stays', async () => {
-    const node = await startNode({ 'max.connections': '6', 'max.connections.per.ip': '4' })
-    onTestFinished(() => node.stop())
-    const here = await openAll(node, 6, '127.0.0.1')
-    expect(here.map(({ isClosed }) => isClosed)).toEqual([false, false, false, false, true, true])
-    await expect.poll(() => node.child.stderr).toContain('too many are open')
-    const there = await openAll(node, 4, '127.0.0.2')
-    expect(there.map(({ isClosed }) => isClosed)).toEqual([false, false, true, true])
-    here[0]?.socket.destroy()
-    await expect.poll(async () => (await openAll(node, 1, '127.0.0.3'))[0]?.isClosed).toBe(false)
-  })
+  test(
+    'of one address, and all together, are limited; who was there first stays',
+    { tags: 'ci' },
+    async () => {
+      const node = await startNode({ 'max.connections': '6', 'max.connections.per.ip': '4' })
+      onTestFinished(() => node.stop())
+      const here = await openAll(node, 6, '127.0.0.1')
+      expect(here.map(({ isClosed }) => isClosed)).toEqual([false, false, false, false, true, true])
+      await expect.poll(() => node.child.stderr).toContain('too many are open')
+      const there = await openAll(node, 4, '127.0.0.2')
+      expect(there.map(({ isClosed }) => isClosed)).toEqual([false, false, true, true])
+      here[0]?.socket.destroy()
+      await expect.poll(async () => (await openAll(node, 1, '127.0.0.3'))[0]?.isClosed).toBe(false)
+    },
+  )
 
   test('on which nothing happens are closed; one that is used stays', async () => {
     const config = { 'connections.max.idle.ms': 8_000 }
@@ -197,13 +206,13 @@ describe('connections', () => {
   }
 })
 
-describe('a start', () => {
+describe('a start', { tags: 'ci' }, () => {
   const folder = temporaryFolder('hostile')
   const file = join(folder, 'a-file')
   writeFileSync(file, 'not a directory')
 
-  /** Starts a node that must end by itself, soon. */
-  async function start(settings: Settings): Promise<{ code: number | null; stderr: string }> {
+  /** Starts a node that must end by itself. */
+  function start(settings: Settings): Promise<{ code: number | null; stderr: string }> {
     const all: Settings = {
       'log.dirs': join(folder, 'data'),
       listeners: 'PLAINTEXT://127.0.0.1:0',
@@ -211,13 +220,7 @@ describe('a start', () => {
       ...settings,
     }
     const args = Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])
-    const child = new Child(process.execPath, [MAIN, 'start', ...args], {
-      env: { NODE_OPTIONS: undefined },
-    })
-    const late = setTimeout(() => child.kill('SIGKILL'), 15_000)
-    const { code } = await child.ended
-    clearTimeout(late)
-    return { code, stderr: child.stderr }
+    return highwater(['start', ...args], { env: { NODE_OPTIONS: undefined } })
   }
 
   test.each<[key: string, settings: Settings, says: string]>([
@@ -268,16 +271,13 @@ describe('a start', () => {
   })
 })
 
-describe('a full disk', () => {
+describe('a full disk', { tags: 'ci' }, () => {
   const mounted = temporaryFolder('full')
   const filler = join(mounted, 'filler')
   let canMount = false
 
   beforeAll(() => {
     canMount = spawnSync(MOUNT, ['-t', 'tmpfs', '-o', 'size=24m', 'tmpfs', mounted]).status === 0
-    if (!canMount) {
-      console.warn('SKIPPED: a full disk. This machine does not let us mount a small file system.')
-    }
   })
   afterAll(() => {
     if (canMount) spawnSync(UNMOUNT, ['-l', mounted])
@@ -286,7 +286,7 @@ describe('a full disk', () => {
   test('refuses writes by name, keeps what it acknowledged, and works again when there is room', async ({
     skip,
   }) => {
-    if (!canMount) skip()
+    skip(!canMount, 'this machine does not let us mount a small file system')
     mkdirSync(join(mounted, 'data'))
     writeFileSync(filler, Buffer.alloc(12 * MIB))
     const node = await startNode({}, join(mounted, 'data'))
@@ -339,7 +339,12 @@ describe('a full disk', () => {
 
 // This test comes last, so that the others run during the half minute. It needs a real node: a
 // test cluster passes only whole frames to its brokers.
-test('frames that never end are closed after half a minute, and other connections stay', async () => {
-  for (const raw of slow) expect(await raw.closesWithin(40_000)).toBe(true)
-  expect(await createTopic(client, { name: 'afterwards' })).toMatchObject({ errorCode: 0 })
-})
+test(
+  'frames that never end are closed after half a minute, and other connections stay',
+  { tags: 'ci' },
+  async () => {
+    for (const raw of slow) await raw.closed
+    expect(shortestLifeMs()).toBeGreaterThan(SLOW_LIFE_MS_MIN)
+    expect(await createTopic(client, { name: 'afterwards' })).toMatchObject({ errorCode: 0 })
+  },
+)

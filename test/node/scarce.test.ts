@@ -1,14 +1,19 @@
-/** A node on a machine that has little of something: descriptors, inodes, memory. */
+/**
+ * A node on a machine that has little of something: descriptors, inodes, memory.
+ *
+ * @module-tag ci
+ */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { errorCodes, FetchRequest, FetchResponse } from '../../src/protocol/index.ts'
 import { connectTo, consume, produce } from '../harness/client.ts'
+import { isLong } from '../harness/depth.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 
@@ -65,8 +70,7 @@ test('inodes: writes that need one are refused by name, and go on when there are
   const mounted = temporaryFolder('inodes')
   const options = 'size=200m,nr_inodes=120'
   if (spawnSync(MOUNT, ['-t', 'tmpfs', '-o', options, 'tmpfs', mounted]).status !== 0) {
-    console.warn('SKIPPED: a disk without inodes. This machine does not let us mount one.')
-    skip()
+    skip('this machine does not let us mount a small file system')
   }
   try {
     const node = await HighwaterNode.create({ logDir: join(mounted, 'data') })
@@ -102,20 +106,22 @@ test('memory: thirty clients that ask for 50 MB each do not end a node that may 
     mkdirSync(group)
     writeFileSync(join(group, 'memory.limit_in_bytes'), String(256 * MIB))
   } catch {
-    console.warn('SKIPPED: little memory. This machine does not let us make a cgroup (v1) for it.')
-    skip()
+    skip('this machine does not let us make a memory cgroup (v1)')
   }
   const node = await HighwaterNode.create({ cgroup: group })
+  onTestFinished(async () => {
+    if (node.child.running) await node.kill()
+    rmdirSync(group)
+  })
   await node.start()
   const client = await connectTo(portOf(node))
   const topic = await createTopic(client, { name: 'large' })
   for (let i = 0; i < 150; i++) await produce(client, topic, Buffer.alloc(900_000, i))
   const clients = await Promise.all(Array.from({ length: 30 }, () => connectTo(portOf(node))))
-  const endMs = performance.now() + 5_000
   const fetched = await Promise.all(
     clients.map(async (reader) => {
       let sizeBytes = 0
-      while (performance.now() < endMs) {
+      for (let round = 0; round < (isLong ? 30 : 3); round++) {
         const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 50 * MIB }
         const { responses } = await reader.send(FetchRequest, FetchResponse, {
           maxWaitMs: 0,
@@ -132,5 +138,4 @@ test('memory: thirty clients that ask for 50 MB each do not end a node that may 
   expect(Math.min(...fetched)).toBeGreaterThan(0)
   client.close()
   await node.stop()
-  rmdirSync(group)
 })

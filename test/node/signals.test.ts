@@ -1,4 +1,8 @@
-/** No signal that a terminal or an operator sends by habit ends a node as `kill -9` does. */
+/**
+ * No signal that a terminal or an operator sends by habit ends a node as `kill -9` does.
+ *
+ * @module-tag ci
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'

@@ -1,5 +1,6 @@
 /** What a node says of a log right after kill -9, before anything new is appended: its end is the recovered one, and nobody waits for ever to hear it. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import type { Topic } from '../harness/client.ts'
@@ -41,13 +42,18 @@ describe('ListOffsets after kill -9, before any append', () => {
     await expectTheEnd(topic)
   })
 
-  test('answers, too, where the checkpoint already says that all of it is committed', async () => {
-    const topic = await filled({
-      'replica.high.watermark.checkpoint.interval.ms': String(CHECKPOINT_MS),
-    })
-    await sleep(CHECKPOINT_MS * 6)
-    await node.kill()
-    await node.start()
-    await expectTheEnd(topic)
-  })
+  test(
+    'answers, too, where the checkpoint already says that all of it is committed',
+    { tags: 'ci' },
+    async () => {
+      const topic = await filled({
+        'replica.high.watermark.checkpoint.interval.ms': String(CHECKPOINT_MS),
+      })
+      const checkpoint = join(node.logDir, 'replication-offset-checkpoint')
+      await expect.poll(() => readFileSync(checkpoint, 'utf8')).toContain(`kept 0 ${RECORDS}\n`)
+      await node.kill()
+      await node.start()
+      await expectTheEnd(topic)
+    },
+  )
 })

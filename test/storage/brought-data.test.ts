@@ -1,4 +1,8 @@
-/** Data that a node did not write itself: saved folders in a new node's log dir, and log dirs of older releases of Apache Kafka. */
+/**
+ * Data that a node did not write itself: saved folders in a new node's log dir, and log dirs of older releases of Apache Kafka.
+ *
+ * @module-tag ci
+ */
 import {
   cpSync,
   mkdirSync,
@@ -9,21 +13,21 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
-import { MAIN } from '../harness/command.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { highwater } from '../harness/cli.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { bringFolders } from '../soak/foreign-folders.ts'
 
 let node: HighwaterNode
 
-afterEach(async () => {
+async function stopNode(): Promise<void> {
   if (node.child.running) await node.stop()
-})
+}
 
 async function hw(args: readonly string[], stdin = ''): Promise<string> {
-  const env = { HIGHWATER_BOOTSTRAP: node.bootstrap, NODE_OPTIONS: undefined }
-  const ended = await run(process.execPath, [MAIN, ...args], { env, stdin, timeoutMs: 30_000 })
+  const env = { HIGHWATER_BOOTSTRAP: node.bootstrap }
+  const ended = await highwater(args, { env, stdin })
   if (ended.code !== 0) throw new Error(`highwater ${args.join(' ')}: ${ended.stderr}`)
   return ended.stdout
 }
@@ -34,6 +38,7 @@ const OLD_MS = Date.UTC(2020, 0, 1)
 async function filled(made?: HighwaterNode): Promise<string[]> {
   node = made ?? (await HighwaterNode.create())
   await node.start()
+  onTestFinished(stopNode)
   await hw(['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=-1'])
   const lines = ['a', 'b', 'c', 'd'].map((payload, index) =>
     JSON.stringify({ partition: index % 2, ts: OLD_MS + index, payload }),
@@ -50,10 +55,7 @@ async function records(): Promise<string[]> {
   return text.trimEnd().split('\n').sort()
 }
 
-/** Each test starts a dozen processes, one after another. */
-const SLOW = { timeout: 240_000 }
-
-describe('saved folders of partitions', SLOW, () => {
+describe('saved folders of partitions', () => {
   test('in the log dir of a new node are told, kept aside, and their records get back into the topic', async () => {
     const before = await filled()
     const saved = node.logDir
@@ -132,7 +134,7 @@ async function formattedAsOf(release: string): Promise<HighwaterNode> {
   return node
 }
 
-describe('a log dir of an older Apache Kafka', SLOW, () => {
+describe('a log dir of an older Apache Kafka', () => {
   test('gets its directory id at the first start (before 3.7)', async () => {
     const before = await filled(await formattedAsOf('3.6'))
     const file = join(node.logDir, 'meta.properties')

@@ -1,10 +1,12 @@
 /**
  * A node on two log dirs, one of which begins to fail: a flush, or a write, answers EIO. From then on nothing in that dir is acknowledged, not even when the disk works
  * again, for nobody knows what its page cache is worth; the other dir goes on; a restart recovers both.
+ *
+ * @module-tag ci
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Topic } from '../harness/client.ts'
@@ -16,10 +18,6 @@ import { eventually } from '../harness/eventually.ts'
 
 const TOPIC = 'kept'
 const PARTITIONS = [0, 1, 2, 3]
-const ENDS_MS_MAX = 20_000
-
-const obstacle = await FaultyDisk.obstacle()
-if (obstacle !== null) console.warn(`failing disks on real processes: skipped, ${obstacle}`)
 
 let node: HighwaterNode
 let client: NodeConnection
@@ -28,9 +26,13 @@ let topic: Topic
 let acknowledged: string[][]
 let count = 0
 
-afterEach(async () => {
-  client.close()
-  if (node.child.running) await node.stop()
+beforeEach(async ({ skip }) => {
+  const obstacle = await FaultyDisk.obstacle()
+  if (obstacle !== null) skip(obstacle)
+  return async () => {
+    client.close()
+    if (node.child.running) await node.stop()
+  }
 })
 
 /** Starts a node whose faulty disk holds the last of the dirs, with some records in every partition. */
@@ -63,7 +65,7 @@ async function expectAll(partitions: readonly number[]): Promise<void> {
   for (const partition of partitions) {
     const wanted = acknowledged[partition] ?? []
     // Wait for the first record: right after a start none is shown before all are durable.
-    const { values } = await fetchValues(client, topic, { partition, maxWaitMs: 10_000 })
+    const { values } = await fetchValues(client, topic, { partition, maxWaitMs: 25_000 })
     expect(values.filter((value) => wanted.includes(value))).toEqual(wanted)
   }
 }
@@ -75,7 +77,7 @@ async function restart(): Promise<void> {
   client = await connectTo(node.bootstrap)
 }
 
-describe.skipIf(obstacle !== null)('one of two log dirs', () => {
+describe('one of two log dirs', () => {
   test.for(['sync', 'write'] as const)('whose %s fails', async (what) => {
     const { folders, disk } = await begin(2)
     const names = readdirSync(folders[1] as string)
@@ -103,7 +105,7 @@ describe.skipIf(obstacle !== null)('one of two log dirs', () => {
   })
 })
 
-describe.skipIf(obstacle !== null)('the only log dir', () => {
+describe('the only log dir', () => {
   test('whose sync fails: the node acknowledges nothing more and ends', async () => {
     const { disk } = await begin(1)
     disk.fail('sync')
@@ -111,7 +113,7 @@ describe.skipIf(obstacle !== null)('the only log dir', () => {
       const errorCode = await write(partition).catch(() => -1)
       expect(errorCode).not.toBe(0)
     }
-    await eventually('its end', () => (node.child.running ? undefined : true), ENDS_MS_MAX)
+    await eventually('its end', () => (node.child.running ? undefined : true))
     expect((await node.child.ended).code).not.toBe(0)
     disk.heal()
     await restart()

@@ -1,17 +1,20 @@
-/** An operator's way out of a disk that is full to the last block, with ordinary commands only. */
+/**
+ * An operator's way out of a disk that is full to the last block, with ordinary commands only.
+ *
+ * @module-tag ci
+ */
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync, statfsSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { errorCodes } from '../../src/protocol/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { connectTo, produce } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { runOk, temporaryFolder } from '../harness/processes.ts'
+import { temporaryFolder } from '../harness/processes.ts'
 
 const MIB = 1024 * 1024
-const PATIENCE = { timeout: 20_000 }
 /** Programs of the system, where it has them. */
 const [MOUNT, UNMOUNT] = ['mount', 'umount']
 
@@ -22,8 +25,7 @@ beforeEach(async ({ skip }) => {
   mounted = temporaryFolder('full')
   const options = 'size=16m,nr_inodes=200'
   if (spawnSync(MOUNT, ['-t', 'tmpfs', '-o', options, 'tmpfs', mounted]).status !== 0) {
-    console.warn('SKIPPED: a full disk. This machine does not let us mount a small file system.')
-    skip()
+    skip('this machine does not let us mount a small file system')
   }
   const settings = {
     'log.segment.delete.delay.ms': '0',
@@ -38,8 +40,9 @@ beforeEach(async ({ skip }) => {
 
 afterEach(() => void spawnSync(UNMOUNT, ['-l', mounted]))
 
-function highwater(...args: string[]): Promise<unknown> {
-  return runOk(process.execPath, [MAIN, ...args, '--bootstrap', node.bootstrap])
+async function command(...args: string[]): Promise<void> {
+  const { code, stderr } = await highwater([...args, '--bootstrap', node.bootstrap])
+  expect(code, stderr).toBe(0)
 }
 
 function freeBytes(): number {
@@ -49,7 +52,7 @@ function freeBytes(): number {
 
 function reserveIsWhole(): Promise<void> {
   const file = join(node.logDir, 'highwater.reserve')
-  return expect.poll(() => statSync(file).size, PATIENCE).toBe(MIB)
+  return expect.poll(() => statSync(file).size).toBe(MIB)
 }
 
 /** Creates a topic, and writes to it until the node refuses even small records. */
@@ -57,7 +60,7 @@ async function fillWithRecords(name: string): Promise<void> {
   const client = await connectTo(node.bootstrap)
   const topic = await createTopic(client, { name })
   const write = (sizeBytes: number) => produce(client, topic, Buffer.alloc(sizeBytes))
-  await expect.poll(() => write(1), PATIENCE).toBe(0)
+  await expect.poll(() => write(1)).toBe(0)
   for (const sizeBytes of [500_000, 20_000, 1000]) while ((await write(sizeBytes)) === 0);
   expect(await write(20_000)).toBe(errorCodes.KAFKA_STORAGE_ERROR)
   expect(freeBytes()).toBeLessThan(MIB)
@@ -75,13 +78,13 @@ test('a node starts on a full disk and deletes data, time after time', async () 
     ['stop', 'trim', '--before', 'end', '--execute'],
     ['kill', 'alter', '--set', 'retention.ms=1'],
   ] as const
-  for (const [end, command, ...flags] of ways) {
-    const topic = `to-${command}`
+  for (const [end, verb, ...flags] of ways) {
+    const topic = `to-${verb}`
     await fillWithRecords(topic)
     takeTheLastBlock()
     // This record is larger than what is left of the metadata log's last block.
     const replicas = Array.from({ length: 1000 }, (_, id) => `0:${id}`).join(',')
-    await highwater(
+    await command(
       'topic',
       'alter',
       topic,
@@ -92,11 +95,11 @@ test('a node starts on a full disk and deletes data, time after time', async () 
     takeTheLastBlock()
     await node.start()
     takeTheLastBlock()
-    await highwater('topic', command, topic, ...flags)
-    await expect.poll(freeBytes, PATIENCE).toBeGreaterThan(8 * MIB)
+    await command('topic', verb, topic, ...flags)
+    await expect.poll(freeBytes).toBeGreaterThan(8 * MIB)
     await reserveIsWhole()
   }
-}, 120_000)
+})
 
 test('a node starts on a disk without inodes, and deletes a topic', async () => {
   await fillWithRecords('large')
@@ -106,7 +109,7 @@ test('a node starts on a disk without inodes, and deletes a topic', async () => 
     for (let i = 0; ; i++) writeFileSync(join(mounted, 'other', String(i)), '')
   }).toThrow('ENOSPC')
   await node.start()
-  await highwater('topic', 'delete', 'large')
-  await expect.poll(freeBytes, PATIENCE).toBeGreaterThan(8 * MIB)
+  await command('topic', 'delete', 'large')
+  await expect.poll(freeBytes).toBeGreaterThan(8 * MIB)
   await reserveIsWhole()
-}, 60_000)
+})

@@ -1,13 +1,17 @@
-/** Bits that flip on the disks of three real nodes, while they run and while one is stopped: every replica gets its bytes back, and the nodes tell. */
+/**
+ * Bits that flip on the disks of three real nodes, while they run and while one is stopped: every replica gets its bytes back, and the nodes tell.
+ *
+ * @module-tag ci
+ */
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { wholeBatches } from '../../src/records/index.ts'
+import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
-import { MAIN } from '../harness/command.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
-import { freePorts, runOk } from '../harness/processes.ts'
+import { freePorts } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
 
 const ALL = [1, 2, 3]
@@ -28,7 +32,7 @@ beforeAll(async () => {
     settingsOf: (id) => ({ 'http.listener': http[id - 1] ?? '' }),
   })
   await cluster.start()
-  client = new TestClient(cluster.bootstrap, 10_000)
+  client = new TestClient(cluster.bootstrap)
   await client.createTopic('rotten', { assignments: [ALL] })
   for (const value of VALUES) await client.mustWrite('rotten', value)
   right = readFileSync(fileOf(cluster.node((await client.state('rotten')).leader)))
@@ -76,8 +80,9 @@ interface NodeEvent {
 /** What `highwater cluster events` says was damaged, and repaired, on a node: offsets. */
 async function told(id: number): Promise<{ damaged: Set<number>; repaired: Set<number> }> {
   const address = http[id - 1] ?? ''
-  const args = [MAIN, 'cluster', 'events', '--http', address, '--format', 'json']
-  const { stdout } = await runOk(process.execPath, args)
+  const args = ['cluster', 'events', '--http', address, '--format', 'json']
+  const { code, stdout, stderr } = await highwater(args)
+  expect(code, stderr).toBe(0)
   const { events } = JSON.parse(stdout) as { events: NodeEvent[] }
   const offsetsOf = (name: string): Set<number> =>
     new Set(

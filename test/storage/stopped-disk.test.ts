@@ -1,10 +1,12 @@
 /**
  * A node on two log dirs, one of whose devices stops. It goes on when the test says so, and that only after everything else has been answered: a loop that waits
  * for the device would wait for ever.
+ *
+ * @module-tag ci
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { connectTo } from '../harness/client.ts'
 import { FaultyDisk } from '../harness/faulty-disk.ts'
@@ -17,24 +19,24 @@ const TOPIC = 'slow'
 const PARTITIONS = [0, 1, 2, 3]
 const LATE_BYTES = 100_000
 
-const obstacle = await FaultyDisk.obstacle()
-if (obstacle !== null) console.warn(`stopped disks on real processes: skipped, ${obstacle}`)
-
 let node: HighwaterNode
 let records: NumberedRecords
 
-afterEach(async () => {
-  records.close()
-  if (node.child.running) await node.kill()
+beforeEach(async ({ skip }) => {
+  const obstacle = await FaultyDisk.obstacle()
+  if (obstacle !== null) skip(obstacle)
+  return async () => {
+    records.close()
+    if (node.child.running) await node.kill()
+  }
 })
 
-describe.skipIf(obstacle !== null)('a device that stops', () => {
+describe('a device that stops', () => {
   test.for([
     { flushBeforeAck: 'true', acks: -1 },
     { flushBeforeAck: 'false', acks: 1 },
   ] as const)(
     'holds up nobody but those who write there: flush.before.ack=$flushBeforeAck',
-    { timeout: 60_000 },
     async ({ flushBeforeAck, acks }) => {
       const root = temporaryFolder('stopped-disk')
       const [well = '', slow = ''] = ['well', 'slow'].map((name) => join(root, name))

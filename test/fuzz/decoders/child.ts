@@ -1,17 +1,17 @@
 /** The process that reads the inputs: it may crash or hang, and is then known by the last number that it wrote down. */
+import { takeSteps } from '../steps.ts'
 import { openSync, writeSync } from 'node:fs'
+import { readCorpus, showContent } from './corpus.ts'
 import { Inputs } from './inputs.ts'
 import { failureOf, judge, shrink, watchBuffers } from './judge.ts'
+import type { Target } from './target.ts'
 import { targetOf } from './targets.ts'
-import { showContent } from './corpus.ts'
 
 export interface ChildTask {
   readonly targets: readonly string[]
   readonly seed: number
-  readonly secondsPerTarget: number
-  /** Of each target; whichever limit comes first. */
   readonly inputsPerTarget: number
-  /** Where the child writes down what it is at. */
+  /** Where the child writes down the number of the input that it reads. */
   readonly progressPath: string
 }
 
@@ -20,59 +20,68 @@ export interface ChildReport {
   readonly target: string
   readonly inputs: number
   readonly read: number
-  readonly failure: { readonly message: string; readonly content: string } | null
+  readonly failure: Failure | null
 }
 
-const PROGRESS_BYTES = 8
+interface Failure {
+  readonly message: string
+  /** The input, as a corpus writes it. */
+  readonly content: string
+}
+
+/** Far more than any sound input of these sizes takes, and far less than a stalled event loop. */
+const STEPS_MAX = 50_000_000
+/** Counting is dear, so inputs are counted together, and one by one only if their sum is too high. */
+const COUNTED_TOGETHER = 250
 /** Foreign memory of codecs is freed only between turns of the event loop. */
 const TURN_INPUTS = 64
 
-export async function runChild(task: ChildTask): Promise<void> {
-  watchBuffers()
-  const file = openSync(task.progressPath, 'w')
-  for (const [at, name] of task.targets.entries()) {
-    const report = await runTarget(task, name, (index) => {
-      writeSync(file, progress(at, index), 0, PROGRESS_BYTES, 0)
-    })
-    process.stdout.write(`${JSON.stringify(report)}\n`)
-  }
+const task = JSON.parse(process.argv[2] ?? '') as ChildTask
+const progressFile = openSync(task.progressPath, 'w')
+watchBuffers()
+for (const name of task.targets) {
+  process.stdout.write(`${JSON.stringify(await fuzzTarget(targetOf(name)))}\n`)
 }
 
-async function runTarget(
-  task: ChildTask,
-  name: string,
-  note: (index: number) => void,
-): Promise<ChildReport> {
-  const target = targetOf(name)
+async function fuzzTarget(target: Target): Promise<ChildReport> {
   const inputs = new Inputs(target, task.seed)
-  const endMs = performance.now() + task.secondsPerTarget * 1000
+  // An input that once took too long stands in the corpus.
+  let uncounted = readCorpus(target.name).map(({ bytes }) => bytes)
+  for (const input of uncounted) await failureOf(target, input)
+  let failure: Failure | null = null
   let read = 0
   let index = 0
-  for (; index < task.inputsPerTarget && performance.now() < endMs; index++) {
+  while (index < task.inputsPerTarget && failure === null) {
     if (index % TURN_INPUTS === 0) await new Promise(setImmediate)
-    const input = inputs.at(index)
-    note(index)
+    writeSync(progressFile, String(index).padEnd(16), 0)
+    const input = inputs.at(index++)
     try {
       if ((await judge(target, Buffer.from(input))) === 'read') read += 1
     } catch {
-      const message = await failureOf(target, input)
-      if (message === null) continue
-      const failure = { message, content: showContent(await shrink(target, input)) }
-      return { target: name, inputs: index + 1, read, failure }
+      failure = await shrunkFailure(target, input)
     }
+    uncounted.push(input)
+    if (index % COUNTED_TOGETHER !== 0 && index < task.inputsPerTarget) continue
+    failure ??= await firstTooCostly(target, uncounted)
+    uncounted = []
   }
-  return { target: name, inputs: index, read, failure: null }
+  return { target: target.name, inputs: index, read, failure }
 }
 
-function progress(target: number, index: number): Buffer {
-  const bytes = Buffer.alloc(PROGRESS_BYTES)
-  bytes.writeInt32BE(target, 0)
-  bytes.writeInt32BE(index, 4)
-  return bytes
+async function shrunkFailure(target: Target, input: Buffer): Promise<Failure | null> {
+  const message = await failureOf(target, input)
+  return message === null ? null : { message, content: showContent(await shrink(target, input)) }
 }
 
-/** Which target and input the child was at. */
-export function readProgress(bytes: Buffer): { readonly target: number; readonly index: number } {
-  if (bytes.length < PROGRESS_BYTES) return { target: 0, index: 0 }
-  return { target: bytes.readInt32BE(0), index: bytes.readInt32BE(4) }
+/** `inputs` are those that were read since the steps were last taken. */
+async function firstTooCostly(target: Target, inputs: readonly Buffer[]): Promise<Failure | null> {
+  if ((await takeSteps()) <= STEPS_MAX) return null
+  for (const input of inputs) {
+    await failureOf(target, input)
+    const steps = await takeSteps()
+    if (steps <= STEPS_MAX) continue
+    const message = `it took ${steps} steps for ${input.length} bytes, allowed are ${STEPS_MAX}`
+    return { message, content: showContent(input) }
+  }
+  return null
 }

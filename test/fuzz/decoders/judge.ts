@@ -3,9 +3,6 @@ import { getHeapStatistics } from 'node:v8'
 import { memoryMaxOf } from './target.ts'
 import type { Fate, Target } from './target.ts'
 
-/** Far more than any sound input of these sizes takes, and far less than a stalled event loop. */
-const CPU_MS_MAX = 250
-
 /** The largest buffer asked for since it was last looked at. */
 let largestBufferBytes = 0
 
@@ -34,16 +31,7 @@ export async function judge(target: Target, input: Buffer): Promise<Fate> {
   const memoryMax = memoryMaxOf(target, length)
   largestBufferBytes = 0
   const before = memoryOf()
-  const startMs = performance.now()
-  const startCpu = process.threadCpuUsage()
   const fate = await target.read(input)
-  if (performance.now() - startMs > CPU_MS_MAX) {
-    const { user, system } = process.threadCpuUsage(startCpu)
-    const cpuMs = (user + system) / 1000
-    if (cpuMs > CPU_MS_MAX) {
-      throw new Error(`it took ${cpuMs.toFixed(0)} ms of CPU for ${length} bytes`)
-    }
-  }
   const taken = Math.max(memoryOf() - before, largestBufferBytes)
   if (taken > memoryMax) throw new Error(`it took ${taken} bytes of memory for ${length} bytes`)
   return fate
@@ -54,7 +42,7 @@ function memoryOf(): number {
   return used_heap_size + external_memory
 }
 
-/** What an input brings to light, with where; null: nothing. What does not come twice was the machine's doing: a pause, or memory of an earlier input. */
+/** What an input brings to light, with where; null: nothing. What does not come twice was memory of an earlier input. */
 export async function failureOf(target: Target, input: Buffer): Promise<string | null> {
   return (await failureNow(target, input)) === null ? null : failureNow(target, input)
 }
