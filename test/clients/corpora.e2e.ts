@@ -4,6 +4,7 @@ import { afterAll, describe, test } from 'vitest'
 import { logEnds } from '../../src/client/offsets/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { eventually } from '../harness/eventually.ts'
+import { once } from '../harness/once.ts'
 import { useBroker } from './broker.ts'
 import { codecs, nameMaker, type Codec } from './context.ts'
 import { corpusPartitions, corpusWithoutNullHeaders, fullCorpus, type Corpus } from './corpus.ts'
@@ -90,13 +91,12 @@ async function writeTopic(writer: Writer, codec: Codec): Promise<string> {
 for (const [writerIndex, writer] of WRITERS.entries()) {
   describe.concurrent(`written by ${writer.client}`, () => {
     for (const [codecIndex, codec] of codecs.entries()) {
-      let topic: Promise<string> | undefined
+      const written = once(() => writeTopic(writer, codec))
       for (const [readerIndex, reader] of READERS.entries()) {
         // In CI each topic has one reader, and each reader meets every writer with another codec.
         const isInCi = (writerIndex + codecIndex) % READERS.length === readerIndex
         test(`${reader.client}: read ${codec}`, { tags: isInCi ? [] : ['long'] }, async () => {
-          topic ??= writeTopic(writer, codec)
-          await reader.read(await topic, writer.corpus)
+          await reader.read(await written(), writer.corpus)
         })
       }
     }

@@ -8,13 +8,8 @@ import { join } from 'node:path'
 import { kafkaJars } from '../harness/apache.ts'
 import { INSTALL_TIMEOUT_MS, installFromDebian, type Installed } from '../harness/install.ts'
 import { cachedFolder, folderOfRun } from '../harness/shared-folders.ts'
+import { once } from '../harness/once.ts'
 import { hasProgram, runOk } from '../harness/processes.ts'
-
-/** Many tests of a file ask for the same client. */
-function once(install: () => Promise<Installed>): () => Promise<Installed> {
-  let installed: Promise<Installed> | undefined
-  return () => (installed ??= install())
-}
 
 /** kcat with librdkafka. */
 export const installKcat = once(() => installFromDebian('kcat', ['kcat']))
@@ -35,7 +30,7 @@ async function installPython(client: string): Promise<Installed> {
 }
 
 /** The Go program with franz-go's checks. */
-export const installFranzGo = once(async () => {
+export const installFranzGo = once(async (): Promise<Installed> => {
   if (!(await hasProgram('go'))) return { missing: 'no go here' }
   const folder = await folderOfRun('franz-go', (into) =>
     runOk('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', join(into, 'checks'), '.'], {
@@ -48,7 +43,7 @@ export const installFranzGo = once(async () => {
 })
 
 /** Apache Kafka's jars. */
-export const installJava = once(async () => {
+export const installJava = once(async (): Promise<Installed> => {
   if (!(await hasProgram('mvn'))) return { missing: 'no mvn here' }
   await kafkaJars()
   return { command: ['java'] }

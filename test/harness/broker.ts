@@ -36,26 +36,6 @@ export const singleNodeSettings: Settings = {
   'group.initial.rebalance.delay.ms': '0',
 }
 
-/** For a cluster in which no node may pass for dead because the machine is busy. */
-export const patientSettings: Settings = {
-  'broker.session.timeout.ms': '120000',
-  'controller.quorum.fetch.timeout.ms': '30000',
-  'replica.lag.time.max.ms': '120000',
-}
-
-/** A broker that somebody else started. */
-export function foreignBroker(bootstrap: string): Broker {
-  const cannot = (): Promise<never> =>
-    Promise.reject(new Error(`broker ${bootstrap}: it was not started by this suite`))
-  return {
-    title: `broker at ${bootstrap}`,
-    bootstrap,
-    logDir: undefined,
-    start: cannot,
-    stop: () => Promise.resolve(),
-  }
-}
-
 function brokerNamed(name: string): string {
   if (/^(|apache|\S+:\d{1,5})$/.test(name)) return name
   throw new Error(`Cannot test with TEST_BROKER=${name}: allowed are apache and HOST:PORT`)

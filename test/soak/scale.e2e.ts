@@ -6,7 +6,7 @@
  */
 import { test } from 'vitest'
 
-import { patientSettings as settings } from '../harness/broker.ts'
+import { longTimeouts as settings } from '../harness/long-timeouts.ts'
 import { manyCommits } from './many-commits.ts'
 import { manyPartitions } from './many-partitions.ts'
 

@@ -11,10 +11,10 @@
  */
 import { join } from 'node:path'
 
-import { startJavaTool } from '../../harness/apache.ts'
 import { required, type Installed } from '../../harness/install.ts'
 import { Child } from '../../harness/processes.ts'
 import { installConfluentKafka, installFranzGo, installJava } from '../install.ts'
+import { startJava } from '../java/start.ts'
 import type { Report } from './history.ts'
 
 export type Kind = 'consumer' | 'share'
@@ -25,7 +25,7 @@ export interface Library {
   readonly abilities: readonly Ability[]
   readonly install: () => Promise<Installed>
   /** `program` is what `install` has found. */
-  readonly launch: (program: string) => Child
+  readonly launch: (program: string) => Child | Promise<Child>
 }
 
 const ALL: readonly Ability[] = ['consumer', 'share', 'regex', 'static']
@@ -36,7 +36,7 @@ export const LIBRARIES: readonly Library[] = [
     name: 'java',
     abilities: ALL,
     install: installJava,
-    launch: () => startJavaTool(source('java/Members.java'), []),
+    launch: () => startJava('Members'),
   },
   {
     name: 'confluent-kafka',
@@ -76,7 +76,9 @@ export class MemberProgram {
   static of(library: Library): Promise<MemberProgram> {
     const program =
       this.#started.get(library) ??
-      required(library.install()).then(([file = '']) => new MemberProgram(library.launch(file)))
+      required(library.install()).then(
+        async ([file = '']) => new MemberProgram(await library.launch(file)),
+      )
     this.#started.set(library, program)
     return program
   }

@@ -1,5 +1,4 @@
 /** How to install and start each client of the security checks. */
-import { startJavaTool } from '../../harness/apache.ts'
 import { Child } from '../../harness/processes.ts'
 import {
   installConfluentKafka,
@@ -9,6 +8,7 @@ import {
   installKcat,
 } from '../install.ts'
 import type { Installed } from '../../harness/install.ts'
+import { startJava } from '../java/start.ts'
 import { securedKafkajs } from '../kafkajs/secured.ts'
 import { externalClient, type SecuredClient } from './client.ts'
 import { securedKcat } from './kcat.ts'
@@ -46,7 +46,7 @@ export const clientKinds: readonly ClientKind[] = [
   {
     name: 'java',
     install: installJava,
-    start: () => externalClient(startJavaTool('test/clients/java/Secured.java', [])),
+    start: async () => externalClient(await startJava('Secured')),
   },
 ]
 

@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/index.ts'
-import { patientSettings } from '../../harness/broker.ts'
 import { required } from '../../harness/install.ts'
+import { longTimeouts } from '../../harness/long-timeouts.ts'
 import { expectEqual } from '../records.ts'
 import { PARTITIONS, type Exchange, type SecuredClient } from './client.ts'
 import { clientKinds, type ClientKind } from './clients.ts'
@@ -71,7 +71,7 @@ beforeAll(async () => {
   await cluster.start({
     ...allMechanisms,
     ...provider.nodeSettings,
-    ...patientSettings,
+    ...longTimeouts,
     'group.initial.rebalance.delay.ms': '0',
     'offsets.topic.num.partitions': '3',
   })

@@ -33,9 +33,11 @@ const ANSWER_TIMEOUT_MS = 180_000
  * Drives a processor in another language. It gets the options as arguments and one call per line on
  * stdin, such as `read 4`. After its start and each call it prints `ok VALUE...` or `error MESSAGE`.
  */
-export function externalProcessor(launch: (args: readonly string[]) => Child): StartProcessor {
+export function externalProcessor(
+  launch: (args: readonly string[]) => Child | Promise<Child>,
+): StartProcessor {
   return async ({ bootstrap, transactionalId, timeoutMs, input, output }) => {
-    const child = launch([bootstrap, transactionalId, String(timeoutMs), input, output])
+    const child = await launch([bootstrap, transactionalId, String(timeoutMs), input, output])
     let answered = 0
     const answer = async (): Promise<string[]> => {
       answered += 1
