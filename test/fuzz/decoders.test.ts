@@ -8,7 +8,7 @@ import { failureOf, watchBuffers } from './decoders/judge.ts'
 import { fuzzDecoders, problemOf } from './decoders/supervise.ts'
 import { targets } from './decoders/targets.ts'
 
-const MUTANTS = byDepth(100, 1_000, 10_000)
+const MUTANTS = byDepth(100, 1_200, 12_000)
 
 /** One process serves all targets, because its start costs more than a target's mutants. */
 const reports = new Map<string, ChildReport>()

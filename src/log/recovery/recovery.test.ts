@@ -1,6 +1,6 @@
 /** Recovery after a crash, a power cut, an operator's mistake or bit rot. */
 import { afterEach, describe, expect, test } from 'vitest'
-import { byDepth } from '../../../test/harness/depth.ts'
+import { byDepth, sample } from '../../../test/harness/depth.ts'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -368,7 +368,7 @@ describe('derived files are hints', () => {
     async (suffix) => {
       const path = await closed()
       const expected = await everythingOf(copyOf(path))
-      for (const [name, damage] of Object.entries(damages)) {
+      for (const [name, damage] of sample(Object.entries(damages), 2, Infinity)) {
         const copy = copyOf(path)
         for (const file of realDisk.list(`${copy}/t-0`)) {
           if (!file.name.endsWith(suffix)) continue

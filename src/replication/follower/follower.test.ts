@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
+import { sample } from '../../../test/harness/depth.ts'
 import { randomUuid } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { LogManager } from '../../log/index.ts'
@@ -78,7 +79,7 @@ test('answers that are cut off inside their last batch bring the whole log, what
   const limits = new Set([1, ...sizes, sizes.reduce((sum, size) => sum + size, 0)])
   let end = 0
   for (const size of sizes) for (const by of [-1, 1, 5, 16, 61]) limits.add((end += size) + by)
-  for (const bytesMax of limits) {
+  for (const bytesMax of sample([...limits], 5, Infinity)) {
     const follower = await makeFollower()
     const { log } = follower.replica
     for (let rounds = 0; log.logEnd < LOG_END; rounds++) {
