@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
-import { byDepth, type Depth } from '../harness/depth.ts'
+import { depth, type Depth } from '../harness/depth.ts'
 import { NODES, pathWithNode } from '../harness/nodes.ts'
 import { projectRoot, run } from '../harness/processes.ts'
 
@@ -15,44 +15,46 @@ const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
   .filter((room) => room !== 'io' && !SIMULATED_ROOMS.includes(room))
   .map((room) => `src/${room}/`)
 
-const KCAT = 'test/clients/kcat.e2e.ts'
-const KAFKAJS = 'test/clients/kafkajs/kafkajs.e2e.ts'
-const PLATFORMATIC = 'test/clients/platformatic/platformatic.e2e.ts'
-
-const CLIENTS_DEPTH = byDepth<Depth>('ci', 'ci', 'long')
 /** The test's own timeout comes first. */
 const RUN_TIMEOUT_MS = 3_600_000
 
 for (const version of [NODES.oldestForSources, NODES.newest]) {
   describe(`the sources on Node ${version}`, () => {
     const isOldest = version === NODES.oldestForSources
+    const unitsPass = (paths: readonly string[]): Promise<void> => pass(version, 'quick', paths)
+    const clientsPass = (file: string, ...flags: readonly string[]): Promise<void> =>
+      pass(version, depth, [`test/clients/${file}.e2e.ts`], flags)
 
-    test('the unit tests of io and compression', () => pass(version, 'quick', NEAR_NODE))
+    test('the unit tests of io and compression', () => unitsPass(NEAR_NODE))
+    test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
+    test('kcat', { tags: isOldest ? [] : ['long'] }, () => clientsPass('kcat'))
+    test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))
 
-    test('the unit tests of other rooms', { tags: 'long' }, () =>
-      pass(version, 'quick', OTHER_ROOMS),
-    )
+    test('clients read what others have written', { tags: 'long' }, async () => {
+      const client = isOldest ? '(kcat|kafkajs)' : '(kcat|kafkajs|@platformatic/kafka)'
+      await clientsPass('corpora', '-t', `written by ${client}[ >]+${client}: read`)
+    })
 
-    test('kcat', { tags: isOldest ? [] : ['long'] }, () => pass(version, CLIENTS_DEPTH, [KCAT]))
-
-    test('kafkajs', { tags: 'long' }, () => pass(version, CLIENTS_DEPTH, [KAFKAJS]))
-
-    // It needs Node 22.22.
+    // @platformatic/kafka needs Node 22.22.
     if (isOldest) return
-    test('@platformatic/kafka', { tags: 'long' }, () =>
-      pass(version, CLIENTS_DEPTH, [PLATFORMATIC]),
-    )
+    test('@platformatic/kafka', { tags: 'long' }, () => clientsPass('platformatic/platformatic'))
+    test('groups while nodes are killed', { tags: 'long' }, () => clientsPass('groups/failover'))
   })
 }
 
 /** Fails unless the tests under `paths` pass, and at least one has run. */
-async function pass(version: string, depth: Depth, paths: readonly string[]): Promise<void> {
+async function pass(
+  version: string,
+  TEST_DEPTH: Depth,
+  paths: readonly string[],
+  flags: readonly string[] = [],
+): Promise<void> {
   // Vitest ignores a path that matches nothing, as long as another one does.
   expect(paths.filter((path) => !existsSync(join(projectRoot, path)))).toEqual([])
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=1', '--no-cache']
   const PATH = await pathWithNode(version)
-  const { code, stdout, stderr } = await run('node', [...vitest, ...paths], {
-    env: { PATH, NO_COLOR: '1', TEST_DEPTH: depth, TEST_FROM_SOURCES: '1' },
+  const { code, stdout, stderr } = await run('node', [...vitest, ...paths, ...flags], {
+    env: { PATH, NO_COLOR: '1', TEST_DEPTH, TEST_FROM_SOURCES: '1' },
     timeoutMs: RUN_TIMEOUT_MS,
   })
   expect(code, `${stdout.slice(-3000)}\n${stderr.slice(-12_000)}`).toBe(0)
