@@ -9,6 +9,7 @@ import { present } from '../../src/base/index.ts'
 import { installConfluentKafka } from '../clients/install.ts'
 import { byDepth } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
+import { once } from '../harness/once.ts'
 import { startS3, type S3Server } from '../harness/s3.ts'
 import { Story } from './pipeline-story.ts'
 
@@ -17,7 +18,6 @@ const POINT_COUNT = byDepth(2, 2, 10)
 
 let s3: S3Server
 let story: Story
-let told: Promise<PointSummary[]> | undefined
 
 beforeAll(async () => {
   s3 = await startS3()
@@ -26,9 +26,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([s3.stop(), story.close()]))
 
 /** All tests need the archive that the story leaves. Returns the points to restore. */
-function whenTold(): Promise<PointSummary[]> {
-  return (told ??= tell().catch((cause: unknown) => Promise.reject(story.explain(cause))))
-}
+const whenTold = once(() => tell().catch((cause: unknown) => Promise.reject(story.explain(cause))))
 
 async function tell(): Promise<PointSummary[]> {
   await story.begin()

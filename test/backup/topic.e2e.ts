@@ -19,7 +19,7 @@ import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/eventually.ts'
-import { noFailover } from '../harness/no-failover.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 
 const TOPIC = 'orders'
@@ -35,7 +35,7 @@ test('topic: a deleted topic comes back, equal to the byte', async () => {
   const url = pathToFileURL(folder).href
   const settings = {
     ...fewCoordinators,
-    ...noFailover,
+    ...longTimeouts,
     'backup.url': url,
     'backup.interval.ms': '1000',
     'group.initial.rebalance.delay.ms': '0',

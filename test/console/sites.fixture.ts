@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test as base } from 'vitest'
 import type { Settings } from '../harness/broker.ts'
-import { noFailover } from '../harness/no-failover.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { REGISTRY_LOGIN, startRegistry } from './content.ts'
 import { Secured } from './secured.ts'
@@ -40,7 +40,7 @@ export function testOnThreeNodes(settings: Settings) {
     })
 }
 
-export const test = testOnThreeNodes(noFailover)
+export const test = testOnThreeNodes(longTimeouts)
 
 /** `site` is the one node of {@link Secured}. `admin` and `guest` are the tabs of these users. */
 export const securedTest = inBrowser

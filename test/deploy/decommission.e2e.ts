@@ -25,7 +25,7 @@ import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { Child, temporaryFolder } from '../harness/processes.ts'
-import { noFailover } from '../harness/no-failover.ts'
+import { longTimeouts } from '../harness/long-timeouts.ts'
 import { eventually } from '../harness/eventually.ts'
 
 const LEAVING = 4
@@ -83,7 +83,7 @@ async function clusterWithTwoDisks(): Promise<HighwaterCluster> {
   const cluster = await HighwaterCluster.create({
     nodes: 4,
     dataDir,
-    settings: noFailover,
+    settings: longTimeouts,
     settingsOf,
   })
   const io = nodeIo()
