@@ -1,6 +1,6 @@
 /** Apache Kafka out of its own jars: the tools as oracle and client, a broker as peer. */
 import { randomBytes } from 'node:crypto'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
@@ -28,11 +28,11 @@ const CLASS_PATHS = {
 }
 
 const jarFolder = join(cache, CLASS_PATHS.tools.name)
+const CLASS_ARCHIVE = `kafka-${kafkaVersion}-classes`
 const logging = join(projectRoot, 'test', 'apache', 'log4j2.properties')
 
 /** What a test starts ends soon, so its start is most of its cost: the cheapest compiler and collector. */
 const QUICK_FLAGS = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-UsePerfData']
-const TOOL_FLAGS = ['-Xmx512m', ...QUICK_FLAGS]
 /** What generates a load runs long: as Apache Kafka's own scripts start a JVM, with all its compilers. */
 const LOAD_FLAGS = ['-Xmx512m', '-XX:+UseG1GC']
 const BROKER_HEAP_MIB = 512
@@ -55,6 +55,27 @@ export function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promis
   })
 }
 
+/**
+ * Lets Java archive the classes of the tools' release (class data sharing), once for each checkout.
+ * Every later tool and test broker maps them, instead of reading and verifying them.
+ */
+export async function archiveClasses(): Promise<void> {
+  await cachedFolder(CLASS_ARCHIVE, async (folder) => {
+    mkdirSync(folder)
+    const node = await ApacheNode.create({ 'offsets.topic.num.partitions': '1' })
+    const flags = [...QUICK_FLAGS, `-XX:ArchiveClassesAtExit=${join(folder, 'classes.jsa')}`]
+    const program = join(projectRoot, 'test', 'apache', 'tools', 'Rehearsal.java')
+    await runOk('java', javaArgs(flags, program, [node.configFile, node.bootstrap]))
+  })
+}
+
+function quickFlags(jars = jarFolder): string[] {
+  const folder = join(cache, CLASS_ARCHIVE)
+  if (jars !== jarFolder || !existsSync(join(folder, 'complete'))) return QUICK_FLAGS
+  // Another version of Java ignores the archive, and would say so on stdout.
+  return [...QUICK_FLAGS, `-XX:SharedArchiveFile=${join(folder, 'classes.jsa')}`, '-Xlog:disable']
+}
+
 interface JavaOptions extends ChildOptions {
   /** A folder of jars; default: those of the tools. */
   readonly jars?: string
@@ -73,9 +94,13 @@ function javaArgs(
   return [...flags, ...log, '-cp', classPath, className, ...args]
 }
 
+function toolArgs(className: string, args: readonly string[], options: JavaOptions): string[] {
+  return javaArgs(['-Xmx512m', ...quickFlags(options.jars)], className, args, options)
+}
+
 /** Runs one of Apache Kafka's tools to its end. */
 export async function javaTool(className: string, args: readonly string[]): Promise<Finished> {
-  return run('java', javaArgs(TOOL_FLAGS, className, args, { jars: await kafkaJars() }))
+  return run('java', toolArgs(className, args, { jars: await kafkaJars() }))
 }
 
 /** Runs one of Apache Kafka's tools, which must succeed. */
@@ -85,7 +110,7 @@ export async function javaToolOk(
   options: JavaOptions = {},
 ): Promise<Finished> {
   if (options.jars === undefined) await kafkaJars()
-  return runOk('java', javaArgs(TOOL_FLAGS, className, args, options), options)
+  return runOk('java', toolArgs(className, args, options), options)
 }
 
 /** Runs one of Apache Kafka's load generators, which must succeed. */
@@ -108,7 +133,7 @@ export function startJavaTool(
   args: readonly string[],
   options: JavaOptions = {},
 ): Child {
-  return new Child('java', javaArgs(TOOL_FLAGS, className, args, options), options)
+  return new Child('java', toolArgs(className, args, options), options)
 }
 
 /** A cluster id as kafka-storage makes them: 16 random bytes in Base64, not beginning with a dash. */
@@ -204,7 +229,7 @@ export class ApacheNode implements Broker {
 
   /** Starts the process without waiting for anything. */
   launch(heapMib = BROKER_HEAP_MIB): void {
-    const speed = this.runsLong ? ['-XX:+UseSerialGC'] : QUICK_FLAGS
+    const speed = this.runsLong ? ['-XX:+UseSerialGC'] : quickFlags(this.#jars)
     const flags = [`-Xmx${heapMib}m`, ...speed, '-Dlevel=INFO']
     const args = javaArgs(flags, 'kafka.Kafka', [this.configFile], { jars: this.#jars })
     this.#child = new Child('java', args)

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import { archiveClasses, kafkaJars, startJavaTool } from '../../harness/apache.ts'
 import { runOk, temporaryFolder } from '../../harness/processes.ts'
 import type { Child, Finished } from '../../harness/processes.ts'
 import { folderOfRun } from '../../harness/shared-folders.ts'
@@ -27,6 +27,7 @@ export class ToolHost {
   /** A call that has not ended takes its Java machine with it, so the next call starts a new one. */
   async #running(): Promise<Child> {
     if (this.#child?.running === true) return this.#child
+    await archiveClasses()
     const classes = await compiledHost()
     this.#answered = 0
     this.#child = startJavaTool('ToolHost', [this.#folder], { classes })
