@@ -335,6 +335,12 @@ def group_checks(checks):
 
     def rebalance(**config):
         topic, group = checks.create("group", 4), checks.name("group")
+        # Without committed offsets a member asks where its partitions begin. If it loses one before
+        # the answer comes, librdkafka starts to fetch it all the same, and repeats its records later.
+        starter = checks.consumer(group)
+        starts = [TopicPartition(topic, partition, 0) for partition in range(4)]
+        starter.commit(offsets=starts, asynchronous=False)
+        starter.close()
         a = Member(checks, group, topic, **config)
         share([a])
         b = Member(checks, group, topic, **config)
