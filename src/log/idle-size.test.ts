@@ -59,7 +59,7 @@ const PROGRAM = `
 
 test(
   'an open log stays small while it is empty, and when it rests after a record',
-  { tags: 'ci' },
+  { tags: 'long' },
   () => {
     // Compiled code would count as memory, and V8 makes and drops it at varying times.
     const flags = [

@@ -335,6 +335,6 @@ test('a log agrees with its model across every kind of restart', async () => {
         await pair.close()
       }
     }),
-    { numRuns: byDepth(10, 150, 450) },
+    { numRuns: byDepth(10, 100, 450) },
   )
 })

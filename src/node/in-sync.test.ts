@@ -1,4 +1,8 @@
-/** `/health/in-sync` of whole nodes. `http/in-sync.test.ts` has the rule's cases. */
+/**
+ * `/health/in-sync` of whole nodes. `http/in-sync.test.ts` has the rule's cases.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { LogError } from '../log/index.ts'
 import { cluster } from './storage/nodes.fixture.ts'

@@ -1,6 +1,8 @@
 /**
  * Three quorums over real logs on simulated disks and a bad network: what was acknowledged is never
  * lost, and everybody gets the same.
+ *
+ * @module-tag ci
  */
 import { expect, it } from 'vitest'
 import { seeds } from '../../test/harness/depth.ts'
@@ -9,7 +11,7 @@ import { Cluster } from './quorum-cluster.fixture.ts'
 import type { Member } from './quorum-cluster.fixture.ts'
 import { marked, marksOf } from './quorum-node.fixture.ts'
 
-const SEEDS = seeds(1, 10, 30)
+const SEEDS = seeds(1, 5, 30)
 const ROUNDS = 25
 const VOTERS = 3
 

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import type { Machine } from '../../sim/index.ts'
 import { errorCodes } from '../protocol/index.ts'

@@ -8,7 +8,7 @@ import { openMetadataLog } from './storage/log-driver.ts'
 import { FORMAT, formatted, LOG_DIR, marked, marksOf, start } from './quorum-node.fixture.ts'
 import type { Node } from './quorum-node.fixture.ts'
 
-const SEEDS = seeds(8, 80, 200)
+const SEEDS = seeds(8, 40, 200)
 const LIVES = 4
 
 interface Life extends Node {

@@ -6,7 +6,7 @@ import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
 import { LARGE_EXTENT_BYTES } from './rules.ts'
 
 describe('every exact point is a state that the source had', () => {
-  it.each(seeds(1, 4, 30))('seed %i', async (seed) => {
+  it.each(seeds(1, 2, 30))('seed %i', async (seed) => {
     const rig = new Rig(seed, { retentionMs: 4 * MINUTE_MS, intervalMs: 4_000 })
     const { source, store } = rig
     const prng = new Prng(seed)

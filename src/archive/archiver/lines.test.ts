@@ -1,4 +1,8 @@
-/** A source continues only the line that it descends from. */
+/**
+ * A source continues only the line that it descends from.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { hasStamp, stampsToKeep } from '../format/stamps.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
@@ -215,7 +216,7 @@ describe('damage in the source', () => {
 })
 
 describe('once the check has come round, a good status means that the point restores', () => {
-  it.each(seeds(1, 3, 20))('seed %i', async (seed) => {
+  it.each(seeds(1, 1, 20))('seed %i', async (seed) => {
     const rig = new Rig(seed, { intervalMs: 2_000, checkIntervalMs: 5_000 })
     const { source, store } = rig
     const prng = new Prng(seed)

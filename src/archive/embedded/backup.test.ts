@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import {
   cpSync,
   mkdirSync,

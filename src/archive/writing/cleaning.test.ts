@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import { HOUR_MS, Shelf } from '../shelf.fixture.ts'
 import { newFloorOf } from './cleaning.ts'

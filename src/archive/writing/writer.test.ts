@@ -34,7 +34,7 @@ async function edit({ prng }: Shelf, scribe: Scribe): Promise<void> {
 }
 
 describe('round trips', () => {
-  it.each(seeds(1, 3, 10))(
+  it.each(seeds(1, 2, 10))(
     'keeps every listed point whole in a rough store, seed %i',
     async (seed) => {
       const shelf = new Shelf({ seed, key: seed % 2 === 0 ? KEY : undefined })

@@ -1,4 +1,8 @@
-/** Whole nodes in the simulator that format themselves by `CLUSTER_ID`, as in containers. */
+/**
+ * Whole nodes in the simulator that format themselves by `CLUSTER_ID`, as in containers.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, it } from 'vitest'
 import { ArchiveReader } from '../../archive/index.ts'
 import { present } from '../../base/index.ts'

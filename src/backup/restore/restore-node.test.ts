@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it } from 'vitest'
 import { present } from '../../base/index.ts'
 import { alterConfigs } from '../../client/admin/index.ts'

@@ -1,4 +1,8 @@
-/** A second run goes on from what the first has written, and ends with the same files as one run. */
+/**
+ * A second run goes on from what the first has written, and ends with the same files as one run.
+ *
+ * @module-tag ci
+ */
 import { expect, it } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'

@@ -1,4 +1,8 @@
-/** The backup on whole simulated nodes. */
+/**
+ * The backup on whole simulated nodes.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { alterConfigs, describeConfigs } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'

@@ -1,4 +1,8 @@
-/** Whole simulated nodes whose disks are lost, rolled back or cut. */
+/**
+ * Whole simulated nodes whose disks are lost, rolled back or cut.
+ *
+ * @module-tag ci
+ */
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { ArchiveReader } from '../../archive/index.ts'
 import { cluster } from '../../node/storage/nodes.fixture.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test, vi } from 'vitest'
 import type { Reading } from '../../archive/index.ts'
 import { present } from '../../base/index.ts'

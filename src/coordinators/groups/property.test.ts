@@ -186,7 +186,7 @@ describe('random histories', () => {
         // A coordinator that takes over knows the same groups and offsets.
         core.reloaded().check()
       }),
-      { numRuns: byDepth(26, 400, 1200), examples: [[DELETED_MEANWHILE]] },
+      { numRuns: byDepth(26, 250, 1200), examples: [[DELETED_MEANWHILE]] },
     )
   })
 

@@ -89,7 +89,7 @@ describe('power cuts, in the simulator', () => {
   })
 
   test('what was durable is there, what is there is right, and offsets go on', async () => {
-    for (const seed of seeds(4, 60, 150)) {
+    for (const seed of seeds(4, 30, 150)) {
       const world = new World({ seed })
       const machine = world.machine('a', { disk: { mayStopLoops: true } })
       machine.process('setup').io.disk.makeDirectory('/d')

@@ -1,4 +1,8 @@
-/** What readers of the embedded log get, also while it grows, is cut or closed. */
+/**
+ * What readers of the embedded log get, also while it grows, is cut or closed.
+ *
+ * @module-tag ci
+ */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { FaultyDisk, PatientDisk, realDisk, realIo } from '../logs.fixture.ts'
 import type { LogRecord } from './index.ts'

@@ -1,8 +1,12 @@
-/** The embedded log begins anew at a snapshot beyond its end. */
+/**
+ * The embedded log begins anew at a snapshot beyond its end.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { DiskEffect } from '../../../sim/index.ts'
-import { byDepth, seeds } from '../../../test/harness/depth.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import { openLog } from './index.ts'
 import type { Log, LogEvent } from './index.ts'
 import {
@@ -155,8 +159,6 @@ class Run {
 describe('a fault at each disk call leaves the old log, or the new one with its snapshot', () => {
   const NEW = [OFFSET, OFFSET, STATE, []]
   const CALLS_MAX = 200
-  /** A quick run tries only some of the disk calls. */
-  const STRIDE = byDepth(7, 1, 1)
 
   /** Opens the log, and checks that what it shows and what it commits survive a power cut. */
   async function reopen(run: Run): Promise<unknown[]> {
@@ -176,7 +178,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     ['kill', 'after', 'filled'],
   ] as const)('%s (%s) of a %s log', async (kind, when, age) => {
     const seen = new Set<unknown>()
-    for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth += STRIDE) {
+    for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth++) {
       expect(nth).toBeLessThan(CALLS_MAX)
       const run = new Run(nth)
       const old = await run.world.settle(age === 'new' ? run.open() : run.fill())
@@ -191,7 +193,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
   })
 
   test('a power cut while the next start finishes the work of a killed process', async () => {
-    for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth += STRIDE) {
+    for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth++) {
       expect(nth).toBeLessThan(CALLS_MAX)
       const run = new Run(nth)
       const old = await run.world.settle(run.fill())
@@ -206,28 +208,22 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     }
   })
 
-  test(
-    'a full disk: the log goes on as before, or fails until it is opened again',
-    { tags: 'ci' },
-    async () => {
-      const outcomes = new Set<string>()
-      for (let nth = 1; nth < 60; nth++) {
-        const run = new Run(nth)
-        const old = await run.world.settle(run.fill())
-        const before = await run.look(old)
-        const outcome = await run.suffer(nth, { kind: 'fail', code: 'NO_SPACE' }, () =>
-          restart(old),
-        )
-        outcomes.add(outcome)
-        const allowed = { done: [NEW], NO_SPACE: [before], FAILED: [before, NEW] }[outcome]
-        if (outcome === 'FAILED') expect(await codeOf(() => old.append('x'))).toBe('FAILED')
-        else expect(allowed, `call ${nth}`).toContainEqual(await run.look(old))
-        await run.world.settle(old.close().catch(() => undefined))
-        expect(allowed, `call ${nth}`).toContainEqual(await reopen(run))
-      }
-      expect([...outcomes].sort()).toEqual(['FAILED', 'NO_SPACE', 'done'])
-    },
-  )
+  test('a full disk: the log goes on as before, or fails until it is opened again', async () => {
+    const outcomes = new Set<string>()
+    for (let nth = 1; nth < 60; nth++) {
+      const run = new Run(nth)
+      const old = await run.world.settle(run.fill())
+      const before = await run.look(old)
+      const outcome = await run.suffer(nth, { kind: 'fail', code: 'NO_SPACE' }, () => restart(old))
+      outcomes.add(outcome)
+      const allowed = { done: [NEW], NO_SPACE: [before], FAILED: [before, NEW] }[outcome]
+      if (outcome === 'FAILED') expect(await codeOf(() => old.append('x'))).toBe('FAILED')
+      else expect(allowed, `call ${nth}`).toContainEqual(await run.look(old))
+      await run.world.settle(old.close().catch(() => undefined))
+      expect(allowed, `call ${nth}`).toContainEqual(await reopen(run))
+    }
+    expect([...outcomes].sort()).toEqual(['FAILED', 'NO_SPACE', 'done'])
+  })
 
   test('records that a failed truncateFrom has removed do not come back behind the snapshot', async () => {
     for (const seed of seeds(2, 8, 30)) {

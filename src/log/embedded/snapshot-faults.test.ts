@@ -1,4 +1,8 @@
-/** A snapshot or the log behind it is damaged. The other one keeps the state, and hides nothing. */
+/**
+ * A snapshot or the log behind it is damaged. The other one keeps the state, and hides nothing.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { LOG_SUFFIX, offsetFileName } from '../names.ts'

@@ -1,4 +1,8 @@
-/** The embedded log is truncated at either end, and its snapshots go along. */
+/**
+ * The embedded log is truncated at either end, and its snapshots go along.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import { FaultyDisk, PatientDisk, realDisk, realIo } from '../logs.fixture.ts'

@@ -1,6 +1,7 @@
 /** The background flusher has more busy logs than it can settle when they are due. */
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
+import { isLong } from '../../../test/harness/depth.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -93,11 +94,12 @@ async function manyLogs(count: number, config = LOG_CONFIG_DEFAULTS) {
 }
 
 test(
-  'records of 2,000 logs are on disk within 10 s, and producers do not wait for that',
+  'records of many logs are on disk within 10 s, and producers do not wait for that',
   { tags: 'ci' },
   async () => {
-    const { world, machine, open, appendToAll, unflushed } = await manyLogs(2000)
-    const awaited = await world.settle(open(2000))
+    const count = isLong ? 2000 : 600
+    const { world, machine, open, appendToAll, unflushed } = await manyLogs(count)
+    const awaited = await world.settle(open(count))
     const round = async (): Promise<number> => {
       const endMs = world.nowMs + 10_000
       let longestMs = 0

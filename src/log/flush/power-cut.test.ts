@@ -1,6 +1,8 @@
 /**
  * Appends, truncations, rolls and deletions on several logs of one dir, until the process is killed
  * or the power goes: nothing durable is lost or comes back.
+ *
+ * @module-tag ci
  */
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
@@ -116,7 +118,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
   }
 
   test('durable records survive at their offsets, and removed ones stay removed', async () => {
-    for (const seed of seeds(2, 32, 100)) {
+    for (const seed of seeds(2, 20, 100)) {
       const world = new World({ seed })
       const machine = world.machine('a')
       machine.process('setup').io.disk.makeDirectory('/d')

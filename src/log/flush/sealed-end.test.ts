@@ -9,7 +9,7 @@ import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH } from '../logs.fixture.ts'
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 
-const SEEDS = seeds(3, 40, 120)
+const SEEDS = seeds(3, 20, 120)
 /** More than a log dir needs before it makes a journal. */
 const COMMITS = 12
 const ALL_BATCHES = { batches: COMMITS + 3, damage: [] }

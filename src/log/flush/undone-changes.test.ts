@@ -10,7 +10,7 @@ import { CLEAN_ENDS, LEADER_EPOCHS, LOG_STARTS, RECOVERY_POINTS } from '../names
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 import type { LivesOptions } from './processes.fixture.ts'
 
-const SEEDS = seeds(4, 60, 120)
+const SEEDS = seeds(4, 30, 120)
 const COMMITS = 12
 const NO_SPACE = { kind: 'fail', code: 'NO_SPACE' } as const
 

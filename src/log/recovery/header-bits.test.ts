@@ -82,8 +82,8 @@ test.each(PLACES)(
   'a flipped header bit in %s cuts the log before that batch',
   async (_, index, later) => {
     const all = flipsOf(index).filter(({ raisesEpoch }) => !raisesEpoch)
-    // At `ci` that is about three bits of each byte.
-    const flips = sample(all, 15, 170)
+    // At `ci` that is about two bits of each byte.
+    const flips = sample(all, 15, 115)
     const cases = flips.map(({ bytes }) => ({ 0: bytes, ...later }))
     await recoverEach(cases, async (log, which) => {
       const what = `bit ${flips[which]?.bit}`

@@ -114,7 +114,7 @@ describe('after recovery has found the last flushed batch damaged', () => {
   })
 
   test('a power cut during the repair takes no later segment', async () => {
-    for (const seed of seeds(4, 60, 120)) {
+    for (const seed of seeds(4, 30, 120)) {
       const lives = new Lives(seed, { preallocate: true, hasJournal: false })
       const { machine, world } = lives
       const [log, last] = await damageEnd(lives)

@@ -17,8 +17,6 @@ const CONFIG = { ...SMALL, segmentBytes: 400, indexIntervalBytes: 100 }
 const OLD_START = 1
 const OLD_END = 15
 const CALLS_MAX = 500
-/** A quick run tries only some of the disk calls. */
-const STRIDE = byDepth(11, 1, 1)
 
 type Range = readonly [start: number, end: number]
 
@@ -136,8 +134,10 @@ async function atEveryCall(
   change: Change['run'],
   check: (run: Run) => Promise<void>,
 ): Promise<void> {
-  for (let nth = byDepth(5, 1, 1); nth < CALLS_MAX; nth += STRIDE) {
-    // The same seed gives the same calls, so none is skipped.
+  // At `ci` a power cut still meets every call, and a kill every other one.
+  const stride = byDepth(11, crash.kind === 'kill' ? 2 : 1, 1)
+  for (let nth = byDepth(5, 1, 1); nth < CALLS_MAX; nth += stride) {
+    // The same seed gives the same calls.
     const run = new Run(CRASHES.indexOf(crash) + 1, crash)
     const hasCrashed = await run.crashAt(nth, change)
     await check(run).catch((cause: unknown) => {

@@ -1,9 +1,10 @@
 /**
  * A follower truncates its log while other work waits for a read. That work is paused at each of
  * its reads in turn. It may fail with LogError, but it must leave the log right.
+ *
+ * @module-tag ci
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { sample } from '../../../test/harness/depth.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -102,7 +103,7 @@ async function expectWhole(log: PartitionLog, aborted: unknown[]): Promise<void>
   expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: CUT - 1 })
 }
 
-describe.each(sample(Object.entries(works), 1, Infinity))('a cut during %s', (_, work) => {
+describe.each(Object.entries(works))('a cut during %s', (_, work) => {
   /** Returns false if the work needs no more than `reads` reads. */
   async function cutAtRead(reads: number, when: string, goesOn: boolean): Promise<boolean> {
     const pausing = new PausingDisk()

@@ -1,4 +1,8 @@
-/** Cordons on whole nodes, set as `highwater broker cordon` sets them. */
+/**
+ * Cordons on whole nodes, set as `highwater broker cordon` sets them.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { present } from '../../base/index.ts'
 import {

@@ -1,4 +1,8 @@
-/** The last hour of whole nodes, on a simulated clock, read as the console reads it. */
+/**
+ * The last hour of whole nodes, on a simulated clock, read as the console reads it.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { ClusterClient } from '../../client/index.ts'
 import { askCoordinator } from '../../client/admin/index.ts'

@@ -1,4 +1,8 @@
-/** What whole nodes report at /metrics, read the way a dashboard reads it: summed over the nodes. */
+/**
+ * What whole nodes report at /metrics, read the way a dashboard reads it: summed over the nodes.
+ *
+ * @module-tag ci
+ */
 import { text as textOf } from 'node:stream/consumers'
 import { describe, expect, test, vi } from 'vitest'
 import { present } from '../../base/index.ts'

@@ -1,4 +1,8 @@
-/** A node whose directories show that it has run before never starts as a new one. */
+/**
+ * A node whose directories show that it has run before never starts as a new one.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { cluster, standalone } from './nodes.fixture.ts'
 import type { TestNode } from './nodes.fixture.ts'

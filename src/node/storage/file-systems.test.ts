@@ -1,4 +1,8 @@
-/** Nodes on file systems with the rules of macOS and Windows. */
+/**
+ * Nodes on file systems with the rules of macOS and Windows.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { cluster, standalone } from './nodes.fixture.ts'
 import type { TestNode } from './nodes.fixture.ts'

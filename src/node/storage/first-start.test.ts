@@ -1,4 +1,8 @@
-/** Whole nodes in the simulator, configured by their environment alone, as in a compose file. */
+/**
+ * Whole nodes in the simulator, configured by their environment alone, as in a compose file.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { fromEnvironment } from '../config/environment.ts'
 import type { Environment } from '../config/server-properties.ts'

@@ -1,4 +1,8 @@
-/** What a starting broker does when its partition directories and the metadata disagree. */
+/**
+ * What a starting broker does when its partition directories and the metadata disagree.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { cluster, standalone } from './nodes.fixture.ts'
 import type { TestNode } from './nodes.fixture.ts'

@@ -1,4 +1,8 @@
-/** A replica that has lost records does not lead while another one has them. */
+/**
+ * A replica that has lost records does not lead while another one has them.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/index.ts'
 import { cluster } from './nodes.fixture.ts'

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { expect, test } from 'vitest'
 import { wholeBatches } from '../../records/index.ts'
 import { cluster, standalone } from './nodes.fixture.ts'

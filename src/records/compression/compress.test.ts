@@ -103,7 +103,7 @@ describe.each(codecs)('%s', (codec) => {
   })
 
   it('refuses a bomb in bounded memory and time', () => {
-    const bomb = compress(codec, Buffer.alloc(byDepth(12, 32, 256) * MIB))
+    const bomb = compress(codec, Buffer.alloc(byDepth(16, 32, 256) * MIB))
     const rssBefore = process.memoryUsage().rss
     const [code, work] = withDecoderWork(() => codeOf(() => decompress(codec, bomb, 8 * MIB)))
     expect(code).toBe('RECORDS_TOO_LARGE')

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
+import { byDepth, firstSeed, isLong } from '../../../test/harness/depth.ts'
 import { crc32c, INT64_MAX, Prng, varint } from '../../base/index.ts'
 import { buildBatch } from '../encoding/build.ts'
 import type { RecordDraft } from '../encoding/build.ts'
@@ -128,14 +128,14 @@ describe.each(codecs)('a damaged batch: %s', (codec) => {
   })
 })
 
-describe.each(compressing)('a bomb: %s', (codec) => {
+describe.each(compressing)('a bomb: %s', { tags: 'ci' }, (codec) => {
   /** One record whose value is all zeros, in a batch small enough to be sent. */
   function bombOf(sizeBytes: number): Buffer {
     return buildBatch([{ key: null, value: Buffer.alloc(sizeBytes), timestampMs: NOW }], { codec })
   }
 
   it('is refused as too large, in bounded memory and time', () => {
-    const bomb = bombOf(byDepth(20, 32, 200) * MIB)
+    const bomb = bombOf((isLong ? 200 : 32) * MIB)
     const ample = { ...rules, maxMessageBytes: Math.max(rules.maxMessageBytes, bomb.length) }
     const rssBefore = process.memoryUsage().rss
     const [checked, work] = withDecoderWork(() => checkProduced(bomb, ample))
@@ -152,17 +152,13 @@ describe.each(compressing)('a bomb: %s', (codec) => {
     expect(checked.decompressedBytes).toBeGreaterThan(3 * MIB)
   })
 
-  it(
-    'is not suspected when the topic would accept the records uncompressed',
-    { tags: 'ci' },
-    () => {
-      const value = Buffer.alloc(17_500_000)
-      const prng = new Prng(7)
-      for (let at = 0; at < value.length; at += 1000) value.writeUInt32BE(prng.uint32(), at)
-      const batch = buildBatch([{ key: null, value, timestampMs: NOW }], { codec })
-      expect(checkProduced(batch, { ...rules, maxMessageBytes: 18_000_000 }).ok).toBe(true)
-    },
-  )
+  it('is not suspected when the topic would accept the records uncompressed', () => {
+    const value = Buffer.alloc(17_500_000)
+    const prng = new Prng(7)
+    for (let at = 0; at < value.length; at += 1000) value.writeUInt32BE(prng.uint32(), at)
+    const batch = buildBatch([{ key: null, value, timestampMs: NOW }], { codec })
+    expect(checkProduced(batch, { ...rules, maxMessageBytes: 18_000_000 }).ok).toBe(true)
+  })
 })
 
 describe('a large JSON record compressed with zstd', () => {

@@ -1,4 +1,8 @@
-/** Partitions on which nothing happens rest in their fetch sessions, and still miss nothing. */
+/**
+ * Partitions on which nothing happens rest in their fetch sessions, and still miss nothing.
+ *
+ * @module-tag ci
+ */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { present } from '../../base/index.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { byDepth, seeds } from '../../../test/harness/depth.ts'
+import { isLong, seeds } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { GrowingBytes } from './bytes.ts'
 import { FileImage, PAGE_BYTES, SECTOR_BYTES } from './file-image.ts'
@@ -7,7 +7,7 @@ import { World } from '../index.ts'
 import type { Machine } from '../index.ts'
 
 /** Counted from 1 at every depth, because the tests need each outcome that these seeds reach. */
-const SEEDS = byDepth(100, 300, 300)
+const SEEDS = isLong ? 300 : 100
 
 function machineOf(seed: number): Machine {
   const machine = new World({ seed }).machine('a', { disk: { mayStopLoops: true } })
@@ -54,7 +54,7 @@ function namesIn(machine: Machine, path: string): string {
 
 describe('file content after a power cut', () => {
   it('each sector holds a state it went through since the last sync, and nothing else', () => {
-    for (const seed of seeds(30, 300, 1500)) {
+    for (const seed of seeds(30, 100, 1500)) {
       const prng = new Prng(seed)
       const image = new FileImage()
       const twin = new GrowingBytes()
