@@ -133,9 +133,14 @@ export class Tab {
   }
 
   async tabTo(target: Locator): Promise<void> {
-    await target.and(this.page.locator(':not(:disabled)')).waitFor()
+    const enabled = target.and(this.page.locator(':not(:disabled)'))
+    let element = await enabled.elementHandle()
     for (let stop = 0; stop < TAB_STOPS_MAX; stop++) {
-      if ((await target.and(this.page.locator(':focus')).count()) > 0) return
+      // A locator searches the whole page, so it is asked only at the goal, or if the page has changed.
+      if (await element.evaluate((it) => !it.isConnected || it.matches(':focus'))) {
+        if ((await target.and(this.page.locator(':focus')).count()) > 0) return
+        element = await enabled.elementHandle()
+      }
       await this.press('Tab')
     }
     assert.fail(`the Tab key does not reach ${String(target)}`)
