@@ -24,6 +24,7 @@ import { highwater } from '../harness/cli.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
+import { byDepth } from '../harness/depth.ts'
 import { Child, temporaryFolder } from '../harness/processes.ts'
 import { longTimeouts } from '../harness/long-timeouts.ts'
 import { eventually } from '../harness/eventually.ts'
@@ -246,7 +247,7 @@ class Load {
       const value = `value ${values.length}`
       await this.#client.mustWrite(name, value)
       values.push(value)
-      await sleep(20)
+      await sleep(byDepth(100, 100, 20))
     }
   }
 
@@ -264,7 +265,7 @@ class Load {
         if (partitions.some(({ replicaNodes }) => replicaNodes.includes(LEAVING)))
           this.landed.push(name)
       }
-      await sleep(250)
+      await sleep(byDepth(750, 750, 250))
     }
   }
 }

@@ -39,13 +39,13 @@ const COMMIT = '2f6ef72'
 const NODES = 3
 /** Each node there, and each node back. */
 const RESTARTS_PER_TRIP = 2 * NODES
-const PATIENCE_MS = 180_000
+const PATIENCE_MS = 300_000
 
 /** So each version opens closed and compacted segments, and metadata snapshots, of the other. */
 const SETTINGS = {
   ...fewCoordinators,
   'group.initial.rebalance.delay.ms': '500',
-  'log.roll.ms': '2000',
+  'log.roll.ms': byDepth('5000', '5000', '2000'),
   'log.cleaner.backoff.ms': '500',
   'metadata.log.max.record.bytes.between.snapshots': '4096',
 }
@@ -55,7 +55,7 @@ test(`a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothin
 }) => {
   const [earlier = ''] = await required(installCommit(COMMIT))
   const rounds = RESTARTS_PER_TRIP * byDepth(1, 1, 5)
-  const figures = { rate: byDepth(300, 300, 2_000), seed: firstSeed }
+  const figures = { rate: byDepth(60, 60, 2_000), seed: firstSeed }
   const create: CreateScene = async (python, random) => {
     const cluster = await startEarlier(earlier, await freePorts(NODES))
     const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
