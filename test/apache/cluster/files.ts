@@ -21,9 +21,8 @@ const PASSED_OVER = /Ignoring control record with type (SNAPSHOT_(HEADER|FOOTER)
 
 /** The nodes are stopped. */
 export async function checkFiles(cluster: Cluster): Promise<void> {
-  // Each file that the shell reads costs a Java machine.
-  const forShell = sample(cluster.nodes, 1, 1)
-  for (const node of cluster.nodes) {
+  const nodes = sample(cluster.nodes, 1, 1)
+  for (const node of nodes) {
     await step(`DumpLogSegments reads every file of node ${node.id}`, async () => {
       const found = await dumpLogDir(node.logDir)
       expectEqual('complaints', found.complaints.slice(0, 20), [])
@@ -33,7 +32,7 @@ export async function checkFiles(cluster: Cluster): Promise<void> {
   }
   await step('MetadataShell reads the snapshots of every node', async () => {
     const seen = new Map<string, string>()
-    for (const node of forShell) {
+    for (const node of nodes) {
       const snapshots = metadataFiles(node, /(?<!^0{20}-0{10})\.checkpoint$/)
       expect(`snapshots of node ${node.id}`, snapshots.length > 0)
       let newest = ''
@@ -50,7 +49,7 @@ export async function checkFiles(cluster: Cluster): Promise<void> {
     }
   })
   await step('MetadataShell replays the whole metadata log of every node', async () => {
-    for (const node of forShell) {
+    for (const node of nodes) {
       const log = wholeLog(metadataFiles(node, /^\d+\.log$/))
       const tree = await imageOf(log)
       expectEqual(`topics of node ${node.id}`, topicsIn(tree), TOPICS)

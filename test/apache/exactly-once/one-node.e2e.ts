@@ -19,5 +19,9 @@ test('LogCompactionTester', { tags: 'long' }, async ({ annotate }) => {
 })
 
 if (!testsApache) {
-  test('handover of a directory with open transactions and cleaned logs', checkHandover)
+  test(
+    'handover of a directory with open transactions and cleaned logs',
+    { tags: 'long' },
+    checkHandover,
+  )
 }

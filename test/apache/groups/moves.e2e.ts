@@ -1,6 +1,8 @@
 /**
  * A cluster of one Highwater node, which is also the controller, and one broker of the newest Apache
  * Kafka. A consumer group and a share group work while the three roles that serve them move.
+ *
+ * @module-tag long
  */
 import { join } from 'node:path'
 import { test } from 'vitest'
@@ -13,7 +15,6 @@ import { ApacheNode, kafkaJars, newClusterId, newestVersion } from '../../harnes
 import { testsApache, type Settings } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
-import { byDepth } from '../../harness/depth.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
 import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/eventually.ts'
@@ -52,7 +53,7 @@ const SETTINGS: Settings = {
 }
 
 /** How often the roles make their tour. */
-const ROUNDS = byDepth(1, 1, 5)
+const ROUNDS = 5
 
 if (!testsApache) {
   test('both kinds go on while coordinators and leaders move between the brokers', async ({
