@@ -1,4 +1,9 @@
-/** `highwater start --nodes 3` as a user runs it, and the commands that look after a cluster. Linux only: processes are found in /proc. */
+/**
+ * `highwater start --nodes 3` as a user runs it, and the commands that look after a cluster.
+ * Linux only: processes are found in /proc.
+ *
+ * @module-tag ci
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
@@ -249,44 +254,40 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('have a replica') })
   })
 
-  it(
-    'starts the killed node again with its settings, by the command that it and the console show',
-    { tags: 'ci' },
-    async () => {
-      await killVictim()
-      const again = ['start', '--data', data, '--again']
-      const command = `highwater ${again.join(' ')}`
-      expect(cluster.stderr).toContain(`To start node ${VICTIM} again: ${command} ${VICTIM}\n`)
-      const views = encodeURIComponent('[["session",{}]]')
-      const live = await fetch(`http://${http.split(',')[0]}/console/live?views=${views}`)
-      const reader = live.body?.pipeThrough(new TextDecoderStream()).getReader()
-      expect((await reader?.read())?.value).toContain(`"startAgain":"${command}"`)
-      await reader?.cancel()
+  it('starts the killed node again with its settings, by the command that it and the console show', async () => {
+    await killVictim()
+    const again = ['start', '--data', data, '--again']
+    const command = `highwater ${again.join(' ')}`
+    expect(cluster.stderr).toContain(`To start node ${VICTIM} again: ${command} ${VICTIM}\n`)
+    const views = encodeURIComponent('[["session",{}]]')
+    const live = await fetch(`http://${http.split(',')[0]}/console/live?views=${views}`)
+    const reader = live.body?.pipeThrough(new TextDecoderStream()).getReader()
+    expect((await reader?.read())?.value).toContain(`"startAgain":"${command}"`)
+    await reader?.cancel()
 
-      const both = await Promise.all([1, 2].map(() => hw([...again, String(VICTIM)])))
-      const pids = processesWith(data, `node.id=${VICTIM}`, SECRET)
-      expect(both.toSorted((a, b) => Number(a.code) - Number(b.code))).toMatchObject([
-        { code: 0, stdout: `Node ${VICTIM} is ready again: process ${pids.join()}\n` },
-        { code: 1, stderr: expect.stringContaining(`it is running, as process ${pids.join()}`) },
-      ])
-      await expect
-        .poll(() => ok(['broker', 'describe', String(VICTIM)]))
-        .toMatch(/^Broker 3, up.* LEADS$/ms)
-      expect(cluster.stdout + cluster.stderr).not.toContain('not-for-the-screen')
+    const both = await Promise.all([1, 2].map(() => hw([...again, String(VICTIM)])))
+    const pids = processesWith(data, `node.id=${VICTIM}`, SECRET)
+    expect(both.toSorted((a, b) => Number(a.code) - Number(b.code))).toMatchObject([
+      { code: 0, stdout: `Node ${VICTIM} is ready again: process ${pids.join()}\n` },
+      { code: 1, stderr: expect.stringContaining(`it is running, as process ${pids.join()}`) },
+    ])
+    await expect
+      .poll(() => ok(['broker', 'describe', String(VICTIM)]))
+      .toMatch(/^Broker 3, up.* LEADS$/ms)
+    expect(cluster.stdout + cluster.stderr).not.toContain('not-for-the-screen')
 
-      const refusals = await Promise.all([
-        hw([...again, '4']),
-        hw(['start', '--data', 'elsewhere', '--again', '1']),
-        hw([...again, '1', '--set', 'a=b']),
-      ])
-      expect(refusals).toMatchObject([
-        { code: 1, stderr: expect.stringContaining('the cluster has the nodes 1 to 3') },
-        { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
-        { code: 2, stderr: expect.stringContaining('cannot be used with') },
-      ])
-      expect(readdirSync(data).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
-    },
-  )
+    const refusals = await Promise.all([
+      hw([...again, '4']),
+      hw(['start', '--data', 'elsewhere', '--again', '1']),
+      hw([...again, '1', '--set', 'a=b']),
+    ])
+    expect(refusals).toMatchObject([
+      { code: 1, stderr: expect.stringContaining('the cluster has the nodes 1 to 3') },
+      { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
+      { code: 2, stderr: expect.stringContaining('cannot be used with') },
+    ])
+    expect(readdirSync(data).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
+  })
 
   it('stops all nodes at one SIGTERM', async () => {
     // To the first process only, not to its group as a terminal's Ctrl-C would.
@@ -295,7 +296,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(processesWith(data)).toEqual([])
   })
 
-  it('gives up at once when a node cannot start, and says which', { tags: 'ci' }, async () => {
+  it('gives up at once when a node cannot start, and says which', async () => {
     const port = await freePortRange(6)
     const taken = createServer().listen(port, '127.0.0.1')
     await new Promise((resolve) => taken.once('listening', resolve))

@@ -211,7 +211,7 @@ describe('produce and consume', () => {
     expect(await ok(['consume', 'small', '-e'])).toBe(text)
   })
 
-  it('end well when nobody reads on', async () => {
+  it('end well when nobody reads on', { tags: 'ci' }, async () => {
     await ok(['produce', 'pipe'], 'line\n'.repeat(200_000))
     const command = `"${process.execPath}" "${MAIN}" consume pipe | head -1; echo "\${PIPESTATUS[0]}"`
     const { stdout, stderr } = await run('bash', ['-c', command], options({}))
@@ -331,17 +331,21 @@ describe('produce and consume across a kill of the node', () => {
 })
 
 describe('start', () => {
-  it('stops in order when the signal comes again, as npx sends it at Ctrl-C', async () => {
-    const other = await HighwaterNode.create()
-    await other.start()
-    while (other.child.running) {
-      other.child.kill('SIGINT')
-      await new Promise((resolve) => {
-        setTimeout(resolve, 1)
-      })
-    }
-    expect(existsSync(join(other.logDir, '.kafka_cleanshutdown'))).toBe(true)
-  })
+  it(
+    'stops in order when the signal comes again, as npx sends it at Ctrl-C',
+    { tags: 'ci' },
+    async () => {
+      const other = await HighwaterNode.create()
+      await other.start()
+      while (other.child.running) {
+        other.child.kill('SIGINT')
+        await new Promise((resolve) => {
+          setTimeout(resolve, 1)
+        })
+      }
+      expect(existsSync(join(other.logDir, '.kafka_cleanshutdown'))).toBe(true)
+    },
+  )
 
   it.each(['one node', 'a cluster'])(
     'goes on when nobody reads what it says: %s',
@@ -484,7 +488,7 @@ describe('group', () => {
     })
   })
 
-  it('as a queue says why its dead letters cannot be written', async () => {
+  it('as a queue says why its dead letters cannot be written', { tags: 'ci' }, async () => {
     const own = await startTestCluster({ brokers: 1, http: true, topics: ['poison', 'dlq.closed'] })
     onTestFinished(async () => void (await own.close()))
     await own.topic('poison').seed(['1'])

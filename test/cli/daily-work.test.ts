@@ -228,7 +228,7 @@ describe('what a change of settings loses', () => {
   })
 })
 
-it('moves, elections and sizes while a node is down', async () => {
+it('moves, elections and sizes while a node is down', { tags: 'ci' }, async () => {
   const plan = JSON.stringify({ partitions: [{ topic: 'orders', partition: 0, replicas: [1] }] })
   expect((await hw('reassign start - --dry-run', plan)).stdout).toContain('the copy on broker 2')
 

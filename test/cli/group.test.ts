@@ -176,25 +176,29 @@ describe.concurrent('group', () => {
     expect(stderr).toMatch(/rebalance has not ended.* to give up moving-\d\.\n.*member sleeper:/)
   })
 
-  it('calls a group too slow that finishes one record while twenty arrive', async () => {
-    const writer = await prepare('slow', 0)
-    const seen = new AbortController()
-    const work = async (): Promise<void> => {
-      for (let offset = 1; !seen.signal.aborted; offset++) {
-        await writer.send(...Array.from({ length: 20 }, () => 'a:1'))
-        await writer.end('commit')
-        const place = { topic: 'slow', partition: 0, offset }
-        await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
-        await client.pause(20)
+  it(
+    'calls a group too slow that finishes one record while twenty arrive',
+    { tags: 'ci' },
+    async () => {
+      const writer = await prepare('slow', 0)
+      const seen = new AbortController()
+      const work = async (): Promise<void> => {
+        for (let offset = 1; !seen.signal.aborted; offset++) {
+          await writer.send(...Array.from({ length: 20 }, () => 'a:1'))
+          await writer.end('commit')
+          const place = { topic: 'slow', partition: 0, offset }
+          await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
+          await client.pause(20)
+        }
       }
-    }
-    const watch = eventually('the verdict', async () => {
-      const { stderr } = await teams.admin('group describe slow --commit-interval 500ms')
-      expect(stderr).toMatch(/it is too slow, as [\d,.]+ records a second arrive/)
-      return true
-    })
-    await Promise.all([work(), watch.finally(() => seen.abort())])
-  })
+      const watch = eventually('the verdict', async () => {
+        const { stderr } = await teams.admin('group describe slow --commit-interval 500ms')
+        expect(stderr).toMatch(/it is too slow, as [\d,.]+ records a second arrive/)
+        return true
+      })
+      await Promise.all([work(), watch.finally(() => seen.abort())])
+    },
+  )
 
   it('blames a transaction for the backlog of a queue only if that reads committed records', async () => {
     const writer = await prepare('jobs', 0)

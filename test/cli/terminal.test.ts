@@ -39,14 +39,18 @@ it.each([[['txn', 'describe', NAME]], [['group', `--${NAME}`]]])(
   },
 )
 
-it('completion offers no name that a shell would run or a terminal obey', async () => {
-  const offered = async (): Promise<string[]> => {
-    const { stdout } = await teams.admin(['complete', '--', 'group', 'describe', ''])
-    return stdout.split('\n').filter((line) => line.includes('\t'))
-  }
-  // Completion offers no names if the cluster is slow to answer.
-  await expect.poll(offered).toEqual(['plain\tgroup'])
-})
+it(
+  'completion offers no name that a shell would run or a terminal obey',
+  { tags: 'ci' },
+  async () => {
+    const offered = async (): Promise<string[]> => {
+      const { stdout } = await teams.admin(['complete', '--', 'group', 'describe', ''])
+      return stdout.split('\n').filter((line) => line.includes('\t'))
+    }
+    // Completion offers no names if the cluster is slow to answer.
+    await expect.poll(offered).toEqual(['plain\tgroup'])
+  },
+)
 
 it('consume writes the bytes of a record into a pipe as they are', async () => {
   await teams.admin('produce t --whole', RECORD)

@@ -6,7 +6,7 @@ describe.concurrent('a kafkajs consumer with default settings', () => {
   test('joins a new single node and reads on its first try', firstJoinOnNode)
   test(
     'joins a new cluster of three and reads on its first try',
-    { tags: 'ci' },
+    { tags: 'long' },
     firstJoinOnCluster,
   )
 })

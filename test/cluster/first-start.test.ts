@@ -96,7 +96,7 @@ test(
   },
 )
 
-test('format without --config prepares a single node', async () => {
+test('format without --config prepares a single node', { tags: 'ci' }, async () => {
   const [port] = await freePorts(1)
   const dir = temporaryFolder('single')
   await ok(['format', '-t', 'MkU3OEVBNTcwNTJENDM2Qk', '--set', `log.dirs=${dir}`], {})

@@ -82,7 +82,7 @@ async function boundsOf({ client }: RestoreScene, partition: number): Promise<un
   return [...starts.values(), ...ends.values()]
 }
 
-describe('the records', () => {
+describe('the records', { tags: 'ci' }, () => {
   scenario('come back around damage, if that is asked for', 2, async (scene) => {
     const inTxn = { producerId: 5, producerEpoch: 0, baseSequence: 0, transactional: true }
     const values = ['a', 'b', 'c', 'd', 'e'].map((value) => Buffer.alloc(600_000, value))

@@ -230,7 +230,7 @@ describe('a node that is not the only voter', () => {
   })
 })
 
-describe('a tiered topic', () => {
+describe('a tiered topic', { tags: 'ci' }, () => {
   const TIERED = setting('remote.storage.enable', 'true')
   const OF_TOPIC = /^\/data\/(topic-0\/|log-start-offset-checkpoint)/
 

@@ -41,14 +41,14 @@ function hw(line: string) {
   return highwater([...line.split(' '), '-b', kafka.bootstrap])
 }
 
-test('a setting', async () => {
+test('a setting', { tags: 'ci' }, async () => {
   const query = { topics: ['orders', 'gone'], key: 'retention.ms', value: '1d' }
   await expectPart('configure', query, 'Set retention.ms=86400000 on orders')
   const refused = await post('change/configure', { ...query, topics: ['gone', 'lost'] })
   expect(refused).toEqual({ status: 400, error: expect.any(String) })
 })
 
-test('a move of offsets', async () => {
+test('a move of offsets', { tags: 'ci' }, async () => {
   await hw('group reset-offsets billing -t orders --to start --execute')
   const moves = [
     { topic: 'orders', partition: 0, current: 0, offset: 1 },
@@ -58,7 +58,7 @@ test('a move of offsets', async () => {
   await expectPart('moveOffsets', { group: 'billing', moves }, done)
 })
 
-test('a purge, but only of the topic that the preview saw', async () => {
+test('a purge, but only of the topic that the preview saw', { tags: 'ci' }, async () => {
   const { topicId } = await post('ask/planDeletion', { topic: 'orders' })
   const cuts = [0, 1].map((partition) => ({ partition, start: 0, end: 1, newStart: 1 }))
   expect(await post('change/purge', { topic: 'orders', topicId: 'earlier', cuts })).toEqual({

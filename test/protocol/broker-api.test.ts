@@ -541,21 +541,25 @@ describe('cleanup.policy', () => {
 })
 
 describe('connections', () => {
-  test('one address may open more than 1,024, until memory sets the limit', async () => {
-    const home = mkdtempSync(join(tmpdir(), 'highwater-api-'))
-    const small = await startNode(
-      { ...quietIo(), memoryBytesMax: 1_030 * 32 * 1024 },
-      settings(home),
-    )
-    try {
-      for (let i = 0; i < 10; i++)
-        await Promise.all(Array.from({ length: 103 }, () => connect(small)))
-      await expect(connect(small)).rejects.toThrow()
-    } finally {
-      await small.stop()
-      rmSync(home, { recursive: true })
-    }
-  })
+  test(
+    'one address may open more than 1,024, until memory sets the limit',
+    { tags: 'ci' },
+    async () => {
+      const home = mkdtempSync(join(tmpdir(), 'highwater-api-'))
+      const small = await startNode(
+        { ...quietIo(), memoryBytesMax: 1_030 * 32 * 1024 },
+        settings(home),
+      )
+      try {
+        for (let i = 0; i < 10; i++)
+          await Promise.all(Array.from({ length: 103 }, () => connect(small)))
+        await expect(connect(small)).rejects.toThrow()
+      } finally {
+        await small.stop()
+        rmSync(home, { recursive: true })
+      }
+    },
+  )
 
   const per = (name: string, value: string) =>
     client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {

@@ -217,7 +217,7 @@ describe('after an unclean election', () => {
   )
 })
 
-describe('while a leader does not answer', () => {
+describe('while a leader does not answer', { tags: 'ci' }, () => {
   it('a consumer waits for it only once and briefly, and anew in the next outage', () =>
     Queue.play(async (queue) => {
       await leaveBehind(queue)
@@ -269,7 +269,7 @@ describe('while a leader does not answer', () => {
     }, LAYOUT))
 })
 
-describe('after a failover', () => {
+describe('after a failover', { tags: 'ci' }, () => {
   it('tools that list offsets cost the new leader one question', () =>
     Queue.play(async (queue) => {
       await queue.produce(4)

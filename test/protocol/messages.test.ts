@@ -1,4 +1,4 @@
-/** Properties that hold for every message in every version. */
+/** Properties that hold for every message in every version. A quick run takes the first and the last. */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
@@ -28,7 +28,7 @@ function versionsOf({ versions: [first, last] }: AnyMessage): number[] {
 
 function forEveryVersion(check: (message: AnyMessage, version: number) => void): void {
   for (const message of messages) {
-    for (const version of versionsOf(message)) {
+    for (const version of sample(versionsOf(message), 2, Infinity)) {
       try {
         check(message, version)
       } catch (cause) {
@@ -88,7 +88,7 @@ describe('every message in every version', () => {
           expect(bytes).toEqual(encodeByTwin(message, version, value))
           expect(decode(message, version, bytes)).toEqual({ value, read: bytes.length })
         }),
-        { numRuns: byDepth(4, 15, 50) },
+        { numRuns: byDepth(4, 10, 50) },
       )
     })
   })
@@ -146,7 +146,7 @@ describe('every message in every version', () => {
           const decoded = decode(message, version, mutant)
           expect(countContainers(decoded?.value)).toBeLessThanOrEqual(mutant.length + 1)
         }),
-        { numRuns: byDepth(5, 20, 80) },
+        { numRuns: byDepth(5, 15, 80) },
       )
     })
   })
@@ -159,7 +159,7 @@ describe('every message in every version', () => {
           const decoded = decode(message, version, bytes)
           expect(countContainers(decoded?.value)).toBeLessThanOrEqual(bytes.length + 1)
         }),
-        { numRuns: byDepth(4, 15, 50) },
+        { numRuns: byDepth(4, 10, 50) },
       )
     })
   })

@@ -175,6 +175,7 @@ test.each([
   ['certificate', byCertificate],
 ])(
   'the console has only the rights of a user with a %s, on another broker too',
+  { tags: 'ci' },
   async (kind, who) => {
     expect(await view(admin, 'topics')).toContain('hidden')
     expect(await view(who, 'topics')).toMatch(/"topic":"topic".*"records":[1-9].*"total":1/)
@@ -193,29 +194,33 @@ test.each([
   },
 )
 
-test('the overviews work for a user with few rights, and name no hidden topic', async () => {
-  const query = {
-    disks: null,
-    nodes: [2],
-    kind: 'disk',
-    sort: 'name',
-    topic: 'topic',
-    partition: 0,
-  }
-  await call(admin, '/console/change/flush', { topic: 'hidden' })
-  for (const name of [
-    'findings',
-    'exposure',
-    'allDisksLost',
-    'plug',
-    'nodes',
-    'groups',
-    'events',
-    'ends',
-  ]) {
-    expect(await view(reader, name, query)).toMatch(/"value":(?!.*(hidden|could not be asked))/)
-  }
-})
+test(
+  'the overviews work for a user with few rights, and name no hidden topic',
+  { tags: 'ci' },
+  async () => {
+    const query = {
+      disks: null,
+      nodes: [2],
+      kind: 'disk',
+      sort: 'name',
+      topic: 'topic',
+      partition: 0,
+    }
+    await call(admin, '/console/change/flush', { topic: 'hidden' })
+    for (const name of [
+      'findings',
+      'exposure',
+      'allDisksLost',
+      'plug',
+      'nodes',
+      'groups',
+      'events',
+      'ends',
+    ]) {
+      expect(await view(reader, name, query)).toMatch(/"value":(?!.*(hidden|could not be asked))/)
+    }
+  },
+)
 
 test(
   'the client settings of a new user connect as the console shows them',

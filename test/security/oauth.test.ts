@@ -184,34 +184,38 @@ test.each([
   expect(provider.requests).toHaveLength(2)
 })
 
-test('a node without keys serves its other listeners, and is not ready until it has them', async () => {
-  const provider = await startProvider('not JSON')
-  const [http] = await freePorts(1)
-  const own = await startInProcess(
-    {
-      ...SETTINGS,
-      listeners: 'IN://127.0.0.1:0,OPEN://127.0.0.1:0',
-      'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,OPEN:PLAINTEXT',
-      [`listener.name.in.${JWKS}`]: provider.url,
-      'http.listener': `127.0.0.1:${http}`,
-    },
-    { clock },
-  )
-  onTestFinished(() => own.stop())
-  const health = async (what: string): Promise<string> => {
-    const response = await fetch(`http://127.0.0.1:${http}/health/${what}`)
-    return `${response.status} ${await response.text()}`
-  }
-  expect(await health('ready')).toMatch(/^503 .*listener IN .*jwks.endpoint.url/)
-  const headers = { Authorization: `Bearer ${await tokenOf()}` }
-  expect((await fetch(`http://127.0.0.1:${http}/`, { headers })).status).toBe(503)
-  expect(await health('live')).toMatch(/^200/)
-  const client = await RawClient.connect(io.network, '127.0.0.1', own.port('OPEN'))
-  expect(await client.metadata()).toBe(3)
-  await expect.poll(() => own.log.join()).toContain('sasl.keys_unavailable')
-  provider.body = await keySetOf('old')
-  await expect.poll(() => health('ready')).toMatch(/^200/)
-})
+test(
+  'a node without keys serves its other listeners, and is not ready until it has them',
+  { tags: 'ci' },
+  async () => {
+    const provider = await startProvider('not JSON')
+    const [http] = await freePorts(1)
+    const own = await startInProcess(
+      {
+        ...SETTINGS,
+        listeners: 'IN://127.0.0.1:0,OPEN://127.0.0.1:0',
+        'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,OPEN:PLAINTEXT',
+        [`listener.name.in.${JWKS}`]: provider.url,
+        'http.listener': `127.0.0.1:${http}`,
+      },
+      { clock },
+    )
+    onTestFinished(() => own.stop())
+    const health = async (what: string): Promise<string> => {
+      const response = await fetch(`http://127.0.0.1:${http}/health/${what}`)
+      return `${response.status} ${await response.text()}`
+    }
+    expect(await health('ready')).toMatch(/^503 .*listener IN .*jwks.endpoint.url/)
+    const headers = { Authorization: `Bearer ${await tokenOf()}` }
+    expect((await fetch(`http://127.0.0.1:${http}/`, { headers })).status).toBe(503)
+    expect(await health('live')).toMatch(/^200/)
+    const client = await RawClient.connect(io.network, '127.0.0.1', own.port('OPEN'))
+    expect(await client.metadata()).toBe(3)
+    await expect.poll(() => own.log.join()).toContain('sasl.keys_unavailable')
+    provider.body = await keySetOf('old')
+    await expect.poll(() => health('ready')).toMatch(/^200/)
+  },
+)
 
 test('a token is renewed in the background, and used while it is valid', async () => {
   const requests: PromiseWithResolvers<string>[] = []
@@ -413,57 +417,61 @@ test('our client logs in with a token from the client credentials grant, or from
   expect((await fromFile()).isClosed).toBe(false)
 })
 
-test('nodes log in to each other with tokens, and the console takes them too', async () => {
-  const [quorum, http] = await freePorts(2)
-  const provider = await startProvider(
-    JSON.stringify({ access_token: await tokenOf(), expires_in: 600 }),
-  )
-  const jaas = 'OAuthBearerLoginModule required clientId=node clientSecret=s;'
-  const shared = {
-    'controller.quorum.voters': `1@127.0.0.1:${quorum}`,
-    'controller.listener.names': 'CONTROLLER',
-    'inter.broker.listener.name': 'IN',
-    'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
-    'sasl.enabled.mechanisms': 'OAUTHBEARER',
-    'sasl.mechanism.controller.protocol': 'OAUTHBEARER',
-    'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
-    'listener.name.in.oauthbearer.sasl.jaas.config': jaas,
-    'listener.name.controller.oauthbearer.sasl.jaas.config': jaas,
-    'sasl.oauthbearer.token.endpoint.url': provider.url,
-    [JWKS]: fileWith('node-keys', await keySetOf('old')),
-    'sasl.oauthbearer.expected.audience': 'kafka',
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    'super.users': 'User:ada',
-  }
-  for (const own of [
-    {
-      'node.id': '1',
-      'process.roles': 'controller',
-      listeners: `CONTROLLER://127.0.0.1:${quorum}`,
-      'http.listener': '',
-    },
-    {
-      'node.id': '2',
-      'process.roles': 'broker',
-      listeners: 'IN://127.0.0.1:0',
-      'http.listener': `127.0.0.1:${http}`,
-    },
-  ]) {
-    // The broker is ready only after the controller has let it register.
-    const started = await startInProcess(
-      { ...shared, ...own },
-      { clock, clusterId: 'MkU3OEVBNTcwNTJENDM2Qk' },
+test(
+  'nodes log in to each other with tokens, and the console takes them too',
+  { tags: 'ci' },
+  async () => {
+    const [quorum, http] = await freePorts(2)
+    const provider = await startProvider(
+      JSON.stringify({ access_token: await tokenOf(), expires_in: 600 }),
     )
-    onTestFinished(() => started.stop())
-    // The only controller has nobody to log in to, and still gets a token for the day it must.
-    await expect.poll(() => provider.requests.length).toBeGreaterThan(0)
-  }
-  expect(provider.requests).toContain(`Basic ${btoa('node:s')} grant_type=client_credentials`)
-  const statusWith = async (claims: object): Promise<number> => {
-    const headers = { Authorization: `Bearer ${await tokenOf(claims)}` }
-    return (await fetch(`http://127.0.0.1:${http}/`, { headers })).status
-  }
-  expect(await Promise.all([{}, { sub: 'bob' }, { aud: 'shop' }].map(statusWith))).toEqual([
-    200, 403, 401,
-  ])
-})
+    const jaas = 'OAuthBearerLoginModule required clientId=node clientSecret=s;'
+    const shared = {
+      'controller.quorum.voters': `1@127.0.0.1:${quorum}`,
+      'controller.listener.names': 'CONTROLLER',
+      'inter.broker.listener.name': 'IN',
+      'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+      'sasl.enabled.mechanisms': 'OAUTHBEARER',
+      'sasl.mechanism.controller.protocol': 'OAUTHBEARER',
+      'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
+      'listener.name.in.oauthbearer.sasl.jaas.config': jaas,
+      'listener.name.controller.oauthbearer.sasl.jaas.config': jaas,
+      'sasl.oauthbearer.token.endpoint.url': provider.url,
+      [JWKS]: fileWith('node-keys', await keySetOf('old')),
+      'sasl.oauthbearer.expected.audience': 'kafka',
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ada',
+    }
+    for (const own of [
+      {
+        'node.id': '1',
+        'process.roles': 'controller',
+        listeners: `CONTROLLER://127.0.0.1:${quorum}`,
+        'http.listener': '',
+      },
+      {
+        'node.id': '2',
+        'process.roles': 'broker',
+        listeners: 'IN://127.0.0.1:0',
+        'http.listener': `127.0.0.1:${http}`,
+      },
+    ]) {
+      // The broker is ready only after the controller has let it register.
+      const started = await startInProcess(
+        { ...shared, ...own },
+        { clock, clusterId: 'MkU3OEVBNTcwNTJENDM2Qk' },
+      )
+      onTestFinished(() => started.stop())
+      // The only controller has nobody to log in to, and still gets a token for the day it must.
+      await expect.poll(() => provider.requests.length).toBeGreaterThan(0)
+    }
+    expect(provider.requests).toContain(`Basic ${btoa('node:s')} grant_type=client_credentials`)
+    const statusWith = async (claims: object): Promise<number> => {
+      const headers = { Authorization: `Bearer ${await tokenOf(claims)}` }
+      return (await fetch(`http://127.0.0.1:${http}/`, { headers })).status
+    }
+    expect(await Promise.all([{}, { sub: 'bob' }, { aud: 'shop' }].map(statusWith))).toEqual([
+      200, 403, 401,
+    ])
+  },
+)

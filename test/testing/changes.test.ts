@@ -31,31 +31,35 @@ test('a fixed port can be used again, and a taken one is an error', async () => 
   expect((await cluster({ brokers: 1, port })).bootstrap).toBe(`127.0.0.1:${port}`)
 })
 
-test('clients follow a leader to a new broker, and outlive the removal of the coordinator', async () => {
-  const kafka = await cluster()
-  const sell = await seller(kafka)
-  const { seen } = await reader(client(kafka), 'billing')
-  await kafka.group('billing').stable()
-  await sell('tea')
-  await kafka.group('billing').caughtUp()
-  const old = kafka.leaderOf('orders')
-  expect(await kafka.moveLeader('orders')).not.toBe(old)
-  expect((await failureOf(() => kafka.removeBroker(old))).message).toContain(
-    'Call addBroker() first',
-  )
+test(
+  'clients follow a leader to a new broker, and outlive the removal of the coordinator',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    const sell = await seller(kafka)
+    const { seen } = await reader(client(kafka), 'billing')
+    await kafka.group('billing').stable()
+    await sell('tea')
+    await kafka.group('billing').caughtUp()
+    const old = kafka.leaderOf('orders')
+    expect(await kafka.moveLeader('orders')).not.toBe(old)
+    expect((await failureOf(() => kafka.removeBroker(old))).message).toContain(
+      'Call addBroker() first',
+    )
 
-  const added = await kafka.addBroker()
-  await kafka.moveLeader('orders', { to: added })
-  expect(kafka.leaderOf('orders')).toMatchObject({ id: 4, rack: 'd' })
-  await sell('cake')
-  await kafka.group('billing').caughtUp()
-  const leaving = kafka.coordinatorOf('billing')
-  await kafka.removeBroker(leaving)
-  expect(kafka.bootstrap).not.toContain(leaving.address)
-  await expect(leaving.start()).rejects.toThrow('it was removed')
-  await sell('jam')
-  await expect.poll(() => seen, PATIENT).toEqual(['tea', 'cake', 'jam'])
-})
+    const added = await kafka.addBroker()
+    await kafka.moveLeader('orders', { to: added })
+    expect(kafka.leaderOf('orders')).toMatchObject({ id: 4, rack: 'd' })
+    await sell('cake')
+    await kafka.group('billing').caughtUp()
+    const leaving = kafka.coordinatorOf('billing')
+    await kafka.removeBroker(leaving)
+    expect(kafka.bootstrap).not.toContain(leaving.address)
+    await expect(leaving.start()).rejects.toThrow('it was removed')
+    await sell('jam')
+    await expect.poll(() => seen, PATIENT).toEqual(['tea', 'cake', 'jam'])
+  },
+)
 
 test('a move that cannot finish is taken back', async () => {
   const kafka = await cluster({ brokers: 2, topics: { orders: { replicationFactor: 1 } } })

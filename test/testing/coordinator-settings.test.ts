@@ -63,13 +63,17 @@ test('transactional.id.expiration.ms removes an unused id', async () => {
 })
 
 // The test above shows that the test cluster's short interval applies. A skip moves no such timer.
-test('transaction.remove.expired.transaction.cleanup.interval.ms delays that removal', async () => {
-  const config = { 'transaction.remove.expired.transaction.cleanup.interval.ms': 2_000_000_000 }
-  const kafka = await cluster({ brokers: 1, config })
-  await transact(kafka)
-  await kafka.time.skip('8 days')
-  expect(await idCount(adminOf(kafka))).toBe(1)
-})
+test(
+  'transaction.remove.expired.transaction.cleanup.interval.ms delays that removal',
+  { tags: 'ci' },
+  async () => {
+    const config = { 'transaction.remove.expired.transaction.cleanup.interval.ms': 2_000_000_000 }
+    const kafka = await cluster({ brokers: 1, config })
+    await transact(kafka)
+    await kafka.time.skip('8 days')
+    expect(await idCount(adminOf(kafka))).toBe(1)
+  },
+)
 
 test('transaction.state.log.segment.bytes becomes segment.bytes of the topic', async () => {
   const config = { 'transaction.state.log.segment.bytes': 2_000_000 }
@@ -88,26 +92,30 @@ test('offsets.retention.minutes removes the offsets of an empty group', async ()
   expect(await kafka.group('billing').offsets()).toEqual([])
 })
 
-test('explain durability knows when the internal topics flush for transactions', async () => {
-  const kafka = await cluster({ brokers: 1, config: { 'log.flush.before.ack': 'false' } })
-  const admin = adminOf(kafka)
-  const set = (name: string, value: string | null) =>
-    alterConfigs(admin, { kind: 'topic', name }, [{ name: 'flush.before.ack', value }], false)
-  const verdicts = (...names: string[]) =>
-    expect.poll(async () => {
-      const topics = await gatherTopics(admin, names)
-      return topics.map((topic) => {
-        const { statements } = explainDurability(topic, new Map(), 'all')
-        return statements.find(({ failure }) => failure === 'powerOfAllNodes')?.verdict
+test(
+  'explain durability knows when the internal topics flush for transactions',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ brokers: 1, config: { 'log.flush.before.ack': 'false' } })
+    const admin = adminOf(kafka)
+    const set = (name: string, value: string | null) =>
+      alterConfigs(admin, { kind: 'topic', name }, [{ name: 'flush.before.ack', value }], false)
+    const verdicts = (...names: string[]) =>
+      expect.poll(async () => {
+        const topics = await gatherTopics(admin, names)
+        return topics.map((topic) => {
+          const { statements } = explainDurability(topic, new Map(), 'all')
+          return statements.find(({ failure }) => failure === 'powerOfAllNodes')?.verdict
+        })
       })
-    })
-  await commitOffset(kafka)
-  await set('orders', 'true')
-  await verdicts(OFFSETS, 'orders').toEqual(['may lose', 'kept'])
-  await transact(kafka)
-  await verdicts(OFFSETS, STATE).toEqual(['kept', 'kept'])
-  await set(OFFSETS, 'false')
-  await verdicts(OFFSETS, STATE).toEqual(['may lose', 'kept'])
-  await set('orders', null)
-  await verdicts(STATE).toEqual(['may lose'])
-})
+    await commitOffset(kafka)
+    await set('orders', 'true')
+    await verdicts(OFFSETS, 'orders').toEqual(['may lose', 'kept'])
+    await transact(kafka)
+    await verdicts(OFFSETS, STATE).toEqual(['kept', 'kept'])
+    await set(OFFSETS, 'false')
+    await verdicts(OFFSETS, STATE).toEqual(['may lose', 'kept'])
+    await set('orders', null)
+    await verdicts(STATE).toEqual(['may lose'])
+  },
+)

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { simulate } from '../../src/testing/index.ts'
 import type { Broker, TestCluster } from '../../src/testing/index.ts'
+import { sample } from '../harness/depth.ts'
 import { cluster, PATIENT, seller } from './clusters.fixture.ts'
 
 const failovers: Record<string, (leader: Broker, kafka: TestCluster) => unknown> = {
@@ -14,7 +15,7 @@ const failovers: Record<string, (leader: Broker, kafka: TestCluster) => unknown>
   'a failed flush': (leader) => leader.disk.failNext('flush'),
 }
 
-test.each(Object.entries(failovers))(
+test.each(sample(Object.entries(failovers), 2, Infinity))(
   'another broker leads after %s, and heal() repairs it',
   async (_name, strike) => {
     const topics = { orders: { config: { 'flush.before.ack': true } } }
@@ -48,23 +49,27 @@ test('a real producer survives the death of the leader, and is refused by the la
   expect(await kafka.topic('orders').values()).toEqual(['tea', 'cake', 'jam'])
 })
 
-test('unflushed records survive kill and the power cut of a rack, but not that of all', async () => {
-  const topics = { cached: {}, flushed: { config: { 'flush.before.ack': true } } }
-  const kafka = await cluster({ topics, racks: ['east', 'west'] })
-  const both = [kafka.topic('cached'), kafka.topic('flushed')]
-  const values = (): Promise<unknown> => Promise.all(both.map((topic) => topic.values()))
-  for (const topic of both) await topic.seed(['lost?'])
-  await (await kafka.powerCut()).end()
-  expect(await values()).toEqual([[], ['lost?']])
+test(
+  'unflushed records survive kill and the power cut of a rack, but not that of all',
+  { tags: 'ci' },
+  async () => {
+    const topics = { cached: {}, flushed: { config: { 'flush.before.ack': true } } }
+    const kafka = await cluster({ topics, racks: ['east', 'west'] })
+    const both = [kafka.topic('cached'), kafka.topic('flushed')]
+    const values = (): Promise<unknown> => Promise.all(both.map((topic) => topic.values()))
+    for (const topic of both) await topic.seed(['lost?'])
+    await (await kafka.powerCut()).end()
+    expect(await values()).toEqual([[], ['lost?']])
 
-  await kafka.topic('cached').seed(['kept'])
-  const outage = await kafka.powerCut({ rack: 'east' })
-  expect(kafka.brokers.map(({ state }) => state)).toEqual(['stopped', 'running', 'stopped'])
-  await outage.end()
-  await Promise.all(kafka.brokers.map((broker) => broker.kill()))
-  await kafka.heal()
-  expect(await values()).toEqual([['kept'], ['lost?']])
-})
+    await kafka.topic('cached').seed(['kept'])
+    const outage = await kafka.powerCut({ rack: 'east' })
+    expect(kafka.brokers.map(({ state }) => state)).toEqual(['stopped', 'running', 'stopped'])
+    await outage.end()
+    await Promise.all(kafka.brokers.map((broker) => broker.kill()))
+    await kafka.heal()
+    expect(await values()).toEqual([['kept'], ['lost?']])
+  },
+)
 
 test('clients stay cut off until the last overlapping cut ends', async () => {
   const kafka = await cluster()
@@ -124,18 +129,22 @@ test('a slow disk delays the acknowledgement until the fault is disposed of', as
   })
 })
 
-test('three controllers survive the death of each, and a broker cannot start without two', async () => {
-  await simulate({ seed: 1, controllers: 3, topics: ['orders'] }, async ({ kafka }) => {
-    for (const controller of kafka.controllers) {
-      const leader = kafka.leaderOf('orders')
-      await controller.kill()
-      await leader.kill()
-      expect(kafka.leaderOf('orders')).not.toBe(leader)
+test(
+  'three controllers survive the death of each, and a broker cannot start without two',
+  { tags: 'ci' },
+  async () => {
+    await simulate({ seed: 1, controllers: 3, topics: ['orders'] }, async ({ kafka }) => {
+      for (const controller of kafka.controllers) {
+        const leader = kafka.leaderOf('orders')
+        await controller.kill()
+        await leader.kill()
+        expect(kafka.leaderOf('orders')).not.toBe(leader)
+        await kafka.heal()
+      }
+      await kafka.powerCut([kafka.broker(1), ...kafka.controllers.slice(1)])
+      await expect(kafka.broker(1).start()).rejects.toThrow('needs a majority of the controllers')
       await kafka.heal()
-    }
-    await kafka.powerCut([kafka.broker(1), ...kafka.controllers.slice(1)])
-    await expect(kafka.broker(1).start()).rejects.toThrow('needs a majority of the controllers')
-    await kafka.heal()
-    expect(kafka.broker(1).state).toBe('running')
-  })
-})
+      expect(kafka.broker(1).state).toBe('running')
+    })
+  },
+)

@@ -61,37 +61,41 @@ function worker(kafka: TestCluster, judge: (value: string) => Verdict | Promise<
   return deliveries
 }
 
-test('a consumer group is awaited, survives a skip, and loses a member that is cut off', async () => {
-  const kafka = await cluster({ brokers: 1, http: true, topics: { orders: { partitions: 2 } } })
-  const billing = kafka.group('billing')
-  await Promise.all([joinBilling(kafka, 'ann'), joinBilling(kafka, 'bob')])
-  const members = await billing.stable({ members: 2 })
-  expect(members.map(({ partitions }) => partitions.length)).toEqual([1, 1])
-  await kafka.topic('orders').seed(['tea', 'jam', 'pie'])
-  await billing.caughtUp()
-  expect((await billing.offsets()).map(({ offset }) => offset)).toEqual([2, 1])
-  const metrics = await metricsOf(kafka.broker(1))
-  expect([
-    metrics.value('kafka_consumergroup_members', { consumergroup: 'billing' }),
-    metrics.value('kafka_consumergroup_current_offset_sum', { consumergroup: 'billing' }),
-    metrics.value(`${COORDINATOR}_group_count`, { protocol: 'consumer' }),
-    metrics.value(`${COORDINATOR}_consumer_group_count`, { state: 'Stable' }),
-  ]).toEqual([2, 3, 1, 1])
-  expect(metrics.value(`${COORDINATOR}_consumer_group_rebalance_count`)).toBeGreaterThan(1)
-  expect(metrics.value(`${COORDINATOR}_offset_commit_count`)).toBeGreaterThan(1)
+test(
+  'a consumer group is awaited, survives a skip, and loses a member that is cut off',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ brokers: 1, http: true, topics: { orders: { partitions: 2 } } })
+    const billing = kafka.group('billing')
+    await Promise.all([joinBilling(kafka, 'ann'), joinBilling(kafka, 'bob')])
+    const members = await billing.stable({ members: 2 })
+    expect(members.map(({ partitions }) => partitions.length)).toEqual([1, 1])
+    await kafka.topic('orders').seed(['tea', 'jam', 'pie'])
+    await billing.caughtUp()
+    expect((await billing.offsets()).map(({ offset }) => offset)).toEqual([2, 1])
+    const metrics = await metricsOf(kafka.broker(1))
+    expect([
+      metrics.value('kafka_consumergroup_members', { consumergroup: 'billing' }),
+      metrics.value('kafka_consumergroup_current_offset_sum', { consumergroup: 'billing' }),
+      metrics.value(`${COORDINATOR}_group_count`, { protocol: 'consumer' }),
+      metrics.value(`${COORDINATOR}_consumer_group_count`, { state: 'Stable' }),
+    ]).toEqual([2, 3, 1, 1])
+    expect(metrics.value(`${COORDINATOR}_consumer_group_rebalance_count`)).toBeGreaterThan(1)
+    expect(metrics.value(`${COORDINATOR}_offset_commit_count`)).toBeGreaterThan(1)
 
-  // No heartbeat of the members reaches the broker during this skip.
-  await billing.configure({ 'consumer.session.timeout.ms': 20_000 })
-  const filter = { group: 'billing', times: Infinity }
-  const refused = kafka.answer('ConsumerGroupHeartbeat', filter, 'COORDINATOR_LOAD_IN_PROGRESS')
-  await kafka.time.skip('25 s')
-  expect(await billing.stable()).toEqual(members)
-  refused.end()
+    // No heartbeat of the members reaches the broker during this skip.
+    await billing.configure({ 'consumer.session.timeout.ms': 20_000 })
+    const filter = { group: 'billing', times: Infinity }
+    const refused = kafka.answer('ConsumerGroupHeartbeat', filter, 'COORDINATOR_LOAD_IN_PROGRESS')
+    await kafka.time.skip('25 s')
+    expect(await billing.stable()).toEqual(members)
+    refused.end()
 
-  using _cut = kafka.cut('brokers', 'clients')
-  await kafka.time.skip('25 s')
-  expect(await billing.stable({ members: 0, timeoutMs: 5_000 })).toEqual([])
-})
+    using _cut = kafka.cut('brokers', 'clients')
+    await kafka.time.skip('25 s')
+    expect(await billing.stable({ members: 0, timeoutMs: 5_000 })).toEqual([])
+  },
+)
 
 test('a queue is awaited, its locks end in a skip, and its dead records reach their topic', async () => {
   const kafka = await cluster({ brokers: 1, http: true })

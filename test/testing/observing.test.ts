@@ -29,7 +29,7 @@ test('seeded records come back as text, JSON or bytes', async () => {
   )
 })
 
-test('records() reads more than one fetch can carry', async () => {
+test('records() reads more than one fetch can carry', { tags: 'ci' }, async () => {
   const orders = (await cluster({ brokers: 1 })).topic('orders')
   await orders.seed(Array.from({ length: 600 }, (_, index) => String(index).padEnd(10_000)))
   await orders.has(600)

@@ -5,24 +5,28 @@ import { client, cluster, connected, PATIENT, reader, seller } from './clusters.
 
 const ORDERS = [{ topic: 'orders' }]
 
-test('a consumer and an idempotent producer go on after a reset, from offset 0', async () => {
-  const kafka = await cluster({ topics: { orders: { partitions: 3 } } })
-  const sell = await seller(kafka, { idempotent: true })
-  const { seen } = await reader(client(kafka), 'billing', ['orders', 'extra'])
-  const billing = kafka.group('billing')
-  await billing.stable()
-  for (const values of [['1'], ['2', '3', '4', '5'], ['6']]) {
-    for (const value of values) await sell(value)
-    await kafka.topic('extra').seed(['x'])
-    await billing.caughtUp()
-    expect(seen.splice(0).sort()).toEqual([...values, 'x'])
-    expect(await kafka.topic('extra').records()).toMatchObject([{ offset: 0 }])
-    await kafka.reset()
-    await kafka.createTopics(['extra'])
-    expect(await kafka.topic('orders').values()).toEqual([])
-    expect(await billing.offsets()).toEqual([])
-  }
-})
+test(
+  'a consumer and an idempotent producer go on after a reset, from offset 0',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster({ topics: { orders: { partitions: 3 } } })
+    const sell = await seller(kafka, { idempotent: true })
+    const { seen } = await reader(client(kafka), 'billing', ['orders', 'extra'])
+    const billing = kafka.group('billing')
+    await billing.stable()
+    for (const values of [['1'], ['2', '3', '4', '5'], ['6']]) {
+      for (const value of values) await sell(value)
+      await kafka.topic('extra').seed(['x'])
+      await billing.caughtUp()
+      expect(seen.splice(0).sort()).toEqual([...values, 'x'])
+      expect(await kafka.topic('extra').records()).toMatchObject([{ offset: 0 }])
+      await kafka.reset()
+      await kafka.createTopics(['extra'])
+      expect(await kafka.topic('orders').values()).toEqual([])
+      expect(await billing.offsets()).toEqual([])
+    }
+  },
+)
 
 test('a consumer that gets its partition anew after a reset skips nothing', async () => {
   const kafka = await cluster({ brokers: 1 })

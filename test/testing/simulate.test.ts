@@ -14,7 +14,7 @@ async function story({ kafka, clock, random }: Simulation): Promise<unknown> {
   return kafka.topic('orders').records()
 }
 
-test('a run repeats from its seed, also beside other runs', async () => {
+test('a run repeats from its seed, also beside other runs', { tags: 'ci' }, async () => {
   const run = (seed: number) => simulate({ seed, topics: ['orders'] }, story)
   const alone = await run(7)
   const [again, other] = await Promise.all([run(7), run(8)])

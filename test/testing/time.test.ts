@@ -24,26 +24,30 @@ test('a skip that is shorter than the check interval applies retention too', asy
   expect(await kafka.topic('orders').values()).toEqual([])
 })
 
-test('a connected consumer keeps its session and offsets; those of an empty group expire', async () => {
-  const kafka = await cluster()
-  const billing = kafka.group('billing')
-  const { consumer } = await reader(client(kafka), 'billing')
-  const members = await billing.stable()
-  await kafka.topic('orders').seed(['tea'])
-  await billing.caughtUp()
-  // With a fault, the cluster runs for longer than the session. This one also blocks the consumer.
-  const stuck = kafka.answer('Heartbeat', {}, { delayMs: 3_600_000 })
-  await kafka.time.skip('8 days')
-  stuck.end()
-  expect(await billing.stable()).toEqual(members)
-  await consumer.disconnect()
-  await kafka.time.skip('6 days')
-  expect(await billing.offsets()).toHaveLength(1)
-  await kafka.time.skip('2 days')
-  expect(await billing.offsets()).toEqual([])
-})
+test(
+  'a connected consumer keeps its session and offsets; those of an empty group expire',
+  { tags: 'ci' },
+  async () => {
+    const kafka = await cluster()
+    const billing = kafka.group('billing')
+    const { consumer } = await reader(client(kafka), 'billing')
+    const members = await billing.stable()
+    await kafka.topic('orders').seed(['tea'])
+    await billing.caughtUp()
+    // With a fault, the cluster runs for longer than the session. This one also blocks the consumer.
+    const stuck = kafka.answer('Heartbeat', {}, { delayMs: 3_600_000 })
+    await kafka.time.skip('8 days')
+    stuck.end()
+    expect(await billing.stable()).toEqual(members)
+    await consumer.disconnect()
+    await kafka.time.skip('6 days')
+    expect(await billing.offsets()).toHaveLength(1)
+    await kafka.time.skip('2 days')
+    expect(await billing.offsets()).toEqual([])
+  },
+)
 
-test('the session of a consumer that is cut off expires', async () => {
+test('the session of a consumer that is cut off expires', { tags: 'ci' }, async () => {
   const kafka = await cluster()
   await reader(client(kafka), 'billing')
   await kafka.group('billing').stable()
@@ -70,22 +74,26 @@ test('a transaction that stays open is aborted, which frees the records behind i
   expect(await orders.values({ isolation: 'read_uncommitted' })).toEqual(['tea', 'cake'])
 })
 
-test('compaction keeps the last value of each key, and drops a tombstone after a day', async () => {
-  const config = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': 600_000 }
-  const kafka = await cluster({ topics: { prices: { config } } })
-  const prices = kafka.topic('prices')
-  await prices.seed([
-    { key: 'tea', value: 1 },
-    { key: 'jam', value: 2 },
-    { key: 'jam', value: null },
-    { key: 'tea', value: 3 },
-  ])
-  await kafka.time.skip('11 minutes')
-  expect(await prices.values()).toEqual([null, '3'])
-  await prices.seed([
-    { key: 'pie', value: null },
-    { key: 'tea', value: 4 },
-  ])
-  await kafka.time.skip('2 days')
-  expect(await prices.values()).toEqual(['4'])
-})
+test(
+  'compaction keeps the last value of each key, and drops a tombstone after a day',
+  { tags: 'ci' },
+  async () => {
+    const config = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': 600_000 }
+    const kafka = await cluster({ topics: { prices: { config } } })
+    const prices = kafka.topic('prices')
+    await prices.seed([
+      { key: 'tea', value: 1 },
+      { key: 'jam', value: 2 },
+      { key: 'jam', value: null },
+      { key: 'tea', value: 3 },
+    ])
+    await kafka.time.skip('11 minutes')
+    expect(await prices.values()).toEqual([null, '3'])
+    await prices.seed([
+      { key: 'pie', value: null },
+      { key: 'tea', value: 4 },
+    ])
+    await kafka.time.skip('2 days')
+    expect(await prices.values()).toEqual(['4'])
+  },
+)

@@ -189,13 +189,17 @@ test('unfinished handshakes count as connections and end after 10 s; silent ones
   expect(await admits(node)).toBe(true)
 })
 
-test('clients that break off at any step of TLS leave no connection behind', async () => {
-  const node = await startSsl({ 'ssl.client.auth': 'requested' })
-  await breakOffEverywhere(node.port('SSL'), ca.certificate, [app, stranger])
-  await expect.poll(() => openCount(node), POLL).toBe(0)
-  expect(counted(node, 'protocol')).toBeGreaterThan(0)
-  expect(await admits(node, app)).toBe(true)
-})
+test(
+  'clients that break off at any step of TLS leave no connection behind',
+  { tags: 'ci' },
+  async () => {
+    const node = await startSsl({ 'ssl.client.auth': 'requested' })
+    await breakOffEverywhere(node.port('SSL'), ca.certificate, [app, stranger])
+    await expect.poll(() => openCount(node), POLL).toBe(0)
+    expect(counted(node, 'protocol')).toBeGreaterThan(0)
+    expect(await admits(node, app)).toBe(true)
+  },
+)
 
 test('large and small writes arrive whole through the shared receive buffer, despite pauses', async () => {
   const network = tlsOf(nodeIo().network)

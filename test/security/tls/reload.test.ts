@@ -147,55 +147,61 @@ test('a node whose dynamic trust store is gone does not fall back on the old one
   await expect(startSsl(settings)).rejects.toThrow(/dynamic values.*ssl.truststore.location/)
 })
 
-test('nodes format, elect, forward and replicate over mutual TLS, and keep trusting each other', async () => {
-  const ports = await freePorts(2)
-  const start = async (id: number, stores: Settings) => {
-    const settings = {
-      ...longTimeouts,
-      'node.id': `${id}`,
-      'process.roles': 'broker,controller',
-      listeners: `SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:${ports[id - 1]}`,
-      'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
-      'inter.broker.listener.name': 'SSL',
-      'controller.listener.names': 'CONTROLLER',
-      'controller.quorum.voters': ports.map((port, i) => `${i + 1}@127.0.0.1:${port}`).join(),
-      'controlled.shutdown.enable': 'false',
-      'min.insync.replicas': '2',
-      'ssl.client.auth': 'required',
+test(
+  'nodes format, elect, forward and replicate over mutual TLS, and keep trusting each other',
+  { tags: 'ci' },
+  async () => {
+    const ports = await freePorts(2)
+    const start = async (id: number, stores: Settings) => {
+      const settings = {
+        ...longTimeouts,
+        'node.id': `${id}`,
+        'process.roles': 'broker,controller',
+        listeners: `SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:${ports[id - 1]}`,
+        'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL',
+        'inter.broker.listener.name': 'SSL',
+        'controller.listener.names': 'CONTROLLER',
+        'controller.quorum.voters': ports.map((port, i) => `${i + 1}@127.0.0.1:${port}`).join(),
+        'controlled.shutdown.enable': 'false',
+        'min.insync.replicas': '2',
+        'ssl.client.auth': 'required',
+      }
+      const node = await startInProcess(
+        { ...settings, ...stores },
+        { clusterId: 'MkU3OEVBNTcwNTJENDM2Qg' },
+      )
+      onTestFinished(() => node.stop())
+      return node
     }
-    const node = await startInProcess(
-      { ...settings, ...stores },
-      { clusterId: 'MkU3OEVBNTcwNTJENDM2Qg' },
-    )
-    onTestFinished(() => node.stop())
-    return node
-  }
-  await expect(start(1, storeFiles(stranger, ca))).rejects.toThrow('refuses its own key store')
-  const stores = storeFiles(server, ca)
-  const [first, second] = await Promise.all([start(1, stores), start(2, stores)])
+    await expect(start(1, storeFiles(stranger, ca))).rejects.toThrow('refuses its own key store')
+    const stores = storeFiles(server, ca)
+    const [first, second] = await Promise.all([start(1, stores), start(2, stores)])
 
-  const client = await connectWith(first.port('SSL'), storeFiles(app, ca))
-  await createTopic(client, { name: 't', assignments: [[1, 2]] })
-  const records = buildBatch(
-    [{ key: null, value: Buffer.alloc(500_000), timestampMs: Date.now() }],
-    {},
-  )
-  const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
-  const produce = async () => {
-    const { responses } = await client.send(
-      ProduceRequest,
-      ProduceResponse,
-      { acks: -1, timeoutMs: 20_000, topicData },
-      { version: 9 },
+    const client = await connectWith(first.port('SSL'), storeFiles(app, ca))
+    await createTopic(client, { name: 't', assignments: [[1, 2]] })
+    const records = buildBatch(
+      [{ key: null, value: Buffer.alloc(500_000), timestampMs: Date.now() }],
+      {},
     )
-    return responses[0]?.partitionResponses[0]?.errorCode
-  }
-  await expect.poll(produce, POLL).toBe(0)
+    const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+    const produce = async () => {
+      const { responses } = await client.send(
+        ProduceRequest,
+        ProduceResponse,
+        { acks: -1, timeoutMs: 20_000, topicData },
+        { version: 9 },
+      )
+      return responses[0]?.partitionResponses[0]?.errorCode
+    }
+    await expect.poll(produce, POLL).toBe(0)
 
-  const renewed = issue(otherCa, 'CN=node')
-  expect(await alter(first, storeFiles(renewed, otherCa))).toMatch(/first trust both/)
-  expect(await alter(first, storeFiles(server, ca, otherCa))).toBe(null)
-  await logs(first, /tls.reloaded/)
-  expect(await alter(first, storeFiles(renewed, ca, otherCa))).toBe(null)
-  expect([...first.log, ...second.log].join()).not.toMatch(/does not speak TLS|tls.connect.failed/)
-})
+    const renewed = issue(otherCa, 'CN=node')
+    expect(await alter(first, storeFiles(renewed, otherCa))).toMatch(/first trust both/)
+    expect(await alter(first, storeFiles(server, ca, otherCa))).toBe(null)
+    await logs(first, /tls.reloaded/)
+    expect(await alter(first, storeFiles(renewed, ca, otherCa))).toBe(null)
+    expect([...first.log, ...second.log].join()).not.toMatch(
+      /does not speak TLS|tls.connect.failed/,
+    )
+  },
+)
