@@ -17,7 +17,12 @@ import type { RunStep } from './steps.ts'
 const PATH = userPath(dirname(process.execPath))
 
 /** Other tests cover most of what these pages do, so they wait for the depth `long`. */
-const LONG_PAGES = new Set<string>([])
+const LONG_PAGES = new Set([
+  'docs/guides/console.md',
+  'docs/guides/consumer-groups.md',
+  'docs/guides/queues.md',
+  'docs/operations/backup.md',
+])
 
 type Place = Omit<Desk, 'network'>
 

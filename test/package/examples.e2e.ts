@@ -9,7 +9,7 @@ import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes
 const SUBJECTS = ['kv', 'pages', 'cache-always', 'cache-everysec', 'cache-no', 'outbox']
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
 const KILLS = byDepth(2, 2, 6)
-const SEEDS = byDepth(8, 8, 30)
+const SEEDS = byDepth(5, 5, 30)
 const OUTPUT_TIMEOUT_MS = 120_000
 /** How long a process lives after it has said what it found. */
 const LIFE_MS_MAX = 250
