@@ -147,67 +147,70 @@ test('access: a new service gets a user and its rights, and the password shows o
     assert.ok(!text.includes(password) && !text.includes('typed'))
 })
 
-test('access: quotas are set in sizes, and a deleted user leaves them and its ACLs', async ({
-  secured,
-  admin,
-}) => {
-  await secured.addUser('leaver', [])
-  const quotas = () =>
-    withClient(secured.site.cluster.node(1).port, (client) => listQuotas(client, [], false))
-  await admin.go('quotas')
-  await open(admin, 'Set a quota')
-  await fill(admin, { User: 'leaver', Limit: 'much' })
-  await admin.sees("found 'much', wanted bytes per second")
-  await fill(admin, { Limit: '1.5 MB' })
-  await admin.sees('Would set')
-  assert.deepEqual(await quotas(), [])
-  await confirm(admin, 'Would set', "Set producer_byte_rate=1500000 for user 'leaver'")
-  await admin.sees('1.5 MB/s')
-  await admin.assertAccessible()
+test(
+  'access: quotas are set in sizes, and a deleted user leaves them and its ACLs',
+  { tags: 'long' },
+  async ({ secured, admin }) => {
+    await secured.addUser('leaver', [])
+    const quotas = () =>
+      withClient(secured.site.cluster.node(1).port, (client) => listQuotas(client, [], false))
+    await admin.go('quotas')
+    await open(admin, 'Set a quota')
+    await fill(admin, { User: 'leaver', Limit: 'much' })
+    await admin.sees("found 'much', wanted bytes per second")
+    await fill(admin, { Limit: '1.5 MB' })
+    await admin.sees('Would set')
+    assert.deepEqual(await quotas(), [])
+    await confirm(admin, 'Would set', "Set producer_byte_rate=1500000 for user 'leaver'")
+    await admin.sees('1.5 MB/s')
+    await admin.assertAccessible()
 
-  await admin.go('users?q=leaver')
-  await open(admin, 'Delete', 'leaver')
-  await admin.sees('This ACL remains: ALLOW User:leaver to DESCRIBE the cluster')
-  await confirm(admin, 'This quota remains: producer_byte_rate=1500000', "Deleted user 'leaver'")
-  await admin.sees('0 users found')
+    await admin.go('users?q=leaver')
+    await open(admin, 'Delete', 'leaver')
+    await admin.sees('This ACL remains: ALLOW User:leaver to DESCRIBE the cluster')
+    await confirm(admin, 'This quota remains: producer_byte_rate=1500000', "Deleted user 'leaver'")
+    await admin.sees('0 users found')
 
-  await admin.go('quotas?q=leaver')
-  await open(admin, 'Remove', 'leaver')
-  await admin.sees('Would remove')
-  assert.equal((await quotas()).length, 1)
-  await confirm(admin, 'Would remove', 'Removed producer_byte_rate')
-  await admin.sees('0 quotas found')
-})
+    await admin.go('quotas?q=leaver')
+    await open(admin, 'Remove', 'leaver')
+    await admin.sees('Would remove')
+    assert.equal((await quotas()).length, 1)
+    await confirm(admin, 'Would remove', 'Removed producer_byte_rate')
+    await admin.sees('0 quotas found')
+  },
+)
 
-test('access: ACLs are added by role, filtered and removed, with a warning of a lock-out', async ({
-  secured,
-}) => {
-  const tab = await secured.addUser('keeper', ['ALTER CLUSTER kafka-cluster'])
-  await tab.go('acls?q=logs.web')
-  await open(tab, 'Add ACLs')
-  await fill(tab, { Principal: 'reader', 'Role or operations': 'consumer', Name: 'logs.*' })
-  await tab.sees('which can never match')
-  await fill(tab, { Name: 'logs.', Pattern: 'PREFIXED' })
-  await confirm(tab, 'Would add', 'Added: ALLOW User:reader')
-  const rows = async () => (await tab.cells('ACLs')).map((row) => row.slice(0, 6).join(' '))
-  await soon(async () =>
-    assert.deepEqual(await rows(), ['User:reader ALLOW READ, DESCRIBE TOPIC logs. PREFIXED']),
-  )
-  await tab.assertAccessible()
-  await open(tab, 'Remove', 'reader')
-  await fill(tab, { 'Role or operations': 'read' })
-  await confirm(tab, 'to READ every topic', 'Removed: ALLOW User:reader to READ every')
-  await soon(async () =>
-    assert.deepEqual(await rows(), ['User:reader ALLOW DESCRIBE TOPIC logs. PREFIXED']),
-  )
+test(
+  'access: ACLs are added by role, filtered and removed, with a warning of a lock-out',
+  { tags: 'long' },
+  async ({ secured }) => {
+    const tab = await secured.addUser('keeper', ['ALTER CLUSTER kafka-cluster'])
+    await tab.go('acls?q=logs.web')
+    await open(tab, 'Add ACLs')
+    await fill(tab, { Principal: 'reader', 'Role or operations': 'consumer', Name: 'logs.*' })
+    await tab.sees('which can never match')
+    await fill(tab, { Name: 'logs.', Pattern: 'PREFIXED' })
+    await confirm(tab, 'Would add', 'Added: ALLOW User:reader')
+    const rows = async () => (await tab.cells('ACLs')).map((row) => row.slice(0, 6).join(' '))
+    await soon(async () =>
+      assert.deepEqual(await rows(), ['User:reader ALLOW READ, DESCRIBE TOPIC logs. PREFIXED']),
+    )
+    await tab.assertAccessible()
+    await open(tab, 'Remove', 'reader')
+    await fill(tab, { 'Role or operations': 'read' })
+    await confirm(tab, 'to READ every topic', 'Removed: ALLOW User:reader to READ every')
+    await soon(async () =>
+      assert.deepEqual(await rows(), ['User:reader ALLOW DESCRIBE TOPIC logs. PREFIXED']),
+    )
 
-  await tab.go('acls?principal=keeper')
-  await open(tab, 'Remove', 'keeper')
-  await tab.sees('You lock yourself out')
-  await tab.go('users')
-  await open(tab, 'Delete', 'keeper')
-  await tab.sees('You are logged in as this user')
-})
+    await tab.go('acls?principal=keeper')
+    await open(tab, 'Remove', 'keeper')
+    await tab.sees('You lock yourself out')
+    await tab.go('users')
+    await open(tab, 'Delete', 'keeper')
+    await tab.sees('You are logged in as this user')
+  },
+)
 
 test('access: a user with few rights is refused with the cause', async ({ admin, guest }) => {
   await guest.go('users')

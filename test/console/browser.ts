@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import axe from 'axe-core'
 import { chromium } from 'playwright-core'
 import type { Browser, Locator, Page } from 'playwright-core'
+import { isLong } from '../harness/depth.ts'
 import { eventually } from '../harness/eventually.ts'
 import { installFromDebian, required } from '../harness/install.ts'
 import { run } from '../harness/processes.ts'
@@ -146,23 +147,34 @@ export class Tab {
     assert.fail(`the Tab key does not reach ${String(target)}`)
   }
 
-  /** Runs axe in light colours on a desktop, and in dark colours at 400 px. */
+  /**
+   * The page must fit a desktop in light colours, and 400 px in dark ones. A long run lets axe judge
+   * both. Other runs take dark colours on a desktop, which hides nothing.
+   */
   async assertAccessible(): Promise<void> {
     await this.page.evaluate(axe.source)
-    for (const [colorScheme, width] of [
-      ['dark', 400],
-      ['light', 1280],
-    ] as const) {
-      await this.page.emulateMedia({ colorScheme })
-      await this.page.setViewportSize({ width, height: 800 })
-      const found = await this.page.evaluate<axe.Result[]>(
-        'axe.run({ resultTypes: ["violations"] }).then((it) => it.violations)',
-      )
-      assert.deepEqual(
-        found.map(({ id, nodes }) => `${colorScheme} ${id}: ${nodes[0]?.html}`),
-        [],
-      )
-      assert.equal(await this.page.evaluate('document.documentElement.scrollWidth'), width)
-    }
+    await this.#show('dark', 400)
+    if (!isLong) await this.#show('dark', 1280)
+    await this.#runAxe('dark')
+    await this.#show('light', 1280)
+    if (isLong) await this.#runAxe('light')
+  }
+
+  async #show(colorScheme: 'dark' | 'light', width: number): Promise<void> {
+    await this.page.emulateMedia({ colorScheme })
+    await this.page.setViewportSize({ width, height: 800 })
+    await soon(async () =>
+      assert.equal(await this.page.evaluate('document.documentElement.scrollWidth'), width),
+    )
+  }
+
+  async #runAxe(colours: string): Promise<void> {
+    const found = await this.page.evaluate<axe.Result[]>(
+      'axe.run({ resultTypes: ["violations"] }).then((it) => it.violations)',
+    )
+    assert.deepEqual(
+      found.map(({ id, nodes }) => `${colours} ${id}: ${nodes[0]?.html}`),
+      [],
+    )
   }
 }

@@ -50,35 +50,37 @@ function post(tab: Tab, name: string, query: object): Promise<string> {
   )
 }
 
-test("topics: a new one inherits the cluster's defaults, and the backup can bring it back", async ({
-  browser,
-}) => {
-  const site = await Site.start(1, () => ({
-    'backup.url': pathToFileURL(temporaryFolder('backup')).href,
-    'backup.interval.ms': '100',
-    'log.retention.hours': '72',
-  }))
-  const tab = await Tab.open(browser, site.origin())
-  await tab.go('topics')
-  await tab.use('Create a topic')
-  await tab.sees('The default is 3d (259200000)')
-  await tab.type('Name', 'kept\n')
-  await tab.sees('Created topic kept')
-  assert.deepEqual(await site.admin.listTopics(), ['kept'])
-  await site.send('kept', records(2))
-  await eventually('a point with the records', async () => {
-    const report = await fetch(`${site.origin()}/api/backup?ends=true`)
-    return (await report.text()).includes('"ends":[2]') || undefined
-  })
-  await tab.go('manage?topic=kept')
-  await tab.use('Delete…')
-  await tab.sees(/The backup can bring it back.*--topic kept.*lacks no newer record/)
-  await tab.go('plug?kind=disk')
-  await tab.sees(/Up to 2 committed records[^]*No restore is counted: .*same disk/)
-  assert.deepEqual(tab.faults, [])
-  await tab.page.close()
-  await site.stop()
-})
+test(
+  "topics: a new one inherits the cluster's defaults, and the backup can bring it back",
+  { tags: 'long' },
+  async ({ browser }) => {
+    const site = await Site.start(1, () => ({
+      'backup.url': pathToFileURL(temporaryFolder('backup')).href,
+      'backup.interval.ms': '100',
+      'log.retention.hours': '72',
+    }))
+    const tab = await Tab.open(browser, site.origin())
+    await tab.go('topics')
+    await tab.use('Create a topic')
+    await tab.sees('The default is 3d (259200000)')
+    await tab.type('Name', 'kept\n')
+    await tab.sees('Created topic kept')
+    assert.deepEqual(await site.admin.listTopics(), ['kept'])
+    await site.send('kept', records(2))
+    await eventually('a point with the records', async () => {
+      const report = await fetch(`${site.origin()}/api/backup?ends=true`)
+      return (await report.text()).includes('"ends":[2]') || undefined
+    })
+    await tab.go('manage?topic=kept')
+    await tab.use('Delete…')
+    await tab.sees(/The backup can bring it back.*--topic kept.*lacks no newer record/)
+    await tab.go('plug?kind=disk')
+    await tab.sees(/Up to 2 committed records[^]*No restore is counted: .*same disk/)
+    assert.deepEqual(tab.faults, [])
+    await tab.page.close()
+    await site.stop()
+  },
+)
 
 test('topics: create one with settings, and see refusals at the form', async ({ site, admin }) => {
   await admin.go('topics')
@@ -200,20 +202,24 @@ test('topics: delete one after its cost is shown, but no newer one of its name',
   assert.ok(!(await site.admin.listTopics()).includes('doomed'))
 })
 
-test('topics: compacted and internal ones say why they stay', async ({ site, admin }) => {
-  await site.create('compacted', 1, { 'cleanup.policy': 'compact' })
-  await admin.go('manage?topic=compacted')
-  await admin.sees('produce a tombstone')
-  assert.equal(await admin.page.getByRole('button', { name: 'Purge…' }).count(), 0)
-  const topic = '__consumer_offsets'
-  await admin.go(`manage?topic=${topic}`)
-  await admin.sees('The topic is internal')
-  assert.equal(await admin.page.locator('main button').count(), 0)
-  for (const name of ['addPartitions', 'purge', 'deleteTopic']) {
-    const answer = await post(admin, name, { topic, topicId: '', partitions: 99, cuts: [] })
-    assert.match(answer, /The topic is internal/)
-  }
-})
+test(
+  'topics: compacted and internal ones say why they stay',
+  { tags: 'long' },
+  async ({ site, admin }) => {
+    await site.create('compacted', 1, { 'cleanup.policy': 'compact' })
+    await admin.go('manage?topic=compacted')
+    await admin.sees('produce a tombstone')
+    assert.equal(await admin.page.getByRole('button', { name: 'Purge…' }).count(), 0)
+    const topic = '__consumer_offsets'
+    await admin.go(`manage?topic=${topic}`)
+    await admin.sees('The topic is internal')
+    assert.equal(await admin.page.locator('main button').count(), 0)
+    for (const name of ['addPartitions', 'purge', 'deleteTopic']) {
+      const answer = await post(admin, name, { topic, topicId: '', partitions: 99, cuts: [] })
+      assert.match(answer, /The topic is internal/)
+    }
+  },
+)
 
 test('topics: a list is sorted before it is cut, and internal ones can be hidden', async ({
   site,
@@ -254,36 +260,44 @@ test('topics: a list is sorted before it is cut, and internal ones can be hidden
   assert.match(admin.page.url(), /internal=hidden/)
 })
 
-test('topics: partitions, segments and settings are sorted too', async ({ site, admin }) => {
-  await site.create('uneven', 3, { 'segment.bytes': '1048576' })
-  await site.send('uneven', records(9, 2))
-  for (const bytes of [900_000, 600_000])
-    await site.send('uneven', records(1, 0, 'x'.repeat(bytes)))
-  await admin.go('replicas?topic=uneven&rows=2')
-  await admin.use('High watermark')
-  await firstColumn(admin, 'Replicas', ['2', '0'])
-  await admin.go('segments?topic=uneven&rows=1&order=-size')
-  await firstColumn(admin, 'Segments', ['00000000000000000000.log'])
-  await admin.go('settings?topic=uneven&q=flush.m')
-  await admin.use('Setting')
-  await admin.press('Enter')
-  await firstColumn(admin, 'Settings', ['flush.ms', 'flush.messages'])
-})
+test(
+  'topics: partitions, segments and settings are sorted too',
+  { tags: 'long' },
+  async ({ site, admin }) => {
+    await site.create('uneven', 3, { 'segment.bytes': '1048576' })
+    await site.send('uneven', records(9, 2))
+    for (const bytes of [900_000, 600_000])
+      await site.send('uneven', records(1, 0, 'x'.repeat(bytes)))
+    await admin.go('replicas?topic=uneven&rows=2')
+    await admin.use('High watermark')
+    await firstColumn(admin, 'Replicas', ['2', '0'])
+    await admin.go('segments?topic=uneven&rows=1&order=-size')
+    await firstColumn(admin, 'Segments', ['00000000000000000000.log'])
+    await admin.go('settings?topic=uneven&q=flush.m')
+    await admin.use('Setting')
+    await admin.press('Enter')
+    await firstColumn(admin, 'Settings', ['flush.ms', 'flush.messages'])
+  },
+)
 
-test('topics: a misspelt name gets the nearest that the user may see', async ({ admin, guest }) => {
-  await admin.go('settings?topic=secret-payrol')
-  await admin.sees('There is no topic secret-payrol.')
-  await admin.use('secret-payroll', 'link')
-  await admin.sees('the others have their defaults')
-  await guest.go('replicas?topic=ordres')
-  await guest.sees('Did you mean orders?')
-  await guest.assertAccessible()
-  for (const topic of ['secret-payrol', 'secret-payroll']) {
-    await guest.go(`manage?topic=${topic}`)
-    await guest.sees(`There is no topic ${topic} that you may see.`)
-    assert.doesNotMatch(await guest.page.innerText('main'), /Did you mean/)
-  }
-})
+test(
+  'topics: a misspelt name gets the nearest that the user may see',
+  { tags: 'long' },
+  async ({ admin, guest }) => {
+    await admin.go('settings?topic=secret-payrol')
+    await admin.sees('There is no topic secret-payrol.')
+    await admin.use('secret-payroll', 'link')
+    await admin.sees('the others have their defaults')
+    await guest.go('replicas?topic=ordres')
+    await guest.sees('Did you mean orders?')
+    await guest.assertAccessible()
+    for (const topic of ['secret-payrol', 'secret-payroll']) {
+      await guest.go(`manage?topic=${topic}`)
+      await guest.sees(`There is no topic ${topic} that you may see.`)
+      assert.doesNotMatch(await guest.page.innerText('main'), /Did you mean/)
+    }
+  },
+)
 
 test('topics: a user with few rights is refused, and sees no other names', async ({
   site,

@@ -40,7 +40,7 @@ test('walk: with flush.before.ack all disks come first, and acks=0 gets no ack',
   await walk(tab, 'acks=0&flushMs=1000', /^(?![^]*its ack)[^]*A consumer reads/)
 })
 
-test('walk: one node flushes before the ack by default', async ({ browser }) => {
+test('walk: one node flushes before the ack by default', { tags: 'long' }, async ({ browser }) => {
   const site = await Site.start(1)
   const tab = await Tab.open(browser, site.origin())
   // This comes first: the background flush of an earlier record could put this one on disk too.
