@@ -12,9 +12,12 @@ import { startJava } from '../java/start.ts'
 import { securedKafkajs } from '../kafkajs/secured.ts'
 import { externalClient, type SecuredClient } from './client.ts'
 import { securedKcat } from './kcat.ts'
+import type { Method } from './logins.ts'
 
 export interface ClientKind {
   readonly name: string
+  /** A long run tries all mechanisms. */
+  readonly saslInCi: Method
   readonly install: () => Promise<Installed>
   /** `program` is what `install` has found. */
   readonly start: (program: string) => SecuredClient | Promise<SecuredClient>
@@ -25,26 +28,35 @@ const runWith = (argument: string) => (program: string) =>
   externalClient(new Child(program, [argument]))
 
 export const clientKinds: readonly ClientKind[] = [
-  { name: 'kcat', install: installKcatWithOidc, start: securedKcat },
+  { name: 'kcat', saslInCi: 'PLAIN', install: installKcatWithOidc, start: securedKcat },
   {
     name: 'confluent-kafka',
+    saslInCi: 'OAUTHBEARER',
     install: installConfluentKafka,
     start: runWith('test/clients/confluent-kafka/secured.py'),
   },
   {
     name: 'kafka-python',
+    saslInCi: 'PLAIN',
     install: installKafkaPython,
     start: runWith('test/clients/kafka-python/secured.py'),
   },
-  { name: 'franz-go', install: installFranzGo, start: runWith('--secured') },
-  { name: 'kafkajs', install: fromNpm, start: securedKafkajs },
+  {
+    name: 'franz-go',
+    saslInCi: 'SCRAM-SHA-256',
+    install: installFranzGo,
+    start: runWith('--secured'),
+  },
+  { name: 'kafkajs', saslInCi: 'SCRAM-SHA-512', install: fromNpm, start: securedKafkajs },
   {
     name: '@platformatic/kafka',
+    saslInCi: 'OAUTHBEARER',
     install: fromNpm,
     start: async () => (await import('../platformatic/secured.ts')).securedPlatformatic(),
   },
   {
     name: 'java',
+    saslInCi: 'SCRAM-SHA-512',
     install: installJava,
     start: async () => externalClient(await startJava('Secured')),
   },

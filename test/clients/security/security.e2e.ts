@@ -1,11 +1,13 @@
 /**
  * Every client logs in by every method, on one cluster from `secure --init`. All of them stay
  * connected, and keep producing and consuming, while each node gets a new certificate.
+ * In CI a client logs in with a certificate and by one mechanism of SASL, and each mechanism has a client.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, test } from 'vitest'
 
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/index.ts'
+import { isLong } from '../../harness/depth.ts'
 import { required } from '../../harness/install.ts'
 import { longTimeouts } from '../../harness/long-timeouts.ts'
 import { expectEqual } from '../records.ts'
@@ -17,19 +19,22 @@ import { allMechanisms, loginBy, METHODS, USER, type Method } from './logins.ts'
 import { prepareTopics } from './topics.ts'
 
 /** The pause between rounds leaves the CPU to the nodes. No result depends on it. */
-const PAUSE_MS = 200
+const PAUSE_MS = 1000
 /** The topic for a login after the replacement. */
 const LATE = 'late'
 
 /** One client library. It starts and logs in when a test first needs that. */
 class Participant {
   readonly name: string
+  /** Those that it uses at this depth. */
+  readonly methods: readonly Method[]
   readonly #kind: ClientKind
   readonly #exchanges = new Map<Method, Promise<Exchange>>()
   #client: Promise<SecuredClient> | undefined
 
   constructor(kind: ClientKind) {
     this.name = kind.name
+    this.methods = isLong ? METHODS : ['SSL', kind.saslInCi]
     this.#kind = kind
   }
 
@@ -45,7 +50,7 @@ class Participant {
   }
 
   loggedInByAll(): Promise<Exchange[]> {
-    return Promise.all(METHODS.map((method) => this.loggedInBy(method)))
+    return Promise.all(this.methods.map((method) => this.loggedInBy(method)))
   }
 
   async logIn(method: Method, use: string): Promise<Exchange> {
@@ -76,11 +81,8 @@ beforeAll(async () => {
     'offsets.topic.num.partitions': '3',
   })
   const { brokers, all } = await cluster.connectEverywhere()
-  const uses = [...METHODS, LATE]
-  await prepareTopics(
-    brokers,
-    participants.flatMap((it) => uses.map((use) => it.topicFor(use))),
-  )
+  const topics = participants.flatMap((it) => [...it.methods, LATE].map((use) => it.topicFor(use)))
+  await prepareTopics(brokers, topics)
   for (const connection of all) connection.close()
 })
 
@@ -94,8 +96,11 @@ describe('logins', () => {
   for (const method of METHODS) {
     const way = method === 'SSL' ? 'SSL with a certificate' : `SASL_SSL with ${method}`
     for (const participant of participants) {
-      test.concurrent(`security: ${participant.name} produces and consumes in a group over ${way}`, () =>
-        participant.loggedInBy(method))
+      test.concurrent(
+        `security: ${participant.name} produces and consumes in a group over ${way}`,
+        { tags: participant.methods.includes(method) ? [] : ['long'] },
+        () => participant.loggedInBy(method),
+      )
     }
   }
 })
