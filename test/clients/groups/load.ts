@@ -1,8 +1,9 @@
 /** A topic, and the records that were acknowledged in it, named as the member programs name them. */
 import { Producer } from '../../../src/client/producer/index.ts'
 import type { TestClient } from '../../harness/client.ts'
+import { byDepth } from '../../harness/depth.ts'
 
-const PAUSE_MS = 100
+const PAUSE_MS = byDepth(300, 300, 100)
 
 export class Load {
   readonly topic: string

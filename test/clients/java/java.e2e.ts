@@ -6,4 +6,5 @@ import { startJava } from './start.ts'
 
 const startProcessor = externalProcessor((args) => startJava('Processor', args))
 
-transactionTests(await useBroker(), 'java', startProcessor)
+// Each of the other scenarios starts two JVMs.
+transactionTests(await useBroker(), 'java', startProcessor, 1)

@@ -57,10 +57,16 @@ const SCENARIOS: Readonly<Record<string, (pipeline: Pipeline) => Promise<void>>>
   },
 }
 
-/** Adds a test for each scenario. */
-export function transactionTests(bootstrap: string, library: string, start: StartProcessor): void {
-  for (const [title, scenario] of Object.entries(SCENARIOS)) {
-    test.concurrent(`${library}: transactions: ${title}`, async () => {
+/** Adds a test for each scenario. CI has the first `countInCi` of them. */
+export function transactionTests(
+  bootstrap: string,
+  library: string,
+  start: StartProcessor,
+  countInCi = Infinity,
+): void {
+  for (const [index, [title, scenario]] of Object.entries(SCENARIOS).entries()) {
+    const tags = index < countInCi ? [] : ['long']
+    test.concurrent(`${library}: transactions: ${title}`, { tags }, async () => {
       const pipeline = new Pipeline(bootstrap, start)
       try {
         await pipeline.prepare()
