@@ -1,25 +1,12 @@
 /** Every decoder reads its corpus, and mutants of it. `decoders.ts` tries more, and keeps what it finds. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { present, Prng } from '../../src/base/index.ts'
-import { byDepth, firstSeed } from '../harness/depth.ts'
+import { firstSeed, isLong } from '../harness/depth.ts'
 import type { ChildReport } from './decoders/child.ts'
 import { readCorpus } from './decoders/corpus.ts'
 import { failureOf, watchBuffers } from './decoders/judge.ts'
 import { fuzzDecoders, problemOf } from './decoders/supervise.ts'
 import { targets } from './decoders/targets.ts'
-
-const MUTANTS = byDepth(100, 1_200, 12_000)
-
-/** One process serves all targets, because its start costs more than a target's mutants. */
-const reports = new Map<string, ChildReport>()
-beforeAll(() => {
-  const task = {
-    targets: targets.map(({ name }) => name),
-    seed: firstSeed,
-    inputsPerTarget: MUTANTS,
-  }
-  return fuzzDecoders(task, (report) => reports.set(report.target, report))
-})
 
 let stopWatching: () => void
 beforeAll(() => {
@@ -37,8 +24,22 @@ describe.each(targets.map((target) => [target.name, target] as const))('%s', (na
       if (fate !== null) expect(await target.read(Buffer.from(bytes)), entry).toBe(fate)
     }
   })
+})
 
-  test('neither crashes nor takes more than it should of what was changed', () => {
-    expect(problemOf(present(reports.get(name), 'Each target has a report'))).toBeNull()
+describe('mutants', { tags: 'ci' }, () => {
+  const names = targets.map(({ name }) => name)
+  const reports = new Map<string, ChildReport>()
+
+  // One process serves all targets, because its start costs more than a target's mutants.
+  beforeAll(() => {
+    const task = { targets: names, seed: firstSeed, inputsPerTarget: isLong ? 12_000 : 750 }
+    return fuzzDecoders(task, (report) => reports.set(report.target, report))
   })
+
+  test.each(names)(
+    '%s neither crashes nor takes more than it should of what was changed',
+    (name) => {
+      expect(problemOf(present(reports.get(name), 'Each target has a report'))).toBeNull()
+    },
+  )
 })

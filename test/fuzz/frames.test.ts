@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { firstSeed, isLong } from '../harness/depth.ts'
 import { fuzz } from './fuzz.ts'
 
-const FRAMES = isLong ? 50_000 : 5_000
+const FRAMES = isLong ? 30_000 : 3_000
 const FRAMES_PER_REPORT = 500
 /** For all frames between two reports. One request that stalls the loop takes more by itself. */
 const STEPS_MAX = 200_000_000

@@ -52,7 +52,7 @@ export interface FuzzOptions {
   readonly requestsPerVersion: number
   /** One frame in so many is as costly as the limits allow. */
   readonly heavyEvery: number
-  /** Counting slows the node down, so the measured times then say little. */
+  /** The node counts its steps instead of timing its loop. */
   readonly countsSteps: boolean
   /** Whether memory and descriptors must be back where they were: a short run is all beginning. */
   readonly isMemoryJudged: boolean

@@ -1,7 +1,7 @@
 /**
  * Preloaded into a node under attack (`node --expose-gc --import watch-loop.ts …`): how long its loop stood still, and what it holds.
- * At SIGUSR2 it appends one line of JSON, a {@link WatchReport}, to the file that WATCH_FILE names, and begins a new period. With WATCH_STEPS=1 it also counts the node's
- * steps (`steps.ts`), which slows the node down.
+ * At SIGUSR2 it appends one line of JSON, a {@link WatchReport}, to the file that WATCH_FILE names, and begins a new period. With WATCH_STEPS=1 it counts the node's
+ * steps (`steps.ts`) instead of timing its loop.
  *
  * On a machine with other work the wall clock alone would blame the node for what the scheduler did. The kernel knows how long a thread was
  * ready to run and did not (`schedstat`): that is taken off, for the thread of the loop and for the helper that it may have waited for (V8 collects
@@ -130,10 +130,10 @@ function startOver(): void {
   last = moment()
 }
 
-setInterval(tick, TICK_MS).unref()
+if (counter === null) setInterval(tick, TICK_MS).unref()
 
 async function appendReport(file: string): Promise<void> {
-  tick()
+  if (counter === null) tick()
   const seen = { stalls, worst, steps: (await counter?.takeSteps()) ?? 0 }
   globalThis.gc?.()
   const { rss, heapUsed, external } = process.memoryUsage()

@@ -70,10 +70,10 @@ describe('saved folders of partitions', () => {
 
     // As docs/operations/recovery.md has it.
     await hw(['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=-1'])
-    const strays = readdirSync(logDir).filter((name) =>
-      /^orders-\d\.[0-9a-f]{32}-stray$/.test(name),
-    )
-    expect(strays).toHaveLength(2)
+    const straysNow = () =>
+      readdirSync(logDir).filter((name) => /^orders-\d\.[0-9a-f]{32}-stray$/.test(name))
+    await expect.poll(straysNow).toHaveLength(2)
+    const strays = straysNow()
     for (const name of strays) {
       const lines = await hw(['dump', join(logDir, name), '--export'])
       await hw(['produce', 'orders', '--format', 'json', '--keep-partition'], lines)
