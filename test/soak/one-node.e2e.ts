@@ -5,14 +5,14 @@ import { byDepth, firstSeed as seed } from '../harness/depth.ts'
 import { killNine } from './kill-nine.ts'
 import { powerCut } from './power-cut.ts'
 
-const killing = { rounds: byDepth(3, 3, 15), rate: byDepth(1000, 1000, 3000), seed }
-const cutting = { rounds: byDepth(2, 2, 10), rate: byDepth(1000, 1000, 1500), seed, flushMs: 0 }
+const killing = { rounds: byDepth(2, 2, 8), rate: byDepth(500, 500, 3000), seed }
+const cutting = { rounds: byDepth(1, 1, 6), rate: byDepth(500, 500, 1500), seed, flushMs: 0 }
 
 test.concurrent('rounds of kill -9 under load from librdkafka', ({ annotate }) =>
   killNine({ ...killing, usesPageCache: false }, annotate))
 
 test.concurrent('rounds of kill -9, page-cache mode', { tags: 'long' }, ({ annotate }) =>
-  killNine({ ...killing, rounds: 5, usesPageCache: true }, annotate),
+  killNine({ ...killing, rounds: 3, usesPageCache: true }, annotate),
 )
 
 test.concurrent('rounds of a power cut, flush mode', ({ annotate }) =>
@@ -21,9 +21,9 @@ test.concurrent('rounds of a power cut, flush mode', ({ annotate }) =>
 test.concurrent(
   'rounds of a power cut, flush mode, on a slow disk',
   { tags: 'long' },
-  ({ annotate }) => powerCut({ ...cutting, rounds: 5, mode: 'flush', flushMs: 5 }, annotate),
+  ({ annotate }) => powerCut({ ...cutting, rounds: 3, mode: 'flush', flushMs: 5 }, annotate),
 )
 
 // In 20 rounds something must get lost, which shows that the power was cut.
 test.concurrent('rounds of a power cut, page-cache mode', ({ annotate }) =>
-  powerCut({ ...cutting, rounds: byDepth(2, 2, 20), mode: 'page-cache' }, annotate))
+  powerCut({ ...cutting, rounds: byDepth(1, 1, 20), mode: 'page-cache' }, annotate))

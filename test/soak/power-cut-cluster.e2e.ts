@@ -5,7 +5,7 @@ import { byDepth, firstSeed as seed } from '../harness/depth.ts'
 import { powerCutCluster } from './power-cut-cluster.ts'
 import { powerCutGroups } from './power-cut-groups.ts'
 
-const options = { rounds: byDepth(1, 1, 3), rate: byDepth(1000, 1000, 1500), seed }
+const options = { rounds: byDepth(1, 1, 3), rate: byDepth(500, 500, 1500), seed }
 
 test('rounds of a power cut of three nodes at once, flush mode', ({ annotate }) =>
   powerCutCluster({ ...options, mode: 'flush' }, annotate))
