@@ -65,59 +65,63 @@ test('compose: three nodes form a cluster, and take writes without one', async (
 })
 
 // Follows 'Restore' in docs/operations/deploy.md. A volume that all nodes share stands in for the bucket.
-test('compose: three nodes lose all disks, start empty, and are restored', async () => {
-  // The root is read-only, so the volume must cover a folder that the image has.
-  const backups = { type: 'volume', source: 'backups', target: '/tmp' } as const
-  const configured = async (...more: string[]): Promise<Services> => {
-    const services = await engine.read(join(FOLDER, 'three-nodes.yaml'), [
-      `HIGHWATER_BACKUP_URL=file://${backups.target}`,
-      'HIGHWATER_BACKUP_INTERVAL_MS=500',
-      ...more,
-    ])
-    return Object.fromEntries(
-      NODES.map((node) => {
-        const { volumes = [], ...service } = services[node] ?? {}
-        return [node, { ...service, volumes: [...volumes, backups] }]
-      }),
-    )
-  }
-  await Project.use(engine.image, await configured(), async (project) => {
-    const inNode = async (script: string, node = 'highwater-1'): Promise<string> => {
-      const bootstrap = 'export HIGHWATER_BOOTSTRAP=highwater-1:19092'
-      const { code, stdout, stderr } = await project.run(node, [
-        'sh',
-        '-ec',
-        `${bootstrap}; ${script}`,
+test(
+  'compose: three nodes lose all disks, start empty, and are restored',
+  { tags: 'long' },
+  async () => {
+    // The root is read-only, so the volume must cover a folder that the image has.
+    const backups = { type: 'volume', source: 'backups', target: '/tmp' } as const
+    const configured = async (...more: string[]): Promise<Services> => {
+      const services = await engine.read(join(FOLDER, 'three-nodes.yaml'), [
+        `HIGHWATER_BACKUP_URL=file://${backups.target}`,
+        'HIGHWATER_BACKUP_INTERVAL_MS=500',
+        ...more,
       ])
-      assert.equal(code, 0, stdout + stderr)
-      return stdout
+      return Object.fromEntries(
+        NODES.map((node) => {
+          const { volumes = [], ...service } = services[node] ?? {}
+          return [node, { ...service, volumes: [...volumes, backups] }]
+        }),
+      )
     }
-    const up = async (): Promise<void> => {
-      for (const node of NODES) await project.start(node)
-      for (const node of NODES) await project.whenReady(node)
-    }
-    const stop = () => Promise.all(NODES.map((node) => project.stop(node)))
+    await Project.use(engine.image, await configured(), async (project) => {
+      const inNode = async (script: string, node = 'highwater-1'): Promise<string> => {
+        const bootstrap = 'export HIGHWATER_BOOTSTRAP=highwater-1:19092'
+        const { code, stdout, stderr } = await project.run(node, [
+          'sh',
+          '-ec',
+          `${bootstrap}; ${script}`,
+        ])
+        assert.equal(code, 0, stdout + stderr)
+        return stdout
+      }
+      const up = async (): Promise<void> => {
+        for (const node of NODES) await project.start(node)
+        for (const node of NODES) await project.whenReady(node)
+      }
+      const stop = () => Promise.all(NODES.map((node) => project.stop(node)))
 
-    await up()
-    await inNode('echo archived | highwater produce orders')
-    const isSaved = async () =>
-      isAllArchived(await inNode('highwater backup status --json')) || undefined
-    await eventually('the backup', isSaved, 180_000)
-    await stop()
-    for (const id of [1, 2, 3]) rmSync(project.volume(`data-${id}`), { recursive: true })
-    await up()
+      await up()
+      await inNode('echo archived | highwater produce orders')
+      const isSaved = async () =>
+        isAllArchived(await inNode('highwater backup status --json')) || undefined
+      await eventually('the backup', isSaved, 180_000)
+      await stop()
+      for (const id of [1, 2, 3]) rmSync(project.volume(`data-${id}`), { recursive: true })
+      await up()
 
-    const { clusterId, command } = readPrepared(
-      await inNode('highwater backup restore --archive highwater-cluster --prepare'),
-    )
-    await stop()
-    project.change(await configured(`CLUSTER_ID=${clusterId}`))
-    assert.match((await project.run('highwater-3')).stderr, /names the restored cluster/)
-    for (const node of NODES) await inNode(command, node)
-    await up()
-    assert.equal(await inNode('highwater consume orders -e'), 'archived\n')
-  })
-})
+      const { clusterId, command } = readPrepared(
+        await inNode('highwater backup restore --archive highwater-cluster --prepare'),
+      )
+      await stop()
+      project.change(await configured(`CLUSTER_ID=${clusterId}`))
+      assert.match((await project.run('highwater-3')).stderr, /names the restored cluster/)
+      for (const node of NODES) await inNode(command, node)
+      await up()
+      assert.equal(await inNode('highwater consume orders -e'), 'archived\n')
+    })
+  },
+)
 
 test('compose: the mounted files exist', async () => {
   const services = await engine.read(join(FOLDER, 'three-nodes.yaml'))

@@ -40,10 +40,14 @@ test('chart: scales up by a broker, and restarts no voter', async () => {
   await stage.play('install', 'scaleUp')
 })
 
-test('chart: starts after a full stop, with a partition that has no leader', async () => {
-  await stage.play('install', 'scaleUp', 'killAllAndStart')
-})
+test(
+  'chart: starts after a full stop, with a partition that has no leader',
+  { tags: 'long' },
+  async () => {
+    await stage.play('install', 'scaleUp', 'killAllAndStart')
+  },
+)
 
-test('chart: scales down after a decommission', async () => {
+test('chart: scales down after a decommission', { tags: 'long' }, async () => {
   await stage.play('install', 'scaleUp', 'scaleDown')
 })
