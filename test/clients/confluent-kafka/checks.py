@@ -339,7 +339,7 @@ def group_checks(checks):
         # the answer comes, librdkafka starts to fetch it all the same, and repeats its records later.
         starter = checks.consumer(group)
         starts = [TopicPartition(topic, partition, 0) for partition in range(4)]
-        starter.commit(offsets=starts, asynchronous=False)
+        eventually("a commit", lambda: starter.commit(offsets=starts, asynchronous=False))
         starter.close()
         a = Member(checks, group, topic, **config)
         share([a])
