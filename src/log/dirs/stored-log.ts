@@ -280,6 +280,13 @@ export class StoredLog {
     if (!this.#isClosed) void this.#markLoss()
   }
 
+  /** Runs `work`, which may rename the log's directory, while nobody writes the mark of a loss there. */
+  whileMarkRests<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#marking.then(work)
+    this.#marking = Promise.allSettled([done]).then(() => {})
+    return done
+  }
+
   /** Never rejects: on a full disk, the loss is known only for as long as this process lives. */
   #markLoss(): Promise<void> {
     // Only a broker's partitions have other replicas to compare with.

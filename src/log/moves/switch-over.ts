@@ -12,6 +12,7 @@
 import { sleep } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
+import { writeLostMark } from '../dirs/lost-mark.ts'
 import { moveDir } from '../dirs/move-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
@@ -54,7 +55,7 @@ export class SwitchOver {
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#parts
     const isDone = await catalog.alone(stored, async () => {
-      if (!(await this.#whilePaused(pauseMsMax))) return false
+      if (!(await stored.whileMarkRests(() => this.#whilePaused(pauseMsMax)))) return false
       // The next start removes the lines if this fails.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
@@ -93,12 +94,13 @@ export class SwitchOver {
 
   /** Step 1. Returns false if the pause has ended meanwhile. */
   async #prepare(state: LogState, pause: Pause): Promise<boolean> {
-    const { target, copy } = this.#parts
+    const { stored, target, copy } = this.#parts
     const { name, ends, compaction } = state
     await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
     await settleAlone(state)
     if (pause.patience === null) return false
     await copy.catchUp(async (sizeBytes) => sizeBytes)
+    await target.health.guard(() => writeLostMark(target.disk, copy.path, stored.lostEnd))
     await copy.finish()
     if (pause.patience === null) return false
     // The journal may have frames of a log that had this name earlier.
