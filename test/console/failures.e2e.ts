@@ -67,24 +67,25 @@ test('failure: with a node down the panels say so, and the walk goes on', async 
   await tab.sees('NOT_ENOUGH_REPLICAS')
 })
 
-test('failure: with two nodes down the last one still tells what is wrong', async ({
-  site,
-  tab,
-}) => {
-  await withoutNode2(site)
-  await tab.go('overview')
-  await site.cluster.node(3).kill()
-  try {
-    await tab.sees('Remedy: Start node 2 and node 3.')
-    await tab.sees('There is no controller')
-    await tab.press('g', 'n')
-    await tab.sees('1 of 3 nodes are up')
-    await tab.press('g', 'p')
-    await tab.sees('The controllers do not answer now')
-  } finally {
-    site.cluster.node(3).launch()
-  }
-})
+test(
+  'failure: with two nodes down the last one still tells what is wrong',
+  { tags: 'long' },
+  async ({ site, tab }) => {
+    await withoutNode2(site)
+    await tab.go('overview')
+    await site.cluster.node(3).kill()
+    try {
+      await tab.sees('Remedy: Start node 2 and node 3.')
+      await tab.sees('There is no controller')
+      await tab.press('g', 'n')
+      await tab.sees('1 of 3 nodes are up')
+      await tab.press('g', 'p')
+      await tab.sees('The controllers do not answer now')
+    } finally {
+      site.cluster.node(3).launch()
+    }
+  },
+)
 
 test('failure: the return of a killed node is on the time line', async ({ site, tab }) => {
   await withoutNode2(site)

@@ -1,4 +1,8 @@
-/** Why a group lags, and what its page can do about it. */
+/**
+ * Why a group lags, and what its page can do about it.
+ *
+ * @module-tag long
+ */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { joinIdly } from '../harness/groups.ts'
@@ -47,43 +51,43 @@ async function abortFromOverview(tab: Tab): Promise<void> {
   await tab.sees('Outlook: caught up')
 }
 
-test(
-  'groups: says what holds a group, skips a record, and aborts a transaction',
-  { tags: 'long' },
-  async ({ secured, site, admin }) => {
-    const client = new TestClient(site.cluster.bootstrap)
-    try {
-      const leave = await standStill(site, client)
-      await holdByTransaction(site, client)
-      // Both pages watch at the same time, because each verdict takes 15 s.
-      const clerk = await secured.addUser('clerk', ['READ TOPIC entries', 'DESCRIBE GROUP ledger'])
-      await clerk.go('group?group=ledger')
-      await admin.go('group?group=ledger')
-      await admin.sees("an open transaction of 'secret-writer'")
-      await admin.sees('The transaction has been open since')
-      await admin.go('group?group=packing')
-      await admin.sees('Still watching')
-      await admin.sees('Group packing is 1 record behind: parcels-0 has stood still at offset 1')
-      await clerk.sees(/is 1 record behind: an open transaction of producer \d+ holds/)
-      assert.doesNotMatch(await clerk.page.innerText('body'), /secret|hanging/)
-      await clerk.go('overview')
-      await clerk.sees('Group ledger is 1 record behind')
-      assert.doesNotMatch(await clerk.page.innerText('body'), /secret|packing/)
-      await admin.sees('stands still')
-      await admin.assertAccessible()
-      await admin.use('Skip this record…')
-      await admin.sees('with the key order-3')
-      await admin.sees('stop its members first')
-      await leave()
-      await admin.use('Skip the record')
-      await admin.sees('has skipped the record at offset 1 of parcels-0')
-      await admin.sees('Group packing is 0 records behind.')
-      await abortFromOverview(admin)
-    } finally {
-      await client.close()
-    }
-  },
-)
+test('groups: says what holds a group, skips a record, and aborts a transaction', async ({
+  secured,
+  site,
+  admin,
+}) => {
+  const client = new TestClient(site.cluster.bootstrap)
+  try {
+    const leave = await standStill(site, client)
+    await holdByTransaction(site, client)
+    // Both pages watch at the same time, because each verdict takes 15 s.
+    const clerk = await secured.addUser('clerk', ['READ TOPIC entries', 'DESCRIBE GROUP ledger'])
+    await clerk.go('group?group=ledger')
+    await admin.go('group?group=ledger')
+    await admin.sees("an open transaction of 'secret-writer'")
+    await admin.sees('The transaction has been open since')
+    await admin.go('group?group=packing')
+    await admin.sees('Still watching')
+    await admin.sees('Group packing is 1 record behind: parcels-0 has stood still at offset 1')
+    await clerk.sees(/is 1 record behind: an open transaction of producer \d+ holds/)
+    assert.doesNotMatch(await clerk.page.innerText('body'), /secret|hanging/)
+    await clerk.go('overview')
+    await clerk.sees('Group ledger is 1 record behind')
+    assert.doesNotMatch(await clerk.page.innerText('body'), /secret|packing/)
+    await admin.sees('stands still')
+    await admin.assertAccessible()
+    await admin.use('Skip this record…')
+    await admin.sees('with the key order-3')
+    await admin.sees('stop its members first')
+    await leave()
+    await admin.use('Skip the record')
+    await admin.sees('has skipped the record at offset 1 of parcels-0')
+    await admin.sees('Group packing is 0 records behind.')
+    await abortFromOverview(admin)
+  } finally {
+    await client.close()
+  }
+})
 
 test('groups: from a topic to a record; move, export, import and delete', async ({
   site,

@@ -218,64 +218,65 @@ test("formats: the registry's login is used, and is no readable setting", async 
   assert.ok(!settings.includes(REGISTRY_LOGIN))
 })
 
-test("search: one customer's order of yesterday, by fields, key and header", async ({
-  site,
-  tab,
-}) => {
-  const nowMs = Date.now()
-  await site.create('shop', 2)
-  // The clues of the first scan apply to the records that it leaves.
-  const records = [...shopOrders(9_000, nowMs)]
-  await withClient(site.cluster.node(1).port, (client) => produceAll(client, 'shop', records))
-  await site.send('shop', [{ key: 'broken', value: Buffer.from('0000000009ff', 'hex') }])
+test(
+  "search: one customer's order of yesterday, by fields, key and header",
+  { tags: 'long' },
+  async ({ site, tab }) => {
+    const nowMs = Date.now()
+    await site.create('shop', 2)
+    // The clues of the first scan apply to the records that it leaves.
+    const records = [...shopOrders(9_000, nowMs)]
+    await withClient(site.cluster.node(1).port, (client) => produceAll(client, 'shop', records))
+    await site.send('shop', [{ key: 'broken', value: Buffer.from('0000000009ff', 'hex') }])
 
-  await tab.go('messages?topic=shop')
-  await tab.type('Field', 'customer.id=customer-7')
-  await tab.sees('3 found in 9,001 records. 1 record could not be decoded')
-  await showsKeys(tab, ['order-6007', 'order-3007', 'order-7'])
-  const local = (ms: number): string =>
-    new Date(ms).toLocaleString('sv').replace(' ', 'T').slice(0, 16)
-  await tab.page.getByLabel('Since, local time').fill(local(nowMs - 2 * DAY_MS))
-  await tab.page.getByLabel('Before').fill(local(nowMs - DAY_MS))
-  await showsKeys(tab, ['order-3007'])
-  await tab.sees(/^1 found in 6,0\d\d records.*timestamps can be out of order/)
-  await tab.type('Field 2', 'lines.count=2')
-  await tab.page.waitForURL(/field2=.*%3D2/)
-  await showsKeys(tab, ['order-3007'])
-  await tab.assertAccessible()
+    await tab.go('messages?topic=shop')
+    await tab.type('Field', 'customer.id=customer-7')
+    await tab.sees('3 found in 9,001 records. 1 record could not be decoded')
+    await showsKeys(tab, ['order-6007', 'order-3007', 'order-7'])
+    const local = (ms: number): string =>
+      new Date(ms).toLocaleString('sv').replace(' ', 'T').slice(0, 16)
+    await tab.page.getByLabel('Since, local time').fill(local(nowMs - 2 * DAY_MS))
+    await tab.page.getByLabel('Before').fill(local(nowMs - DAY_MS))
+    await showsKeys(tab, ['order-3007'])
+    await tab.sees(/^1 found in 6,0\d\d records.*timestamps can be out of order/)
+    await tab.type('Field 2', 'lines.count=2')
+    await tab.page.waitForURL(/field2=.*%3D2/)
+    await showsKeys(tab, ['order-3007'])
+    await tab.assertAccessible()
 
-  await tab.page.setViewportSize({ width: 390, height: 800 })
-  await tab.go('messages?topic=shop&key=order-7')
-  await tab.page.setViewportSize({ width: 1280, height: 800 })
-  assert.equal(await tab.page.getByLabel('Exact key').isVisible(), false)
-  await tab.page.getByText('Key, fields, headers and time: 1 set').click()
-  const midnight = (days: number): number => {
-    const now = new Date()
-    return new Date(now.getFullYear(), now.getMonth(), now.getDate() + days).getTime()
-  }
-  for (const [day, ending] of [
-    ['Today', `since=${midnight(0)}&until=${midnight(1)}`],
-    ['Yesterday', `since=${midnight(-1)}&until=${midnight(0)}`],
-    ['Yesterday', 'key=order-7'],
-  ] as const) {
-    await tab.use(day)
-    await tab.page.waitForURL(({ hash }) => hash.endsWith(ending))
-  }
+    await tab.page.setViewportSize({ width: 390, height: 800 })
+    await tab.go('messages?topic=shop&key=order-7')
+    await tab.page.setViewportSize({ width: 1280, height: 800 })
+    assert.equal(await tab.page.getByLabel('Exact key').isVisible(), false)
+    await tab.page.getByText('Key, fields, headers and time: 1 set').click()
+    const midnight = (days: number): number => {
+      const now = new Date()
+      return new Date(now.getFullYear(), now.getMonth(), now.getDate() + days).getTime()
+    }
+    for (const [day, ending] of [
+      ['Today', `since=${midnight(0)}&until=${midnight(1)}`],
+      ['Yesterday', `since=${midnight(-1)}&until=${midnight(0)}`],
+      ['Yesterday', 'key=order-7'],
+    ] as const) {
+      await tab.use(day)
+      await tab.page.waitForURL(({ hash }) => hash.endsWith(ending))
+    }
 
-  // Order 99 is an hour late, so it lies behind records that are too new.
-  const lateMs = records[99]?.timestampMs ?? 0
-  for (const [conditions, wanted] of [
-    ['key=order-7', ['order-7']],
-    ['key=ORDER-7&case=any&header=source=app', ['order-7']],
-    ['field=total=77.50&from=start', ['order-77']],
-    [`since=${lateMs}&until=${lateMs + 1}`, ['order-99']],
-  ] as const) {
-    await tab.go(`messages?topic=shop&${conditions}`)
-    await showsKeys(tab, wanted)
-  }
-  await tab.go('messages?topic=shop&field=custmer.id=7')
-  await tab.sees('No record that was decoded has the field "custmer.id"')
-})
+    // Order 99 is an hour late, so it lies behind records that are too new.
+    const lateMs = records[99]?.timestampMs ?? 0
+    for (const [conditions, wanted] of [
+      ['key=order-7', ['order-7']],
+      ['key=ORDER-7&case=any&header=source=app', ['order-7']],
+      ['field=total=77.50&from=start', ['order-77']],
+      [`since=${lateMs}&until=${lateMs + 1}`, ['order-99']],
+    ] as const) {
+      await tab.go(`messages?topic=shop&${conditions}`)
+      await showsKeys(tab, wanted)
+    }
+    await tab.go('messages?topic=shop&field=custmer.id=7')
+    await tab.sees('No record that was decoded has the field "custmer.id"')
+  },
+)
 
 test('search: it can be stopped, and goes on without loss', async ({ site, tab }) => {
   await site.create('stopped')

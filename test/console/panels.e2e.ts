@@ -121,30 +121,34 @@ test('groups are sorted by lag across coordinators and requests', async ({ site,
   })
 })
 
-test('under load the doctor reports exposure, and a flush ends it', async ({ site }) => {
-  await site.create('busy')
-  let sending = Promise.resolve()
-  const load = setInterval(() => {
-    sending = sending.then(() => site.send('busy', [{ value: 'x' }]))
-  }, 100)
-  try {
-    await soon(async () => assert.match(await site.cli('doctor'), /note \(records-on-no-disk/))
-    await soon(async () =>
-      assert.match(
-        await site.cli('cluster', 'flush'),
-        /^(Broker \d flushed [1-9]\d* records\n){3}$/,
-      ),
+test(
+  'under load the doctor reports exposure, and a flush ends it',
+  { tags: 'long' },
+  async ({ site }) => {
+    await site.create('busy')
+    let sending = Promise.resolve()
+    const load = setInterval(() => {
+      sending = sending.then(() => site.send('busy', [{ value: 'x' }]))
+    }, 100)
+    try {
+      await soon(async () => assert.match(await site.cli('doctor'), /note \(records-on-no-disk/))
+      await soon(async () =>
+        assert.match(
+          await site.cli('cluster', 'flush'),
+          /^(Broker \d flushed [1-9]\d* records\n){3}$/,
+        ),
+      )
+    } finally {
+      clearInterval(load)
+      await sending
+    }
+    await site.cli('cluster', 'flush', '--topic', 'busy')
+    assert.match(
+      await site.cli('cluster', 'exposure', '-a', '-t', 'busy'),
+      /on no disk: 0;[^]*DISKS WANTED +ON TOO FEW DISKS/,
     )
-  } finally {
-    clearInterval(load)
-    await sending
-  }
-  await site.cli('cluster', 'flush', '--topic', 'busy')
-  assert.match(
-    await site.cli('cluster', 'exposure', '-a', '-t', 'busy'),
-    /on no disk: 0;[^]*DISKS WANTED +ON TOO FEW DISKS/,
-  )
-})
+  },
+)
 
 test('segments show their share of the page cache', async ({ tab }) => {
   await tab.go('segments?topic=orders&node=1')

@@ -221,44 +221,45 @@ test(
   },
 )
 
-test('topics: a list is sorted before it is cut, and internal ones can be hidden', async ({
-  site,
-  admin,
-}) => {
-  for (const [number, bytes] of [
-    [1, 200],
-    [10, 9_000],
-    [2, 10],
-  ] as const) {
-    await site.create(`sorted-${number}`)
-    await site.send(`sorted-${number}`, records(1, 0, 'x'.repeat(bytes)))
-  }
-  const heading = (sort: string) => admin.page.locator(`th[aria-sort=${sort}]`).innerText()
-  await admin.go('topics?q=sorted&rows=2')
-  await admin.use('Size of one copy')
-  await firstColumn(admin, 'Topics', ['sorted-10', 'sorted-1'])
-  assert.equal(await heading('descending'), 'Size of one copy')
-  assert.match(admin.page.url(), /order=-size$/)
-  await admin.press('Enter')
-  await firstColumn(admin, 'Topics', ['sorted-2', 'sorted-1'])
-  assert.equal(await heading('ascending'), 'Size of one copy')
-  await admin.press('Enter')
-  await firstColumn(admin, 'Topics', ['sorted-1', 'sorted-10'])
-  assert.doesNotMatch(admin.page.url(), /order/)
-  await admin.go('topics?q=sorted&rows=2&order=-topic')
-  await firstColumn(admin, 'Topics', ['sorted-10', 'sorted-2'])
-  await admin.go('topics?q=sorted&rows=1&order=-rate')
-  await soon(async () => {
-    await site.send('sorted-2', records(1))
-    assert.equal((await admin.cells('Topics'))[0]?.[0], 'sorted-2')
-  })
+test(
+  'topics: a list is sorted before it is cut, and internal ones can be hidden',
+  { tags: 'long' },
+  async ({ site, admin }) => {
+    for (const [number, bytes] of [
+      [1, 200],
+      [10, 9_000],
+      [2, 10],
+    ] as const) {
+      await site.create(`sorted-${number}`)
+      await site.send(`sorted-${number}`, records(1, 0, 'x'.repeat(bytes)))
+    }
+    const heading = (sort: string) => admin.page.locator(`th[aria-sort=${sort}]`).innerText()
+    await admin.go('topics?q=sorted&rows=2')
+    await admin.use('Size of one copy')
+    await firstColumn(admin, 'Topics', ['sorted-10', 'sorted-1'])
+    assert.equal(await heading('descending'), 'Size of one copy')
+    assert.match(admin.page.url(), /order=-size$/)
+    await admin.press('Enter')
+    await firstColumn(admin, 'Topics', ['sorted-2', 'sorted-1'])
+    assert.equal(await heading('ascending'), 'Size of one copy')
+    await admin.press('Enter')
+    await firstColumn(admin, 'Topics', ['sorted-1', 'sorted-10'])
+    assert.doesNotMatch(admin.page.url(), /order/)
+    await admin.go('topics?q=sorted&rows=2&order=-topic')
+    await firstColumn(admin, 'Topics', ['sorted-10', 'sorted-2'])
+    await admin.go('topics?q=sorted&rows=1&order=-rate')
+    await soon(async () => {
+      await site.send('sorted-2', records(1))
+      assert.equal((await admin.cells('Topics'))[0]?.[0], 'sorted-2')
+    })
 
-  await admin.go('topics?q=__consumer')
-  await firstColumn(admin, 'Topics', ['__consumer_offsets'])
-  await admin.type('Hide internal topics', ' ')
-  await admin.sees('0 topics found. 1 internal topic is hidden.')
-  assert.match(admin.page.url(), /internal=hidden/)
-})
+    await admin.go('topics?q=__consumer')
+    await firstColumn(admin, 'Topics', ['__consumer_offsets'])
+    await admin.type('Hide internal topics', ' ')
+    await admin.sees('0 topics found. 1 internal topic is hidden.')
+    assert.match(admin.page.url(), /internal=hidden/)
+  },
+)
 
 test(
   'topics: partitions, segments and settings are sorted too',
