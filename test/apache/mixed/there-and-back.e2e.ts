@@ -18,7 +18,7 @@ const TOPIC = 'changing'
 const PARTITIONS = 4
 /** Answers of 1 MiB end within a batch of these. */
 const VALUE_BYTES = 5_000
-const BACKLOG_RECORDS = Math.ceil((4 * 1024 * 1024) / VALUE_BYTES)
+const BACKLOG_RECORDS = Math.ceil((byDepth(2, 2, 4) * 1024 * 1024) / VALUE_BYTES)
 /** A group that reads so many records while all is Highwater, and nothing later. */
 const BYSTANDER = 'bystander'
 const BYSTANDER_RECORDS = 100
