@@ -26,8 +26,9 @@ export interface Corpus {
   /**
    * Long arrays and compressed bombs: each costs the server milliseconds, so they are sent rarely.
    * Encoding all of them takes many seconds, so each is encoded only when its turn comes.
+   * `repeatsBombs` adds requests that hold up to a hundred bombs.
    */
-  heavy(): Generator<SeedFrame>
+  heavy(repeatsBombs: boolean): Generator<SeedFrame>
 }
 
 /** A request whose arrays are to be made `length` long. */
@@ -63,13 +64,13 @@ export function makeCorpus(prng: Prng, world: World, served: Served, perVersion:
   const fits = ({ bytes }: SeedFrame): boolean => bytes.length < HEAVY_BYTES_MAX
   return {
     frames,
-    *heavy() {
+    *heavy(repeatsBombs) {
       for (const { api, version, draft, length } of toLengthen) {
         yield* longArrays(draft, length)
           .map((long) => frameOf(prng, api, version, long))
           .filter(fits)
       }
-      yield* bombFrames(prng, world).filter(fits)
+      yield* bombFrames(prng, world, repeatsBombs).filter(fits)
     },
   }
 }
@@ -110,7 +111,7 @@ function longArrays(draft: Record<string, unknown>, length: number): Record<stri
 }
 
 /** Produce requests with every bomb, and with a hundred small ones. */
-function bombFrames(prng: Prng, { topics }: World): SeedFrame[] {
+function bombFrames(prng: Prng, { topics }: World, repeats: boolean): SeedFrame[] {
   const api = apis.get(PRODUCE_KEY) as Api
   const [topic] = topics
   return allBombs().flatMap((batch) => {
@@ -124,8 +125,7 @@ function bombFrames(prng: Prng, { topics }: World): SeedFrame[] {
         },
       ],
     })
-    return [1, batch.length < 20_000 ? 100 : 5].map((count) =>
-      frameOf(prng, api, 9, requestOf(count)),
-    )
+    const counts = repeats ? [1, batch.length < 20_000 ? 100 : 5] : [1]
+    return counts.map((count) => frameOf(prng, api, 9, requestOf(count)))
   })
 }

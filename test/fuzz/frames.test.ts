@@ -9,8 +9,8 @@ import { fuzz } from './fuzz.ts'
 
 const FRAMES = isLong ? 30_000 : 3_000
 const FRAMES_PER_REPORT = 500
-/** For all frames between two reports. One request that stalls the loop takes more by itself. */
-const STEPS_MAX = 200_000_000
+/** For all frames between two reports. The first take about 20 million, and later ones 5 million. */
+const STEPS_MAX = 100_000_000
 
 test('mutated frames: no crash, no lost answer, nothing served that cannot be read, a well-behaved client served', async () => {
   const notes: string[] = []

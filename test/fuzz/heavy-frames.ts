@@ -66,7 +66,9 @@ export async function sendHeavyFrames(options: HeavyOptions): Promise<string[]> 
   const world = { topics, groups: ['g'], brokerId: BROKER_ID, batch: () => soundBatch(prng) }
   const problems: string[] = []
   await node.report()
-  for (const { api, version, bytes } of makeCorpus(prng, world, served, 1).heavy()) {
+  // A node spreads the bombs of one request over many turns, so their steps say nothing of a stall.
+  const frames = makeCorpus(prng, world, served, 1).heavy(!options.countsSteps)
+  for (const { api, version, bytes } of frames) {
     if (api !== (options.api ?? api) || fateOf(bytes.subarray(4), served) === 'silent') continue
     const outcome = await send(node.port, bytes)
     const report = await node.report()

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest'
 import { firstSeed } from '../harness/depth.ts'
 import { sendHeavyFrames } from './heavy-frames.ts'
 
-const STEPS_MAX = 100_000_000
+/** An array of the greatest allowed length takes up to 7 million. */
+const STEPS_MAX = 50_000_000
 
 test('no request stalls the loop', { tags: 'long' }, async () => {
   const costly: string[] = []

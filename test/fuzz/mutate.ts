@@ -61,5 +61,5 @@ export class Mutator {
 }
 
 function* heavyForEver(corpus: Corpus): Generator<SeedFrame, never> {
-  for (;;) yield* corpus.heavy()
+  for (;;) yield* corpus.heavy(true)
 }

@@ -1,7 +1,6 @@
 /**
  * Counts the steps of this process: each call of a function, and each entry into a block, such as a
- * round of a loop. Unlike a time, the count is the same on every machine. V8 does a few hundred
- * million steps a second.
+ * round of a loop. Unlike a time, the count is the same on every machine.
  *
  * Import it before all other code, and start the process with NODE_DISABLE_COMPILE_CACHE=1: V8
  * counts blocks only in functions that it compiles from here on. Native code takes no steps.

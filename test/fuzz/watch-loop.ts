@@ -35,7 +35,7 @@ export interface WatchReport {
   readonly steps: number
   /** Processor time of all threads, since the start. */
   readonly cpuMs: number
-  /** After a collection of all garbage. */
+  /** After a collection of all garbage, unless steps are counted. */
   readonly rssBytes: number
   readonly heapBytes: number
   readonly externalBytes: number
@@ -135,7 +135,7 @@ if (counter === null) setInterval(tick, TICK_MS).unref()
 async function appendReport(file: string): Promise<void> {
   if (counter === null) tick()
   const seen = { stalls, worst, steps: (await counter?.takeSteps()) ?? 0 }
-  globalThis.gc?.()
+  if (counter === null) globalThis.gc?.()
   const { rss, heapUsed, external } = process.memoryUsage()
   const { user, system } = process.cpuUsage()
   const report: WatchReport = {
