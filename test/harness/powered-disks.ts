@@ -4,7 +4,7 @@
  * after random pages of what nobody had flushed were written, as a drive may do; afterwards both journals are replayed. Needs Linux, root, loop devices, mkfs.ext4 and python3.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, openSync, writeSync, closeSync, ftruncateSync } from 'node:fs'
+import { mkdirSync, openSync, writeSync, closeSync, ftruncateSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Child, hasProgram, onEnd, run, runOk, temporaryFolder } from './processes.ts'
@@ -165,12 +165,21 @@ export class PoweredDisks {
 async function unmount(folder: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     const { code, stderr } = await run('umount', [folder])
-    if (code === 0) return
+    if (code === 0) return detachElsewhere(folder)
     if (!stderr.includes('busy') || attempt === UNMOUNT_TRIES) {
       throw new Error(`umount ${folder}: ${stderr.trim()}`)
     }
     await sleep(20)
   }
+}
+
+/**
+ * A mount namespace that began meanwhile, as with `ip netns exec`, has a copy of the mount, which
+ * keeps the file system alive. Linux drops those copies when their mount point is removed.
+ */
+function detachElsewhere(folder: string): void {
+  rmdirSync(folder)
+  mkdirSync(folder)
 }
 
 /** A file of zeros. One that is written has its blocks already, so that writing it again changes nothing but data. */

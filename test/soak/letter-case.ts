@@ -50,6 +50,8 @@ async function onExfat(use: (mount: string) => Promise<void>): Promise<void> {
     await use(mount)
   } finally {
     await run('umount', ['--lazy', mount])
+    // Other tests' mount namespaces may have copies of the mount. They go with the mount point.
+    await run('rmdir', [mount])
     await run('losetup', ['--detach', device])
   }
 }
