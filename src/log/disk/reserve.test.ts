@@ -6,6 +6,8 @@ import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, SMALL } from '../logs.fixture.ts'
+import { drawingDisk } from './drawing-disk.ts'
+import { noSpace } from './free-space.ts'
 import { Reserve } from './reserve.ts'
 
 const KIB = 1024
@@ -154,4 +156,34 @@ test('the file grows from one buffer, yet it does not compress and has no equal 
   const bytes = io.disk.readFile(FILE)
   expect(gzipSync(bytes).length).toBeGreaterThan(sizeBytesMax)
   expect(new Set(bytes.toString('latin1').match(/.{512}/gs)).size).toBe(sizeBytesMax / 512)
+})
+
+test('files that a start replaces side by side take turns at the one inode of the reserve', async () => {
+  const world = new World({ seed: 1 })
+  const { io } = world.machine('a').process('node')
+  const names = ['a', 'b', 'c']
+  io.disk.makeDirectory(DIR)
+  for (const path of [FILE, ...names.map((name) => `${DIR}/${name}`)])
+    io.disk.writeFile(path, Buffer.from('old'))
+  const freeFiles = (): number => 4 - io.disk.list(DIR).length
+  const space = io.disk.space(DIR)
+  vi.spyOn(io.disk, 'space').mockImplementation(() => ({ ...space, freeFiles: freeFiles() }))
+  vi.spyOn(io.disk, 'openLater').mockImplementation(async (path, mode) => {
+    if (!io.disk.exists(path) && freeFiles() === 0) throw noSpace(path, 'no inode is free')
+    return io.disk.open(path, mode)
+  })
+  const options = { ...io, path: DIR, sizeBytesMax: RESERVE_BYTES, onError: vi.fn() }
+  const reserve = new Reserve(options)
+  reserve.open()
+  const drawing = drawingDisk(io.disk, reserve)
+  await world.settle(Promise.all(names.map((name) => writeDurably(drawing, DIR, name, 'new'))))
+  expect(names.map((name) => io.disk.readFile(`${DIR}/${name}`).toString())).toEqual([
+    'new',
+    'new',
+    'new',
+  ])
+
+  // A file that stays keeps the inode, and the wait must end.
+  io.disk.writeFile(`${DIR}/stays`, Buffer.alloc(0))
+  await expect(world.settle(writeDurably(drawing, DIR, 'a', ''))).rejects.toThrow('no inode')
 })

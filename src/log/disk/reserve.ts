@@ -11,7 +11,7 @@
  * Its content means nothing, so it is never synced. It outlives a clean stop, because a disk can
  * also fill up while the node is down.
  */
-import { DiskError } from '../../io/index.ts'
+import { DiskError, sleep } from '../../io/index.ts'
 import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
 import { RESERVE } from '../names.ts'
 import { FreeSpace, noSpace } from './free-space.ts'
@@ -25,6 +25,8 @@ const LOW_BYTES = 16 * 1024 * 1024
 /** A new reserve grows by one step per interval, so that a start does not pay for all of it. */
 const STEP_BYTES = 1024 * 1024
 const INTERVAL_MS = 1000
+const INODE_WAIT_MS = 50
+const INODE_WAITS_MAX = 200
 
 export interface ReserveOptions {
   readonly disk: Disk
@@ -49,6 +51,7 @@ export class Reserve {
   /** A write has drawn on the reserve, and the file has not grown back yet. */
   #isDrawn = false
   #isKeptUp = false
+  #inodeWaits = 0
   #timer: Timer | null = null
   /** Kept while the file grows: an idle node would be slow to collect a new buffer for each step. */
   #filler: Buffer | null = null
@@ -111,7 +114,7 @@ export class Reserve {
   /** Like {@link draw}, off the loop. */
   drawLater(sizeBytes: number): Promise<boolean> {
     return this.#inTurn(async () => {
-      if (!this.#canHelp()) return false
+      if (!this.#canHelp()) return this.#waitForInode()
       this.#noteDrawn()
       await this.#shrinkTo(Math.max(0, this.heldBytes - sizeBytes))
       return true
@@ -145,6 +148,19 @@ export class Reserve {
     const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
     // The file has one inode to give. Keep it for a start, which must replace files.
     return !lacksOnlyInodes || !this.#isKeptUp
+  }
+
+  /**
+   * A start replaces several files side by side, and each gives the inode back when it is done.
+   * Returns false if a wait cannot help.
+   */
+  async #waitForInode(): Promise<boolean> {
+    const { disk, clock, path } = this.#options
+    const mayWait = this.#isDrawn && this.#inodeWaits < INODE_WAITS_MAX
+    if (!mayWait || (disk.space(path).freeFiles ?? Infinity) > 1) return false
+    this.#inodeWaits += 1
+    await sleep(clock, INODE_WAIT_MS)
+    return true
   }
 
   #noteDrawn(): void {
