@@ -1,67 +1,57 @@
-/**
- * The seeds that every test run checks. They run in processes of the lowest priority, so they use
- * the time in which other tests wait. `npm test` has a third worker for this file, which only waits.
- * Each profile has one process, because every process spends ten seconds of CPU on warming up.
- *
- * `npm test` must end within ten minutes, so `.ci/run` checks the later seeds with `SEEDS=later`.
- */
-import { execFile } from 'node:child_process'
-import { constants, setPriority } from 'node:os'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { test } from 'vitest'
+/** The seeds that a test run checks: no checker may complain, and the seeds must reach the rare things. */
+import { expect, test } from 'vitest'
+import { byDepth, firstSeed } from '../test/harness/depth.ts'
+import { runSeeds } from './seeds.ts'
+import { loadSimulation } from './simulations.ts'
+import type { ProfileName } from './simulations.ts'
 
-const MAIN = join(import.meta.dirname, 'main.ts')
-/** On two cores the seeds end only after all other tests. */
-const TIMEOUT_MS = 3_600_000
+const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: number]> = {
+  storage: [8, 100, 400],
+  cluster: [4, 50, 200],
+  transactions: [1, 10, 30],
+  disks: [1, 4, 20],
+  groups: [1, 16, 80],
+  slow: [1, 6, 30],
+  outage: [1, 15, 100],
+  security: [1, 6, 20],
+  backup: [1, 8, 50],
+  compaction: [2, 30, 60],
+  quorum: [20, 400, 2_000],
+  embedded: [8, 60, 200],
+}
 
-const FIRST = [
-  ['storage', 1, 50],
-  ['cluster', 1, 20],
-  ['groups', 1, 4],
-] as const
-const LATER = [
-  ['storage', 51, 400],
-  ['cluster', 21, 200],
-  ['outage', 21, 100],
-  ['slow', 1, 30],
-  ['groups', 5, 40],
-  ['backup', 60, 73],
-] as const
-const IS_LATER = process.env['SEEDS'] === 'later'
-
-/** The rarer things of the groups profile need the later seeds. */
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
 const RARE =
   'upgrades, downgrades, static returns, regexes, members fenced, leaves, late commits refused, ' +
   'commits in transactions, added partitions, renews, redeliveries after a failover, ' +
   'aborted records, dead letters, last power cuts, lost tails'
-/** What the report of each profile must have counted. */
-const REACH: Partial<Record<string, string>> = {
-  groups: IS_LATER ? `${COMMON}, ${RARE}` : COMMON,
-  backup:
-    'exact points, inexact points, gaps, new runs, takeovers, cleaned points, cleaned packs, ' +
-    'deleted topics, restores, restores to another size, ' +
-    'interrupted restores, restores during the faults, revived topics, ' +
-    'wipes, rollbacks, clones, restarts, new lines, damaged objects',
+const BACKUP_COMMON = 'exact points, new runs, restores'
+const BACKUP_RARE =
+  'inexact points, gaps, takeovers, cleaned points, cleaned packs, deleted topics, ' +
+  'restores to another size, interrupted restores, restores during the faults, revived topics, ' +
+  'wipes, rollbacks, clones, restarts, new lines, damaged objects'
+/** What the report of a profile must have counted. */
+const REACH: Partial<Record<string, readonly string[]>> = {
+  groups: byDepth([], [COMMON], [COMMON, RARE]),
+  backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }
 
-test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(
-  '%s: seeds %i to %i',
-  { timeout: TIMEOUT_MS },
-  async ([profile, first, last], { expect, signal }) => {
-    const count = last - first + 1
-    const args = [`--profile=${profile}`, `--from=${first}`, `--seeds=${count}`, '--lines=40']
-    // Not the harness's Child: that starts a new session, and Linux compares priorities only within
-    // one.
-    const run = promisify(execFile)(process.execPath, [MAIN, ...args], { signal })
-    if (run.child.pid !== undefined) setPriority(run.child.pid, constants.priority.PRIORITY_LOW)
-    const { stdout } = await run.catch((error: Error & { stdout: string }) => {
-      throw new Error(`${error.message}\n${error.stdout}`)
-    })
-    expect(stdout).toContain(`${profile}: ${count} seeds, 0 failed`)
-    for (const what of REACH[profile]?.split(', ') ?? []) {
-      expect(stdout).toMatch(new RegExp(` [1-9]\\d* ${what}(,|\n)`))
-    }
-  },
-)
+test.for(Object.entries(COUNTS))('the seeds of %s hold', async ([name, counts], { signal }) => {
+  const lines: string[] = []
+  const count = byDepth(...counts)
+  const report = await runSeeds(await loadSimulation(name), {
+    from: firstSeed,
+    count,
+    secondsMax: Infinity,
+    bounds: {},
+    linesMax: 40,
+    exhibit: null,
+    print: (line) => lines.push(line),
+    signal,
+  })
+  expect(report.failures, lines.join('\n')).toEqual([])
+  expect(report.seeds).toBe(count)
+  const wanted = (REACH[name] ?? []).flatMap((list) => list.split(', '))
+  const missed = wanted.filter((what) => (report.counts.get(what) ?? 0) === 0)
+  expect(missed, 'what no seed has reached').toEqual([])
+})

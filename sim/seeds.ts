@@ -58,11 +58,15 @@ export interface SeedsOptions {
    */
   readonly exhibit: string | null
   readonly print: (line: string) => void
+  /** No further seed starts once it is aborted. */
+  readonly signal?: AbortSignal
 }
 
 export interface SeedsReport {
   readonly seeds: number
   readonly failures: readonly number[]
+  /** The sums of the outcomes' counts. */
+  readonly counts: ReadonlyMap<string, number>
 }
 
 /** One seed in this many runs twice, and must give the same trace hash. */
@@ -107,10 +111,10 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   }
 
   async toEnd(): Promise<SeedsReport> {
-    const { from, count, secondsMax, exhibit, print } = this.#options
+    const { from, count, secondsMax, exhibit, print, signal } = this.#options
     const startedUs = cpuUs()
     for (let seed = from; seed < from + count; seed++) {
-      if (cpuUs() - startedUs > secondsMax * 1e6) break
+      if (cpuUs() - startedUs > secondsMax * 1e6 || signal?.aborted === true) break
       if (exhibit !== null && this.#failures.length > 0) break
       await this.#one(seed)
     }
@@ -121,7 +125,7 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
     )
     const counts = [...this.#counts].map(([what, sum]) => `${sum} ${what}`)
     if (counts.length > 0) print(`  ${counts.join(', ')}`)
-    return { seeds: this.#seeds, failures: this.#failures }
+    return { seeds: this.#seeds, failures: this.#failures, counts: this.#counts }
   }
 
   async #one(seed: number): Promise<void> {

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { sleep } from '../../src/io/index.ts'
 import type { Timer } from '../../src/io/index.ts'
+import { byDepth } from '../../test/harness/depth.ts'
 import { CASES } from '../../test/harness/silent-node/cases.ts'
 import { Probe } from '../../test/harness/silent-node/probe.ts'
 import { playRound } from '../../test/harness/silent-node/round.ts'
@@ -120,8 +121,8 @@ class SimulatedStage implements Stage {
   }
 }
 
-/** One case for each rule. `SEEDS=later` plays all, which takes three times as long. */
-const QUICK = [
+/** One case for each rule. */
+const ONE_OF_EACH = [
   'cut-off/leader+controller',
   'full-disk/leader',
   'cut-pair/leader',
@@ -129,7 +130,8 @@ const QUICK = [
   'slow/pauses/leader+controller',
   'restart-of-all',
 ]
-const scenes = CASES.filter(({ name }) => process.env['SEEDS'] === 'later' || QUICK.includes(name))
+const typical = CASES.filter(({ name }) => ONE_OF_EACH.includes(name))
+const scenes = byDepth(typical.slice(0, 1), CASES, CASES)
 
 test.for(scenes.map((scene) => [scene.name, scene] as const))('%s', async ([, scene]) => {
   const stage = new SimulatedStage()

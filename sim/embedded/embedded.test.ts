@@ -1,13 +1,9 @@
 import { describe, expect, test } from 'vitest'
-import { allHold } from '../all-hold.ts'
 import { Violation } from '../violation.ts'
-import { embedded } from './index.ts'
 import { MachineShadow } from './machine-shadow.ts'
 import { drawEmbedded } from './profile.ts'
 import { runEmbedded } from './run.ts'
 import { LogShadow } from './shadow.ts'
-
-allHold(embedded, 1, 100)
 
 test.each([
   [65, 'a snapshot that is removed at once, because others of what is gone look newer'],

@@ -12,6 +12,8 @@ export type Exhibit<Names extends ProfileName = ProfileName> = {
     readonly patches: readonly SourcePatch[]
     /** The profile of the simulator that must find it. */
     readonly profile: Name
+    /** What the simulator must say: a checker's name, or the text of an assertion. No other failure shows this bug. */
+    readonly complaint: RegExp
     /** The search runs at most this many seeds. */
     readonly seeds: number
     /** The search skips the seeds whose settings and faults fail this test. */

@@ -7,13 +7,11 @@
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { runUntraced } from '../seeds.ts'
-import { loadSimulation } from '../simulations.ts'
 import type { Exhibit } from './exhibit.ts'
 import { exhibits } from './exhibits/index.ts'
 import { exhibitNamed } from './patching.ts'
 import { recordedSeeds, recordSeed } from './recorded.ts'
-import { candidatesFor, firstFailure } from './search.ts'
+import { candidatesFor, failureUnpatched, search } from './search.ts'
 import type { Finding } from './search.ts'
 
 const { values, positionals } = parseArgs({
@@ -55,11 +53,11 @@ async function work(): Promise<void> {
 async function show(exhibit: Exhibit): Promise<Finding | null> {
   const recorded = recordedSeeds()[exhibit.name]
   const first = recorded === undefined ? [] : [recorded]
-  if (values.record !== true) return firstFailure(exhibit, first)
+  if (values.record !== true) return firstFinding(exhibit, first)
 
   let seeds = [...new Set([...first, ...(await candidatesFor(exhibit))])]
   for (;;) {
-    const finding = await firstFailure(exhibit, seeds)
+    const finding = await firstFinding(exhibit, seeds)
     if (finding === null) return null
     if (await passesUnpatched(exhibit, finding.seed)) {
       recordSeed(exhibit.name, finding.seed)
@@ -73,12 +71,17 @@ async function show(exhibit: Exhibit): Promise<Finding | null> {
   }
 }
 
+async function firstFinding(exhibit: Exhibit, seeds: readonly number[]): Promise<Finding | null> {
+  const { found, others } = await search(exhibit, seeds)
+  for (const { seed, complaint } of others) {
+    console.log(`${exhibit.name}: seed ${seed} fails for another reason: ${complaint}`)
+  }
+  return found
+}
+
 /** Runs in this process, whose code is warm. Runs take turns, because each owns the process's rejections. */
-function passesUnpatched({ profile }: Exhibit, seed: number): Promise<boolean> {
-  const passes = lastUnpatchedRun.then(async () => {
-    const { failure } = await runUntraced(await loadSimulation(profile), seed)
-    return failure === null
-  })
+function passesUnpatched(exhibit: Exhibit, seed: number): Promise<boolean> {
+  const passes = lastUnpatchedRun.then(async () => (await failureUnpatched(exhibit, seed)) === null)
   lastUnpatchedRun = passes
   return passes
 }

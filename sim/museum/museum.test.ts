@@ -1,11 +1,15 @@
 /** Every exhibit's patches still fit the code, and its recorded seed still finds the bug. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { sample } from '../../test/harness/depth.ts'
+import type { Exhibit } from './exhibit.ts'
 import { exhibits } from './exhibits/index.ts'
 import { exhibitNamed, patchedSources } from './patching.ts'
 import { recordedSeeds } from './recorded.ts'
-import { firstFailure } from './search.ts'
+import { failureUnpatched, search } from './search.ts'
+
+const ADVICE = 'run `node sim/museum/main.ts --record`'
 
 test.each(exhibits.map((exhibit) => [exhibit.name, exhibit] as const))(
   '%s fits the code',
@@ -34,19 +38,38 @@ test('each exhibit has a unique name', () => {
 
 test('a process that fails before it runs a seed has found nothing', async () => {
   const unknown = { ...exhibitNamed('second-vote'), name: 'no-such-bug' }
-  await expect(firstFailure(unknown, [1])).rejects.toThrow('no exhibit has that name')
+  await expect(search(unknown, [1])).rejects.toThrow('no exhibit has that name')
 })
 
-/** Each replay starts a process. `npm test` must end within ten minutes, so `.ci/run` asks for them. */
-const replayed = process.env['SEEDS'] === 'later' ? exhibits : [exhibitNamed('second-vote')]
+test('a seed that fails with another complaint has found nothing', async () => {
+  const exhibit = { ...exhibitNamed('second-vote'), complaint: /^another checker:/ }
+  const { found, others } = await search(exhibit, [seedOf(exhibit)])
+  expect(found).toBeNull()
+  expect(others).toHaveLength(1)
+})
 
-test.for(replayed.map(({ name }) => name))(
-  '%s is found by its recorded seed',
-  async (name, { signal }) => {
-    const seed = recordedSeeds()[name]
-    const finding =
-      seed === undefined ? null : await firstFailure(exhibitNamed(name), [seed], signal)
-    const advice = 'the recorded seed misses the bug: run `node sim/museum/main.ts --record`'
-    expect(finding, advice).not.toBeNull()
+/** A replay starts a cold process. Three of each profile show CI when a change has shifted its seeds. */
+const REPLAYED_BY_CI = [...Map.groupBy(exhibits, ({ profile }) => profile).values()].flatMap(
+  (own) => sample(own, 3, 3),
+)
+
+function seedOf({ name }: Exhibit): number {
+  return recordedSeeds()[name] ?? expect.unreachable(`${name} has no seed: ${ADVICE}`)
+}
+
+describe.for(exhibits.map((exhibit) => [exhibit.name, exhibit] as const))(
+  '%s',
+  ([name, exhibit]) => {
+    const tags = name === 'second-vote' ? [] : [REPLAYED_BY_CI.includes(exhibit) ? 'ci' : 'long']
+
+    test('fails its recorded seed for the named reason', { tags }, async ({ signal }) => {
+      const { found, others } = await search(exhibit, [seedOf(exhibit)], signal)
+      const outcome = found ?? others[0]
+      expect(outcome?.complaint ?? 'the seed passes', ADVICE).toMatch(exhibit.complaint)
+    })
+
+    test('is the only reason why that seed fails', { tags: 'long' }, async () => {
+      expect(await failureUnpatched(exhibit, seedOf(exhibit))).toBeNull()
+    })
   },
 )

@@ -1,9 +1,10 @@
 /**
- * The process that `search.ts` starts: it patches an exhibit in, and runs seeds until one fails.
+ * The process that `search.ts` starts: it patches an exhibit in, and runs seeds until one fails
+ * with the exhibit's complaint.
  *
  *     node sim/museum/patched-process.ts NAME SEED...
  *
- * It prints that seed and its failure as JSON, or null. A broken patch makes it exit with an error.
+ * It prints the failures as JSON. A broken patch makes it exit with an error.
  */
 import { loadSimulation } from '../simulations.ts'
 import { exhibitNamed, putBack } from './patching.ts'
@@ -18,12 +19,12 @@ await putBack(exhibit)
 const { runUntraced } = await import('../seeds.ts')
 const simulation = await loadSimulation(exhibit.profile)
 
-let finding: Finding | null = null
+const findings: Finding[] = []
 for (const seed of seeds.map(Number)) {
   const { failure } = await runUntraced(simulation, seed)
   if (failure === null) continue
   if (BROKEN_PATCH.test(failure.message)) throw failure
-  finding = { seed, complaint: failure.message }
-  break
+  findings.push({ seed, complaint: failure.message })
+  if (exhibit.complaint.test(failure.message)) break
 }
-console.log(JSON.stringify(finding))
+console.log(JSON.stringify(findings))

@@ -2,7 +2,8 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { simulations } from '../simulations.ts'
+import { runUntraced } from '../seeds.ts'
+import { loadSimulation, simulations } from '../simulations.ts'
 import type { ProfileName } from '../simulations.ts'
 import type { Exhibit } from './exhibit.ts'
 
@@ -16,18 +17,32 @@ const PATCHED_PROCESS = join(import.meta.dirname, 'patched-process.ts')
 /** Ends the search for candidates if `needs` accepts almost no seed. */
 const SEED_MAX = 1_000_000
 
+export interface Search {
+  /** The first failure with the exhibit's complaint. */
+  readonly found: Finding | null
+  /** The failures before it, which have other reasons. */
+  readonly others: readonly Finding[]
+}
+
 /**
- * Runs the seeds in a new process with the exhibit's patches, until one fails. Resolves with null
- * if all pass. Rejects if the patched code does not load, or crashes the process.
+ * Runs the seeds in a new process with the exhibit's patches, until one shows its bug. Rejects if
+ * the patched code does not load, or crashes the process.
  */
-export async function firstFailure(
-  { name }: Exhibit,
+export async function search(
+  exhibit: Exhibit,
   seeds: readonly number[],
   signal?: AbortSignal,
-): Promise<Finding | null> {
-  const args = [PATCHED_PROCESS, name, ...seeds.map(String)]
+): Promise<Search> {
+  const args = [PATCHED_PROCESS, exhibit.name, ...seeds.map(String)]
   const { stdout } = await promisify(execFile)(process.execPath, args, { signal })
-  return JSON.parse(stdout) as Finding | null
+  const findings = JSON.parse(stdout) as Finding[]
+  const found = findings.find(({ complaint }) => exhibit.complaint.test(complaint)) ?? null
+  return { found, others: findings.filter((finding) => finding !== found) }
+}
+
+/** Runs a seed in this process, which has no patch. Resolves with null if it passes. */
+export async function failureUnpatched({ profile }: Exhibit, seed: number): Promise<Error | null> {
+  return (await runUntraced(await loadSimulation(profile), seed)).failure
 }
 
 /** The first seeds that meet the exhibit's needs, as many as its bound allows. */

@@ -1,25 +1,7 @@
 import { expect, test } from 'vitest'
 import { Trace } from '../index.ts'
-import { runSeeds } from '../seeds.ts'
-import { quorum } from './index.ts'
 import { drawQuorum } from './profile.ts'
 import { runQuorum } from './run.ts'
-
-const SEEDS = 400
-
-test('the quorum stays safe during faults, and recovers afterwards', async () => {
-  const lines: string[] = []
-  const { failures } = await runSeeds(quorum, {
-    from: 1,
-    count: SEEDS,
-    secondsMax: Infinity,
-    bounds: {},
-    linesMax: 40,
-    exhibit: null,
-    print: (line) => lines.push(line),
-  })
-  expect(failures, lines.join('\n')).toEqual([])
-})
 
 test('the seeds have enough elections, commits and snapshots to be a test', () => {
   let [elections, committed, installed] = [0, 0, 0]

@@ -9,6 +9,7 @@ export const flushCoversWhatCameLater: Exhibit = {
   profile: 'storage',
   needs: (run) =>
     flushesBeforeAck(run, 0) && losesPower(run) && run.clients >= 4 && run.thinkMs <= 20,
+  complaint: /^lost:/,
   seeds: 60,
   patches: [
     {

@@ -7,6 +7,7 @@ export const directoryNotFlushed: Exhibit = {
   source: 'KAFKA-3968, ALICE (OSDI 2014)',
   profile: 'storage',
   needs: (run) => flushesBeforeAck(run, 0) && losesPower(run),
+  complaint: /^lost:/,
   seeds: 40,
   patches: [
     {

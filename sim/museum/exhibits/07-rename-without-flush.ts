@@ -7,6 +7,7 @@ export const renameWithoutFlush: Exhibit = {
   source: 'ALICE (OSDI 2014)',
   profile: 'storage',
   needs: losesPower,
+  complaint: /^undeleted:/,
   seeds: 60,
   patches: [
     {

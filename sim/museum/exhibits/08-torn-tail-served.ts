@@ -7,6 +7,7 @@ export const tornTailServed: Exhibit = {
   source: 'Kafka LogLoader, ALICE (OSDI 2014)',
   profile: 'storage',
   needs: (run) => run.flush.kind === 'pageCache' && losesPower(run),
+  complaint: /^wrong bytes:|answered with CORRUPT_MESSAGE/,
   seeds: 250,
   patches: [
     {

@@ -5,6 +5,7 @@ export const producersForgotten: Exhibit = {
   title: 'Recovery does not replay who wrote what: a batch that is sent again is written again',
   source: 'Redpanda #3039 (Jepsen 2022)',
   profile: 'storage',
+  complaint: /^producer state:/,
   seeds: 20,
   patches: [
     {

@@ -7,6 +7,7 @@ export const logStartForgotten: Exhibit = {
   source: 'KIP-107',
   profile: 'storage',
   needs: losesPower,
+  complaint: /^undeleted:/,
   seeds: 100,
   patches: [
     {

@@ -8,6 +8,7 @@ export const cleanMarkLeft: Exhibit = {
   profile: 'storage',
   needs: (run) =>
     run.flush.kind === 'pageCache' && losesPower(run) && run.faultKinds.includes('cleanRestart'),
+  complaint: /^lost:/,
   seeds: 500,
   patches: [
     {

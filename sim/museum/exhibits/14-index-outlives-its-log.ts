@@ -7,6 +7,7 @@ export const indexOutlivesItsLog: Exhibit = {
   source: 'etcd #13766, #17780: two stores, one crash',
   profile: 'storage',
   needs: (run) => run.flush.kind === 'pageCache' && losesPower(run),
+  complaint: /a recovered segment claims only bytes that its file has/,
   seeds: 1000,
   patches: [
     {

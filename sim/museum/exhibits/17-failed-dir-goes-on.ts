@@ -8,6 +8,7 @@ export const failedDirGoesOn: Exhibit = {
   profile: 'storage',
   needs: (run) =>
     flushesBeforeAck(run, 0) && losesPower(run) && run.faultKinds.includes('syncError'),
+  complaint: /^lost:/,
   seeds: 300,
   patches: [
     {

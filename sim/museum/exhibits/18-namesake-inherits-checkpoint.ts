@@ -6,6 +6,7 @@ export const namesakeInheritsCheckpoint: Exhibit = {
     'A topic that is deleted and made again under its name finds the checkpoints of the old one',
   source: 'KIP-516',
   profile: 'storage',
+  complaint: /^layout: .*checkpoint/,
   seeds: 20,
   patches: [
     {

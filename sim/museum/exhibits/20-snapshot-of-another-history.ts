@@ -8,6 +8,7 @@ export const snapshotOfAnotherHistory: Exhibit = {
   source: 'found here; Raft on snapshots, etcd #18055',
   profile: 'embedded',
   needs: (run) => run.machine === null && hasMany(run, 'killInCall', 'powerCutInCall'),
+  complaint: /^snapshot:/,
   seeds: 300,
   patches: [
     {

@@ -7,6 +7,7 @@ export const sealedEndNotFlushed: Exhibit = {
   source: 'found here',
   profile: 'storage',
   needs: (run) => run.preallocates && flushesBeforeAck(run, 0) && losesPower(run),
+  complaint: /^lost:/,
   seeds: 300,
   patches: [
     {

@@ -6,6 +6,7 @@ export const twinsShareADirectory: Exhibit = {
   source: 'Highwater itself, on exFAT',
   profile: 'storage',
   needs: (run) => run.disk.ignoresCase === true,
+  complaint: /^phantom:/,
   seeds: 60,
   patches: [
     {

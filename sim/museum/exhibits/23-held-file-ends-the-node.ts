@@ -6,6 +6,7 @@ export const heldFileEndsTheNode: Exhibit = {
   source: 'KAFKA-1194',
   profile: 'storage',
   needs: (run) => run.disk.holdsFiles !== undefined,
+  complaint: /^needless end: .*Cannot rename/,
   seeds: 20,
   patches: [
     {

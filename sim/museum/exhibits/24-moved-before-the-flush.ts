@@ -8,6 +8,7 @@ export const movedBeforeTheFlush: Exhibit = {
   source: 'KIP-113',
   profile: 'storage',
   needs: (run) => run.moveGapMs !== null && run.flush.kind === 'beforeAck' && losesPower(run),
+  complaint: /^lost:/,
   seeds: 300,
   patches: [
     {

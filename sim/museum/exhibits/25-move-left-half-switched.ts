@@ -7,6 +7,7 @@ export const moveLeftHalfSwitched: Exhibit = {
   source: 'KIP-858',
   profile: 'storage',
   needs: (run) => run.moveGapMs !== null && run.faultKinds.includes('killInCall'),
+  complaint: /^recovery:/,
   seeds: 300,
   patches: [
     {

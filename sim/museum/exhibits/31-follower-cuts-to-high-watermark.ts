@@ -8,6 +8,7 @@ export const followerCutsToHighWatermark: Exhibit = {
   source: 'KIP-101',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && hasMany(run, 'kill', 'killAll', 'killAtAnswer'),
+  complaint: /^lost:|^two values:/,
   seeds: 300,
   patches: [
     {

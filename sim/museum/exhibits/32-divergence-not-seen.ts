@@ -8,6 +8,7 @@ export const divergenceNotSeen: Exhibit = {
   source: 'KIP-279, KIP-320',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
+  complaint: /^replicas:|^two values:|^liveness: .* in sync/,
   seeds: 200,
   patches: [
     {

@@ -8,6 +8,7 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
   source: 'Redpanda on unflushed replicas (2022)',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && hasMany(run, 'powerCutAtAnswer', 'powerCutAll'),
+  complaint: /^lost:|^two values:/,
   seeds: 200,
   patches: [
     {

@@ -8,6 +8,7 @@ export const laggardsLeftOutAlone: Exhibit = {
   source: 'KIP-497',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
+  complaint: /Cannot commit up to \d+: in-sync replica/,
   seeds: 200,
   patches: [
     {

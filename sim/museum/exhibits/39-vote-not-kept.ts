@@ -7,6 +7,7 @@ export const voteNotKept: Exhibit = {
   source: 'Raft 5.2',
   profile: 'quorum',
   needs: (run) => run.nodes.length >= 3 && run.crashAfterVoteChance === 0.3,
+  complaint: /An election is stored before it is told/,
   seeds: 400,
   patches: [
     {

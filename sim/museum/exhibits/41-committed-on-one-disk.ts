@@ -5,6 +5,7 @@ export const committedOnOneDisk: Exhibit = {
   title: 'A metadata record is committed when one voter has it on disk',
   source: 'Raft 5.3',
   profile: 'quorum',
+  complaint: /^committed:/,
   seeds: 10,
   patches: [
     {

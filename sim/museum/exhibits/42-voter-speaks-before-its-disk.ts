@@ -6,6 +6,7 @@ export const voterSpeaksBeforeItsDisk: Exhibit = {
     'A voter fetches metadata beyond what is on its disk, and its leader takes that for durable',
   source: 'Raft 5.1, Redpanda on unflushed replicas (2022)',
   profile: 'quorum',
+  complaint: /A voter acknowledges only what it has flushed/,
   seeds: 100,
   patches: [
     {

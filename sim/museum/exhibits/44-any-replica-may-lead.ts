@@ -7,6 +7,7 @@ export const anyReplicaMayLead: Exhibit = {
   source: 'KIP-966',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && hasMany(run, 'kill', 'isolate', 'wipe'),
+  complaint: /^lost:|^two values:|Fetch was answered with OFFSET_OUT_OF_RANGE/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const offsetAckedBeforeCommit: Exhibit = {
   source: 'Redpanda #31483',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
+  complaint: /^group offset:/,
   seeds: 120,
   patches: [
     {

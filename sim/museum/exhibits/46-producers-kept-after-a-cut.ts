@@ -7,6 +7,7 @@ export const producersKeptAfterACut: Exhibit = {
   source: 'Redpanda #3039',
   profile: 'cluster',
   needs: (run) => hasThreeNodes(run) && cutsLeadersOff(run),
+  complaint: /The last batch of producer .* is below the log end/,
   seeds: 500,
   patches: [
     {

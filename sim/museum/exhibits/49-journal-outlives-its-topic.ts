@@ -8,6 +8,7 @@ export const journalOutlivesItsTopic: Exhibit = {
   source: 'KIP-516',
   profile: 'storage',
   needs: (run) => flushesBeforeAck(run, 1024 * 1024) && losesPower(run),
+  complaint: /^lost:/,
   seeds: 300,
   patches: [
     {

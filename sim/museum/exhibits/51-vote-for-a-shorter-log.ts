@@ -5,6 +5,7 @@ export const voteForAShorterLog: Exhibit = {
   title: 'A vote is given to one whose log lacks what the voter has',
   source: 'Raft 5.4.1',
   profile: 'quorum',
+  complaint: /^election restriction:/,
   seeds: 60,
   patches: [
     {

@@ -5,6 +5,7 @@ export const secondVote: Exhibit = {
   title: 'A voter votes twice in an epoch: for whoever asks last',
   source: 'Raft 5.2',
   profile: 'quorum',
+  complaint: /^one vote per epoch:/,
   seeds: 60,
   patches: [
     {

@@ -5,6 +5,7 @@ export const sameLengthSameLog: Exhibit = {
   title: 'A leader takes a log for a part of its own because it is not longer',
   source: 'Raft 5.3, KIP-595',
   profile: 'quorum',
+  complaint: /^log matching:/,
   seeds: 60,
   patches: [
     {

@@ -6,6 +6,7 @@ export const twoChangesAtATime: Exhibit = {
   source: 'Raft thesis 4.1, KIP-853',
   profile: 'quorum',
   needs: (run) => run.kraftVersion === 1 && run.nodes.length >= 4 && run.faultEveryMs <= 400,
+  complaint: /^one change at a time:/,
   seeds: 200,
   patches: [
     {

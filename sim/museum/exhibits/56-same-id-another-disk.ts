@@ -6,6 +6,7 @@ export const sameIdAnotherDisk: Exhibit = {
   source: 'KIP-853, KAFKA-14139',
   profile: 'quorum',
   needs: (run) => run.wipes,
+  complaint: /^leader completeness:/,
   seeds: 200,
   patches: [
     {

@@ -9,6 +9,7 @@ export const firstOneBackLeads: Exhibit = {
   source: 'KIP-966',
   profile: 'outage',
   needs: hasThreeNodes,
+  complaint: /^liveness: .* is committed up to \d+, promised/,
   seeds: 10,
   patches: [
     {

@@ -7,6 +7,7 @@ export const fullMapCommitsAbortedData: Exhibit = {
   source: 'KAFKA-13727',
   profile: 'compaction',
   needs: (run) => run.cleaner.mapBytes < 1_000 && run.keys > 9,
+  complaint: /^compaction: key/,
   seeds: 100,
   patches: [
     {

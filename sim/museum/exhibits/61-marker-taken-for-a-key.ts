@@ -5,6 +5,7 @@ export const markerTakenForAKey: Exhibit = {
   title: "A transaction marker is removed because a newer record has the marker's key",
   source: 'KAFKA-14055, Redpanda #16295',
   profile: 'compaction',
+  complaint: /^compaction: key/,
   seeds: 100,
   patches: [
     {

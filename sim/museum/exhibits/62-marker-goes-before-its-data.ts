@@ -5,6 +5,7 @@ export const markerGoesBeforeItsData: Exhibit = {
   title: 'A marker is removed while an earlier segment still has data of its transaction',
   source: 'KAFKA-8351',
   profile: 'compaction',
+  complaint: /^compaction: the transaction/,
   seeds: 20,
   patches: [
     {

@@ -6,6 +6,7 @@ export const everyProducerBatchKept: Exhibit = {
     'Every emptied batch of a producer is kept, not only its last one, so the log grows for ever',
   source: 'KAFKA-8335',
   profile: 'compaction',
+  complaint: /^not compacted: \d+ empty batches/,
   seeds: 100,
   patches: [
     {

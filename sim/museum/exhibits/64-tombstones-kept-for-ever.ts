@@ -5,6 +5,7 @@ export const tombstonesKeptForEver: Exhibit = {
   title: 'Only new records make a log due, so an idle log never loses its tombstones',
   source: 'KAFKA-8522',
   profile: 'compaction',
+  complaint: /^not compacted: the record/,
   seeds: 100,
   patches: [
     {

@@ -6,6 +6,7 @@ export const awayReplicaMissesTombstone: Exhibit = {
     'Tombstones and markers are removed while a replica is away, which then keeps deleted values',
   source: 'Redpanda docs #1551',
   profile: 'compaction',
+  complaint: /^compaction: key/,
   seeds: 20,
   patches: [
     {

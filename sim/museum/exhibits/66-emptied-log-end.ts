@@ -5,6 +5,7 @@ export const emptiedLogEnd: Exhibit = {
   title: 'The last batch of a round is removed, so readers never reach the log end',
   source: 'KAFKA-9065, KAFKA-17076',
   profile: 'compaction',
+  complaint: /^read:/,
   seeds: 100,
   patches: [
     {

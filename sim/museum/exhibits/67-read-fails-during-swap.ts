@@ -6,6 +6,7 @@ export const readFailsDuringSwap: Exhibit = {
     'A reader, such as a loading coordinator, fails when compaction swaps the segment under it',
   source: 'KAFKA-19862',
   profile: 'compaction',
+  complaint: /is no longer part of a log/,
   seeds: 100,
   patches: [
     {

@@ -5,6 +5,7 @@ export const uncommittedValueWins: Exhibit = {
   title: 'A record above the high watermark replaces an older value, and is then truncated',
   source: "Kafka's LogCleanerManager.cleanableOffsets",
   profile: 'compaction',
+  complaint: /^compaction: key/,
   seeds: 20,
   patches: [
     {

@@ -7,6 +7,7 @@ export const lostTailTakenForAGap: Exhibit = {
   source: 'found here, by design review',
   profile: 'compaction',
   needs: (run) => run.replicas === 2 && run.faults >= 8,
+  complaint: /^compaction: key|^aborted:/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const lateEndEndsTheNext: Exhibit = {
   source: 'Jepsen on Bufstream 0.1.0, KIP-890',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && usesTv2(run),
+  complaint: /^uncommitted read:/,
   seeds: 100,
   patches: [
     {

@@ -8,6 +8,7 @@ export const lateBatchNotVerified: Exhibit = {
   source: 'KIP-890',
   profile: 'transactions',
   needs: hasOneNode,
+  complaint: /^uncommitted read:/,
   seeds: 30,
   patches: [
     {

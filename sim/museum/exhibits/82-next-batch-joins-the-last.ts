@@ -8,6 +8,7 @@ export const nextBatchJoinsTheLast: Exhibit = {
   source: 'KAFKA-18575',
   profile: 'transactions',
   needs: (run) => run.nodes.length === 2 && usesTv2(run),
+  complaint: /^uncommitted read:|EndTxn was answered with INVALID_TXN_STATE/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const lateMarkerEndsTheNext: Exhibit = {
   source: 'KIP-1228',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && usesTv2(run),
+  complaint: /^uncommitted read:/,
   seeds: 30,
   patches: [
     {

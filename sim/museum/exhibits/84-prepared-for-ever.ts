@@ -7,6 +7,7 @@ export const preparedForEver: Exhibit = {
   source: 'KIP-98; the symptom of KAFKA-19999',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && hasMany(run, 'kill', 'killAll'),
+  complaint: /^liveness: .*(gets 51|is Prepare)/,
   seeds: 100,
   patches: [
     {

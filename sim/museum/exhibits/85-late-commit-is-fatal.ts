@@ -7,6 +7,7 @@ export const lateCommitIsFatal: Exhibit = {
   source: 'KAFKA-20785',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && usesTv2(run),
+  complaint: /EndTxn was answered with INVALID_TXN_STATE/,
   seeds: 100,
   patches: [
     {

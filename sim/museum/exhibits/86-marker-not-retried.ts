@@ -7,6 +7,7 @@ export const markerNotRetried: Exhibit = {
   source: 'KAFKA-9749',
   profile: 'transactions',
   needs: (run) => run.nodes.length === 2 && hasMany(run, 'kill', 'cutConnections'),
+  complaint: /^liveness: .*(gets 51|is Prepare)/,
   seeds: 100,
   patches: [
     {

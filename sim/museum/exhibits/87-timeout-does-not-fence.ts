@@ -7,6 +7,7 @@ export const timeoutDoesNotFence: Exhibit = {
   source: 'KAFKA-6119, Redpanda #23131',
   profile: 'transactions',
   needs: hasOneNode,
+  complaint: /^torn transaction:|EndTxn was answered with INVALID_TXN_STATE/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const readBeyondStableOffset: Exhibit = {
   source: 'KAFKA-9807',
   profile: 'transactions',
   needs: hasOneNode,
+  complaint: /^uncommitted read:/,
   seeds: 30,
   patches: [
     {

@@ -7,6 +7,7 @@ export const abortsOfOneSegment: Exhibit = {
   source: 'AutoMQ #754',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && run.transactions?.topicConfigs['segment.ms'] !== undefined,
+  complaint: /^uncommitted read:/,
   seeds: 100,
   patches: [
     {

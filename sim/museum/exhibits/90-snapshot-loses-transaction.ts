@@ -7,6 +7,7 @@ export const snapshotLosesTransaction: Exhibit = {
   source: 'Redpanda #30003',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && hasMany(run, 'cleanRestart'),
+  complaint: /^uncommitted read:/,
   seeds: 100,
   patches: [
     {

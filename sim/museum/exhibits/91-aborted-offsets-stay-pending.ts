@@ -8,6 +8,7 @@ export const abortedOffsetsStayPending: Exhibit = {
   source: 'Redpanda #6423, KAFKA-16371',
   profile: 'transactions',
   needs: hasOneNode,
+  complaint: /^liveness: the offset .* is unstable/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const liveOffsetsDifferFromLog: Exhibit = {
   source: 'Redpanda #31483',
   profile: 'transactions',
   needs: hasOneNode,
+  complaint: /^uncommitted read: offset/,
   seeds: 30,
   patches: [
     {

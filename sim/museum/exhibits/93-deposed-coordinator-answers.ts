@@ -7,6 +7,7 @@ export const deposedCoordinatorAnswers: Exhibit = {
   profile: 'transactions',
   needs: (run) =>
     run.nodes.length === 3 && run.faults > 0 && run.transactions?.deposesCoordinator === true,
+  complaint: /^group offset:/,
   seeds: 30,
   patches: [
     {

@@ -7,6 +7,7 @@ export const gapAfterARefusal: Exhibit = {
   source: 'Highwater at 2f6ef72',
   profile: 'transactions',
   needs: (run) => hasOneNode(run) && hasMany(run, 'noSpace'),
+  complaint: /answered with OUT_OF_ORDER_SEQUENCE_NUMBER/,
   seeds: 30,
   patches: [
     {

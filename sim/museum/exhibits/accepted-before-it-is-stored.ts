@@ -7,6 +7,7 @@ export const acceptedBeforeItIsStored: Exhibit = {
   profile: 'groups',
   needs: (run) =>
     run.flushBeforeAck && run.faults > 2 && run.faultKinds.includes('powerCutAtAnswer'),
+  complaint: /^done is done:|^delivery count:/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const allowHidesDeny: Exhibit = {
   source: 'KAFKA-14214',
   profile: 'security',
   needs: hasOneNode,
+  complaint: /^authorization:/,
   seeds: 100,
   patches: [
     {

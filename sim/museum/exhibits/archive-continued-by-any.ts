@@ -7,6 +7,7 @@ export const archiveContinuedByAny: Exhibit = {
   source: 'litestream #781; Highwater at commit bd6eeabc',
   profile: 'backup',
   needs: (profile) => hasOneNode(profile) && profile.accidents[0] === 'wipe',
+  complaint: /^replaced history:/,
   seeds: 5,
   patches: [
     {

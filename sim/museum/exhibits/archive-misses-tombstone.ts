@@ -7,6 +7,7 @@ export const archiveMissesTombstone: Exhibit = {
   source: 'the design of the backup',
   profile: 'backup',
   needs: (profile) => hasOneNode(profile) && strikesBackup(profile, 'storeAway'),
+  complaint: /^deleted key:/,
   seeds: 30,
   patches: [
     {

@@ -8,6 +8,7 @@ export const classicMemberKeepsHeirOut: Exhibit = {
   source: 'KAFKA-17228',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && mixesStaticMembers(run),
+  complaint: /answered with UNRELEASED_INSTANCE_ID/,
   seeds: 30,
   patches: [
     {

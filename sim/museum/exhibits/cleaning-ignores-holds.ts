@@ -7,6 +7,7 @@ export const cleaningIgnoresHolds: Exhibit = {
   profile: 'backup',
   needs: ({ nodes, restoresEarly, retentionMs }) =>
     nodes.length === 1 && restoresEarly && retentionMs === 2_000,
+  complaint: /^hold:/,
   seeds: 30,
   patches: [
     {

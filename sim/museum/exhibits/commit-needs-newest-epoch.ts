@@ -6,6 +6,7 @@ export const commitNeedsNewestEpoch: Exhibit = {
   source: 'node-rdkafka #1146, KIP-1251',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  complaint: /^owner refused:/,
   seeds: 10,
   patches: [
     {

@@ -7,6 +7,7 @@ export const deletedUserLogsIn: Exhibit = {
   source: 'KIP-554',
   profile: 'security',
   needs: hasOneNode,
+  complaint: /^login:/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const epochsTakenForHistory: Exhibit = {
   source: 'Highwater at commit bd6eeabc',
   profile: 'backup',
   needs: (profile) => hasOneNode(profile) && profile.accidents.join() === 'restart,rollback',
+  complaint: /^replaced history:/,
   seeds: 30,
   patches: [
     {

@@ -7,6 +7,7 @@ export const expiredLockIgnoresLimit: Exhibit = {
   profile: 'groups',
   needs: (run) =>
     run.nodes.length === 1 && run.shares.deliveryLimit === 2 && run.shares.lockMs === 1_000,
+  complaint: /^delivery limit:/,
   seeds: 30,
   patches: [
     {

@@ -6,6 +6,7 @@ export const fencedMemberStaysOut: Exhibit = {
   source: 'KAFKA-19233',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  complaint: /at epoch 0 was answered with FENCED_MEMBER_EPOCH/,
   seeds: 30,
   patches: [
     {

@@ -8,6 +8,7 @@ export const fetchOutlivesItsRight: Exhibit = {
   source: 'CWE-367',
   profile: 'security',
   needs: hasOneNode,
+  complaint: /^authorization:/,
   seeds: 100,
   patches: [
     {

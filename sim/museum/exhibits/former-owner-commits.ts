@@ -6,6 +6,7 @@ export const formerOwnerCommits: Exhibit = {
   source: 'KIP-1251',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  complaint: /^former owner:/,
   seeds: 30,
   patches: [
     {

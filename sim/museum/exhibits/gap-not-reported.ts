@@ -7,6 +7,7 @@ export const gapNotReported: Exhibit = {
   source: 'the design of the backup',
   profile: 'backup',
   needs: (profile) => hasOneNode(profile) && strikesBackup(profile, 'storeAway'),
+  complaint: /^hidden gap:/,
   seeds: 10,
   patches: [
     {

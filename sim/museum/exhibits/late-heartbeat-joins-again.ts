@@ -6,6 +6,7 @@ export const lateHeartbeatJoinsAgain: Exhibit = {
   source: 'KAFKA-19335, librdkafka #4672',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.consumers.staticSeats === 0,
+  complaint: /^left for good:/,
   seeds: 10,
   patches: [
     {

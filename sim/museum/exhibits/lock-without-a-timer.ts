@@ -6,6 +6,7 @@ export const lockWithoutATimer: Exhibit = {
   source: 'KAFKA-18084',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1,
+  complaint: /A timer ends each lock/,
   seeds: 30,
   patches: [
     {

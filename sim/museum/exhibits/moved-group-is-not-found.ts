@@ -7,6 +7,7 @@ export const movedGroupIsNotFound: Exhibit = {
   source: 'librdkafka #5488',
   profile: 'groups',
   needs: (run) => run.nodes.length === 3 && run.consumers.classicChance === 0,
+  complaint: /^fenced for nothing: .*GROUP_ID_NOT_FOUND/,
   seeds: 30,
   patches: [
     {

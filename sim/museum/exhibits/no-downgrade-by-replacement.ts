@@ -9,6 +9,7 @@ export const noDowngradeByReplacement: Exhibit = {
   profile: 'groups',
   needs: (run) =>
     run.nodes.length === 1 && mixesStaticMembers(run) && run.consumers.policy === 'bidirectional',
+  complaint: /^liveness: all members are classic/,
   seeds: 100,
   patches: [
     {

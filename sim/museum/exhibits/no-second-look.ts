@@ -6,6 +6,7 @@ export const noSecondLook: Exhibit = {
   source: 'citus #6489',
   profile: 'backup',
   needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
+  complaint: /^(hanging|torn) transaction:/,
   seeds: 30,
   patches: [
     {

@@ -6,6 +6,7 @@ export const offsetOutlivesItsRecords: Exhibit = {
   source: 'KIP-320',
   profile: 'groups',
   needs: (run) => run.lostTails > 0 && run.nodes.length === 1,
+  complaint: /^hidden:/,
   seeds: 20,
   patches: [
     {

@@ -6,6 +6,7 @@ export const offsetsReadLast: Exhibit = {
   source: 'the design of the backup',
   profile: 'backup',
   needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
+  complaint: /^offset ahead:/,
   seeds: 10,
   patches: [
     {

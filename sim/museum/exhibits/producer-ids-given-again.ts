@@ -6,6 +6,7 @@ export const producerIdsGivenAgain: Exhibit = {
   source: 'the design of the backup',
   profile: 'backup',
   needs: ({ nodes, retentionMs }) => nodes.length === 1 && retentionMs === -1,
+  complaint: /^producer id:/,
   seeds: 30,
   patches: [
     {

@@ -6,6 +6,7 @@ export const queueSkipsAfterALostTail: Exhibit = {
   source: 'Highwater',
   profile: 'groups',
   needs: (run) => run.lostTails > 0 && run.nodes.length === 1,
+  complaint: /^hidden:/,
   seeds: 20,
   patches: [
     {

@@ -6,6 +6,7 @@ export const regexMatchesAPart: Exhibit = {
   source: 'franz-go #1410, librdkafka #5251',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.consumers.regexChance > 0,
+  complaint: /^subscription:/,
   seeds: 30,
   patches: [
     {

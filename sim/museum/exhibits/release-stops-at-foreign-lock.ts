@@ -6,6 +6,7 @@ export const releaseStopsAtForeignLock: Exhibit = {
   source: 'KAFKA-19953',
   profile: 'groups',
   needs: (run) => run.nodes.length === 1 && run.shares.lockMs > 60_000,
+  complaint: /^liveness: .* is finished up to/,
   seeds: 100,
   patches: [
     {

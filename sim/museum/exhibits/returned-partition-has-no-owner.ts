@@ -7,6 +7,7 @@ export const returnedPartitionHasNoOwner: Exhibit = {
   profile: 'groups',
   needs: (run) =>
     run.nodes.length === 1 && run.consumers.seats > 2 && run.consumers.classicChance === 0,
+  complaint: /^one owner:|has another owner/,
   seeds: 100,
   patches: [
     {

@@ -7,6 +7,7 @@ export const sessionNeverEnds: Exhibit = {
   source: 'KAFKA-13848',
   profile: 'security',
   needs: hasOneNode,
+  complaint: /^session:/,
   seeds: 10,
   patches: [
     {

@@ -8,6 +8,7 @@ export const shortReplicaLeads: Exhibit = {
   source: 'our own; KIP-966',
   profile: 'disks',
   needs: hasThreeNodes,
+  complaint: /^lost:|^two values:/,
   seeds: 20,
   patches: [
     {

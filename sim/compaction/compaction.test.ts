@@ -1,4 +1,0 @@
-import { allHold } from '../all-hold.ts'
-import { compaction } from './index.ts'
-
-allHold(compaction, 1, 30)
