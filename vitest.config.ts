@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { testsApache } from './test/harness/broker.ts'
 import { byDepth, isTooDeep } from './test/harness/depth.ts'
 import { LongFilesFirst } from './test/harness/runner/long-files-first.ts'
 import { Verdict } from './test/harness/runner/verdict.ts'
@@ -20,6 +21,10 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
+    // A worker deletes its temporary folders when it ends.
+    teardownTimeout: timeoutMs,
+    // With Apache Kafka in our place, some files declare no test.
+    passWithNoTests: testsApache,
     expect: { poll: { timeout: 60_000 } },
     maxWorkers: byDepth(3, 4, 4),
     projects: [

@@ -3,14 +3,14 @@
  *
  * Measures how many mistakes the tests notice. It picks `if` statements of the rooms below at random,
  * and makes one condition at a time always true or always false. Then it runs the tests of the file's
- * folder, a few seeds of the simulator, and the room's other tests, until one fails. It changes the sources
- * in place and restores them, so use a checkout in which nobody else works.
+ * folder, the room's profile of the simulator, and the room's other tests, until one fails: all as deep as
+ * `TEST_DEPTH` says. It changes the sources in place and restores them, so use a checkout in which nobody else works.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Prng } from '../src/base/index.ts'
-import { Child, onEnd, projectRoot } from '../test/harness/processes.ts'
+import { Child, onEnd, projectRoot, temporaryFolder } from '../test/harness/processes.ts'
 
 /** The simulator's profile for each room. */
 const PROFILES = {
@@ -22,8 +22,10 @@ const PROFILES = {
 }
 type Room = keyof typeof PROFILES
 
-const SEEDS = 10
 const VITEST = ['node_modules/vitest/vitest.mjs', 'run', '--bail=1', '--maxWorkers=1']
+
+/** Each of the many runs would compile all sources again. */
+const env = { NODE_COMPILE_CACHE: temporaryFolder('compiled') }
 
 interface Mistake {
   readonly room: Room
@@ -124,14 +126,14 @@ async function firstToFail({ room, file }: Mistake): Promise<string | null> {
   const near = globSync(`${folder}/*.test.ts`, { cwd: projectRoot })
   const all = globSync(`src/${room}/**/*.test.ts`, { cwd: projectRoot })
   const far = all.filter((test) => !near.includes(test))
-  const seeds = ['sim/main.ts', '--profile', PROFILES[room], '--seeds', String(SEEDS)]
+  const seeds = [...VITEST, 'sim/seeds.test.ts', '-t', `the seeds of ${PROFILES[room]} hold`]
   const checks = [
     ...(near.length > 0 ? [{ name: `the tests in ${folder}`, args: [...VITEST, ...near] }] : []),
     { name: `the ${PROFILES[room]} profile`, args: seeds },
     ...(far.length > 0 ? [{ name: `the tests of ${room}`, args: [...VITEST, ...far] }] : []),
   ]
   for (const { name, args } of checks) {
-    const child = new Child(process.execPath, args, { stdin: '', env: { PROPERTY_SEED: '1' } })
+    const child = new Child(process.execPath, args, { stdin: '', env })
     let isHanging = false
     const timer = setTimeout(
       () => {

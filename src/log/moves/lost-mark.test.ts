@@ -4,7 +4,7 @@ import { sample } from '../../../test/harness/depth.ts'
 import { sleep, writeDurably } from '../../io/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LOST } from '../names.ts'
-import { Scene, T0, TOPIC_ID } from './moving.fixture.ts'
+import { Scene, TOPIC_ID } from './moving.fixture.ts'
 
 /** Opens `t-0` as a replica, after a power cut. */
 async function restart(scene: Scene): Promise<StoredLog> {

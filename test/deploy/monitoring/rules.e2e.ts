@@ -15,7 +15,8 @@ let rules: readonly Rule[]
 
 beforeAll(async () => {
   const prometheus = await Prometheus.start([], makeCa('ca').certificate)
-  rules = await prometheus.rules().finally(() => prometheus.stop())
+  rules = await prometheus.rules()
+  await prometheus.stop()
   assert.ok(rules.length > 0)
 })
 

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { isLong } from '../depth.ts'
+import { killLeftBehind } from './left-behind.ts'
 
-export default function setUp(): () => void {
+export default function setUp(): void {
   const { env } = process
   if (isLong) {
     env['TEST_SEED'] ??= String(randomInt(1, 900_000_000))
@@ -20,7 +21,9 @@ export default function setUp(): () => void {
   env['NODE_COMPILE_CACHE'] ??= join(root, 'compiled')
   // AWS's libraries would ask a metadata address for keys.
   env['AWS_EC2_METADATA_DISABLED'] = 'true'
-  return () => {
+  // Also after Ctrl-C, when vitest skips the teardown.
+  process.once('exit', () => {
+    killLeftBehind(root)
     if (env['HIGHWATER_KEEP'] !== '1') rmSync(root, { recursive: true, force: true })
-  }
+  })
 }

@@ -5,10 +5,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 /** A process that has just got its signal needs a moment. */
 const LOOKS_MAX = 50
 
-/** Kills them, and returns their command lines. Only Linux shows the environment of a process. */
-export async function killLeftBehind(runFolder: string): Promise<string[]> {
-  if (!existsSync('/proc/self/environ')) return []
+/** Gives them time to end by themselves. Returns the command lines of those that it had to kill. */
+export async function endLeftBehind(runFolder: string): Promise<string[]> {
   for (let looks = 0; looks < LOOKS_MAX && find(runFolder).length > 0; looks++) await sleep(100)
+  return killLeftBehind(runFolder)
+}
+
+export function killLeftBehind(runFolder: string): string[] {
   return find(runFolder).map((pid) => {
     const command = read(pid, 'cmdline').replaceAll('\0', ' ')
     unlessGone(() => process.kill(Number(pid), 'SIGKILL'))
@@ -16,8 +19,9 @@ export async function killLeftBehind(runFolder: string): Promise<string[]> {
   })
 }
 
-/** Our own children are vitest's workers, which it ends itself. */
+/** Our own children are vitest's workers, which it ends itself. Only Linux shows environments. */
 function find(runFolder: string): string[] {
+  if (!existsSync('/proc/self/environ')) return []
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .filter((pid) => read(pid, 'environ').split('\0').includes(`TEST_RUN_FOLDER=${runFolder}`))

@@ -6,7 +6,7 @@ import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
 
 import { depth, isLong, isTooDeep } from '../depth.ts'
 import { ALLOWED_SKIPS } from './allowed-skips.ts'
-import { killLeftBehind } from './left-behind.ts'
+import { endLeftBehind } from './left-behind.ts'
 
 export class Verdict implements Reporter {
   #vitest!: Vitest
@@ -24,7 +24,7 @@ export class Verdict implements Reporter {
     const ended = (state: string): TestCase[] => tests.filter((it) => it.result().state === state)
     // A hook that fails skips its tests, and counts as a failure already.
     const skipped = ended('skipped').filter((test) => !hasFailedOutsideTests(test.module))
-    const leftBehind = await killLeftBehind(process.env['TEST_RUN_FOLDER'] ?? '')
+    const leftBehind = await endLeftBehind(process.env['TEST_RUN_FOLDER'] ?? '')
 
     const failures = [
       ...ended('failed').map(nameOf),
