@@ -27,7 +27,7 @@ test.each([
   [90_332, 'segments behind a tail that was lost, and older ones that came back'],
   [2_413, 'a log start checkpoint that a full disk left below the first segment'],
   [386, 'what a block held before took the place of what the journal had'],
-])('seed %i, which once failed: %s', async (seed) => {
+])('seed %i, which once failed: %s', { tags: 'ci' }, async (seed) => {
   const { failure } = await runProfile(drawProfile(seed))
   expect(failure).toBeNull()
 })
@@ -41,7 +41,7 @@ test('the same seed gives the same trace, and another seed a different one', asy
   expect(one.hash).not.toBe(other.hash)
 })
 
-describe('a sabotaged run fails with', () => {
+describe('a sabotaged run fails with', { tags: 'ci' }, () => {
   const FLUSHED: FlushMode = { kind: 'beforeAck', explicit: true }
 
   function profile(seed: number, faultKinds: readonly FaultKind[], flush = FLUSHED): Profile {

@@ -20,7 +20,7 @@ export class Verdict implements Reporter {
     const named = files
       .flatMap((file) => [...file.children.allTests()])
       .filter((test) => pattern?.test(test.fullName) ?? true)
-    const tests = named.filter((test) => !test.tags.some(isTooDeep))
+    const tests = named.filter((test) => !waitsForDepth(test))
     const ended = (state: string): TestCase[] => tests.filter((it) => it.result().state === state)
     // A hook that fails skips its tests, and counts as a failure already.
     const skipped = ended('skipped').filter((test) => !hasFailedOutsideTests(test.module))
@@ -47,6 +47,10 @@ export class Verdict implements Reporter {
     ]
     this.#vitest.logger.log(lines.join('\n'))
   }
+}
+
+function waitsForDepth(test: TestCase): boolean {
+  return test.tags.some(isTooDeep) && test.result().state === 'skipped'
 }
 
 function nameOf(test: TestCase): string {
