@@ -6,18 +6,18 @@ import { loadSimulation } from './simulations.ts'
 import type { ProfileName } from './simulations.ts'
 
 const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: number]> = {
-  storage: [8, 100, 400],
-  cluster: [4, 50, 200],
+  storage: [3, 30, 400],
+  cluster: [2, 20, 200],
   transactions: [1, 10, 30],
-  disks: [1, 4, 20],
-  groups: [1, 16, 80],
-  slow: [1, 6, 30],
-  outage: [1, 15, 100],
-  security: [1, 6, 20],
-  backup: [1, 8, 50],
-  compaction: [2, 30, 60],
-  quorum: [20, 400, 2_000],
-  embedded: [8, 60, 200],
+  disks: [1, 3, 20],
+  groups: [1, 8, 80],
+  slow: [1, 3, 30],
+  outage: [1, 5, 100],
+  security: [1, 3, 20],
+  backup: [1, 3, 50],
+  compaction: [2, 15, 60],
+  quorum: [10, 200, 2_000],
+  embedded: [4, 30, 200],
 }
 
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'

@@ -19,7 +19,7 @@ test.each([
   [5736, 49, 15, 'leader epochs that a power cut took with their file'],
   [5841, 83, 15, 'two headers that lied about their epoch'],
   [6079, 54, 5, 'a leader with a successor, who told a producer that its records were gone'],
-])('seed %i, which once failed: %#', { tags: 'ci' }, async (seed, operationsMax, faultsMax) => {
+])('seed %i, which once failed: %#', { tags: 'long' }, async (seed, operationsMax, faultsMax) => {
   const { failure } = await runCluster(drawCluster(seed, { operationsMax, faultsMax }, 0, 0))
   expect(failure).toBeNull()
 })

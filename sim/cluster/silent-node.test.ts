@@ -131,7 +131,7 @@ const ONE_OF_EACH = [
   'restart-of-all',
 ]
 const typical = CASES.filter(({ name }) => ONE_OF_EACH.includes(name))
-const scenes = byDepth(typical.slice(0, 1), CASES, CASES)
+const scenes = byDepth(typical.slice(0, 1), typical, CASES)
 
 test.for(scenes.map((scene) => [scene.name, scene] as const))('%s', async ([, scene]) => {
   const stage = new SimulatedStage()

@@ -48,9 +48,9 @@ test('a seed that fails with another complaint has found nothing', async () => {
   expect(others).toHaveLength(1)
 })
 
-/** A replay starts a cold process. Three of each profile show CI when a change has shifted its seeds. */
+/** A replay starts a cold process. Two of each profile show CI when a change has shifted its seeds. */
 const REPLAYED_BY_CI = [...Map.groupBy(exhibits, ({ profile }) => profile).values()].flatMap(
-  (own) => sample(own, 3, 3),
+  (own) => sample(own, 2, 2),
 )
 
 function seedOf({ name }: Exhibit): number {

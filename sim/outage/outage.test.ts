@@ -8,7 +8,7 @@ import type { OutageRun } from './run.ts'
 
 test(
   'the checker reports a last leader whose disk has lost its records',
-  { tags: 'ci' },
+  { tags: 'long' },
   async () => {
     /** Deletes each partition that has durable records from its leader's disk. */
     const empty = ({ cluster, shadow }: OutageRun): void => {

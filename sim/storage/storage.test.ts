@@ -27,7 +27,7 @@ test.each([
   [90_332, 'segments behind a tail that was lost, and older ones that came back'],
   [2_413, 'a log start checkpoint that a full disk left below the first segment'],
   [386, 'what a block held before took the place of what the journal had'],
-])('seed %i, which once failed: %s', { tags: 'ci' }, async (seed) => {
+])('seed %i, which once failed: %s', { tags: 'long' }, async (seed) => {
   const { failure } = await runProfile(drawProfile(seed))
   expect(failure).toBeNull()
 })

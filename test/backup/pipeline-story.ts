@@ -6,7 +6,7 @@ import { join } from 'node:path'
 
 import type { PointSummary } from '../../src/archive/index.ts'
 import { HighwaterCluster, type ClusterNode } from '../harness/cluster.ts'
-import { firstSeed, isLong } from '../harness/depth.ts'
+import { firstSeed } from '../harness/depth.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { randomNumbers } from '../harness/random.ts'
 import type { S3Server } from '../harness/s3.ts'
@@ -96,14 +96,14 @@ export class Story {
   async revokeKey(): Promise<void> {
     const original = this.#original
     this.#s3.isRevoked = true
-    const ageMs = isLong ? DOCTOR_MS : 2000
     const { archiverId } = await original.archiver(
       'the report of the revoked key',
-      (report) => report.ageMs > ageMs && report.troubles.join().includes('does not know the key'),
+      (report) =>
+        report.ageMs > DOCTOR_MS && report.troubles.join().includes('does not know the key'),
     )
     await this.#load.nextAck()
     const metrics = new Metrics(await original.http(original.cluster.node(archiverId), '/metrics'))
-    assert(Number(metrics.value('highwater_backup_age_seconds')) >= ageMs / 1000)
+    assert(Number(metrics.value('highwater_backup_age_seconds')) >= DOCTOR_MS / 1000)
     assert(Number(metrics.value('highwater_backup_failures_total')) > 0)
 
     const { bootstrap, nodes } = original.cluster
@@ -116,7 +116,7 @@ export class Story {
     ])
     assert.match(status.stdout, /does not know the key/)
     assert.match(doctor.stdout, /The loss is unknown: the newest point cannot be confirmed/)
-    if (isLong) assert.match(doctor.stdout, /backup-old[^]*does not know the key/)
+    assert.match(doctor.stdout, /backup-old[^]*does not know the key/)
     this.#s3.isRevoked = false
     await original.nextPoint()
   }

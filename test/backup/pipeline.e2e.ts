@@ -1,20 +1,21 @@
 /**
  * Three nodes archive to S3 under the exactly-once load of pipeline.py, while nodes are killed and
  * the store fails. Then all disks are lost, and the pipeline goes on from one point after another.
+ *
+ * @module-tag long
  */
 import { afterAll, beforeAll, test } from 'vitest'
 
 import type { PointSummary } from '../../src/archive/index.ts'
 import { present } from '../../src/base/index.ts'
 import { installConfluentKafka } from '../clients/install.ts'
-import { byDepth } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { once } from '../harness/once.ts'
 import { startS3, type S3Server } from '../harness/s3.ts'
 import { Story } from './pipeline-story.ts'
 
-const FAULT_ROUNDS = byDepth(1, 1, 3)
-const POINT_COUNT = byDepth(2, 2, 10)
+const FAULT_ROUNDS = 3
+const POINT_COUNT = 10
 
 let s3: S3Server
 let story: Story

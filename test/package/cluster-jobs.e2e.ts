@@ -2,6 +2,7 @@
 import { beforeAll, expect, test } from 'vitest'
 
 import { installKcat } from '../clients/install.ts'
+import { sample } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
 import { freePortRange } from '../harness/processes.ts'
 import { projectWithRunners } from './installed.ts'
@@ -162,7 +163,7 @@ async function works(file: string, text: string, args: readonly string[]): Promi
   expect(await project.test([...args, file])).toContain('it works')
 }
 
-for (const [what, job] of Object.entries(JOBS)) {
+for (const [what, job] of sample(Object.entries(JOBS), 2, 2)) {
   test(`highwater/testing: job: ${what}`, async () => {
     // An exit spares the seconds that these clients take to disconnect.
     await works('job.mjs', `${HEAD}${job(await freePortRange(3))}\n${DONE}\nprocess.exit()`, [])

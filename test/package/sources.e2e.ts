@@ -25,9 +25,10 @@ for (const version of [NODES.oldestForSources, NODES.newest]) {
     const clientsPass = (file: string, ...flags: readonly string[]): Promise<void> =>
       pass(version, depth, [`test/clients/${file}.e2e.ts`], flags)
 
-    test('the unit tests of io and compression', () => unitsPass(NEAR_NODE))
+    const tags = isOldest ? [] : ['long']
+    test('the unit tests of io and compression', { tags }, () => unitsPass(NEAR_NODE))
     test('the unit tests of other rooms', { tags: 'long' }, () => unitsPass(OTHER_ROOMS))
-    test('kcat', { tags: isOldest ? [] : ['long'] }, () => clientsPass('kcat'))
+    test('kcat', { tags }, () => clientsPass('kcat'))
     test('kafkajs', { tags: 'long' }, () => clientsPass('kafkajs/kafkajs'))
 
     test('clients read what others have written', { tags: 'long' }, async () => {

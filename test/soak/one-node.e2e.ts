@@ -25,5 +25,6 @@ test.concurrent(
 )
 
 // In 20 rounds something must get lost, which shows that the power was cut.
-test.concurrent('rounds of a power cut, page-cache mode', ({ annotate }) =>
-  powerCut({ ...cutting, rounds: byDepth(1, 1, 20), mode: 'page-cache' }, annotate))
+test.concurrent('rounds of a power cut, page-cache mode', { tags: 'long' }, ({ annotate }) =>
+  powerCut({ ...cutting, rounds: 20, mode: 'page-cache' }, annotate),
+)

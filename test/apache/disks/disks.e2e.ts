@@ -16,11 +16,15 @@ import { diskCluster, type DiskCluster } from './nodes.ts'
 type Ending = 'stop' | 'kill'
 
 if (!testsApache) {
-  test("Apache Kafka's tools cordon log dirs and move replicas between them", async () => {
-    const cluster = await diskCluster(kafkaVersion)
-    await onHighwater(cluster)
-    await cluster.one.highwater.stop()
-  })
+  test(
+    "Apache Kafka's tools cordon log dirs and move replicas between them",
+    { tags: 'long' },
+    async () => {
+      const cluster = await diskCluster(kafkaVersion)
+      await onHighwater(cluster)
+      await cluster.one.highwater.stop()
+    },
+  )
 
   for (const [release, ending] of [
     [kafkaVersion, 'stop'],

@@ -15,18 +15,22 @@ test('StandardAuthorizer decides random cases as we do', async ({ annotate }) =>
   await annotate(await compareAuthorizers())
 })
 
-test('Apache Kafka allows and refuses each API as we do', async ({ annotate }) => {
-  const theirs = await trialOfApache()
-  expectEqual('where Apache Kafka does not follow the table', theirs.problems, [])
-  const ours = await new SecuredWorld().trial()
-  expectEqual('where Highwater does not follow the table', ours.problems, [])
-  const shared = [...ours.outcomes].filter(([title]) => theirs.outcomes.has(title))
-  await annotate(`${shared.length} requests`)
-  const differences = shared
-    .filter(([title, outcome]) => theirs.outcomes.get(title) !== outcome)
-    .map(([title, outcome]) => `${title}: ${outcome}, Apache ${theirs.outcomes.get(title)}`)
-  expectEqual('differences', differences, [])
-})
+test(
+  'Apache Kafka allows and refuses each API as we do',
+  { tags: 'long' },
+  async ({ annotate }) => {
+    const theirs = await trialOfApache()
+    expectEqual('where Apache Kafka does not follow the table', theirs.problems, [])
+    const ours = await new SecuredWorld().trial()
+    expectEqual('where Highwater does not follow the table', ours.problems, [])
+    const shared = [...ours.outcomes].filter(([title]) => theirs.outcomes.has(title))
+    await annotate(`${shared.length} requests`)
+    const differences = shared
+      .filter(([title, outcome]) => theirs.outcomes.get(title) !== outcome)
+      .map(([title, outcome]) => `${title}: ${outcome}, Apache ${theirs.outcomes.get(title)}`)
+    expectEqual('differences', differences, [])
+  },
+)
 
 async function trialOfApache(): Promise<TrialResult> {
   const ports = await freePorts(4)

@@ -1,4 +1,8 @@
-/** The life of one release of the chart. The steps are in changes.ts and faults.ts. */
+/**
+ * The life of one release of the chart. The steps are in changes.ts and faults.ts.
+ *
+ * @module-tag long
+ */
 import { afterAll, test } from 'vitest'
 
 import { Stage } from './stage.ts'
@@ -16,13 +20,11 @@ test('chart: an upgrade under load with a backlog refuses no write, and keeps th
   await annotate(await stage.play('install', 'rollUnderLoad'))
 })
 
-test(
-  'chart: the same upgrade with /health/ready as its probe refuses writes',
-  { tags: 'long' },
-  async ({ annotate }) => {
-    await annotate(await stage.play('install', 'rollWithWrongProbe'))
-  },
-)
+test('chart: the same upgrade with /health/ready as its probe refuses writes', async ({
+  annotate,
+}) => {
+  await annotate(await stage.play('install', 'rollWithWrongProbe'))
+})
 
 test('chart: an upgrade cannot change the voters or the cluster id', async () => {
   await stage.play('install', 'refusesFixedValues')
@@ -40,14 +42,10 @@ test('chart: scales up by a broker, and restarts no voter', async () => {
   await stage.play('install', 'scaleUp')
 })
 
-test(
-  'chart: starts after a full stop, with a partition that has no leader',
-  { tags: 'long' },
-  async () => {
-    await stage.play('install', 'scaleUp', 'killAllAndStart')
-  },
-)
+test('chart: starts after a full stop, with a partition that has no leader', async () => {
+  await stage.play('install', 'scaleUp', 'killAllAndStart')
+})
 
-test('chart: scales down after a decommission', { tags: 'long' }, async () => {
+test('chart: scales down after a decommission', async () => {
   await stage.play('install', 'scaleUp', 'scaleDown')
 })
