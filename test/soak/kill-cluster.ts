@@ -101,12 +101,15 @@ class Misfortunes implements Scene {
     const victim = await this.#choose()
     const strikeMs = Date.now()
     await this.#strike(victim)
-    const ackMs = await this.load.nextAck()
+    const acknowledged = this.load.nextAck()
+    // A node that clients still reach serves its last metadata, so they may stay with it until the cut heals.
+    if (this.#options.how !== 'half') await acknowledged
+    await this.#recover(victim, strikeMs)
+    const ackMs = await acknowledged
     if (ackMs - strikeMs > Math.max(0, ...this.#stallsMs)) {
       this.#slowest = this.#cluster.eventsBetween(strikeMs, ackMs)
     }
     this.#stallsMs.push(ackMs - strikeMs)
-    await this.#recover(victim, strikeMs)
     await this.#healed()
     await this.#compare()
   }
