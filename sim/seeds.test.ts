@@ -9,12 +9,12 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   storage: [3, 30, 400],
   cluster: [2, 20, 200],
   transactions: [1, 10, 30],
-  disks: [1, 3, 20],
-  groups: [1, 8, 80],
-  slow: [1, 3, 30],
-  outage: [1, 5, 100],
-  security: [1, 3, 20],
-  backup: [1, 3, 50],
+  disks: [0, 3, 20],
+  groups: [0, 8, 80],
+  slow: [0, 3, 30],
+  outage: [0, 5, 100],
+  security: [0, 3, 20],
+  backup: [0, 3, 50],
   compaction: [2, 15, 60],
   quorum: [10, 200, 2_000],
   embedded: [4, 30, 200],
@@ -36,7 +36,9 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }
 
-test.for(Object.entries(COUNTS))('the seeds of %s hold', async ([name, counts], { signal }) => {
+const profiles = Object.entries(COUNTS).filter(([, counts]) => byDepth(...counts) > 0)
+
+test.for(profiles)('the seeds of %s hold', async ([name, counts], { signal }) => {
   const lines: string[] = []
   const count = byDepth(...counts)
   const report = await runSeeds(await loadSimulation(name), {

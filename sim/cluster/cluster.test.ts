@@ -24,14 +24,18 @@ test.each([
   expect(failure).toBeNull()
 })
 
-test('the same seed gives the same trace, and another seed a different one', async () => {
-  const bounds = { operationsMax: 60 }
-  const one = await runCluster(drawCluster(3, bounds))
-  const again = await runCluster(drawCluster(3, bounds))
-  const other = await runCluster(drawCluster(4, bounds))
-  expect(one.hash).toBe(again.hash)
-  expect(one.hash).not.toBe(other.hash)
-})
+test(
+  'the same seed gives the same trace, and another seed a different one',
+  { tags: 'ci' },
+  async () => {
+    const bounds = { operationsMax: 60 }
+    const one = await runCluster(drawCluster(3, bounds))
+    const again = await runCluster(drawCluster(3, bounds))
+    const other = await runCluster(drawCluster(4, bounds))
+    expect(one.hash).toBe(again.hash)
+    expect(one.hash).not.toBe(other.hash)
+  },
+)
 
 describe('a sabotaged run fails with', { tags: 'ci' }, () => {
   /** Runs three-node clusters with the sabotage and no faults. Returns the checkers that failed. */

@@ -1,4 +1,8 @@
-/** A node that was replaced without knowing it, while clients still reach it. */
+/**
+ * A node that was replaced without knowing it, while clients still reach it.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import * as kafka from '../../src/protocol/index.ts'
 import type { Message } from '../../src/wire/index.ts'

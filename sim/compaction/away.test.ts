@@ -1,4 +1,8 @@
-/** Compaction on whole nodes: the cleaner learns from the cluster's metadata who is in sync. */
+/**
+ * Compaction on whole nodes: the cleaner learns from the cluster's metadata who is in sync.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { keyed } from '../../src/log/compaction/cleaned-log.fixture.ts'

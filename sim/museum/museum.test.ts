@@ -41,7 +41,7 @@ test('a process that fails before it runs a seed has found nothing', async () =>
   await expect(search(unknown, [1])).rejects.toThrow('no exhibit has that name')
 })
 
-test('a seed that fails with another complaint has found nothing', async () => {
+test('a seed that fails with another complaint has found nothing', { tags: 'ci' }, async () => {
   const exhibit = { ...exhibitNamed('second-vote'), complaint: /^another checker:/ }
   const { found, others } = await search(exhibit, [seedOf(exhibit)])
   expect(found).toBeNull()

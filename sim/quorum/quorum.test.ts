@@ -3,7 +3,7 @@ import { Trace } from '../index.ts'
 import { drawQuorum } from './profile.ts'
 import { runQuorum } from './run.ts'
 
-test('the seeds have enough elections, commits and snapshots to be a test', () => {
+test('the seeds have enough elections, commits and snapshots to be a test', { tags: 'ci' }, () => {
   let [elections, committed, installed] = [0, 0, 0]
   for (let seed = 1; seed <= 50; seed++) {
     const outcome = runQuorum(drawQuorum(seed))

@@ -121,43 +121,51 @@ describe.concurrent('group', () => {
     expect(await follow(findings[1]?.commands?.[0])).toContain('Aborted')
   })
 
-  it('finds the record at which a group stands, and skips it once the member has stopped', async () => {
-    await prepare('stuck', 1)
-    const leave = await joinIdly(client, 'stuck', 'stuck')
-    expect((await teams.admin('group describe stuck')).stderr).toMatch(
-      /One look cannot tell[^]*consume stuck -p 0 -o 1 /,
-    )
-    const found = await diagnosisOf(teams.admin, 'stuck --commit-interval 20ms')
-    expect(found?.sentence).toContain('stuck-0 has stood still at offset 1')
-    const [read, skip = ''] = found?.findings[0]?.commands ?? []
-    expect(JSON.parse(await follow(read))).toMatchObject({ key: 'b' })
-    const refused = await teams.admin(skip.replace('highwater ', ''))
-    expect(refused.stderr).toMatch(/offset 1 of stuck-0 \(key 'b'.*stop its members first/)
-    await leave()
-    expect(await ok('group skip stuck -t stuck:0 --dry-run')).toContain('would skip')
-    expect(await follow(skip)).toContain('has skipped the record at offset 1')
-    expect((await teams.admin(skip.replace('highwater ', ''))).stderr).toContain(
-      'stands at offset 2',
-    )
-    expect(await offsetsOf('stuck')).toEqual([2, 0])
-    const cured = await teams.admin('group describe stuck')
-    expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
-    expect(cured.stderr).not.toContain('highwater')
-  })
+  it(
+    'finds the record at which a group stands, and skips it once the member has stopped',
+    { tags: 'ci' },
+    async () => {
+      await prepare('stuck', 1)
+      const leave = await joinIdly(client, 'stuck', 'stuck')
+      expect((await teams.admin('group describe stuck')).stderr).toMatch(
+        /One look cannot tell[^]*consume stuck -p 0 -o 1 /,
+      )
+      const found = await diagnosisOf(teams.admin, 'stuck --commit-interval 20ms')
+      expect(found?.sentence).toContain('stuck-0 has stood still at offset 1')
+      const [read, skip = ''] = found?.findings[0]?.commands ?? []
+      expect(JSON.parse(await follow(read))).toMatchObject({ key: 'b' })
+      const refused = await teams.admin(skip.replace('highwater ', ''))
+      expect(refused.stderr).toMatch(/offset 1 of stuck-0 \(key 'b'.*stop its members first/)
+      await leave()
+      expect(await ok('group skip stuck -t stuck:0 --dry-run')).toContain('would skip')
+      expect(await follow(skip)).toContain('has skipped the record at offset 1')
+      expect((await teams.admin(skip.replace('highwater ', ''))).stderr).toContain(
+        'stands at offset 2',
+      )
+      expect(await offsetsOf('stuck')).toEqual([2, 0])
+      const cured = await teams.admin('group describe stuck')
+      expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
+      expect(cured.stderr).not.toContain('highwater')
+    },
+  )
 
-  it('skips one record beyond a marker, also an uncommitted one, and never by an old plan', async () => {
-    const writer = await prepare('gap', 2)
-    await writer.send('c:3', 'd:4')
-    const old = await planSkip(client, 'gap', { topic: 'gap', partition: 0 }, null)
-    expect(await ok('group skip gap -t gap:0')).toContain("offset 3 of gap-0 (key 'c'")
-    expect(await offsetsOf('gap')).toEqual([4, 0])
-    await expect(skipRecord(client, old)).rejects.toThrow('no longer stands at offset 2')
-    // A group that stands inside a transaction does not wait for it.
-    await joinIdly(client, 'gap', 'gap')
-    const { stderr } = await teams.admin('group describe gap --commit-interval 20ms')
-    expect(stderr).toContain('gap-0 has stood still at offset 4')
-    expect(stderr).not.toContain('open transaction')
-  })
+  it(
+    'skips one record beyond a marker, also an uncommitted one, and never by an old plan',
+    { tags: 'ci' },
+    async () => {
+      const writer = await prepare('gap', 2)
+      await writer.send('c:3', 'd:4')
+      const old = await planSkip(client, 'gap', { topic: 'gap', partition: 0 }, null)
+      expect(await ok('group skip gap -t gap:0')).toContain("offset 3 of gap-0 (key 'c'")
+      expect(await offsetsOf('gap')).toEqual([4, 0])
+      await expect(skipRecord(client, old)).rejects.toThrow('no longer stands at offset 2')
+      // A group that stands inside a transaction does not wait for it.
+      await joinIdly(client, 'gap', 'gap')
+      const { stderr } = await teams.admin('group describe gap --commit-interval 20ms')
+      expect(stderr).toContain('gap-0 has stood still at offset 4')
+      expect(stderr).not.toContain('open transaction')
+    },
+  )
 
   it('names the oldest unread record of a group without members, not the longest backlog', async () => {
     await prepare('crashed', 0)

@@ -28,6 +28,7 @@ function portOf({ bootstrap }: HighwaterNode): number {
 
 test.skipIf(!isLinux)(
   'descriptors: idle clients that want more are refused, all others are served',
+  { tags: 'ci' },
   async () => {
     const node = await HighwaterNode.create({ openFilesMax: 256 })
     await node.start()

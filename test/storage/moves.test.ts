@@ -1,4 +1,8 @@
-/** AlterReplicaLogDirs and DescribeLogDirs on whole nodes with the log dirs `/a` and `/b`. */
+/**
+ * AlterReplicaLogDirs and DescribeLogDirs on whole nodes with the log dirs `/a` and `/b`.
+ *
+ * @module-tag ci
+ */
 import { expect, test } from 'vitest'
 import { cluster, standalone } from '../../src/node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../src/node/storage/nodes.fixture.ts'

@@ -1,4 +1,8 @@
-/** Transactions on whole simulated nodes: one scripted history for each known way to break them. */
+/**
+ * Transactions on whole simulated nodes: one scripted history for each known way to break them.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'

@@ -255,7 +255,7 @@ describe('cost', () => {
     expect((await rig.restored()).get('compacted')).toBe(table.state)
   })
 
-  it('keeps extents and stored bytes bounded over days', async () => {
+  it('keeps extents and stored bytes bounded over days', { tags: 'ci' }, async () => {
     const rig = new Rig(1, { intervalMs: 10 * MINUTE_MS, retentionMs: 4 * HOUR_MS })
     rig.source.states = null
     const { source, store } = rig

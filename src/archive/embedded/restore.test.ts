@@ -65,19 +65,25 @@ it('skipDamaged names what it leaves out, and those offsets are not used again',
   expect(await contentOf(path)).toEqual([undefined, '1 b', '3 new'])
 })
 
-it('waits while the store is busy and says so, but not for a missing bucket', async () => {
-  const notices: string[] = []
-  const server = createServer((_, response) => {
-    const [status, code] = notices.length === 0 ? [503, 'SlowDown'] : [404, 'NoSuchBucket']
-    response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => server.close().closeAllConnections())
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const store = { url: 's3://bucket', s3: { endpoint, accessKeyId: 'a', secretAccessKey: 'b' } }
-  await expect(verifyArchive({ ...store, waitMs: NaN })).rejects.toMatchObject({ code: 'INVALID' })
-  await expect(
-    verifyArchive({ ...store, onEvent: ({ message }) => notices.push(message) }),
-  ).rejects.toMatchObject({ code: 'NO_STORE' })
-  expect(notices).toEqual([expect.stringMatching(/^Waiting for up to 10 min .*503 SlowDown/)])
-})
+it(
+  'waits while the store is busy and says so, but not for a missing bucket',
+  { tags: 'ci' },
+  async () => {
+    const notices: string[] = []
+    const server = createServer((_, response) => {
+      const [status, code] = notices.length === 0 ? [503, 'SlowDown'] : [404, 'NoSuchBucket']
+      response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => server.close().closeAllConnections())
+    const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    const store = { url: 's3://bucket', s3: { endpoint, accessKeyId: 'a', secretAccessKey: 'b' } }
+    await expect(verifyArchive({ ...store, waitMs: NaN })).rejects.toMatchObject({
+      code: 'INVALID',
+    })
+    await expect(
+      verifyArchive({ ...store, onEvent: ({ message }) => notices.push(message) }),
+    ).rejects.toMatchObject({ code: 'NO_STORE' })
+    expect(notices).toEqual([expect.stringMatching(/^Waiting for up to 10 min .*503 SlowDown/)])
+  },
+)
