@@ -1,6 +1,7 @@
 /**
  * Feeds each checker a history that breaks its rule. The profiles' own tests sabotage whole runs.
  */
+import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from 'vitest'
 import { errorCodes } from '../src/protocol/index.ts'
 import { checkTrouble } from './cluster/operation.ts'
@@ -233,7 +234,8 @@ test('a seed fails if its second run gives another trace', async () => {
   expect(failures).toEqual([100])
   expect(lines.join('\n')).toContain('determinism')
   // The report must name the commit and the command that repeats the failure.
-  expect(lines.join('\n')).toMatch(/ at [0-9a-f]{7}/)
+  const hasGit = spawnSync('git', ['rev-parse', 'HEAD']).status === 0
+  expect(lines.join('\n')).toMatch(hasGit ? / at [0-9a-f]{7}/ : / at an unknown commit/)
   expect(lines.join('\n')).toContain(
     'again: node sim/main.ts --profile fickle --seeds 1 --from 100',
   )
