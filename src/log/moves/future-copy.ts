@@ -33,6 +33,13 @@ interface Copied {
   sizeBytes: number
 }
 
+interface FutureDir {
+  readonly dir: LogDir
+  /** `topic-partition` */
+  readonly name: string
+  readonly path: string
+}
+
 export class FutureCopy {
   readonly path: string
   readonly #log: LogState
@@ -243,7 +250,7 @@ export class FutureCopy {
  */
 export function removeFuture(
   catalog: Catalog,
-  { dir, name, path }: { readonly dir: LogDir; readonly name: string; readonly path: string },
+  { dir, name, path }: FutureDir,
   { keepsIntent = false } = {},
 ): Promise<void> {
   const { disk, health } = dir
@@ -258,6 +265,22 @@ export function removeFuture(
     await disk.removeLater(path)
     await health.synced(dir.syncEntries())
   })
+}
+
+/** Like {@link removeFuture}, but only warns if that fails. The next start finds what stays. */
+export async function tryToRemoveFuture(
+  catalog: Catalog,
+  future: FutureDir,
+  { keepsIntent = false } = {},
+): Promise<void> {
+  try {
+    await removeFuture(catalog, future, { keepsIntent })
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    if (error.code === 'FAILED') return
+    const message = `Cannot remove ${future.path}: ${error.message}`
+    future.dir.telemetry.log('warn', 'log.remove.failed', message)
+  }
 }
 
 function filesOf(segment: Segment): LogFile[] {

@@ -9,7 +9,7 @@ import { checkUsable } from '../log-state.ts'
 import type { FutureLog } from '../manager-options.ts'
 import { movedDirName, newMoveId } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { CHUNK_BYTES_MAX, FutureCopy, removeFuture } from './future-copy.ts'
+import { CHUNK_BYTES_MAX, FutureCopy, tryToRemoveFuture } from './future-copy.ts'
 import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
 
 /** The log pauses when a pass took less than this. */
@@ -194,17 +194,10 @@ export class Move {
     if (this.isInterrupted) throw new LogError('CLOSED', 'it was cancelled')
   }
 
-  async #cleanUp(): Promise<void> {
+  #cleanUp(): Promise<void> {
     const keepsIntent = this.#interruption === 'stop'
     const future = { dir: this.target, name: this.stored.name, path: this.#copy.path }
-    try {
-      await removeFuture(this.#host.catalog, future, { keepsIntent })
-    } catch (error) {
-      if (!(error instanceof LogError)) throw error
-      if (error.code === 'FAILED') return
-      const message = `Cannot remove ${this.#copy.path}: ${error.message}`
-      this.target.telemetry.log('warn', 'log.remove.failed', message)
-    }
+    return tryToRemoveFuture(this.#host.catalog, future, { keepsIntent })
   }
 
   #reportEnd({ code, message }: LogError): void {

@@ -8,6 +8,8 @@ import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixtur
 import type { PartitionLog } from '../partition-log.ts'
 import { CONFIG, contentsOf, Scene, T0, TOPIC_ID } from './moving.fixture.ts'
 
+const FUTURE = `/b/t-0.6d6f7665${'c'.repeat(24)}-future`
+
 /** Runs `work` when about half of a log of 20 batches is copied, slowly. */
 function halfway(work: (scene: Scene, log: PartitionLog) => Promise<void>): Promise<void> {
   const scene = new Scene()
@@ -287,6 +289,55 @@ test('a power cut never leaves the future of a new log without that log', async 
     })
   }
 })
+
+test.each([
+  ['creation', 'version: 0\ntop'],
+  ['removal', null],
+])('a future whose %s was interrupted is no sign of a lost log', async (_, metadata) => {
+  const scene = new Scene()
+  await scene.run(async () => {
+    await (await scene.start()).close()
+    scene.disk.makeDirectory(FUTURE)
+    if (metadata !== null)
+      scene.disk.writeFile(`${FUTURE}/partition.metadata`, Buffer.from(metadata))
+    expect((await scene.start()).missing()).toEqual([])
+    await scene.until(() => scene.directories().length === 0)
+  })
+})
+
+test('a future that has lost its topic id stays if it may be committed', async () => {
+  const scene = new Scene()
+  await scene.run(async () => {
+    await (await scene.start()).close()
+    scene.disk.makeDirectory(FUTURE)
+    scene.disk.writeFile('/b/recovery-point-offset-checkpoint', Buffer.from('0\n1\nt 0 3\n'))
+    expect((await scene.start({ dirs: ['/b'] })).missing()).toMatchObject([T0])
+    await sleep(scene.io.clock, 1000)
+    expect(scene.directories()).toEqual(['/b/t-0-future'])
+  })
+})
+
+test('a start removes the future that a full disk has left beside the log', () =>
+  halfway(async (scene, log) => {
+    const makeRoom = scene.machine.volume.inject({
+      operations: ['write'],
+      path: /^\/b\/.*-offset-checkpoint/,
+      times: Infinity,
+      effect: { kind: 'fail', code: 'NO_SPACE' },
+    })
+    await scene.until(() => scene.telemetry.lines.some((it) => it.event === 'log.remove.failed'))
+    makeRoom()
+    await scene.move('/b')
+    await log.deleteRecordsBefore(2)
+    const before = await contentsOf(log)
+    expect(scene.directories()).toContain('/b/t-0-future')
+    scene.crash('powerCut')
+    await scene.start()
+    await scene.until(() => !scene.directories().includes('/b/t-0-future'))
+    scene.crash('powerCut')
+    await scene.start()
+    expect(await contentsOf(await scene.log())).toEqual(before)
+  }))
 
 test('a request after a failed move begins a new one, also while the old one cleans up', () =>
   halfway(async (scene, log) => {

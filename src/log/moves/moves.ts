@@ -7,7 +7,7 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
 import type { FutureLog, MoveSettings } from '../manager-options.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
-import { removeFuture } from './future-copy.ts'
+import { removeFuture, tryToRemoveFuture } from './future-copy.ts'
 import { Move } from './move.ts'
 import type { MoveHost } from './move.ts'
 import type { Trace } from './traces.ts'
@@ -81,8 +81,16 @@ export class Moves {
     return this.#catalog.releaseTraces(which, directoryId)
   }
 
-  /** Begins the moves again that a stop or a crash has interrupted, ours or Apache Kafka's. */
+  /**
+   * Removes what ended moves have left over, and begins those again that a stop or a crash has
+   * interrupted, ours or Apache Kafka's.
+   */
   resume(): void {
+    for (const future of this.#catalog.traces.takeLeftOver()) {
+      void this.#requests.run(future.name, async () => {
+        if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, future)
+      })
+    }
     for (const future of this.#catalog.traces.takeInterrupted()) {
       const resumed = this.#requests.run(future.name, () => this.#resume(future))
       resumed.catch((error: unknown) => {

@@ -12,6 +12,7 @@
  * | a future and its marker | committed: the future becomes the log |
  * | the log and a marker | finished: the controller is told |
  * | a future or a marker alone | the log is in a log dir that is missing: both stay as they are |
+ * | a future beside the log, or one without topic id and records | left over from an ended move: it is removed |
  *
  * Call the methods that change something in the catalog's queue for that name.
  */
@@ -49,6 +50,7 @@ export class Traces {
   /** Those that the start has found. */
   #futures: Trace[] = []
   #interrupted: Trace[] = []
+  #leftOver: Trace[] = []
 
   /** Takes a directory of a log dir if it is a future or a marker. Returns false for any other. */
   add(dir: LogDir, entry: string): boolean {
@@ -81,8 +83,8 @@ export class Traces {
   async finishCommitted(isTaken: (name: string) => boolean): Promise<Trace[]> {
     const finished: Trace[] = []
     for (const future of this.#futures) {
-      const { name, dir, entry, moveId } = future
-      const marker = this.#markers.get(name)?.find((one) => one.moveId === moveId)
+      const { name, dir, entry } = future
+      const marker = this.#markerOf(future)
       if (marker === undefined || isTaken(name)) continue
       await unlessLogError(async () => {
         // A killed process may have left the commit in the page cache.
@@ -100,8 +102,12 @@ export class Traces {
     return finished
   }
 
-  /** Sorts the other futures into those without a log, interrupted moves and strays. */
+  /** Sorts the other futures into leftovers, those without a log, interrupted moves and strays. */
   judgeFutures(logOf: (name: string) => Found | null): void {
+    this.#leftOver = this.#futures.filter(
+      (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
+    )
+    this.#futures = this.#futures.filter((future) => !this.#leftOver.includes(future))
     for (const future of this.#futures) {
       const { name, dir, entry } = future
       const log = logOf(name)
@@ -117,6 +123,10 @@ export class Traces {
     const interrupted = this.#interrupted
     this.#interrupted = []
     return interrupted
+  }
+
+  takeLeftOver(): Trace[] {
+    return this.#leftOver.splice(0)
   }
 
   /** The partitions that have markers. */
@@ -153,6 +163,24 @@ export class Traces {
       if (future.name === name) await retire(future, 'stray', home)
     this.#futures = this.#futures.filter((one) => one.name !== name)
   }
+
+  #markerOf({ name, moveId }: Trace): Trace | undefined {
+    return this.#markers.get(name)?.find((one) => one.moveId === moveId)
+  }
+}
+
+/**
+ * True for a future of ours that is neither a move to take up nor the sign of a missing log.
+ *
+ * - Beside the log: a full disk has prevented its removal, and a later move has succeeded.
+ * - Without a topic id: that is the first thing that a copy gets and the last that it loses, so it
+ *   was not made yet or nearly removed. It may be of a deleted topic, and must not count against a
+ *   new one. But if the checkpoints claim records, it may be a committed copy with a damaged id.
+ */
+function isLeftOver({ name, dir, topicId, moveId }: Trace, log: Found | null): boolean {
+  if (moveId === null || dir.failure !== null) return false
+  if (log !== null) return log.home === dir
+  return topicId === null && dir.checkpoints.endOf(name) === 0
 }
 
 /** A future of ours without a topic id is one whose creation or removal was interrupted. */
