@@ -48,14 +48,18 @@ def changes_of(partition, number):
 
 
 class Source(soak.Task):
-    def __init__(self, config, rate):
+    def __init__(self, config, rate, workers):
         super().__init__("source")
+        self.workers = workers
         self.pause_s = len(PARTITIONS) / rate
         self.producer = Producer({**config, **soak.WRITING, **soak.BATCHING})
         # By partition and number: when it was sent, and when it was acknowledged.
         self.times = [[] for _ in PARTITIONS]
 
     def step(self):
+        if soak.is_too_far_ahead(self.producer, sum(map(len, self.times)), self.workers):
+            self.producer.poll(0.05)
+            return
         for partition, times in enumerate(self.times):
             times.append([time.time() * 1000, None])
             self.producer.produce("input", str(len(times) - 1), partition=partition, on_delivery=self.delivered)
@@ -100,8 +104,8 @@ class Pipeline(soak.Load):
         topics = [NewTopic(name, len(PARTITIONS), 3, config=config) for name, config in configs.items()]
         for created in admin.create_topics(topics).values():
             created.result()
-        self.source = Source(self.config, self.rate)
         self.hire()
+        self.source = Source(self.config, self.rate, self.workers)
         for task in [self.source, *self.workers]:
             task.start()
         return self.mark()

@@ -32,6 +32,9 @@ TIMEOUT_S = 10
 BURST = 10
 BATCHING = {"batch.num.messages": 4, "linger.ms": 1}
 PADDING = b"." * 100
+# On a slow machine a source waits: for the brokers, well before librdkafka's queue is full, and for the workers.
+UNANSWERED_MAX = 10_000
+UNREAD_MAX = 20_000
 WRITING = {"enable.idempotence": True, "request.timeout.ms": 3000}
 # transactions-load.py says why a transactional producer needs these.
 AGAINST_HANGING = {"connections.max.idle.ms": 3000, "metadata.recovery.strategy": "none"}
@@ -45,6 +48,12 @@ def wait_until(condition):
     """The caller of the load program limits the time."""
     while not condition():
         time.sleep(0.2)
+
+
+def is_too_far_ahead(producer, written, workers):
+    """Whether a source must wait. `written` counts the records of `input`."""
+    read = sum(max(worker.read_ends[partition] for worker in workers) for partition in PARTITIONS)
+    return len(producer) >= UNANSWERED_MAX or written - read >= UNREAD_MAX
 
 
 class Task(threading.Thread):
@@ -70,15 +79,19 @@ class Task(threading.Thread):
 class Source(Task):
     """An idempotent producer that writes to all partitions of `input`."""
 
-    def __init__(self, name, config, rate, seed):
+    def __init__(self, name, load, rate, seed):
         super().__init__(name)
-        self.producer = Producer({**config, **WRITING, **BATCHING})
+        self.load = load
+        self.producer = Producer({**load.config, **WRITING, **BATCHING})
         self.random = random.Random(seed)
         self.pause_s = BURST / rate
         self.sent = 0
         self.acknowledged = set()
 
     def step(self):
+        if is_too_far_ahead(self.producer, self.load.acknowledged(), self.load.workers):
+            self.producer.poll(0.05)
+            return
         partition = self.random.choice(PARTITIONS)
         for _ in range(BURST):
             key = f"{self.name}:{self.sent}"
@@ -103,6 +116,8 @@ class Worker(Task):
         self.random = random.Random(seed)
         self.commits = 0
         self.aborts = 0
+        # By partition: the offset after the last record that it has read.
+        self.read_ends = Counter()
         self.producer = None
         self.must_rewind = False
         self.consumer = Consumer({**config, **reading(GROUP), "auto.offset.reset": "earliest"})
@@ -117,6 +132,8 @@ class Worker(Task):
             if self.producer is None:
                 self.start_producer()
             messages = [one for one in self.consumer.consume(1000, TRANSACTION_S) if not one.error()]
+            for message in messages:
+                self.read_ends[message.partition()] = message.offset() + 1
             if self.must_rewind:
                 self.rewind()
             elif messages:
@@ -214,11 +231,14 @@ class Load:
         topics = [NewTopic(name, len(PARTITIONS), 3) for name in ("input", "output")]
         for created in self.admin.create_topics(topics).values():
             created.result()
-        self.sources = [Source(f"source-{n}", self.config, rate / PRODUCERS, seed + n) for n in range(PRODUCERS)]
+        self.sources = [Source(f"source-{n}", self, rate / PRODUCERS, seed + n) for n in range(PRODUCERS)]
         self.workers = [Worker(f"worker-{n}", self.config, seed + n) for n in range(WORKERS)]
         self.findings = {}
         for task in self.sources + self.workers:
             task.start()
+
+    def acknowledged(self):
+        return sum(len(source.acknowledged) for source in self.sources)
 
     def mark(self):
         before = [worker.commits for worker in self.workers]
@@ -242,7 +262,7 @@ class Load:
     def counts(self):
         return {
             "sent": sum(source.sent for source in self.sources),
-            "acknowledged": sum(len(source.acknowledged) for source in self.sources),
+            "acknowledged": self.acknowledged(),
             "commits": sum(worker.commits for worker in self.workers),
             "aborts": sum(worker.aborts for worker in self.workers),
             **self.findings,
