@@ -1,7 +1,9 @@
 /**
  * The last word of a test run: `N passed, N failed, N skipped`. It also fails the run for what
  * vitest lets pass: a process that is left behind and, beyond the depth `quick`, a skip that is not listed.
+ * Such a run takes long, so it also tells at once why a test has failed.
  */
+import type { TestError } from 'vitest'
 import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node'
 
 import { depth, isLong, isTooDeep } from '../depth.ts'
@@ -13,6 +15,15 @@ export class Verdict implements Reporter {
 
   onInit(vitest: Vitest): void {
     this.#vitest = vitest
+  }
+
+  onTestCaseResult(test: TestCase): void {
+    const result = test.result()
+    if (result.state === 'failed') this.#tellAtOnce(nameOf(test), result.errors)
+  }
+
+  onTestModuleEnd(file: TestModule): void {
+    this.#tellAtOnce(file.relativeModuleId, errorsOutsideTests(file))
   }
 
   async onTestRunEnd(files: readonly TestModule[], unhandled: readonly unknown[]): Promise<void> {
@@ -47,6 +58,12 @@ export class Verdict implements Reporter {
     ]
     this.#vitest.logger.log(lines.join('\n'))
   }
+
+  #tellAtOnce(name: string, errors: readonly TestError[]): void {
+    if (depth === 'quick' || errors.length === 0) return
+    this.#vitest.logger.error(`Why ${name} has failed:`)
+    for (const error of errors) this.#vitest.logger.printError(error)
+  }
 }
 
 function waitsForDepth(test: TestCase): boolean {
@@ -71,7 +88,11 @@ function isForbidden(test: TestCase): boolean {
   return depth !== 'quick' && listed(test) === undefined
 }
 
-/** It does not load, or a hook has thrown. */
 function hasFailedOutsideTests(file: TestModule): boolean {
-  return [file, ...file.children.allSuites()].some((suite) => suite.errors().length > 0)
+  return errorsOutsideTests(file).length > 0
+}
+
+/** It does not load, or a hook has thrown. */
+function errorsOutsideTests(file: TestModule): TestError[] {
+  return [file, ...file.children.allSuites()].flatMap((suite) => suite.errors())
 }
