@@ -176,7 +176,10 @@ class ClusterPowerCuts implements Scene {
   /** Remembers what the nodes say is durable. */
   async #ask(): Promise<void> {
     if (this.#options.mode === 'flush') return
-    const nodes = await Promise.all(this.#httpPorts.map((port) => Metrics.of(port)))
+    // A scrape takes several turns, and reads the high watermark after the exposure. What is
+    // committed in between would count as flushed. So the high watermark comes from an earlier one.
+    const earlier = await this.#scrape()
+    const nodes = await this.#scrape()
     this.#reports = this.#reports.map((before, partition) => {
       const labels = { topic: TOPIC, partition: String(partition) }
       const onNoDisk = { ...labels, fewer_than_disks: '1' }
@@ -184,7 +187,7 @@ class ClusterPowerCuts implements Scene {
       if (leader === undefined) return before
       const exposed = leader.value(EXPOSURE, onNoDisk) ?? 0
       this.#exposed += exposed
-      const highWatermark = leader.value(HIGH_WATERMARK, labels) ?? 0
+      const highWatermark = earlier[nodes.indexOf(leader)]?.value(HIGH_WATERMARK, labels) ?? 0
       const durableEnds = nodes.map((node) => node.value(DURABLE_END, labels) ?? 0)
       return {
         highWatermark,
@@ -192,6 +195,10 @@ class ClusterPowerCuts implements Scene {
         everyDurableEnd: Math.min(highWatermark, ...durableEnds),
       }
     })
+  }
+
+  #scrape(): Promise<Metrics[]> {
+    return Promise.all(this.#httpPorts.map((port) => Metrics.of(port)))
   }
 
   async #healed(): Promise<void> {
@@ -215,7 +222,7 @@ class ClusterPowerCuts implements Scene {
   /** What is committed by now is on three nodes, the same bytes on each, as soon as the followers have it. */
   async #compare(): Promise<void> {
     const dirs = this.#cluster.nodes.map(({ logDir }) => logDir)
-    const nodes = await Promise.all(this.#httpPorts.map((port) => Metrics.of(port)))
+    const nodes = await this.#scrape()
     for (const partition of PARTITIONS) {
       const labels = { topic: TOPIC, partition: String(partition) }
       const ends = nodes.map((node) => node.value(HIGH_WATERMARK, labels))
