@@ -192,6 +192,11 @@ describe('the voters of a quorum', () => {
     expect(await cluster.run(leader.running.quorum.addRaftVoter(request))).toMatchObject({
       errorCode: errorCodes.INCONSISTENT_CLUSTER_ID,
     })
+    const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 }
+    const update = { ...request, currentLeaderEpoch: 1, kRaftVersionFeature }
+    expect(await cluster.run(leader.running.quorum.updateRaftVoter(update))).toMatchObject({
+      errorCode: errorCodes.INCONSISTENT_CLUSTER_ID,
+    })
   })
 
   it('answer in time when a change cannot be committed', async () => {

@@ -44,6 +44,12 @@ function change(
   return applyRecords(image, [record]).topics.partition(TOPIC_ID, 0) ?? null
 }
 
+it('drops in-sync replicas that are down only from a partition without a leader', () => {
+  const cluster = applyRecords(clusterOf(3), [brokerRecord(3, { fenced: true })])
+  expect(change({}, {}, { cluster })).toBeNull()
+  expect(change({ leader: -1 }, {}, { cluster })).toMatchObject({ leader: 1, isr: [1, 2] })
+})
+
 describe('eligible leader replicas', () => {
   it('are the replicas that left an ISR below the minimum, and those that were eligible already', () => {
     expect(change({}, { isr: [1, 2] })?.elr).toEqual([])
