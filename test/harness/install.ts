@@ -9,7 +9,7 @@ export type Installed =
   | { readonly command: readonly string[]; readonly missing?: undefined }
   | { readonly missing: string }
 
-export const INSTALL_TIMEOUT_MS = 600_000
+export const INSTALL_TIMEOUT_MS = 1_800_000
 
 /** For the suites: one that lacks its program fails and says so, because a skip would pass. */
 export async function required(installing: Promise<Installed>): Promise<readonly string[]> {
