@@ -6,7 +6,8 @@
  * each sector (512 B) then holds a state of its own. The file ends after the last page that reached
  * the device, holes read as zeros, and sometimes only the length has grown. Truncations are
  * journaled: if one is lost, so is everything after it. Data that a successful sync covered always
- * survives.
+ * survives. One thing is worse than on a real disk: a write after a truncation can reach a sector
+ * without what was written to it before the truncation.
  *
  * Failed syncs behave as on ext4. Some pages reach the device, and the rest are marked clean
  * anyway. Reads still show them and later syncs skip them, until a power cut or eviction loses

@@ -59,6 +59,7 @@ describe('file content after a power cut', () => {
       const image = new FileImage()
       const twin = new GrowingBytes()
       let history = [twin.slice(0, 0)]
+      let isTruncated = false
       for (let step = 0; step < prng.int(1, 40); step++) {
         const position = prng.int(0, 6 * PAGE_BYTES)
         const kind = prng.int(0, 9)
@@ -71,14 +72,16 @@ describe('file content after a power cut', () => {
           twin.resize(position)
           // A truncation may survive without the writes before it.
           history.push(...history.map((state) => state.subarray(0, position)))
+          isTruncated = true
         } else {
           image.completeSync(image.beginSync())
           history = []
+          isTruncated = false
         }
         history.push(twin.slice(0, twin.sizeBytes))
       }
       image.powerCut(prng, prng.pick([0, 1, 0.5]))
-      expectLegal(image.durableBytes(), history, seed)
+      expectLegal(image.durableBytes(), history, seed, isTruncated)
       const visible = Buffer.alloc(image.sizeBytes)
       image.read(visible, 0)
       expect(visible.equals(image.durableBytes())).toBe(true)
@@ -315,8 +318,16 @@ describe('file names after a power cut', () => {
   })
 })
 
-/** Every sector must be as it was after one of the steps in `history`; missing bytes count as zeros. */
-function expectLegal(found: Buffer, history: readonly Buffer[], seed: number): void {
+/**
+ * Every sector must be as it was after one of the steps in `history`; missing bytes count as zeros.
+ * After a truncation a sector may mix those states, as `file-image.ts` says.
+ */
+function expectLegal(
+  found: Buffer,
+  history: readonly Buffer[],
+  seed: number,
+  isTruncated: boolean,
+): void {
   const sizes = history.map((state) => state.length)
   expect(found.length, `seed ${seed}`).toBeLessThanOrEqual(Math.max(...sizes))
   for (let start = 0; start < found.length; start += SECTOR_BYTES) {
@@ -326,7 +337,10 @@ function expectLegal(found: Buffer, history: readonly Buffer[], seed: number): v
       then.set(state.subarray(start, start + sector.length))
       return then.equals(sector)
     })
-    if (!isLegal) throw new Error(`Seed ${seed}: the sector at ${start} was never so`)
+    const wasSo = (byte: number, index: number): boolean =>
+      history.some((state) => (state[start + index] ?? 0) === byte)
+    if (!isLegal && !(isTruncated && sector.every(wasSo)))
+      throw new Error(`Seed ${seed}: the sector at ${start} was never so`)
   }
 }
 
