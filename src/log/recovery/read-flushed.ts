@@ -89,7 +89,8 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
     if (isMisfit || isUnflushed) return false
     expected = offsetEndOf(header)
     last = { position, sizeBytes: header.sizeBytes }
-    if (header.producerId >= 0) lastBatches.set(header.producerId, last)
+    // A flipped sign would hide a producer's batch, so any id but "none" counts.
+    if (header.producerId !== -1) lastBatches.set(header.producerId, last)
     return true
   })
   if (isMisfit) return false
