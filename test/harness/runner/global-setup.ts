@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { isLong } from '../depth.ts'
-import { killLeftBehind } from './left-behind.ts'
+import { killLeftBehind, unmountLeftBehind } from './left-behind.ts'
 
 export default function setUp(): void {
   const { env } = process
@@ -24,6 +24,7 @@ export default function setUp(): void {
   // Also after Ctrl-C, when vitest skips the teardown.
   process.once('exit', () => {
     killLeftBehind(root)
+    unmountLeftBehind(root)
     if (env['HIGHWATER_KEEP'] !== '1') rmSync(root, { recursive: true, force: true })
   })
 }

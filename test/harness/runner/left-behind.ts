@@ -1,6 +1,10 @@
 /** Finds the processes that a test run has left behind. They carry its folder in their environment. */
+import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
+
+/** A program of the system. */
+const UNMOUNT = 'umount'
 
 /** A process that has just got its signal needs a moment. */
 const LOOKS_MAX = 50
@@ -40,5 +44,14 @@ function unlessGone<T>(work: () => T): T | undefined {
     const { code = '' } = error as NodeJS.ErrnoException
     if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code)) return undefined
     throw error
+  }
+}
+
+/** On a busy machine, vitest kills a worker before it has unmounted all its disks. */
+export function unmountLeftBehind(root: string): void {
+  if (process.platform !== 'linux') return
+  const mounts = readFileSync('/proc/self/mounts', 'utf8').split('\n')
+  for (const [, folder = ''] of mounts.map((line) => line.split(' '))) {
+    if (folder.startsWith(`${root}/`)) spawnSync(UNMOUNT, ['--lazy', folder])
   }
 }
