@@ -1,17 +1,19 @@
 import { Histogram, LATENCY_BUCKETS_MS } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
+import { TURN_MS } from './loop.ts'
 import type { Actor } from './timeline.ts'
 
 /** How late a timer may be. */
 const LATE_MS_MAX = 1
-/** The duration of one turn of the event loop, so that time passes for code that only yields. */
-const TURN_MS = 0.005
 /** Covers the rounding between world time and machine time, so that no timer fires early. */
 const ROUNDING_MS = 0.001
 
-/** A process's Clock. It reads the machine's clocks, and its timers die with the process. */
+/**
+ * A process's Clock. It reads the machine's clocks, and adds the work that the process has just
+ * done. Its timers die with the process.
+ */
 export class SimClock implements Clock {
-  /** How late the timers have run. Long delays come from a frozen process. */
+  /** How late the timers have run. Long delays come from a frozen or busy process. */
   readonly timerDelays = new Histogram(LATENCY_BUCKETS_MS)
   readonly #process: Actor
   readonly #late: () => number
@@ -27,22 +29,24 @@ export class SimClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#process.machine.monotonicMs
+    const { machine, loop } = this.#process
+    return machine.monotonicMs + loop.aheadMs * machine.clockRate
   }
 
   wallMs(): number {
-    return this.#process.machine.wallMs
+    const { machine, loop } = this.#process
+    return machine.wallMs + Math.floor(loop.aheadMs)
   }
 
   after(delayMs: number, callback: () => void): Timer {
     const { world, machine } = this.#process
     const trueMs = Math.max(0, delayMs) / machine.clockRate + ROUNDING_MS + this.#late()
-    const dueMs = machine.monotonicMs + Math.max(0, delayMs)
+    const dueMs = this.monotonicMs() + Math.max(0, delayMs)
     const run = (): void => {
-      this.timerDelays.add(Math.max(0, machine.monotonicMs - dueMs))
+      this.timerDelays.add(Math.max(0, this.monotonicMs() - dueMs))
       callback()
     }
-    const event = world.schedule(trueMs, this.#timerLabel, run, this.#process)
+    const event = world.schedule(trueMs, this.#timerLabel, run, this.#process, 'timers')
     return {
       cancel: () => {
         event.isCancelled = true
@@ -51,6 +55,9 @@ export class SimClock implements Clock {
   }
 
   soon(callback: () => void): void {
-    this.#process.world.schedule(TURN_MS, this.#soonLabel, callback, this.#process)
+    const { world, machine } = this.#process
+    // With costs, the loop lets the time of a turn pass.
+    const delayMs = machine.costs === null ? TURN_MS : 0
+    world.schedule(delayMs, this.#soonLabel, callback, this.#process, 'soon')
   }
 }

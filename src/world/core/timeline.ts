@@ -34,11 +34,27 @@ export interface RunBounds {
   readonly eventsMax?: number
 }
 
+/** What the work of a machine's processes costs in world time: see `loop.ts`. Each default is 0. */
+export interface WorkCosts {
+  /** Each turn of the event loop. */
+  readonly turnMs?: number
+  /** Each callback: of a timer, of `soon`, for a chunk or a connection that arrives, and so on. */
+  readonly callbackMs?: number
+  /** Each call to the disk, and each write to a socket. */
+  readonly callMs?: number
+  /** Each byte that is read, written, received or sent. */
+  readonly byteMs?: number
+}
+
+/** When a busy process's event loop runs an event. What the `kernel` does never waits for it. */
+export type Phase = 'timers' | 'io' | 'soon' | 'kernel'
+
 /** An event in the queue. It is dropped if it is cancelled or its process dies. */
 export interface ScheduledEvent {
   readonly label: string
   readonly owner: Actor | null
   readonly run: () => void
+  readonly phase: Phase
   atMs: number
   /** Orders events that have the same time. */
   order: number
@@ -62,9 +78,21 @@ export interface Host {
   readonly hosts: ReadonlySet<string>
   readonly clockRate: number
   readonly isOn: boolean
+  readonly costs: WorkCosts | null
+  readonly linkBytesPerSecond: number
   readonly monotonicMs: number
   readonly wallMs: number
   powerCut(): void
+}
+
+/** A process's event loop, as the queue and the seams see it. `loop.ts` implements it. */
+interface Loop {
+  readonly aheadMs: number
+  readonly busyMs: number
+  chargeCall(): void
+  chargeBytes(sizeBytes: number): void
+  defers(event: ScheduledEvent): boolean
+  goOn(): void
 }
 
 /** A process, as the queue and its own seams see it. */
@@ -72,6 +100,7 @@ export interface Actor {
   readonly world: Timeline
   readonly name: string
   readonly machine: Host
+  readonly loop: Loop
   readonly isDead: boolean
   readonly isFrozen: boolean
   readonly thawedMs: number
@@ -120,17 +149,18 @@ export class Timeline {
 
   /**
    * Schedules `run` in `delayMs`. With an owner, it waits while that process is frozen and is
-   * dropped if it dies.
+   * dropped if it dies. The delay begins when the running process has done its work so far.
    */
   schedule(
     delayMs: number,
     label: string,
     run: () => void,
     owner: Actor | null = null,
+    phase: Phase = 'io',
   ): ScheduledEvent {
     this.beforeSchedule()
-    const atMs = this.nowMs + Math.max(0, delayMs)
-    const event = { label, owner, run, atMs, order: this.#scheduled++, isCancelled: false }
+    const atMs = this.nowMs + (this.running?.loop.aheadMs ?? 0) + Math.max(0, delayMs)
+    const event = { label, owner, run, phase, atMs, order: this.#scheduled++, isCancelled: false }
     this.#queue.push(event)
     return event
   }
@@ -216,7 +246,7 @@ export class Timeline {
     return promise
   }
 
-  /** Runs the event. Returns false if it was cancelled, or its process is dead or frozen. */
+  /** Runs the event. Returns false if it was cancelled, or its process is dead, frozen or busy. */
   #happen(event: ScheduledEvent): boolean {
     const { owner } = event
     if (event.isCancelled || owner?.isDead === true) return false
@@ -225,6 +255,7 @@ export class Timeline {
       owner.park(event)
       return false
     }
+    if (owner?.loop.defers(event) === true) return false
     this.eventCount += 1
     this.running = owner
     this.note(event.label)
@@ -238,12 +269,14 @@ export class Timeline {
 
   /** Throws what a process or its {@link Actor.afterStep} failed with. */
   #endStep(): void {
+    const { running } = this
     try {
-      if (this.running?.isDead === false) this.running.afterStep?.()
+      if (running?.isDead === false) running.afterStep?.()
     } catch (error) {
       this.fail(error)
     }
     this.running = null
+    running?.loop.goOn()
     const failure = this.#failure
     this.#failure = null
     if (failure !== null) throw failure

@@ -14,9 +14,10 @@ import type { SimNetworkOptions } from '../network/medium.ts'
 import { SimNetwork } from '../network/network.ts'
 import { SimClock } from './clock.ts'
 import { simEntropy } from './entropy.ts'
+import { SimLoop } from './loop.ts'
 import { SimTelemetry } from './telemetry.ts'
 import { Timeline } from './timeline.ts'
-import type { Actor, Host, Owned, ScheduledEvent, TimelineOptions } from './timeline.ts'
+import type { Actor, Host, Owned, ScheduledEvent, TimelineOptions, WorkCosts } from './timeline.ts'
 
 export interface WorldOptions extends TimelineOptions {
   readonly network?: SimNetworkOptions
@@ -47,6 +48,8 @@ export interface MachineOptions {
   /** How far its wall clock is off. */
   readonly wallOffsetMs?: number
   readonly disk?: VolumeOptions
+  /** The bandwidth of each of its connections, in each direction. Default: no limit. */
+  readonly linkBytesPerSecond?: number
 }
 
 /** A simulated computer with a disk, a monotonic clock, a wall clock and an IP address. */
@@ -59,6 +62,9 @@ export class Machine implements Host {
   readonly processes = new Set<SimProcess>()
   /** How many milliseconds its clocks advance in one millisecond of world time. */
   readonly clockRate: number
+  readonly linkBytesPerSecond: number
+  /** While this is null, work takes no time. It may be changed at any time. */
+  costs: WorkCosts | null = null
   isOn = true
   #monotonicStartMs: number
   #wallOffsetMs: number
@@ -71,6 +77,7 @@ export class Machine implements Host {
     this.address = `10.0.0.${world.machines.length + 1}`
     this.hosts = new Set([name, this.address, ...(options.hosts ?? [])])
     this.clockRate = 1 + (options.driftPpm ?? 0) / 1e6
+    this.linkBytesPerSecond = options.linkBytesPerSecond ?? Infinity
     this.#wallOffsetMs = options.wallOffsetMs ?? 0
     this.#prng = world.prng(`machine ${name}`)
     this.#monotonicStartMs = this.#prng.int(0, 1_000_000)
@@ -145,6 +152,7 @@ export class Machine implements Host {
 export class SimProcess implements Actor {
   readonly name: string
   readonly machine: Machine
+  readonly loop: SimLoop
   readonly io: Io
   readonly telemetry: SimTelemetry
   isDead = false
@@ -160,6 +168,7 @@ export class SimProcess implements Actor {
     const { world } = machine
     this.name = name
     this.machine = machine
+    this.loop = new SimLoop(this)
     this.telemetry = new SimTelemetry(this)
     const clock = new SimClock(this)
     const gate = new DiskGate(this, machine.volume)

@@ -63,14 +63,13 @@ export class SimDiskFile implements DiskFile, Owned {
 
   read(target: Uint8Array, position: number): number {
     this.#checkOpen('read')
-    return this.#gate.now('read', 'read', this.path, () => this.#node.image.read(target, position))
+    return this.#gate.now('read', 'read', this.path, () => this.#read(target, position))
   }
 
   readLater(target: Uint8Array, position: number): Promise<number> {
     const closed = this.#closedError('read')
     if (closed !== null) return Promise.reject(closed)
-    const { image } = this.#node
-    return this.#gate.later('read', 'read', this.path, () => image.read(target, position))
+    return this.#gate.later('read', 'read', this.path, () => this.#read(target, position))
   }
 
   sync(): Promise<void> {
@@ -143,7 +142,14 @@ export class SimDiskFile implements DiskFile, Owned {
     this.#isClosed = true
   }
 
+  #read(target: Uint8Array, position: number): number {
+    const sizeBytes = this.#node.image.read(target, position)
+    this.#gate.process.loop.chargeBytes(sizeBytes)
+    return sizeBytes
+  }
+
   #write(effect: DiskEffect | null, bytes: Buffer, position: number): number {
+    this.#gate.process.loop.chargeBytes(bytes.length)
     const { prng } = this.#gate.volume
     if (effect?.kind === 'fail') {
       const afterBytes = prng.chance(0.5) ? 0 : prng.int(0, bytes.length)

@@ -80,9 +80,11 @@ export class DiskGate {
 
   /** Fails the run if this synchronous call could block the event loop behind a pending flush. */
   checkLoop(operation: DiskOperation, path: string): void {
-    const { world, name, thawedMs, isFrozen } = this.process
+    const { world, name, machine, isFrozen } = this.process
     // Only the simulator itself makes calls for a frozen process, and not on an event loop.
     if (isFrozen || this.volume.mayStopLoops) return
+    // A busy process learns late that a flush is slow, and also that it has ended.
+    const thawedMs = machine.costs === null ? this.process.thawedMs : world.nowMs
     const problem = this.#waiting.problemOf(operation, path, { nowMs: world.nowMs, thawedMs })
     if (problem === null) return
     world.fail(new Violation('loop', `${name} calls ${operation} ${path} on its loop: ${problem}`))
@@ -95,6 +97,7 @@ export class DiskGate {
   enter(operation: DiskOperation, path: string): DiskEffect | null {
     if (this.process.isDead) throw new KilledError(`${this.process.name} is dead`)
     this.volume.operationCount += 1
+    this.process.loop.chargeCall()
     this.process.world.note(`disk ${operation} ${this.process.name} ${path}`)
     const effect = this.volume.faults.match(operation, path)
     if (effect !== null && 'when' in effect) {

@@ -53,7 +53,7 @@ class SimDisk implements Disk {
     return this.#gate.now('readFile', 'read', path, () => {
       const { image } = this.#file(path, 'read')
       const bytes = Buffer.alloc(image.sizeBytes)
-      image.read(bytes, 0)
+      this.#gate.process.loop.chargeBytes(image.read(bytes, 0))
       return bytes
     })
   }

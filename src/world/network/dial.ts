@@ -2,7 +2,7 @@ import { NetworkError } from '../../io/index.ts'
 import type { Connection, ConnectOptions, NetworkErrorCode } from '../../io/index.ts'
 import type { SimListener } from './listener.ts'
 import type { Link } from './link.ts'
-import type { Actor, Host, ScheduledEvent } from '../core/timeline.ts'
+import type { Actor, Host, Phase, ScheduledEvent } from '../core/timeline.ts'
 import { Endpoint } from './endpoint.ts'
 import type { Medium } from './medium.ts'
 
@@ -39,11 +39,11 @@ export class Dial {
       this.#reject = reject
     })
     if (process.isDead) return
-    this.#timeout = this.#soon(options.timeoutMs, () =>
+    this.#timeout = this.#soon(options.timeoutMs, 'timers', () =>
       this.#refuse('TIMED_OUT', `no answer within ${options.timeoutMs} ms`),
     )
     const target = network.resolve(process.machine, options.host)
-    if (target === null) this.#soon(1, () => this.#refuse('UNREACHABLE', 'no such host'))
+    if (target === null) this.#soon(1, 'io', () => this.#refuse('UNREACHABLE', 'no such host'))
     else this.#knock(target, 0)
   }
 
@@ -52,7 +52,7 @@ export class Dial {
     const { machine } = this.#process
     const delayMs =
       this.#network.delayMs(machine, target) + this.#network.stalledForMs(machine, target)
-    this.#soon(waitMs + delayMs, () => {
+    this.#soon(waitMs + delayMs, 'kernel', () => {
       if (this.#isLost(machine, target) || this.#isLost(target, machine) || !target.isOn)
         this.#knock(target, RETRY_MS)
       else this.#arrive(target)
@@ -69,7 +69,7 @@ export class Dial {
     const backMs = this.#network.delayMs(target, machine)
     const listener = this.#network.listenerAt(target, this.#options.port, machine)
     if (listener === null) {
-      this.#soon(backMs, () => this.#refuse('REFUSED', 'nobody listens there'))
+      this.#soon(backMs, 'io', () => this.#refuse('REFUSED', 'nobody listens there'))
       return
     }
     const port = this.#network.ephemeralPort()
@@ -89,7 +89,7 @@ export class Dial {
     this.#network.addLink(client, server).holdUntil(this.#network.world.nowMs + backMs)
     listener.accept(server)
     this.#client = client
-    this.#soon(backMs, () => {
+    this.#soon(backMs, 'io', () => {
       this.#over()
       this.#resolve(client)
     })
@@ -110,12 +110,12 @@ export class Dial {
   /**
    * Schedules an event of the connecting process. It does nothing if the attempt is over by then.
    */
-  #soon(delayMs: number, run: () => void): ScheduledEvent {
+  #soon(delayMs: number, phase: Phase, run: () => void): ScheduledEvent {
     const { world } = this.#network
     const label = `dial ${this.#process.name} ${this.#options.host}:${this.#options.port}`
     const runIfOpen = (): void => {
       if (!this.#isOver) run()
     }
-    return world.schedule(delayMs, label, runIfOpen, this.#process)
+    return world.schedule(delayMs, label, runIfOpen, this.#process, phase)
   }
 }

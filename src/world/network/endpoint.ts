@@ -1,6 +1,6 @@
 import { NetworkError } from '../../io/index.ts'
 import type { Connection, NetworkErrorCode } from '../../io/index.ts'
-import type { Actor, Owned } from '../core/timeline.ts'
+import type { Actor, Owned, Phase } from '../core/timeline.ts'
 import type { Medium } from './medium.ts'
 
 /** With this many bytes queued, {@link Endpoint.write} returns false. */
@@ -94,13 +94,14 @@ export class Endpoint implements Connection, Owned {
 
   write(buffers: readonly Buffer[], onSent?: () => void): boolean {
     if (this.#state !== 'open') return false
+    this.process.loop.chargeCall()
     for (const buffer of buffers) {
       this.#queue.push(buffer)
       this.#queuedBytes += buffer.length
     }
     const endBytes = this.#takenBytes + this.#queuedBytes
     if (onSent !== undefined) this.#onSent.push({ endBytes, sent: onSent })
-    this.pumpSoon(0)
+    this.pumpSoon(0, 'kernel')
     if (this.#queuedBytes < HIGH_WATER_BYTES) return true
     this.#wantsDrain = true
     return false
@@ -120,7 +121,7 @@ export class Endpoint implements Connection, Owned {
     this.#state = 'ending'
     this.#isPaused = false
     this.#deliverSoon()
-    this.pumpSoon(0)
+    this.pumpSoon(0, 'kernel')
     this.#linger(this.#queuedBytes)
   }
 
@@ -154,14 +155,18 @@ export class Endpoint implements Connection, Owned {
     this.#close(new NetworkError(code, `Cannot talk to ${peer}: ${code}`))
   }
 
-  /** Schedules an event that passes the queued bytes to the kernel. */
-  pumpSoon(delayMs: number): void {
+  /**
+   * Schedules an event that passes the queued bytes to the kernel. A write does that at once. What
+   * found no room then waits for the event loop.
+   */
+  pumpSoon(delayMs: number, phase: Phase): void {
     if (this.#isPumpDue || this.#state === 'closed') return
     this.#isPumpDue = true
-    this.#schedule(delayMs, this.#sendLabel, () => {
+    const pump = (): void => {
       this.#isPumpDue = false
       this.#pump()
-    })
+    }
+    this.#network.world.schedule(delayMs, this.#sendLabel, pump, this.process, phase)
   }
 
   #pump(): void {
@@ -203,6 +208,7 @@ export class Endpoint implements Connection, Owned {
     }
     this.#queuedBytes -= sizeBytes
     this.#takenBytes += sizeBytes
+    this.process.loop.chargeBytes(sizeBytes)
     while (this.#onSent[0] !== undefined && this.#onSent[0].endBytes <= this.#takenBytes) {
       this.#onSent.shift()?.sent()
     }
@@ -223,6 +229,7 @@ export class Endpoint implements Connection, Owned {
     if (this.#isPaused || this.#state === 'closed') return
     const chunk = this.#nextChunk()
     if (chunk.length > 0) {
+      this.process.loop.chargeBytes(chunk.length)
       if (this.#state === 'open') {
         this.#onData(chunk)
         chunk.fill(POISON)

@@ -113,6 +113,8 @@ class Pipe implements Outlet {
   readonly name: string
   reverse: Pipe = this
   lastArrivalMs = 0
+  /** When the last byte so far has passed a link whose bandwidth is limited. */
+  #passedMs = 0
   /** Sent, and not yet read by the process at the other end. */
   #flightBytes = 0
   /**
@@ -149,7 +151,7 @@ class Pipe implements Outlet {
   send(bytes: Buffer): void {
     const { prng, options } = this.link.network
     this.#flightBytes += bytes.length
-    this.#launch({ content: bytes, order: this.#sent++ }, 0)
+    this.#launch({ content: bytes, order: this.#sent++ }, this.#passingMs(bytes.length))
     if (options.cutChance > 0 && prng.chance(options.cutChance)) this.link.cut()
   }
 
@@ -168,7 +170,7 @@ class Pipe implements Outlet {
       return
     }
     this.#flightBytes -= sizeBytes
-    if (this.from.bufferedBytes > 0) this.from.pumpSoon(this.#delayMs())
+    if (this.from.bufferedBytes > 0) this.from.pumpSoon(this.#delayMs(), 'io')
   }
 
   resend(): void {
@@ -183,6 +185,17 @@ class Pipe implements Outlet {
     const { prng, options } = this.link.network
     const waitMs = prng.float() * options.resendMsMax
     for (const piece of held) this.#launch(piece, waitMs)
+  }
+
+  /** How long until these bytes, behind the earlier ones, have passed the slower machine's link. */
+  #passingMs(sizeBytes: number): number {
+    const { nowMs } = this.link.network.world
+    const bytesPerSecond = Math.min(
+      this.from.process.machine.linkBytesPerSecond,
+      this.to.process.machine.linkBytesPerSecond,
+    )
+    this.#passedMs = Math.max(this.#passedMs, nowMs) + (1000 * sizeBytes) / bytesPerSecond
+    return this.#passedMs - nowMs
   }
 
   #delayMs(): number {
