@@ -37,7 +37,7 @@ export function produceFrame(topic: string, partition: number, batch: Buffer, ac
 }
 
 /** Kafka's clients ask for this much of a partition. */
-const FETCH_BYTES = 1024 * 1024
+export const FETCH_BYTES = 1024 * 1024
 /** The default of Apache Kafka's consumer for `fetch.max.wait.ms`. */
 export const FETCH_WAIT_MS = 500
 
@@ -109,4 +109,11 @@ export function fetchFrame(topic: string, partition: number, fetchOffset: number
   const header = { correlationId: 0, clientId: 'bench' }
   const request = fetchRequest(topic, partition, fetchOffset)
   return Buffer.concat(encodeRequest(FetchRequest, 11, header, request))
+}
+
+/** From the beginning of the response to a {@link fetchFrame}: the error of the request, or of its partition. */
+export function fetchErrorCode(sample: Buffer, topic: string): number {
+  // Correlation id, throttle time, error code, session id, one topic, its name, one partition: index.
+  const partitionErrorAt = 4 + 4 + 2 + 4 + 4 + 2 + topic.length + 4 + 4
+  return sample.readInt16BE(4 + 4) || sample.readInt16BE(partitionErrorAt)
 }

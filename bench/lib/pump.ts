@@ -6,9 +6,8 @@ import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { ConnectionOptions } from 'node:tls'
+import { ResponseSampler } from './responses.ts'
 
-/** As much of each response as {@link PumpOptions.check} gets to see. */
-const SAMPLE_BYTES = 128
 const RECEIVE_BUFFER_BYTES = 256 * 1024
 
 export interface PumpOptions {
@@ -62,9 +61,11 @@ class Lane {
   readonly #socket: Socket
   readonly #options: PumpOptions
   readonly #index: number
-  /** Length prefix and sample of the response that is arriving. */
-  readonly #head = Buffer.alloc(4 + SAMPLE_BYTES)
-  #arrivedBytes = 0
+  readonly #responses = new ResponseSampler((sample, sizeBytes) => {
+    this.#options.check(sample, sizeBytes, this.#index)
+    this.requests += 1
+    this.#inFlight -= 1
+  })
   #inFlight = 0
   #endMs = 0
   #done: () => void = () => {}
@@ -116,43 +117,12 @@ class Lane {
     this.bytesReceived += bytes.length
     const before = this.requests
     try {
-      for (let position = 0; position < bytes.length;) position += this.#take(bytes, position)
+      this.#responses.push(bytes)
     } catch (error) {
       this.#failed(error)
       return false
     }
     if (this.requests > before) this.#fill()
     return true
-  }
-
-  /** Takes bytes up to the end of one response at most; returns how many. */
-  #take(bytes: Buffer, position: number): number {
-    const head = this.#head
-    if (this.#arrivedBytes < 4) {
-      const taken = bytes.copy(
-        head,
-        this.#arrivedBytes,
-        position,
-        position + 4 - this.#arrivedBytes,
-      )
-      this.#arrivedBytes += taken
-      return taken
-    }
-    const sizeBytes = head.readInt32BE(0)
-    const taken = Math.min(4 + sizeBytes - this.#arrivedBytes, bytes.length - position)
-    if (this.#arrivedBytes < head.length) {
-      bytes.copy(head, this.#arrivedBytes, position, position + taken)
-    }
-    this.#arrivedBytes += taken
-    if (this.#arrivedBytes < 4 + sizeBytes) return taken
-    this.#options.check(
-      head.subarray(4, 4 + Math.min(sizeBytes, SAMPLE_BYTES)),
-      sizeBytes,
-      this.#index,
-    )
-    this.#arrivedBytes = 0
-    this.requests += 1
-    this.#inFlight -= 1
-    return taken
   }
 }

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { checkError } from '../../src/client/index.ts'
-import { FETCH_WAIT_MS, fetchFrame } from './frames.ts'
+import { FETCH_WAIT_MS, fetchErrorCode, fetchFrame } from './frames.ts'
 import type { LedPartition } from './one-at-a-time.ts'
 import { pump } from './pump.ts'
 
@@ -16,8 +16,6 @@ const answered = new Set<number>()
 
 async function keepWaiting({ topic, partition, port }: LedPartition, index: number): Promise<void> {
   const frame = fetchFrame(topic, partition, 0)
-  // Correlation id, throttle time, error code, session id, one topic, its name, one partition: index.
-  const errorCodeAt = 4 + 4 + 2 + 4 + 4 + 2 + topic.length + 4 + 4
   // Real consumers do not fetch in step.
   await sleep((FETCH_WAIT_MS * index) / plan.length)
   await pump({
@@ -27,7 +25,7 @@ async function keepWaiting({ topic, partition, port }: LedPartition, index: numb
     durationMs: Infinity,
     next: () => frame,
     check(sample) {
-      checkError(sample.readInt16BE(errorCodeAt), 'wait for records')
+      checkError(fetchErrorCode(sample, topic), 'wait for records')
       if (!answered.has(index) && answered.add(index).size === plan.length) console.log('waiting')
     },
   })
