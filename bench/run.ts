@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--idle-partitions N] [--brief] [--json FILE] [--no-build]
+ * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold.
  * docs/benchmarks.md explains the options and the rows.
@@ -11,6 +11,7 @@ import { endAllChildren, runOk } from '../test/harness/processes.ts'
 import { backupPointsCase } from './cases/backup-points.ts'
 import { backupRestoreCase } from './cases/backup-restore.ts'
 import { backupCase } from './cases/backup.ts'
+import { burstCase } from './cases/burst.ts'
 import { cleaningCase } from './cases/cleaning.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
@@ -24,10 +25,12 @@ import { membersCase } from './cases/members.ts'
 import { memoryCase, partitionsCase } from './cases/memory.ts'
 import { neighboursCase } from './cases/neighbours.ts'
 import { openCase } from './cases/open.ts'
+import { overloadCase } from './cases/overload.ts'
 import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { scrapeCase } from './cases/scrape.ts'
 import { shareCase } from './cases/share.ts'
+import { slowElectionCase } from './cases/slow-election.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
 import { tlsCase } from './cases/tls.ts'
@@ -62,6 +65,9 @@ const CASES: Readonly<Record<string, Case>> = {
   backup: backupCase,
   'backup-points': backupPointsCase,
   'backup-restore': backupRestoreCase,
+  overload: overloadCase,
+  burst: burstCase,
+  'slow-election': slowElectionCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),
@@ -71,6 +77,9 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
+/** `burst` needs kcat, so it runs only when it is named. */
+const DEFAULT_CASES = Object.keys(CASES).filter((name) => name !== 'burst')
+
 const { values } = parseArgs({
   options: {
     apache: { type: 'boolean', default: false },
@@ -79,10 +88,11 @@ const { values } = parseArgs({
     json: { type: 'string' },
     'no-build': { type: 'boolean', default: false },
     against: { type: 'string', multiple: true, default: [] },
-    only: { type: 'string', default: Object.keys(CASES).join(',') },
+    only: { type: 'string', default: DEFAULT_CASES.join(',') },
     seconds: { type: 'string', default: '4' },
     rounds: { type: 'string', default: '3' },
     'idle-partitions': { type: 'string', default: '10000' },
+    'busy-loops': { type: 'string', default: '0' },
   },
 })
 const options: BenchOptions = {
@@ -91,11 +101,14 @@ const options: BenchOptions = {
   brief: values.brief,
   against: values.against.map((folder) => resolve(folder)),
   idlePartitions: Number(values['idle-partitions']),
+  busyLoops: Number(values['busy-loops']),
   rounds: Number(values.rounds),
   durationMs: Number(values.seconds) * 1000,
 }
 if (!Number.isInteger(options.idlePartitions) || options.idlePartitions < 1)
   throw new Error(`--idle-partitions ${values['idle-partitions']}: need a whole number from 1 on`)
+if (!Number.isInteger(options.busyLoops) || options.busyLoops < 0)
+  throw new Error(`--busy-loops ${values['busy-loops']}: need a whole number from 0 on`)
 const table = new Table(values.json)
 
 // What was built before may be of other sources.
@@ -112,3 +125,4 @@ try {
   await endAllChildren()
   table.print()
 }
+if (table.hasMisses) process.exitCode = 1

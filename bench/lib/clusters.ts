@@ -4,13 +4,25 @@ import { join } from 'node:path'
 import { ApacheNode, newClusterId } from '../../test/harness/apache.ts'
 import { HighwaterCluster } from '../../test/harness/cluster.ts'
 import { freePorts, projectRoot, temporaryFolder } from '../../test/harness/processes.ts'
+import type { Child } from '../../test/harness/processes.ts'
 import type { Contender } from './rounds.ts'
 import type { Settings } from './servers.ts'
 
 /** Room for thousands of partitions. A JVM takes only as much of it as it needs. */
 const APACHE_HEAP_MIB = 2048
 
+export interface Member {
+  readonly id: number
+  readonly port: number
+  readonly logDir: string
+  readonly child: Child
+}
+
 export interface Cluster extends Contender {
+  /** Their ids are 1, 2 and 3. */
+  readonly nodes: readonly Member[]
+  /** What a node logs when a broker is fenced, whose id is the first group, and when an in-sync set shrinks. */
+  readonly logLines: { readonly fenced: RegExp; readonly shrunk: RegExp }
   /** `bootstrap.servers` */
   readonly bootstrap: string
   /** Of one of its nodes. */
@@ -31,6 +43,11 @@ export async function startHighwaterCluster(
   const [first] = nodes
   return {
     name: 'Highwater',
+    nodes,
+    logLines: {
+      fenced: /"event":"broker\.fenced".*?"broker":(\d+)/g,
+      shrunk: /"event":"isr\.(?:shrink|handover)"/g,
+    },
     bootstrap,
     port: first?.port ?? -1,
     pids: nodes.map(({ child }) => child.pid),
@@ -67,6 +84,13 @@ export async function startApacheCluster(settings: Settings): Promise<Cluster> {
   for (const { child } of nodes) await child.waitForOutput(/Kafka Server started/, 120_000)
   return {
     name: 'Apache Kafka',
+    nodes: nodes.map(({ logDir, child }, index) => ({
+      id: ids[index] as number,
+      port: ports[ids.length + index] as number,
+      logDir,
+      child,
+    })),
+    logLines: { fenced: /Fencing broker (\d+)/g, shrunk: /Shrinking ISR from/g },
     bootstrap: nodes.map((node) => node.bootstrap).join(','),
     port: ports[ids.length] as number,
     pids: nodes.map(({ child }) => child.pid),

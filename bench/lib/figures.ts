@@ -1,7 +1,9 @@
 /** What the kernel says of a process: the same for our node, for the floor program and for Apache Kafka. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 const TICKS_PER_SECOND = 100
+
+export const MIB = 1024 * 1024
 
 export interface ProcessFigures {
   readonly cpuSeconds: number
@@ -40,6 +42,11 @@ export function peakBytesOf(pid: number): number {
   return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024
 }
 
+/** Lets {@link peakBytesOf} begin anew at the present size: see proc_pid_clear_refs(5). */
+export function resetPeakOf(pid: number): void {
+  writeFileSync(`/proc/${pid}/clear_refs`, '5')
+}
+
 /** As {@link residentBytesOf}, but what processes share (the program, above all) is counted once. */
 export function ownBytesOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => {
@@ -55,7 +62,16 @@ export function median(values: readonly number[]): number {
   return sorted.length % 2 === 1 ? high : ((sorted[middle - 1] ?? NaN) + high) / 2
 }
 
+/** The value that this share of the values does not exceed. */
+export function quantile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.ceil(share * values.length) - 1] ?? NaN
+}
+
 /** The median, and the largest value in brackets. */
 export function medianAndWorst(values: readonly number[]): string {
   return `${median(values).toFixed(1)} (${Math.max(...values).toFixed(1)})`
+}
+
+export function mebibytes(bytes: number): string {
+  return (bytes / MIB).toFixed(0)
 }

@@ -9,6 +9,8 @@ export interface BenchOptions {
   readonly against: readonly string[]
   /** How many the case `idle` creates. */
   readonly idlePartitions: number
+  /** How many processes spin beside the loads of the cases `overload` and `burst`. */
+  readonly busyLoops: number
   readonly rounds: number
   /** Of one run of one load. Java's tools get a number of records in proportion to it. */
   readonly durationMs: number

@@ -7,6 +7,7 @@ export type Row = Readonly<Record<string, string | number>>
 export class Table {
   readonly #rows: Row[] = []
   readonly #notes: string[] = []
+  readonly #misses: string[] = []
   readonly #file: string | undefined
 
   /** @param file gets all rows so far, as JSON, whenever one is added */
@@ -30,6 +31,16 @@ export class Table {
     console.error(text)
   }
 
+  /** Something that is required and does not hold. The other cases go on, but the command fails. */
+  miss(text: string): void {
+    this.#misses.push(`FAILED: ${text}`)
+    console.error(`FAILED: ${text}`)
+  }
+
+  get hasMisses(): boolean {
+    return this.#misses.length > 0
+  }
+
   print(): void {
     const bySet = Map.groupBy(this.#rows, (row) => Object.keys(row).join('|'))
     for (const rows of bySet.values()) {
@@ -38,6 +49,6 @@ export class Table {
       for (const row of rows) table.push(head.map((key) => String(row[key] ?? '')))
       console.log(table.toString())
     }
-    for (const note of this.#notes) console.log(note)
+    for (const note of [...this.#notes, ...this.#misses]) console.log(note)
   }
 }
