@@ -30,6 +30,16 @@ const BACKOFF_SHARE = 0.05
 /** Delay between successive candidates after a leader is lost, as a fraction of the same. */
 const SUCCESSION_SHARE = 0.1
 
+/**
+ * Epochs are int32 and never go back, so one request with the last of them would end all elections
+ * for good. A request may therefore skip epochs only up to this one, which no real quorum reaches.
+ */
+const SKIPPED_EPOCH_MAX = 2 ** 30
+
+function skipsTooFar(state: QuorumState, epoch: number): boolean {
+  return epoch > Math.max(SKIPPED_EPOCH_MAX, state.epoch + 1)
+}
+
 export function onVoteAsked(turn: Turn, token: number, request: VoteRequestCore): void {
   const errorCode = voteProblem(turn.state, request)
   if (errorCode !== errorCodes.NONE) {
@@ -51,6 +61,7 @@ function voteProblem(state: QuorumState, request: VoteRequestCore): number {
   const isLogPossible =
     lastOffset >= 0 && lastEpoch >= 0 && (preVote ? lastEpoch <= epoch : lastEpoch < epoch)
   if (!isLogPossible || request.candidate.id < 0) return errorCodes.INVALID_REQUEST
+  if (skipsTooFar(state, epoch)) return errorCodes.INVALID_REQUEST
   if (!state.canVote) return errorCodes.INCONSISTENT_VOTER_SET
   if (epoch < state.epoch) return errorCodes.FENCED_LEADER_EPOCH
   return isAddressedTo(state, voter) ? errorCodes.NONE : errorCodes.INVALID_VOTER_KEY
@@ -150,7 +161,7 @@ export function onBeginEpochAsked(turn: Turn, token: number, request: BeginEpoch
   if (epoch < state.epoch) return refuse(errorCodes.FENCED_LEADER_EPOCH)
   if (leaderId < 0 || leaderId === state.self.id) return refuse(errorCodes.INVALID_REQUEST)
   const isOther = epoch === state.epoch && state.leader !== null && state.leader.id !== leaderId
-  if (isOther) return refuse(errorCodes.INVALID_REQUEST)
+  if (isOther || skipsTooFar(state, epoch)) return refuse(errorCodes.INVALID_REQUEST)
   if (!isAddressedTo(state, voter)) return refuse(errorCodes.INVALID_VOTER_KEY)
   const leaderEndpoint = chooseEndpoint(endpoints, state.listenerName)
   observe(turn, { epoch, leaderId, leaderEndpoint })
@@ -165,7 +176,7 @@ export function onEndEpochAsked(turn: Turn, token: number, request: EndEpochCore
   if (epoch < state.epoch) return refuse(errorCodes.FENCED_LEADER_EPOCH)
   if (leaderId < 0 || leaderId === state.self.id) return refuse(errorCodes.INVALID_REQUEST)
   const isOther = epoch === state.epoch && state.leader !== null && state.leader.id !== leaderId
-  if (isOther) return refuse(errorCodes.INVALID_REQUEST)
+  if (isOther || skipsTooFar(state, epoch)) return refuse(errorCodes.INVALID_REQUEST)
   observe(turn, { epoch, leaderId, leaderEndpoint: chooseEndpoint(endpoints, state.listenerName) })
   const rank = candidates.findIndex(({ id }) => id === state.self.id)
   losesLeader(turn, rank < 0 ? candidates.length : rank)
