@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest'
 import { nextTurn } from '../io/index.ts'
-import { Prng } from '../base/index.ts'
+import { AssertionError, Prng } from '../base/index.ts'
 import { BrokerSettings, metadataRecord } from '../metadata/index.ts'
 import { errorName } from '../protocol/index.ts'
 import { QuorumError } from '../quorum/index.ts'
@@ -362,6 +362,17 @@ describe('a broker that comes back while its many partitions wait for it', () =>
     clock.advance(1)
     expect(leaderless()).toBe(0)
   })
+})
+
+it('logs a bug in its periodic work, and goes on', async () => {
+  const { controller, quorum, clock, lines } = await active()
+  vi.spyOn(quorum, 'append').mockImplementationOnce(() => {
+    throw new AssertionError('Wrong')
+  })
+  clock.advance(20_000)
+  await new Promise((resolve) => setImmediate(resolve))
+  expect(lines).toContainEqual(expect.stringMatching(/^A bug has stopped .*fencing.*: Wrong$/))
+  expect(await register(controller, 2)).toBeGreaterThan(0)
 })
 
 describe('ensureTopic', () => {

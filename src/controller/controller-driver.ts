@@ -130,7 +130,7 @@ export class Controller implements ClusterController {
     if (this.#mayAllHaveDied(active)) {
       active.liveness.callRoll((dead, returned) => missesLastLeader(active.image, dead, returned))
     }
-    const housekeeping = new Housekeeping(clock, active, broker, hasOthers)
+    const housekeeping = new Housekeeping(this.#deps, active, broker, hasOthers)
     this.#leadership = { epoch, active, housekeeping, registeredOffsets: new Map() }
     telemetry.log('info', 'controller.active', `Became the active controller in epoch ${epoch}`)
     try {

@@ -2,7 +2,7 @@
  * Periodic tasks of the active controller: session expiry, elections and no-op records
  * (PeriodicTaskControlManager in Apache Kafka).
  */
-import { AssertionError } from '../base/index.ts'
+import { contain, LogLimiter } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
 import { metadataRecord } from '../metadata/index.ts'
 import type {
@@ -11,8 +11,9 @@ import type {
   MetadataImage,
   MetadataRecord,
 } from '../metadata/index.ts'
+import { QuorumError } from '../quorum/index.ts'
 import { LOOK_MS, timingOf } from '../silence/index.ts'
-import type { ActiveController, Operation } from './active-controller-driver.ts'
+import type { ActiveController, ControllerDeps, Operation } from './active-controller-driver.ts'
 import type { Decision } from './decision.ts'
 import {
   electMissingLeaders,
@@ -34,6 +35,7 @@ const MISSING_LEADERS_MS = 5_000
 
 export class Housekeeping {
   readonly #clock: Clock
+  readonly #log: LogLimiter
   readonly #active: ActiveController
   readonly #hasOthers: () => boolean
   readonly #timers = new Set<Timer>()
@@ -44,12 +46,13 @@ export class Housekeeping {
 
   /** @param hasOthers the quorum has other voters than this node */
   constructor(
-    clock: Clock,
+    { clock, telemetry }: ControllerDeps,
     active: ActiveController,
     settings: BrokerSettings,
     hasOthers: () => boolean,
   ) {
     this.#clock = clock
+    this.#log = new LogLimiter(telemetry, clock)
     this.#active = active
     this.#hasOthers = hasOthers
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -157,12 +160,17 @@ export class Housekeeping {
     })
   }
 
+  /**
+   * A decision that throws has changed nothing, so the controller goes on. Any other controller
+   * would decide the same on the same metadata, so ending the node would only end the next one too.
+   */
   #run<T>(operation: Omit<Operation<T>, 'principal'>): void {
-    const done = this.#active.run({ ...operation, principal: CONTROLLER })
-    done.catch((error: unknown) => {
-      // Any other error comes from a failed quorum, which reports it itself.
-      if (error instanceof AssertionError) throw error
-    })
+    contain(this.#log, `the controller's work (${operation.name ?? 'a no-op record'})`, () =>
+      this.#active.run({ ...operation, principal: CONTROLLER }).catch((error: unknown) => {
+        // A failed quorum reports that itself.
+        if (!(error instanceof QuorumError)) throw error
+      }),
+    )
   }
 
   #every(intervalMs: number, task: () => void): void {

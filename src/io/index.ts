@@ -2,6 +2,7 @@ export { replaceAtomically, statLater, writeDurably, writeWholeFile } from './aw
 export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
 export { nextTurn, sleep, within } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'
+export { contain } from './contain.ts'
 export { DiskError } from './disk.ts'
 export type {
   DirectoryEntry,

@@ -27,7 +27,7 @@ export interface BatchedApi<Call, Key, Result> {
 
 interface Queued<Call, Result> {
   readonly call: Call
-  resolve(result: Result | null): void
+  resolve(result: Promise<Result | null>): void
 }
 
 type SameCalls<Call, Result> = [Queued<Call, Result>, ...Array<Queued<Call, Result>>]
@@ -52,7 +52,10 @@ export class PeerCalls<Call, Key, Result> {
     this.#connectTo = connectTo
   }
 
-  /** Resolves with null if no result came. The call may have taken effect anyway. */
+  /**
+   * Resolves with null if no result came. The call may have taken effect anyway. Rejects only after a
+   * bug, which fails the calls of one request and no later ones.
+   */
   ask(id: number, call: Call): Promise<Result | null> {
     const peer = this.#peers.get(id) ?? this.#addPeer(id)
     return new Promise((resolve) => {
@@ -79,10 +82,11 @@ export class PeerCalls<Call, Key, Result> {
     while (peer.queue.length > 0) {
       const batch = this.#takeBatch(peer)
       const calls = Array.from(batch.values(), ([{ call }]) => call)
-      const results = await this.#send(peer, lane, calls)
+      const sent = this.#send(peer, lane, calls)
       for (const [key, same] of batch) {
-        for (const queued of same) queued.resolve(results?.get(key) ?? null)
+        for (const queued of same) queued.resolve(sent.then((results) => results?.get(key) ?? null))
       }
+      await sent.catch(() => {}) // The callers have the error.
     }
     peer.idle.push(lane)
   }

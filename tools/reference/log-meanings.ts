@@ -298,6 +298,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Raise `ulimit -n`.',
   ],
   'node.formatted': ['The node formatted its empty directories at its first start.'],
+  'node.task.failed': [
+    'A bug failed work that no request waits for, and the node goes on. A coordinator loads that one partition again, and a leader that one share-partition. The controller leaves the decision out.',
+    BUG,
+  ],
   'node.waiting': [
     'The node is not ready yet. Every ten seconds it says what it waits for.',
     'Start a majority of the controllers, and check the addresses in the message.',

@@ -523,6 +523,26 @@ describe('a failed check', () => {
     expect(later.outcome).toEqual({ ok: true, response: '0:a' })
   })
 
+  it.each<[string, (step: WordStep, bug: (next: WordStep) => void) => void]>([
+    ['timer', (step, bug) => step.schedule('t', 10, bug)],
+    ['follow-up', (step, bug) => step.continueWith(bug)],
+    ['sequel', (step, bug) => step.afterAppend(bug)],
+  ])('in a %s stops only the shard, which rebuilds its state', async (_, plant) => {
+    const bench = await new Bench().load()
+    await bench.write('a')
+    bench.shard.tell((step) =>
+      plant(step, (next) => {
+        next.state.words.push('half done')
+        throw new TypeError('A bug')
+      }),
+    )
+    await bench.clock.advance(10)
+    const later = await bench.read()
+    await bench.clock.advance(1_000)
+    expect(later.outcome).toEqual({ ok: true, response: '0:a' })
+    expect(bench.lines.filter(({ event }) => event === 'node.task.failed')).toHaveLength(1)
+  })
+
   it('keeps a batch that lands on applied offsets from being acknowledged', async () => {
     const bench = await new Bench().load()
     await bench.write('a')

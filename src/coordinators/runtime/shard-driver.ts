@@ -11,7 +11,8 @@
  * The epoch may also end without this node's knowledge. A commit proves that it had not. So a
  * decision without records asks the log for that proof, and a shard in doubt answers nothing.
  */
-import { assert, AssertionError } from '../../base/index.ts'
+import { assert } from '../../base/index.ts'
+import { contain } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
@@ -221,11 +222,7 @@ export class Shard<S extends Step> {
         this.#decide((step) => decide(step, request))
       } catch (error) {
         this.#unanswered.delete(request)
-        // The server survives a failed request, so no later decision may build on this state.
-        if (error instanceof AssertionError && this.#phase === 'active') {
-          this.#reset('failed')
-          this.#loadLater()
-        }
+        this.#startOver()
         throw error
       }
     })
@@ -237,7 +234,7 @@ export class Shard<S extends Step> {
    */
   tell(action: Action<S>): void {
     if (this.#isLoading) this.#queued.push(action)
-    else if (this.#refusal() === 0) this.#decide(action)
+    else if (this.#refusal() === 0) this.#decideAlone(action)
   }
 
   /**
@@ -301,7 +298,21 @@ export class Shard<S extends Step> {
   }
 
   #timedOut(action: Action<S>): void {
-    if (this.#refusal() === 0) this.#decide(action)
+    if (this.#refusal() === 0) this.#decideAlone(action)
+  }
+
+  /** Takes a step for which no request can fail: a timer's, an event's or a follow-up's. */
+  #decideAlone(action: Action<S>): void {
+    const { telemetry, name } = this.#options
+    const decide = (): void => this.#decide(action)
+    contain(telemetry, `a step of ${name}`, decide, () => this.#startOver())
+  }
+
+  /** A step that throws may have changed half of the state, so no later one may build on that. */
+  #startOver(): void {
+    if (this.#phase !== 'active') return
+    this.#reset('failed')
+    this.#loadLater()
   }
 
   #decide(action: Action<S>): void {
@@ -335,7 +346,7 @@ export class Shard<S extends Step> {
     for (const message of decision.emitted) this.#onEmitted(message)
     const goOn = (next: (step: never, code: number) => void, code: number): void => {
       if (incarnation !== this.#incarnation || this.#phase !== 'active') return
-      this.#decide((step) => next(step as never, code))
+      this.#decideAlone((step) => next(step as never, code))
     }
     for (const sequel of decision.sequels) goOn(sequel, errorCode)
     const { followUp } = decision

@@ -66,7 +66,7 @@ export class DeadLetters {
 
   /** Call it after each change of the window. */
   follow(): void {
-    if (!this.#isRunning && this.#parts.window.hasDead) void this.#run()
+    if (!this.#isRunning && this.#parts.window.hasDead) this.#led.contain(() => this.#run())
   }
 
   close(): void {

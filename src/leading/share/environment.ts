@@ -26,6 +26,8 @@ export interface LedShare {
   readonly key: SharePartitionKey
   readonly partition: Partition
   readonly leader: NonNullable<Partition['leader']>
+  /** Runs work that no request waits for. A bug in it stops only this share-partition. */
+  readonly contain: (work: () => unknown) => void
 }
 
 /** False for good once the leader epoch is over, or the log is. */
@@ -33,6 +35,6 @@ export function isLed({ partition, leader }: LedShare): boolean {
   return partition.leader === leader && partition.isUsable
 }
 
-export function nameOf({ key, partition }: LedShare): string {
+export function nameOf({ key, partition }: Pick<LedShare, 'key' | 'partition'>): string {
   return `${partitionName(partition.topic, partition.index)} in share group ${key.groupId}`
 }

@@ -59,8 +59,8 @@ export class Proofs {
     const confirmation = tenure.confirm(CONFIRM_MS_MAX)
     if (!(confirmation instanceof Promise)) return confirmation
     this.#isConfirming = true
-    void confirmation.then((isConfirmed) => {
-      this.isStalled = !isConfirmed
+    this.#led.contain(async () => {
+      this.isStalled = !(await confirmation)
       this.#isConfirming = false
       this.#parts.changed()
     })
@@ -72,7 +72,7 @@ export class Proofs {
     const heardMs = Math.max(this.#checkedMs, this.#parts.writer.confirmedMs)
     const isKnown = this.#checkedMs >= sinceMs
     const isDue = !isKnown || heardMs + CHECK_INTERVAL_MS < this.#env.node.io.clock.monotonicMs()
-    if (isDue && !this.#isChecking) void this.#check()
+    if (isDue && !this.#isChecking) this.#led.contain(() => this.#check())
     return isKnown
   }
 

@@ -7,6 +7,7 @@
  */
 import { shareKeyOf } from '../../coordinators/share-state/index.ts'
 import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import { contain } from '../../io/index.ts'
 import { ShareFetchRequest, ShareFetchResponse } from '../../protocol/index.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { PEER_TIMEOUT_MS, PeerCalls } from '../peer-calls.ts'
@@ -43,7 +44,10 @@ export class Reminders {
     const topic = this.#node.image().topics.byId(key.topicId)
     const leader = topic?.partitions[key.partition]?.leader ?? -1
     if (leader === this.#node.nodeId) this.#load(key)
-    else if (leader >= 0) void this.#peers.ask(leader, key)
+    else if (leader >= 0) {
+      const what = `a reminder for the share group ${key.groupId}`
+      contain(this.#node.io.telemetry, what, () => this.#peers.ask(leader, key))
+    }
   }
 
   close(): void {

@@ -76,6 +76,7 @@ export class SharePartitionDriver {
     this.#window = new ShareWindow(state, this.rules)
     this.#writer = new StateWriter(this.#window, state.storedStart, {
       clock: env.node.io.clock,
+      contain: led.contain,
       write: (changes) =>
         env.states.write({ ...led.key, leaderEpoch: led.leader.epoch, stateEpoch, ...changes }),
       onAnswer: (answer) => this.#written(answer),
@@ -194,8 +195,10 @@ export class SharePartitionDriver {
   }
 
   releaseAll(memberId: string): void {
-    this.#window.releaseAll(memberId, this.rules)
-    this.#changed()
+    this.#led.contain(() => {
+      this.#window.releaseAll(memberId, this.rules)
+      this.#changed()
+    })
   }
 
   /** Call it when the log's start or its visible end may have moved. */
@@ -271,12 +274,17 @@ export class SharePartitionDriver {
     const dueMs = this.#window.lockEndMs
     if (dueMs >= (this.#expiry?.dueMs ?? Infinity)) return
     this.#expiry?.timer.cancel()
-    const timer = this.#env.node.io.clock.after(Math.max(0, Math.ceil(dueMs - this.#nowMs)), () => {
-      this.#expiry = null
-      this.#window.expire(this.#nowMs, this.rules)
-      this.#changed()
-    })
+    const delayMs = Math.max(0, Math.ceil(dueMs - this.#nowMs))
+    const timer = this.#env.node.io.clock.after(delayMs, () =>
+      this.#led.contain(() => this.#expireLocks()),
+    )
     this.#expiry = { dueMs, timer }
+  }
+
+  #expireLocks(): void {
+    this.#expiry = null
+    this.#window.expire(this.#nowMs, this.rules)
+    this.#changed()
   }
 
   #written({ errorCode, errorMessage }: Refusal): void {

@@ -1,26 +1,30 @@
 /** The share-partitions that this node serves: loaded at their first fetch, and dropped when idle. */
 import type { Uuid } from '../../base/index.ts'
+import { contain } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
+import { refusal } from './acknowledgements.ts'
 import type { Refusal } from './acknowledgements.ts'
 import { addCounts, noCounts } from './census.ts'
 import type { ShareCounts } from './census.ts'
-import { isLed } from './environment.ts'
+import { isLed, nameOf } from './environment.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
 import { loadState } from './loading.ts'
 import { SharePartitionDriver } from './share-partition-driver.ts'
 
 const IDLE_MS_MAX = 300_000
 const SWEEP_INTERVAL_MS = 30_000
-/** A failed load is remembered this long, so that fetches do not repeat it at once. */
+/** A failure is remembered this long, so that fetches do not repeat it at once. */
 const FAILURE_MS = 250
+const BUG = refusal(errorCodes.UNKNOWN_SERVER_ERROR)
 
 /** The key of a partition within a group or a session. */
 export function partitionKey(topicId: Uuid, index: number): string {
   return `${topicId}:${index}`
 }
 
-/** A share-partition that is being loaded, has failed to load, or has its driver. */
+/** A share-partition that is being loaded, has its driver, or has failed. */
 export class SharePartition {
   readonly led: LedShare
   /** Waiting fetches, the oldest first. They are called when it is worth looking again. */
@@ -28,19 +32,22 @@ export class SharePartition {
   driver: SharePartitionDriver | null = null
   failure: Refusal | null = null
   usedMs = 0
+  readonly #env: ShareEnv
   readonly #onClosed: () => void
   #isClosed = false
 
-  constructor(env: ShareEnv, led: LedShare, onClosed: () => void) {
-    this.led = led
+  constructor(env: ShareEnv, led: Omit<LedShare, 'contain'>, onClosed: () => void) {
+    const what = `the share-partition ${nameOf(led)}`
+    this.led = { ...led, contain: (work) => contain(env.log, what, work, () => this.#fail(BUG)) }
+    this.#env = env
     this.#onClosed = onClosed
     led.partition.readers.add(this)
-    void this.#load(env)
+    this.led.contain(() => this.#load())
   }
 
   /** The partition has new records, a new log start or a new role. */
   notify(): void {
-    if (isLed(this.led)) this.driver?.logChanged(this.watchers.size > 0)
+    if (isLed(this.led)) this.led.contain(() => this.driver?.logChanged(this.watchers.size > 0))
     else this.close()
   }
 
@@ -53,16 +60,20 @@ export class SharePartition {
     this.#wake()
   }
 
-  async #load(env: ShareEnv): Promise<void> {
-    const state = await loadState(env, this.led)
+  async #load(): Promise<void> {
+    const state = await loadState(this.#env, this.led)
     if (this.#isClosed) return
-    if ('errorCode' in state) {
-      this.failure = state
-      env.node.io.clock.after(FAILURE_MS, () => this.close())
-    } else {
-      const events = { wake: () => this.#wake(), lost: () => this.close() }
-      this.driver = new SharePartitionDriver(env, this.led, state, events)
-    }
+    if ('errorCode' in state) return this.#fail(state)
+    const events = { wake: () => this.#wake(), lost: () => this.close() }
+    this.driver = new SharePartitionDriver(this.#env, this.led, state, events)
+    this.#wake()
+  }
+
+  /** Refuses fetches for a moment. The next one then begins again with what is stored. */
+  #fail(failure: Refusal): void {
+    this.failure = failure
+    this.driver?.close()
+    this.#env.node.io.clock.after(FAILURE_MS, () => this.close())
     this.#wake()
   }
 

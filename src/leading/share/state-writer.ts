@@ -9,6 +9,7 @@ import type { Clock } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
 import type { Refusal } from './acknowledgements.ts'
+import type { LedShare } from './environment.ts'
 import type { ShareWindow } from './window.ts'
 
 const RETRY_MS_MAX = 1_000
@@ -19,6 +20,7 @@ const UNKNOWN_OUTCOME = refusal(
 
 export interface StateWriterOptions {
   readonly clock: Clock
+  readonly contain: LedShare['contain']
   /** Resolves with the share coordinator's answer. */
   write(changes: ReturnType<ShareWindow['changesSince']>): Promise<Refusal>
   /** Is called after each write, before those who wait for it hear of it. */
@@ -72,7 +74,7 @@ export class StateWriter {
     if (this.#isRunning || this.isSettled) return
     this.#isRunning = true
     // The changes that the caller is still making share the write.
-    void Promise.resolve().then(() => this.#run())
+    this.#options.contain(() => Promise.resolve().then(() => this.#run()))
   }
 
   /** Resolves with null once the present state is committed. After a refusal, it may still be. */

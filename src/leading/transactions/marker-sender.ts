@@ -2,6 +2,7 @@ import { indexesByTopic, partitionName, retryDelayMs } from '../../base/index.ts
 import type { TopicPartition } from '../../base/index.ts'
 import { without } from '../../coordinators/transactions/index.ts'
 import type { MarkerJob, PartitionErrors } from '../../coordinators/transactions/index.ts'
+import { contain, LogLimiter } from '../../io/index.ts'
 import {
   errorCodes,
   errorName,
@@ -30,11 +31,13 @@ export class MarkerSender {
   readonly #node: LeadingNode
   readonly #writer: MarkerWriter
   readonly #peers
+  readonly #log: LogLimiter
 
   /** @param writer for the partitions that this node leads itself */
   constructor(node: LeadingNode, writer: MarkerWriter, connectTo: ConnectTo) {
     this.#node = node
     this.#writer = writer
+    this.#log = new LogLimiter(node.io.telemetry, node.io.clock)
     this.#peers = new PeerCalls(writeMarkersApi, connectTo)
   }
 
@@ -57,7 +60,12 @@ export class MarkerSender {
     for (const [leader, led] of byLeader) {
       if (leader === 'deleted') job.done(led)
       else if (leader < 0) this.#retry(job, led, retryCount)
-      else void this.#sendTo(leader, job, led, retryCount)
+      else {
+        const what = `a transaction marker of producer ${job.marker.producerId}`
+        const send = (): Promise<void> => this.#sendTo(leader, job, led, retryCount)
+        // A job has no state that could be in doubt, and the next leader may take the marker.
+        contain(this.#log, what, send, () => this.#retry(job, led, retryCount))
+      }
     }
   }
 

@@ -56,7 +56,10 @@ export class Errand {
     const calls: Array<Promise<Result>> = []
     for (const item of items) {
       if (budget.isSpent()) await budget.rest()
-      calls.push(call(item))
+      const called = call(item)
+      // It may reject during a rest, before `Promise.all` is there to report that.
+      called.catch(() => {})
+      calls.push(called)
     }
     return Promise.all(calls)
   }

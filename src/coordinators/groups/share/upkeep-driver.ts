@@ -7,6 +7,7 @@
  * it away, and their leaders would then refuse the group for ever.
  */
 import { partitionName, retryDelayMs } from '../../../base/index.ts'
+import { contain } from '../../../io/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { hasErrand, runErrand } from './errand-driver.ts'
@@ -26,7 +27,10 @@ const CHECK_INTERVAL_MS = 60_000
 const BACKOFF_MS_MAX = 5_000
 
 export function startUpkeep(groups: GroupCoordinator, groupId: string): void {
-  if (!hasErrand(groups, groupId)) void runErrand(groups, groupId, 'upkeep', upkeep)
+  if (hasErrand(groups, groupId)) return
+  contain(groups.options.telemetry, `the upkeep of the share group '${groupId}'`, () =>
+    runErrand(groups, groupId, 'upkeep', upkeep),
+  )
 }
 
 async function upkeep(errand: Errand): Promise<void> {
