@@ -5,7 +5,7 @@
  * is the ApiVersions response, whose header never has tags, because a client reads it before it
  * knows the broker.
  */
-import { field, int16, int32, message, nullable, string } from '../wire/index.ts'
+import { field, int16, int32, message, nullable, text } from '../wire/index.ts'
 import type { Message } from '../wire/index.ts'
 
 /** The client id keeps the old string encoding even in the flexible version 2. */
@@ -15,7 +15,7 @@ export const RequestHeader = message(
     requestApiKey: int16,
     requestApiVersion: int16,
     correlationId: int32,
-    clientId: field(nullable(string), { flexible: false }),
+    clientId: field(nullable(text), { flexible: false }),
   },
 )
 

@@ -4,6 +4,7 @@ export type { Decoded, Draft, Message, MessageInfo } from './message.ts'
 export {
   bool,
   bytes,
+  cutString,
   float64,
   int16,
   int32,
@@ -12,11 +13,13 @@ export {
   records,
   requiredRecords,
   string,
+  STRING_BYTES_MAX,
+  text,
   uint16,
   uint32,
   uuid,
 } from './primitives.ts'
-export { Reader, WireError } from './reader.ts'
+export { Reader, UnwritableError, WireError } from './reader.ts'
 export type {
   DecodedShape,
   DraftShape,

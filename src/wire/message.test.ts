@@ -15,6 +15,7 @@ import {
   requiredRecords,
   string,
   struct,
+  text,
   WireError,
   Writer,
 } from './index.ts'
@@ -153,6 +154,24 @@ describe('message', () => {
     expect(() => Text.decode(new Reader(longer), 0)).toThrow(/32768 bytes/)
     // Never write what we cannot read: such a metadata record would stop the node from starting.
     expect(() => Text.toBuffer(0, { text: 'x'.repeat(32_768) })).toThrow(/32768 bytes/)
+  })
+
+  it('cuts a string that outgrows its field when it is decoded, and says so', () => {
+    const Named = message({ name: 'Named', versions: [0, 0] }, { name: string })
+    const read = (badBytes: number) => {
+      const bytes = Buffer.alloc(2 + badBytes, 0xff)
+      bytes.writeInt16BE(badBytes)
+      const reader = new Reader(bytes)
+      return [Named.toBuffer(0, Named.decode(reader, 0)).length - 2, reader.hasCutString]
+    }
+    expect(read(10_922)).toEqual([32_766, false])
+    expect(read(10_923)).toEqual([32_766, true])
+  })
+
+  it('cuts a text between two characters when it is written', () => {
+    const Note = message({ name: 'Note', versions: [0, 0] }, { note: text })
+    const bytes = Note.toBuffer(0, { note: '🌊'.repeat(9_000) })
+    expect(Note.decode(new Reader(bytes), 0).note).toBe('🌊'.repeat(8_191))
   })
 
   it('tells null from empty records', () => {

@@ -1,7 +1,13 @@
-/** The primitive types: numbers, ids, strings, bytes. */
+/**
+ * The primitive types: numbers, ids, strings, bytes.
+ *
+ * Every string that was read can be written again, in any version. That takes care, because strings
+ * grow: as in Apache Kafka (`Readable.readString`), a byte that is not UTF-8 becomes U+FFFD, which
+ * has three. A string that outgrows the limit in this way is cut.
+ */
 import { assert, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
-import { WireError } from './reader.ts'
+import { UnwritableError, WireError } from './reader.ts'
 import type { Reader } from './reader.ts'
 import type { Codec, Context, Kind, Type } from './types.ts'
 import type { Writer } from './writer.ts'
@@ -88,7 +94,16 @@ export function notNull<T>(value: T | null, what: string): T {
 }
 
 /** Kafka's bound for every string; the old encoding has no room for more. */
-const STRING_BYTES_MAX = 0x7fff
+export const STRING_BYTES_MAX = 0x7fff
+/** The most bytes that UTF-8 needs for one UTF-16 code unit. */
+const UNIT_BYTES_MAX = 3
+
+/** The longest start of `value` that has whole characters and at most `bytesMax` bytes of UTF-8. */
+export function cutString(value: string, bytesMax = STRING_BYTES_MAX): string {
+  if (value.length * UNIT_BYTES_MAX <= bytesMax || Buffer.byteLength(value) <= bytesMax)
+    return value
+  return value.slice(0, new TextEncoder().encodeInto(value, new Uint8Array(bytesMax)).read)
+}
 
 function readLength(reader: Reader, flexible: boolean, wide: boolean): number {
   const length = flexible ? reader.uvarint() - 1 : wide ? reader.int32() : reader.int16()
@@ -103,14 +118,16 @@ export function writeLength(
   wide: boolean,
 ): void {
   if (!wide && length > STRING_BYTES_MAX) {
-    throw new WireError(`Cannot write a string of ${length} bytes: at most ${STRING_BYTES_MAX}`)
+    throw new UnwritableError(
+      `Cannot write a string of ${length} bytes: at most ${STRING_BYTES_MAX}`,
+    )
   }
   if (flexible) writer.uvarint(length + 1)
   else if (wide) writer.int32(length)
   else writer.int16(length)
 }
 
-function stringCodec({ flexible, nullable }: Context): Codec {
+function stringCodec({ flexible, nullable }: Context, isText: boolean): Codec {
   return {
     sizeMin: flexible ? 1 : 2,
     read(reader) {
@@ -119,17 +136,20 @@ function stringCodec({ flexible, nullable }: Context): Codec {
       if (length > STRING_BYTES_MAX) {
         throw new WireError(`Cannot read a string of ${length} bytes: at most ${STRING_BYTES_MAX}`)
       }
-      return reader.utf8(length)
+      const whole = reader.utf8(length)
+      const value = cutString(whole)
+      if (value.length < whole.length && !isText) reader.hasCutString = true
+      return value
     },
     write(writer, value) {
       if (value === null) {
         assert(nullable, 'Cannot write a null string in this version')
         return writeLength(writer, -1, flexible, false)
       }
-      const text = value as string
-      const size = Buffer.byteLength(text)
+      const written = isText ? cutString(value as string) : (value as string)
+      const size = Buffer.byteLength(written)
       writeLength(writer, size, flexible, false)
-      writer.utf8(text, size)
+      writer.utf8(written, size)
     },
   }
 }
@@ -162,7 +182,17 @@ function bytesCodec({ flexible, nullable }: Context): Codec {
   }
 }
 
-export const string: Type<string> = { kind: 'string', initial: '', codec: stringCodec }
+/** A name, an id or a value: every character counts. Writing one that is too long throws. */
+export const string: Type<string> = {
+  kind: 'string',
+  initial: '',
+  codec: (context) => stringCodec(context, false),
+}
+/**
+ * A string for people to read, such as an error message that quotes a request. One that is too long
+ * just loses its end, when it is read and when it is written.
+ */
+export const text: Type<string> = { ...string, codec: (context) => stringCodec(context, true) }
 export const bytes: Type<Buffer, Uint8Array> = {
   kind: 'bytes',
   initial: Buffer.alloc(0),

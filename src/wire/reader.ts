@@ -6,6 +6,9 @@ export class WireError extends Error {
   override readonly name = 'WireError'
 }
 
+/** Unlike other WireErrors, our own fault: a value does not fit the field that it is written to. */
+export class UnwritableError extends WireError {}
+
 /** Limit on the tagged fields of one struct, as in Kafka 4.4. */
 const TAG_COUNT_MAX = 10_000
 /**
@@ -27,6 +30,11 @@ export class Reader {
   position: number
   /** Elements that a message may have; lower it where the sender is not trusted. */
   elementCountMax = ELEMENT_COUNT_MAX
+  /**
+   * True if a `string` had to be cut: see primitives.ts. The message is then not what its sender
+   * meant, and a request must be refused.
+   */
+  hasCutString = false
   #end: number
   #elementCount = 0
 

@@ -156,7 +156,6 @@ test('bad input is refused and changes nothing', async () => {
   const bench = await initialized()
   const wrong: Array<Partial<StateCall<'write'>>> = [
     { groupId: '' },
-    { groupId: 'é'.repeat(20_000) },
     { partition: -1 },
     { partition: 1 },
     { startOffset: -2 },

@@ -16,8 +16,6 @@ import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'
 
 /** So many fit into a snapshot of 1 MB. A leader has at most 10,000 records in flight. */
 const BATCHES_MAX = 40_000
-/** A record's key has an int16 for the length. */
-const GROUP_ID_BYTES_MAX = 32_767
 /** An epoch that is not checked, or a start offset that is not given. */
 const NONE = -1
 
@@ -76,9 +74,7 @@ const UNINITIALIZED = invalid('The group has no state for this partition.')
 
 function problemOfKey({ groupId, partition }: SharePartitionKey): string | null {
   if (partition < 0) return `Cannot use partition ${partition}: allowed are 0 and above.`
-  const sizeBytes = Buffer.byteLength(groupId)
-  if (sizeBytes > 0 && sizeBytes <= GROUP_ID_BYTES_MAX) return null
-  return `Cannot use a group id of ${sizeBytes} bytes: allowed are 1 to ${GROUP_ID_BYTES_MAX}.`
+  return groupId === '' ? 'Cannot use an empty group id.' : null
 }
 
 function isStartOffset(offset: number): boolean {

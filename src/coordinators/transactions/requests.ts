@@ -15,7 +15,6 @@ import { onInit } from './init.ts'
 import { sameErrorFor } from './partitions.ts'
 import type { PartitionErrors } from './partitions.ts'
 import type { Attempt, Reply, TransactionCoordinator, TransactionStep } from './state.ts'
-import { isValidId } from './transaction.ts'
 import type { Transaction, TransactionalProducer } from './transaction.ts'
 
 /** How long a client's request waits for the markers of its previous transaction. */
@@ -42,7 +41,7 @@ function ofProducer<Call extends TransactionalProducer>(
     waitMsMax = CLIENT_WAIT_MS,
   ): Promise<Reply> => {
     const id = call.transactionalId
-    if (!isValidId(id)) return { errorCode: errorCodes.INVALID_REQUEST }
+    if (id === '') return { errorCode: errorCodes.INVALID_REQUEST }
     const { clock, hold } = transactions.options
     if (hold.ended !== null) await hold.ended
     const deadlineMs = clock.monotonicMs() + waitMsMax
@@ -94,7 +93,7 @@ async function describeTransaction(
   transactions: TransactionCoordinator,
   id: string,
 ): Promise<Transaction | number> {
-  if (!isValidId(id)) return errorCodes.INVALID_REQUEST
+  if (id === '') return errorCodes.INVALID_REQUEST
   const outcome = await transactions.handle<Transaction | number>(id, (step, request) => {
     const txn = step.state.stored.get(id)
     const found = txn === undefined ? errorCodes.TRANSACTIONAL_ID_NOT_FOUND : shown(step, id, txn)

@@ -97,11 +97,6 @@ export function assertSuccessor(
   assert(goesOn || startsAnew, `${cannot}: its producer epoch would jump`)
 }
 
-/** Records and requests store a transactional id with at most an int16 length. */
-export function isValidId(id: string): boolean {
-  return id !== '' && Buffer.byteLength(id) <= INT16_MAX
-}
-
 /** True if the outcome is decided, but some markers may still be missing. */
 export function isPrepared({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'

@@ -30,9 +30,8 @@ function verdictWithoutAsking(transactionalId: string, coordinatorEpoch: number)
   )
 }
 
-test('refuses a transactional id that is too long to send to the coordinator', async () => {
-  const id = Buffer.alloc(11_000, 0xff).toString()
-  expect(await verdictWithoutAsking(id, 3)).toBe(errorCodes.INVALID_REQUEST)
+test('refuses a transactional id that is empty', async () => {
+  expect(await verdictWithoutAsking('', 3)).toBe(errorCodes.INVALID_REQUEST)
 })
 
 test('does not ask a coordinator whose successor has already written a marker', async () => {

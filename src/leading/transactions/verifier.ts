@@ -4,11 +4,7 @@
  * (KIP-890).
  */
 import { indexesByTopic, partitionName } from '../../base/index.ts'
-import {
-  isSameProducer,
-  isValidId,
-  transactionRequests,
-} from '../../coordinators/transactions/index.ts'
+import { isSameProducer, transactionRequests } from '../../coordinators/transactions/index.ts'
 import type {
   AddCall,
   PartitionErrors,
@@ -155,8 +151,7 @@ export class Verifier {
   /** Resolves with a function from the name of a partition to its verdict. */
   async #askAbout(write: TransactionalWrite): Promise<(name: string) => number> {
     const { producer } = write
-    // Invalid UTF-8 grows when it is decoded, so the id may be too long to send on.
-    if (!isValidId(producer.transactionalId)) return () => errorCodes.INVALID_REQUEST
+    if (producer.transactionalId === '') return () => errorCodes.INVALID_REQUEST
     const index = this.#coordinator.partitionFor(producer.transactionalId)
     const coordinator = this.#node.image().topics.byName(TRANSACTIONS_TOPIC)?.partitions[index]
     if (coordinator === undefined || coordinator.leader < 0 || isDeposed(coordinator, write)) {

@@ -24,6 +24,7 @@ import {
   records,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -65,11 +66,11 @@ export const ProduceResponse = message(
           array({
             /** Index of the record in its batch. */
             batchIndex: int32,
-            batchIndexErrorMessage: field(nullable(string), { default: null }),
+            batchIndexErrorMessage: field(nullable(text), { default: null }),
           }),
           { since: 8 },
         ),
-        errorMessage: field(nullable(string), { since: 8, default: null }),
+        errorMessage: field(nullable(text), { since: 8, default: null }),
         currentLeader: field(
           struct({
             leaderId: field(int32, { default: -1 }),

@@ -7,7 +7,17 @@
  * - 5: TRANSACTION_ABORTABLE may be answered (KIP-890).
  * - 6: share groups; their key is `groupId:topicId:partition` (KIP-932).
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const FindCoordinatorRequest = message(
@@ -25,7 +35,7 @@ export const FindCoordinatorResponse = message(
   {
     throttleTimeMs: field(int32, { since: 1 }),
     errorCode: field(int16, { until: 3 }),
-    errorMessage: field(nullable(string), { since: 1, until: 3 }),
+    errorMessage: field(nullable(text), { since: 1, until: 3 }),
     nodeId: field(int32, { until: 3 }),
     host: field(string, { until: 3 }),
     port: field(int32, { until: 3 }),
@@ -36,7 +46,7 @@ export const FindCoordinatorResponse = message(
         host: string,
         port: int32,
         errorCode: int16,
-        errorMessage: nullable(string),
+        errorMessage: nullable(text),
       }),
       { since: 4 },
     ),

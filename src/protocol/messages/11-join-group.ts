@@ -21,6 +21,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -36,7 +37,7 @@ export const JoinGroupRequest = message(
     protocolType: string,
     /** In order of preference. */
     protocols: array({ name: string, metadata: bytes }),
-    reason: field(nullable(string), { since: 8, default: null }),
+    reason: field(nullable(text), { since: 8, default: null }),
   },
 )
 

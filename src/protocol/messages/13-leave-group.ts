@@ -5,7 +5,7 @@
  * - 4: flexible.
  * - 5: why they leave (KIP-800).
  */
-import { array, field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import { array, field, int16, int32, message, nullable, string, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const LeaveGroupRequest = message(
@@ -17,7 +17,7 @@ export const LeaveGroupRequest = message(
       array({
         memberId: string,
         groupInstanceId: field(nullable(string), { default: null }),
-        reason: field(nullable(string), { since: 5, default: null }),
+        reason: field(nullable(text), { since: 5, default: null }),
       }),
       { since: 3 },
     ),

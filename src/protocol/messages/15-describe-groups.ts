@@ -17,6 +17,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -34,7 +35,7 @@ export const DescribeGroupsResponse = message(
     throttleTimeMs: field(int32, { since: 1 }),
     groups: array({
       errorCode: int16,
-      errorMessage: field(nullable(string), { since: 6, default: null }),
+      errorMessage: field(nullable(text), { since: 6, default: null }),
       groupId: string,
       groupState: string,
       protocolType: string,

@@ -18,6 +18,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -46,7 +47,7 @@ export const CreateTopicsResponse = message(
       name: string,
       topicId: field(uuid, { since: 7 }),
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       /** Why the configs are not shown. */
       topicConfigErrorCode: field(int16, { since: 5, tag: 0 }),
       numPartitions: field(int32, { since: 5, default: -1 }),

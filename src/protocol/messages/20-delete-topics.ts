@@ -7,7 +7,17 @@
  * - 6: each topic by name or by id.
  */
 import { ZERO_UUID } from '../../base/index.ts'
-import { array, field, int16, int32, message, nullable, string, uuid } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  message,
+  nullable,
+  string,
+  text,
+  uuid,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DeleteTopicsRequest = message(
@@ -33,7 +43,7 @@ export const DeleteTopicsResponse = message(
       name: nullable(string, 6),
       topicId: field(uuid, { since: 6 }),
       errorCode: int16,
-      errorMessage: field(nullable(string), { since: 5, default: null }),
+      errorMessage: field(nullable(text), { since: 5, default: null }),
     }),
   },
 )

@@ -5,7 +5,17 @@
  * - 2: flexible.
  * - 3: users as resources (KIP-373).
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DescribeAclsRequest = message(
@@ -26,7 +36,7 @@ export const DescribeAclsResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     resources: array({
       resourceType: int8,
       resourceName: string,

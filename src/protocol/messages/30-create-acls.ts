@@ -5,7 +5,17 @@
  * - 2: flexible.
  * - 3: users as resources (KIP-373).
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const CreateAclsRequest = message(
@@ -27,7 +37,7 @@ export const CreateAclsResponse = message(
   { name: 'CreateAclsResponse', key: 30, versions: [1, 3], flexibleSince: 2 },
   {
     throttleTimeMs: field(int32),
-    results: array({ errorCode: int16, errorMessage: nullable(string) }),
+    results: array({ errorCode: int16, errorMessage: nullable(text) }),
   },
 )
 

@@ -5,7 +5,17 @@
  * - 2: flexible.
  * - 3: users as resources (KIP-373).
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DeleteAclsRequest = message(
@@ -29,10 +39,10 @@ export const DeleteAclsResponse = message(
     throttleTimeMs: field(int32),
     filterResults: array({
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       matchingAcls: array({
         errorCode: int16,
-        errorMessage: nullable(string),
+        errorMessage: nullable(text),
         resourceType: int8,
         resourceName: string,
         patternType: field(int8, { default: 3 }),

@@ -16,6 +16,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -40,7 +41,7 @@ export const DescribeConfigsResponse = message(
     throttleTimeMs: field(int32),
     results: array({
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       resourceType: int8,
       resourceName: string,
       configs: array({

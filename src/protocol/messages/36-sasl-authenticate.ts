@@ -4,7 +4,7 @@
  * - 1: after how long the client must authenticate again (KIP-368).
  * - 2: flexible.
  */
-import { bytes, field, int16, int64, message, nullable, string } from '../../wire/index.ts'
+import { bytes, field, int16, int64, message, nullable, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const SaslAuthenticateRequest = message(
@@ -18,7 +18,7 @@ export const SaslAuthenticateResponse = message(
   { name: 'SaslAuthenticateResponse', key: 36, versions: [0, 2], flexibleSince: 2 },
   {
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     authBytes: bytes,
     sessionLifetimeMs: field(int64, { since: 1 }),
   },

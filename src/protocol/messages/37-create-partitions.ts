@@ -4,7 +4,17 @@
  * - 2: flexible.
  * - 3: THROTTLING_QUOTA_EXCEEDED may be answered (KIP-599).
  */
-import { array, bool, field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const CreatePartitionsRequest = message(
@@ -29,7 +39,7 @@ export const CreatePartitionsResponse = message(
     results: array({
       name: string,
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
     }),
   },
 )

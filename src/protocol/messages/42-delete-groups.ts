@@ -4,7 +4,7 @@
  * - 2: flexible.
  * - 3: error messages.
  */
-import { array, field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import { array, field, int16, int32, message, nullable, string, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DeleteGroupsRequest = message(
@@ -21,7 +21,7 @@ export const DeleteGroupsResponse = message(
     results: array({
       groupId: string,
       errorCode: int16,
-      errorMessage: field(nullable(string), { since: 3, default: null }),
+      errorMessage: field(nullable(text), { since: 3, default: null }),
     }),
   },
 )

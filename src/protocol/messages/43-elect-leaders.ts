@@ -4,7 +4,17 @@
  * - 1: unclean elections, an error for the whole response (KIP-460).
  * - 2: flexible.
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 import { errorMessage } from '../error-codes.ts'
 
@@ -29,7 +39,7 @@ export const ElectLeadersResponse = message(
       partitionResult: array({
         partitionId: int32,
         errorCode: int16,
-        errorMessage: nullable(string),
+        errorMessage: nullable(text),
       }),
     }),
   },

@@ -14,6 +14,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -40,7 +41,7 @@ export const IncrementalAlterConfigsResponse = message(
     throttleTimeMs: field(int32),
     responses: array({
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       resourceType: int8,
       resourceName: string,
     }),

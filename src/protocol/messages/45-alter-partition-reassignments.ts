@@ -3,7 +3,17 @@
  *
  * - 1: the replication factor may be held fixed.
  */
-import { array, bool, field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi, mapPartitions } from '../api.ts'
 
 export const AlterPartitionReassignmentsRequest = message(
@@ -28,13 +38,13 @@ export const AlterPartitionReassignmentsResponse = message(
     throttleTimeMs: field(int32),
     allowReplicationFactorChange: field(bool, { since: 1, default: true }),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     responses: array({
       name: string,
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: nullable(string),
+        errorMessage: nullable(text),
       }),
     }),
   },

@@ -1,7 +1,7 @@
 /**
  * ListPartitionReassignments: moves of partitions under way (KIP-455).
  */
-import { array, field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import { array, field, int16, int32, message, nullable, string, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const ListPartitionReassignmentsRequest = message(
@@ -20,7 +20,7 @@ export const ListPartitionReassignmentsResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     topics: array({
       name: string,
       partitions: array({

@@ -14,6 +14,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -35,7 +36,7 @@ export const DescribeClientQuotasResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     entries: nullable(
       array({
         entity: array({ entityType: string, entityName: nullable(string) }),

@@ -13,6 +13,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -33,7 +34,7 @@ export const AlterClientQuotasResponse = message(
     throttleTimeMs: field(int32),
     entries: array({
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       entity: array({ entityType: string, entityName: nullable(string) }),
     }),
   },

@@ -1,7 +1,17 @@
 /**
  * DescribeUserScramCredentials: which SCRAM mechanisms users have, never the secrets (KIP-554).
  */
-import { array, field, int16, int32, int8, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int8,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DescribeUserScramCredentialsRequest = message(
@@ -16,11 +26,11 @@ export const DescribeUserScramCredentialsResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     results: array({
       user: string,
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
       credentialInfos: array({ mechanism: int8, iterations: int32 }),
     }),
   },

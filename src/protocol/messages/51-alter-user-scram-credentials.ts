@@ -11,6 +11,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -35,7 +36,7 @@ export const AlterUserScramCredentialsResponse = message(
     results: array({
       user: string,
       errorCode: int16,
-      errorMessage: nullable(string),
+      errorMessage: nullable(text),
     }),
   },
 )

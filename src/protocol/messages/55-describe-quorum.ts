@@ -13,6 +13,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uint16,
   uuid,
 } from '../../wire/index.ts'
@@ -40,13 +41,13 @@ export const DescribeQuorumResponse = message(
   { name: 'DescribeQuorumResponse', key: 55, versions: [0, 2], flexibleSince: 0 },
   {
     errorCode: int16,
-    errorMessage: field(nullable(string), { since: 2 }),
+    errorMessage: field(nullable(text), { since: 2 }),
     topics: array({
       topicName: string,
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { since: 2 }),
+        errorMessage: field(nullable(text), { since: 2 }),
         leaderId: int32,
         leaderEpoch: int32,
         highWatermark: int64,

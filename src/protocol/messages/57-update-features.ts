@@ -14,6 +14,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -37,12 +38,12 @@ export const UpdateFeaturesResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
     results: field(
       array({
         feature: string,
         errorCode: int16,
-        errorMessage: nullable(string),
+        errorMessage: nullable(text),
       }),
       { until: 1 },
     ),

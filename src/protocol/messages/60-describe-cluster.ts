@@ -15,6 +15,7 @@ import {
   message,
   nullable,
   string,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
@@ -33,7 +34,7 @@ export const DescribeClusterResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     endpointType: field(int8, { since: 1, default: 1 }),
     clusterId: string,
     controllerId: field(int32, { default: -1 }),

@@ -2,7 +2,17 @@
  * DescribeProducers: the producers that a partition knows, with their open transactions
  * (KIP-664).
  */
-import { array, field, int16, int32, int64, message, nullable, string } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  int64,
+  message,
+  nullable,
+  string,
+  text,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DescribeProducersRequest = message(
@@ -21,7 +31,7 @@ export const DescribeProducersResponse = message(
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
         activeProducers: array({
           producerId: int64,
           producerEpoch: int32,

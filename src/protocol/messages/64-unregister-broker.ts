@@ -1,7 +1,7 @@
 /**
  * UnregisterBroker: removes a broker that will not come back (KIP-631).
  */
-import { field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import { field, int16, int32, message, nullable, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const UnregisterBrokerRequest = message(
@@ -16,7 +16,7 @@ export const UnregisterBrokerResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
   },
 )
 

@@ -13,6 +13,7 @@ import {
   nullable,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -43,7 +44,7 @@ export const ConsumerGroupHeartbeatResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     memberId: field(nullable(string), { default: null }),
     memberEpoch: int32,
     heartbeatIntervalMs: int32,

@@ -16,6 +16,7 @@ import {
   nullable,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -38,7 +39,7 @@ export const ConsumerGroupDescribeResponse = message(
     throttleTimeMs: field(int32),
     groups: array({
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
       groupId: string,
       groupState: string,
       groupEpoch: int32,

@@ -11,6 +11,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uint16,
   uuid,
 } from '../../wire/index.ts'
@@ -41,7 +42,7 @@ export const ControllerRegistrationResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
   },
 )
 

@@ -11,6 +11,7 @@ import {
   nullable,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -34,7 +35,7 @@ export const ShareGroupHeartbeatResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     memberId: field(nullable(string), { default: null }),
     memberEpoch: int32,
     heartbeatIntervalMs: int32,

@@ -13,6 +13,7 @@ import {
   nullable,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -35,7 +36,7 @@ export const ShareGroupDescribeResponse = message(
     throttleTimeMs: field(int32),
     groups: array({
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
       groupId: string,
       groupState: string,
       groupEpoch: int32,

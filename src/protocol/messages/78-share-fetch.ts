@@ -18,6 +18,7 @@ import {
   requiredRecords,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -55,16 +56,16 @@ export const ShareFetchResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     acquisitionLockTimeoutMs: int32,
     responses: array({
       topicId: uuid,
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
         acknowledgeErrorCode: int16,
-        acknowledgeErrorMessage: field(nullable(string), { default: null }),
+        acknowledgeErrorMessage: field(nullable(text), { default: null }),
         currentLeader: struct({ leaderId: int32, leaderEpoch: int32 }),
         records: requiredRecords,
         acquiredRecords: array({ firstOffset: int64, lastOffset: int64, deliveryCount: int16 }),

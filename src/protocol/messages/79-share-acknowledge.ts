@@ -15,6 +15,7 @@ import {
   nullable,
   string,
   struct,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -45,14 +46,14 @@ export const ShareAcknowledgeResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     acquisitionLockTimeoutMs: field(int32, { since: 2 }),
     responses: array({
       topicId: uuid,
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
         currentLeader: struct({ leaderId: int32, leaderEpoch: int32 }),
       }),
     }),

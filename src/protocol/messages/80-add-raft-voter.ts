@@ -12,6 +12,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uint16,
   uuid,
 } from '../../wire/index.ts'
@@ -34,7 +35,7 @@ export const AddRaftVoterResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
   },
 )
 

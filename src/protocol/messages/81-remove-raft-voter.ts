@@ -1,7 +1,7 @@
 /**
  * RemoveRaftVoter: removes a controller from the voters (KIP-853).
  */
-import { field, int16, int32, message, nullable, string, uuid } from '../../wire/index.ts'
+import { field, int16, int32, message, nullable, string, text, uuid } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const RemoveRaftVoterRequest = message(
@@ -18,7 +18,7 @@ export const RemoveRaftVoterResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
   },
 )
 

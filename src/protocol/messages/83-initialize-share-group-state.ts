@@ -11,6 +11,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi, mapPartitions } from '../api.ts'
@@ -34,7 +35,7 @@ export const InitializeShareGroupStateResponse = message(
       partitions: array({
         partition: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
       }),
     }),
   },

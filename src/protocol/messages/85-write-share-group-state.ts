@@ -13,6 +13,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi, mapPartitions } from '../api.ts'
@@ -48,7 +49,7 @@ export const WriteShareGroupStateResponse = message(
       partitions: array({
         partition: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
       }),
     }),
   },

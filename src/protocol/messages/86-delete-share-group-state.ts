@@ -1,7 +1,17 @@
 /**
  * DeleteShareGroupState: a group coordinator has the state of share partitions removed (KIP-932).
  */
-import { array, field, int16, int32, message, nullable, string, uuid } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  message,
+  nullable,
+  string,
+  text,
+  uuid,
+} from '../../wire/index.ts'
 import { defineApi, mapPartitions } from '../api.ts'
 
 export const DeleteShareGroupStateRequest = message(
@@ -20,7 +30,7 @@ export const DeleteShareGroupStateResponse = message(
       partitions: array({
         partition: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
       }),
     }),
   },

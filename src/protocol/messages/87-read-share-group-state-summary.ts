@@ -12,6 +12,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi, mapPartitions } from '../api.ts'
@@ -35,7 +36,7 @@ export const ReadShareGroupStateSummaryResponse = message(
       partitions: array({
         partition: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
         stateEpoch: int32,
         leaderEpoch: int32,
         startOffset: int64,

@@ -16,6 +16,7 @@ import {
   nullable,
   string,
   struct,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 import { endpoint, keyValue, taskIds, taskOffset, topicInfo } from './streams-shapes.ts'
@@ -72,7 +73,7 @@ export const StreamsGroupHeartbeatResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     memberId: string,
     memberEpoch: int32,
     heartbeatIntervalMs: int32,

@@ -15,6 +15,7 @@ import {
   nullable,
   string,
   struct,
+  text,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 import {
@@ -47,7 +48,7 @@ export const StreamsGroupDescribeResponse = message(
     throttleTimeMs: field(int32),
     groups: array({
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
       groupId: string,
       groupState: string,
       groupEpoch: int32,

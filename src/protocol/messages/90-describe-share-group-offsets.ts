@@ -12,6 +12,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -41,11 +42,11 @@ export const DescribeShareGroupOffsetsResponse = message(
           leaderEpoch: int32,
           lag: field(int64, { since: 1, default: -1 }),
           errorCode: int16,
-          errorMessage: field(nullable(string), { default: null }),
+          errorMessage: field(nullable(text), { default: null }),
         }),
       }),
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
     }),
   },
 )

@@ -8,6 +8,7 @@ import {
   message,
   nullable,
   string,
+  text,
   uuid,
 } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
@@ -28,14 +29,14 @@ export const AlterShareGroupOffsetsResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     responses: array({
       topicName: string,
       topicId: uuid,
       partitions: array({
         partitionIndex: int32,
         errorCode: int16,
-        errorMessage: field(nullable(string), { default: null }),
+        errorMessage: field(nullable(text), { default: null }),
       }),
     }),
   },

@@ -1,7 +1,17 @@
 /**
  * DeleteShareGroupOffsets: forgets topics of a share group without members (KIP-932).
  */
-import { array, field, int16, int32, message, nullable, string, uuid } from '../../wire/index.ts'
+import {
+  array,
+  field,
+  int16,
+  int32,
+  message,
+  nullable,
+  string,
+  text,
+  uuid,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const DeleteShareGroupOffsetsRequest = message(
@@ -17,12 +27,12 @@ export const DeleteShareGroupOffsetsResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
     responses: array({
       topicName: string,
       topicId: uuid,
       errorCode: int16,
-      errorMessage: field(nullable(string), { default: null }),
+      errorMessage: field(nullable(text), { default: null }),
     }),
   },
 )

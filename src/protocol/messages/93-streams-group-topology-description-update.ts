@@ -2,7 +2,7 @@
  * StreamsGroupTopologyDescriptionUpdate: a member describes the topology of its streams group
  * (KIP-1331).
  */
-import { field, int16, int32, message, nullable, string, struct } from '../../wire/index.ts'
+import { field, int16, int32, message, nullable, string, struct, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 import { topologyDescription } from './streams-shapes.ts'
 
@@ -31,7 +31,7 @@ export const StreamsGroupTopologyDescriptionUpdateResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: field(nullable(string), { default: null }),
+    errorMessage: field(nullable(text), { default: null }),
   },
 )
 

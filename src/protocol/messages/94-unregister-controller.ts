@@ -1,7 +1,7 @@
 /**
  * UnregisterController: removes a controller that will not come back.
  */
-import { field, int16, int32, message, nullable, string } from '../../wire/index.ts'
+import { field, int16, int32, message, nullable, text } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const UnregisterControllerRequest = message(
@@ -16,7 +16,7 @@ export const UnregisterControllerResponse = message(
   {
     throttleTimeMs: field(int32),
     errorCode: int16,
-    errorMessage: nullable(string),
+    errorMessage: nullable(text),
   },
 )
 

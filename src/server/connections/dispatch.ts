@@ -12,6 +12,7 @@ import type { Refusal, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
+import { refusalAtDoor } from '../door.ts'
 import { Staged } from '../handler.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
@@ -78,14 +79,14 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
         ? new Meter(this.#quotas, clock, origin.throttle, api.key, context)
         : null
     const pace = new Pace(meter?.time ?? origin.turns)
-    const { message, elementCount } = decodeBody(request, pace)
+    const { message, elementCount, reader } = decodeBody(request, pace)
     const isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
+    const serve = (decoded: unknown, within: RequestContext): Handled =>
+      refusalAtDoor(api, decoded, reader) ?? handler.handle(this.#services, decoded, within)
     const handle = (decoded: unknown): Handled =>
       meter === null || isFromNode(this.#services, api.key, decoded, context)
-        ? handler.handle(this.#services, decoded, context)
-        : meter.run(frame.length, context, (metered) =>
-            handler.handle(this.#services, decoded, metered),
-          )
+        ? serve(decoded, context)
+        : meter.run(frame.length, context, (metered) => serve(decoded, metered))
     const answer = (handled: unknown): Answer => {
       const response = meter === null ? handled : meter.finish(handled)
       this.#metrics.observe(api, version, response, clock.monotonicMs() - startedMs)
@@ -111,6 +112,7 @@ interface Body {
   readonly message: unknown
   /** While the decoding is unfinished, the most elements that the request may have. */
   readonly elementCount: number
+  readonly reader: Reader
 }
 
 function decodeBody(request: RequestFrame, pace: Pace): Body {
@@ -126,12 +128,12 @@ function decodeBody(request: RequestFrame, pace: Pace): Body {
   }
   const message = pace.finish(api.request.decodeInSteps(body, version))
   const elementCount = message instanceof Promise ? body.elementCountMax : body.elementCount
-  return { message, elementCount }
+  return { message, elementCount, reader: body }
 }
 
 function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): Body {
   const message = api.request.decode(reader, version)
-  return { message, elementCount: reader.elementCount }
+  return { message, elementCount: reader.elementCount, reader }
 }
 
 type Handled = ReturnType<Handler<never>['handle']>

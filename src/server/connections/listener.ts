@@ -14,7 +14,7 @@ import type {
 } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { ListenerSecurity } from '../../security/index.ts'
-import { WireError } from '../../wire/index.ts'
+import { UnwritableError, WireError } from '../../wire/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
@@ -199,7 +199,8 @@ export class Listener {
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
-    if (problem instanceof Error && !(problem instanceof WireError)) {
+    const isBadInput = problem instanceof WireError && !(problem instanceof UnwritableError)
+    if (problem instanceof Error && !isBadInput) {
       const { stack = '' } = problem
       // This is our bug. Limit the log rate per source location, so one bug cannot hide another.
       const place = stack.split('\n').slice(1, 3).join()

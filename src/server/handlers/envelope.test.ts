@@ -39,7 +39,7 @@ const context = {
 async function send(
   overrides: { requestData?: Buffer; requestPrincipal?: Buffer | null; clientHostAddress?: Buffer },
   leaderId = 1,
-  errorMessage: string | null = null,
+  answeredName = 'a',
   errorCode = 36,
 ) {
   const asked: unknown[] = []
@@ -53,7 +53,7 @@ async function send(
         const { principal, clientHost } = info.session
         asked.push({ principal, clientId, apiVersion, clientHost, topic: request.topics[0]?.name })
         return Promise.resolve({
-          topics: [{ name: 'a', errorCode, errorMessage, configs: [] }],
+          topics: [{ name: answeredName, errorCode, errorMessage: null, configs: [] }],
         })
       },
     },
@@ -113,7 +113,7 @@ describe('an envelope', () => {
   })
 
   it('is refused as a whole when the controller loses its leadership during the request', async () => {
-    expect(await send({}, 1, null, errorCodes.NOT_CONTROLLER)).toMatchObject({
+    expect(await send({}, 1, 'a', errorCodes.NOT_CONTROLLER)).toMatchObject({
       error: 'NOT_CONTROLLER',
       data: null,
     })

@@ -14,6 +14,7 @@ import type { EnvelopeRequest, RequestFrame } from '../../protocol/index.ts'
 import { addressText } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded } from '../../wire/index.ts'
+import { refusalAtDoor } from '../door.ts'
 import { defineHandler, Staged } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 import { saysNotController } from '../not-controller.ts'
@@ -81,7 +82,7 @@ async function answer(
     if (error instanceof WireError) return errorCodes.UNSUPPORTED_VERSION
     throw error
   }
-  const handled = handler.handle(services, decoded, context)
+  const handled = refusalAtDoor(api, decoded, body) ?? handler.handle(services, decoded, context)
   const response = await (handled instanceof Staged ? handled.response : handled)
   // Brokers try again only when the envelope itself has this error. They would show an inner one to
   // the client.

@@ -5,6 +5,7 @@
  */
 import type { Entropy } from '../../../io/index.ts'
 import { errorCodes, JoinGroupApi } from '../../../protocol/index.ts'
+import { cutString, STRING_BYTES_MAX } from '../../../wire/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
@@ -150,8 +151,11 @@ function hasRoomFor(group: Group, memberId: string, groupSizeMax: number): boole
   return hasJoined || group.awaitingJoinCount < groupSizeMax
 }
 
+/** The name in front is only for people, so it gives way if the id would be too long to store. */
 function newMemberIdOf({ call, context, uniqueId }: JoinEvent): string {
-  return `${call.groupInstanceId ?? context.clientId}-${uniqueId}`
+  const suffix = `-${uniqueId}`
+  const name = call.groupInstanceId ?? context.clientId
+  return cutString(name, STRING_BYTES_MAX - suffix.length) + suffix
 }
 
 function needsMemberId({ call, context }: JoinEvent): boolean {

@@ -5,7 +5,6 @@
  * Rules: org.apache.kafka.coordinator.group.GroupCoordinatorService
  * (`throwIfConsumerGroupHeartbeatRequestIsInvalid`), GroupMetadataManager (`consumerGroupHeartbeat`).
  */
-import { INT16_MAX } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { ConsumerGroupHeartbeatRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
@@ -62,7 +61,6 @@ function flawInIds(call: Heartbeat, apiVersion: number): string | null {
   ] as const
   for (const [name, id] of ids) {
     if (id?.trim() === '') return `${name} can't be empty.`
-    if (Buffer.byteLength(id ?? '') > INT16_MAX) return `${name} can't exceed ${INT16_MAX} bytes.`
   }
   return null
 }

@@ -240,7 +240,6 @@ describe('a bad heartbeat', () => {
   test.each<[Partial<Heartbeat>, number]>([
     [{ groupId: ' ' }, 42],
     [{ memberId: '' }, 42],
-    [{ memberId: 'ä'.repeat(20_000) }, 42],
     [{ instanceId: '' }, 42],
     [{ rackId: '' }, 42],
     [{ rebalanceTimeoutMs: -1 }, 42],

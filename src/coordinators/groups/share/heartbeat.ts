@@ -26,7 +26,7 @@ import { unlisted, withInitializing } from './ledger.ts'
 import { hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
 import { currentRecord, ledgerRecord, sortedNames, subscriptionRecord } from './records.ts'
 import type { Subscription } from './records.ts'
-import { checkFeature, notFound, refusal, STRING_BYTES_MAX } from './refusals.ts'
+import { checkFeature, notFound, refusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
 import { findShareGroup, ShareGroup } from './stored.ts'
 import type { Member } from './stored.ts'
@@ -47,7 +47,7 @@ const MEMBER_ID_LENGTH_MAX = 36
 
 export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups, call, context) => {
   const { groupId, subscribedTopicNames: named } = call
-  const refused = checkFeature(groups.options.config) ?? checkForm(call, context.clientId)
+  const refused = checkFeature(groups.options.config) ?? checkForm(call)
   if (refused !== null) return answerWith(call, refused).response
   const isLatest = named !== null && startsAtLatest(groups.options, groupId)
   const ends = isLatest ? await endsOfNew(groups, groupId, named) : null
@@ -67,7 +67,7 @@ function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): Answ
   return { response: ShareGroupHeartbeatApi.refuse(call, errorCode, errorMessage) }
 }
 
-function checkForm(call: Heartbeat, clientId: string): Refusal | null {
+function checkForm(call: Heartbeat): Refusal | null {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics } = call
   const invalid = (why: string): Refusal => refusal(errorCodes.INVALID_REQUEST, why)
   if (groupId.trim() === '') return invalid('The group id is empty.')
@@ -80,10 +80,7 @@ function checkForm(call: Heartbeat, clientId: string): Refusal | null {
     return invalid('A member must subscribe to a topic when it joins.')
   }
   const excess = excessOf(topics ?? [])
-  if (excess !== null) return invalid(`Cannot subscribe to ${excess}.`)
-  const texts = [groupId, clientId, rackId ?? '', ...(topics ?? [])]
-  if (texts.every((text) => Buffer.byteLength(text) <= STRING_BYTES_MAX)) return null
-  return invalid(`An id or a topic name has more than ${STRING_BYTES_MAX} bytes.`)
+  return excess === null ? null : invalid(`Cannot subscribe to ${excess}.`)
 }
 
 function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>, ends: Ends | null): void {

@@ -5,9 +5,6 @@ import type { GroupConfig } from '../config.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
 
-/** Apache Kafka reads no longer string from a record. */
-export const STRING_BYTES_MAX = 32_767
-
 export interface Refusal {
   readonly errorCode: number
   readonly errorMessage: string | null
@@ -29,8 +26,7 @@ export function checkFeature(config: GroupConfig): Refusal | null {
 
 /** What an admin request can get wrong whatever the group's state. */
 export function checkAdminCall(config: GroupConfig, groupId: string): Refusal | null {
-  const isValid = groupId !== '' && Buffer.byteLength(groupId) <= STRING_BYTES_MAX
-  return checkFeature(config) ?? (isValid ? null : refusal(errorCodes.INVALID_GROUP_ID))
+  return checkFeature(config) ?? (groupId === '' ? refusal(errorCodes.INVALID_GROUP_ID) : null)
 }
 
 /** For an id that has no share group. */

@@ -132,7 +132,6 @@ describe('members', () => {
       ['a', null],
       ['a', []],
       ['a', ['t'], -2],
-      ['a', ['é'.repeat(20_000)]],
       ['a', Array.from({ length: 20_001 }, (_, index) => `t${index}`)],
     ]
     for (const call of wrong) expect((await bench.beat(...call)).errorCode).toBe(INVALID_REQUEST)
