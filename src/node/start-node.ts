@@ -57,6 +57,7 @@ import { openBufferPool } from './spare-buffers.ts'
 import { startBroker } from './start-broker.ts'
 import { Teardown } from './teardown.ts'
 import { TopicPolicies } from './config/topic-policies.ts'
+import { LogAllowances } from './reports/log-allowances.ts'
 import { withLevels } from './reports/node-log.ts'
 import { reportWhileWaiting, waitingReason } from './reports/waiting.ts'
 
@@ -73,7 +74,9 @@ export async function startNode(
   givenUp: Promise<unknown> = new Promise(() => {}),
 ): Promise<RunningNode> {
   const events = new EventLog(seams.clock)
-  const logging: Io = { ...seams, telemetry: events.over(withLevels(telemetry, sources)) }
+  const allowances = new LogAllowances(telemetry, seams.clock)
+  const written = withLevels(allowances.telemetry, sources)
+  const logging: Io = { ...seams, telemetry: events.over(written) }
   const io: Io = { ...logging, network: loggingTlsFailures(logging) }
   const startedMs = io.clock.monotonicMs()
   const config = readNodeConfig(withProvidedValues(sources, io))
@@ -83,6 +86,7 @@ export async function startNode(
   }
   if (io.disk.flushWarning) io.telemetry.log('warn', 'log.flush.weak', io.disk.flushWarning)
   const teardown = new Teardown()
+  teardown.push(() => allowances.flush())
   try {
     const refusal = givenUp.then((): Error => new StartGivenUp())
     return await assemble(io, await withOwnName(io, config), {

@@ -16,6 +16,7 @@ const FORWARDERS = new Set([
   'src/io/log-limiter.ts',
   'src/io/node/telemetry.ts',
   'src/node/reports/event-log.ts',
+  'src/node/reports/log-allowances.ts',
   'src/node/reports/node-log.ts',
 ])
 

@@ -24,7 +24,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Set `authorizer.class.name` on every node.',
   ],
   'authorizer.muted': [
-    'A principal was denied so often that its further denials in this minute are only counted.',
+    'A principal was denied so often that its further denials in this minute are only counted. A minute later, `suppressed` gives their number.',
     'Read its `authorizer.denied` lines.',
   ],
   'authorizer.node': [

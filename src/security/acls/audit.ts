@@ -1,4 +1,5 @@
 /** Logs and counts the authorizer's decisions: denials at level info, grants at level debug. */
+import { LogLimiter } from '../../io/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { formatAcl } from './acl.ts'
 import type { Operation, ResourceType } from './acl.ts'
@@ -18,16 +19,19 @@ const DENIALS_LOGGED_MAX = 100
 const NAME_LENGTH_MAX = 256
 
 export class Audit {
-  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #clock: Clock
   readonly #telemetry: Telemetry
+  /** Counts the denials that are not logged. */
+  readonly #muted: LogLimiter
   readonly #totals = { allowed: 0, denied: 0 }
   /** Denials in the current window, by principal. */
   readonly #denials = new Map<string, number>()
   #windowEndMs = -Infinity
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, telemetry: Telemetry) {
+  constructor(clock: Clock, telemetry: Telemetry) {
     this.#clock = clock
     this.#telemetry = telemetry
+    this.#muted = new LogLimiter(telemetry, clock, WINDOW_MS)
     telemetry.metrics.register({
       name: 'highwater_authorizations_total',
       help: 'Decisions of the authorizer, except those that only filter a list',
@@ -59,9 +63,9 @@ export class Audit {
     }
     const count = (this.#denials.get(principal) ?? 0) + 1
     this.#denials.set(principal, count)
-    if (count === DENIALS_LOGGED_MAX + 1) {
+    if (count > DENIALS_LOGGED_MAX) {
       const message = `Further denials for ${quoted(principal)} in this minute are counted, but not logged`
-      this.#telemetry.log('warn', 'authorizer.muted', message, { principal })
+      this.#muted.log('warn', 'authorizer.muted', message, { principal }, principal)
     }
     return count <= DENIALS_LOGGED_MAX
   }

@@ -30,14 +30,27 @@ function setUp({ allowsWithoutAcl = false, isLoaded = true } = {}) {
     image: emptyImage,
     nowMs: 0,
     lines: [] as string[],
+    suppressed: [] as unknown[],
+    timers: [] as Array<() => void>,
     metrics: new MetricRegistry(),
   }
   const audit = new Audit(
-    { monotonicMs: () => state.nowMs },
+    {
+      monotonicMs: () => state.nowMs,
+      wallMs: () => state.nowMs,
+      soon() {},
+      after(_delayMs, callback) {
+        state.timers.push(callback)
+        return { cancel() {} }
+      },
+    },
     {
       levels: new LogLevels('info'),
       metrics: state.metrics,
-      log: (_level, _event, line) => state.lines.push(line),
+      log(_level, _event, line, fields = {}) {
+        state.lines.push(line)
+        if ('suppressed' in fields) state.suppressed.push(fields['suppressed'])
+      },
     },
   )
   const settings = {
@@ -185,6 +198,8 @@ test("the audit log limits each user's denials per minute, and the metric counts
     '"User:alice" from 10.0.0.1 is denied READ on TOPIC "orders" for Fetch: the ACL "DENY User:alice from * to READ TOPIC orders (LITERAL)" applies',
     '"User:bob" from 10.0.0.1 is denied READ on GROUP "a\\nb" for Fetch: the resource has no ACL',
   ])
+  for (const timer of state.timers.splice(0)) timer()
+  expect(state.suppressed).toEqual([49])
   expect([...state.metrics.all()].flatMap((metric) => [...metric.collect()])).toEqual([
     { labels: { result: 'allowed' }, value: 1 },
     { labels: { result: 'denied' }, value: 152 },
