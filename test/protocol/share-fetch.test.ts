@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
 import {
+  DeleteShareGroupStateRequest,
+  DeleteShareGroupStateResponse,
   WriteShareGroupStateRequest,
   WriteShareGroupStateResponse,
 } from '../../src/protocol/index.ts'
@@ -9,6 +11,8 @@ import { ACCEPT, GAP, GROUP, Queue, REJECT, RELEASE, RENEW } from './queue.fixtu
 
 const EXACT = { shareAcquireMode: 1 }
 const WAIT = { maxWaitMs: 50_000 }
+/** Longer than a leader keeps what nobody fetches. */
+const IDLE_MS = 360_000
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
 const CONSENT = { 'errors.deadletterqueue.group.enable': 'true' }
 
@@ -409,6 +413,27 @@ describe('dead letters', () => {
       },
       { nodeCount: 3, jobs: [[2, 3]] },
     ))
+
+  it('keep an idle share-partition in memory, until its group is deleted', { tags: 'ci' }, () =>
+    Queue.play(async (queue) => {
+      await queue.set({ [DEAD_LETTER_TOPIC]: 'dlq.jobs' })
+      await queue.produce(1)
+      const a = await queue.member('a')
+      await a.fetch()
+      expect(await a.acknowledge([0, 0, REJECT])).toBe('NONE')
+      a.connection.close()
+      await queue.sleep(IDLE_MS)
+      expect(queue.census()?.archiving).toBe(1)
+      const topics = [{ topicId: queue.topic().id, partitions: [{ partition: 0 }] }]
+      await queue.send(1, (to) =>
+        to.send(DeleteShareGroupStateRequest, DeleteShareGroupStateResponse, {
+          groupId: GROUP,
+          topics,
+        }),
+      )
+      await queue.sleep(IDLE_MS)
+      expect(queue.census()).toBeUndefined()
+    }))
 
   it('create their topic if the broker allows it, and can be given up', () =>
     Queue.play(

@@ -142,6 +142,11 @@ export class SharePartitionDriver {
     return this.#orAwait(this.#proofs.hasLead(arrivedMs) && !this.#isReading)
   }
 
+  /** Asks whether the stored state is still this driver's. If not, it is lost. */
+  checkStoredState(): void {
+    this.#proofs.hasStateEpoch(this.#nowMs)
+  }
+
   /** Locks records for a member. Resolves with null if it gets none after all. */
   async acquire(wish: Wish, isWanted: () => boolean): Promise<Delivery | Refusal | null> {
     assert(!this.#isReading, 'Cannot read for two fetches at once: they would find the same')
