@@ -147,6 +147,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'No leader has said whether some partitions still have the records that a group has read. Its consumers get the stored offsets, so that they can read their other partitions.',
     'Bring the leaders back. If the partitions return without their last records, restart the consumers before they commit a later offset.',
   ],
+  'group.share.expired': [
+    'The coordinator deleted a share group that has long had neither members nor offsets.',
+  ],
   'group.share.not_initialized': [
     'The share coordinator has not made the state of a share group for some partitions, so nobody is assigned them yet. The group tries again.',
     'Check that `__share_group_state` has leaders. If it is missing, there may be fewer brokers than `share.coordinator.state.topic.replication.factor`.',
@@ -162,6 +165,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'group.share.state_lost': [
     '`__share_group_state` has nothing of partitions that a share group consumes. They go on from the last start that the coordinator of the group saw, or else as `share.auto.offset.reset` says.',
     'Find out whether that topic was deleted or lost records. If records were skipped, stop the members and reset the offsets.',
+  ],
+  'group.share.too_many': [
+    'A new share group was refused, because its coordinator has `max.broker.share.groups`.',
+    'Delete the groups that are no longer needed, or raise the setting.',
   ],
   'group.target': [
     'The coordinator has decided which member of a group shall have which partitions.',

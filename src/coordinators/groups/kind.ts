@@ -39,6 +39,8 @@ export interface GroupKind {
   loaded(step: GroupStep): void
   /** Called when `step.topics` has lost some. */
   topicsDeleted?(step: GroupStep): void
+  /** Called at each check for expired offsets, if the kind's groups expire by a rule of its own. */
+  expire?(step: GroupStep): void
   /** The ids of the kind's groups. An id may come more than once. */
   ids(state: GroupsState): Iterable<string>
   /**

@@ -26,6 +26,7 @@ function expire(step: GroupStep): void {
     const message = `Deleted ${step.records.length} expired offsets and empty groups`
     step.note('info', 'group.offsets.expired', message, { count: step.records.length })
   }
+  for (const kind of step.state.kinds) kind.expire?.(step)
   scheduleExpiry(step)
 }
 

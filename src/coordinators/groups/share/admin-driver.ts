@@ -19,6 +19,7 @@ import { deleteGroup } from '../admin.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
+import { checkRoom } from './bounds.ts'
 import { runErrand } from './errand-driver.ts'
 import type { Errand } from './errand-driver.ts'
 import { isListed, nameOf, withDeleting, withInitializing, without } from './ledger.ts'
@@ -49,7 +50,7 @@ export const alterShareGroupOffsets = routed(AlterShareGroupOffsetsApi, async (g
 })
 
 async function alter(errand: Errand, call: Alter) {
-  const planned = await errand.decide((step) => planAlter(step, call))
+  const planned = await errand.decide((step) => planAlter(errand.groups, step, call))
   if (isRefusal(planned)) return planned
   const starts = await summarize(errand, [...planned.starts.values()])
   const results = await initialize(errand, starts)
@@ -65,10 +66,12 @@ async function alter(errand: Errand, call: Alter) {
 }
 
 /** Lists the partitions in the ledger. Creates the group if there is none, as Apache Kafka does. */
-function planAlter(step: GroupStep, call: Alter) {
+function planAlter(groups: GroupCoordinator, step: GroupStep, call: Alter) {
   const { groupId } = call
   const known = findShareGroup(step.state, groupId)
   if (known === undefined && findGroup(step, groupId) !== null) return notFound(step, groupId)
+  const noRoom = known ? null : checkRoom(groups, step, groupId)
+  if (noRoom !== null) return noRoom
   const { members, ledger, epochs } = known ?? new ShareGroup(groupId)
   if (members.size > 0) return NOT_EMPTY
   const topics = call.topics.map(({ topicName, partitions: asked }) => {

@@ -16,9 +16,10 @@ import { hurriedIntervalMs } from '../epochs/interval.ts'
 import { excessOf } from '../epochs/limits.ts'
 import { inSteps } from '../epochs/steps.ts'
 import { findGroup } from '../kind.ts'
-import type { GroupStep } from '../kind.ts'
+import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import type { Asked } from '../request.ts'
+import { checkRoom } from './bounds.ts'
 import { isAdministered } from './errand-driver.ts'
 import { endsOfNew, firstStartOf, startsAtLatest } from './first-starts.ts'
 import type { Ends } from './first-starts.ts'
@@ -56,7 +57,7 @@ export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups,
     return ShareGroupHeartbeatApi.refuse(call, errorCodes.COORDINATOR_LOAD_IN_PROGRESS, why)
   }
   const outcome = await groups.handle<Answer>(groupId, (step, id) =>
-    onHeartbeat(step, { id, call, context }, ends),
+    onHeartbeat(groups, step, { id, call, context }, ends),
   )
   if (!outcome.ok) return ShareGroupHeartbeatApi.refuse(call, outcome.errorCode)
   if (outcome.response.isUpkeepDue === true) startUpkeep(groups, groupId)
@@ -83,11 +84,17 @@ function checkForm(call: Heartbeat): Refusal | null {
   return excess === null ? null : invalid(`Cannot subscribe to ${excess}.`)
 }
 
-function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>, ends: Ends | null): void {
+function onHeartbeat(
+  groups: GroupCoordinator,
+  step: GroupStep,
+  asked: Asked<Heartbeat, Answer>,
+  ends: Ends | null,
+): void {
   const { id, call } = asked
   const { groupId, memberId, memberEpoch } = call
   const known = findShareGroup(step.state, groupId)
-  const refused = checkMember(step, known, call)
+  const refused =
+    checkMember(step, known, call) ?? (known ? null : checkRoom(groups, step, groupId))
   if (refused !== null) return step.answerWhenCommitted(id, answerWith(call, refused))
   // Only a group's first record creates it in the state.
   const stored = (next: GroupStep) => present(findShareGroup(next.state, groupId), 'a stored group')

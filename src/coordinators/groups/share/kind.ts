@@ -8,6 +8,7 @@ import {
   deleteShareGroup,
   deleteShareGroupOffsets,
 } from './admin-driver.ts'
+import { expireUnused } from './bounds.ts'
 import { describeShareGroupOffsets, shareGroupDescribe, stateOf } from './describe.ts'
 import { shareGroupHeartbeat } from './heartbeat.ts'
 import { checkShareGroup } from './invariants.ts'
@@ -37,6 +38,7 @@ export const share = {
     forgetDeletedTopics(step)
   },
   topicsDeleted: forgetDeletedTopics,
+  expire: expireUnused,
   *ids(state) {
     for (const { id } of shareGroupsOf(state)) yield id
   },
@@ -49,7 +51,7 @@ export const share = {
   },
 } satisfies GroupKind
 
-/** A share group has no committed offsets, never expires, and makes way for no other kind. */
+/** A share group has no committed offsets, expires by `bounds.ts`, and makes way for no other kind. */
 function viewOf(step: GroupStep, group: ShareGroup): GroupView {
   const { id, members } = group
   // Logs the way out, because the responses have no room for it.

@@ -19,8 +19,8 @@ function benchOf(settings: Record<string, string> = {}): ShareBench {
 }
 
 /** The group has consumed `t` from offset 100 on, and its member has left. */
-async function emptied(): Promise<ShareBench> {
-  const bench = benchOf()
+async function emptied(settings: Record<string, string> = {}): Promise<ShareBench> {
+  const bench = benchOf(settings)
   await bench.join('a', 't')
   await bench.beat('a', null, -1)
   return bench
@@ -294,6 +294,72 @@ describe('where a group starts', () => {
     expect(await bench.join('a', 't')).toBe('t1')
     await bench.beat('a', null, -1)
     expect([await bench.deleteGroup(), await bench.join('a', 't')]).toEqual([0, 't0 t1'])
+  })
+})
+
+describe('with age', () => {
+  const HOUR_MS = 3_600_000
+  const HOURLY = {
+    'offsets.retention.minutes': '180',
+    'offsets.retention.check.interval.ms': String(HOUR_MS),
+  }
+
+  async function restartHourly(bench: ShareBench, hours: number): Promise<void> {
+    for (let hour = 0; hour < hours; hour++) {
+      await bench.failOver()
+      await bench.clock.advance(HOUR_MS)
+    }
+  }
+
+  test('a queue keeps its place, however long its workers are away', async () => {
+    const bench = await emptied(HOURLY)
+    bench.endOffset = 500
+    await restartHourly(bench, 12)
+    expect([await bench.join('a', 't'), bench.starts()]).toEqual(['t0 t1', { t0: 100, t1: 100 }])
+  })
+
+  test.each<[string, (bench: ShareBench) => unknown]>([
+    ['topic', (bench) => bench.deleteTopic('t')],
+    ['offsets', (bench) => bench.deleteOffsets('t')],
+  ])('a group expires after the deletion of its %s, also over restarts', async (_, remove) => {
+    const bench = await emptied(HOURLY)
+    await restartHourly(bench, 4)
+    await remove(bench)
+    await restartHourly(bench, 3)
+    expect(bench.group).toBeDefined()
+    await restartHourly(bench, 1)
+    expect([bench.group, bench.starts()]).toEqual([undefined, {}])
+    expect(typesOf(bench, 3)).toEqual([-12, -15, -11])
+  })
+
+  test('a member that comes and goes between two checks begins the time anew', async () => {
+    const bench = await emptied(HOURLY)
+    bench.deleteTopic('t')
+    await restartHourly(bench, 3)
+    await bench.join('a', 't')
+    await bench.beat('a', null, -1)
+    await restartHourly(bench, 3)
+    expect(bench.group).toBeDefined()
+  })
+
+  test('a broker that has its most groups refuses only new ones', async () => {
+    const bench = await emptied({ 'max.broker.share.groups': '1' })
+    const join = { memberId: 'b', memberEpoch: 0, rackId: null, subscribedTopicNames: ['t'] }
+    const topics = [{ topicName: 't', partitions: [{ partitionIndex: 0, startOffset: 0 }] }]
+    const createOthers = async (): Promise<number[]> => {
+      const { groups } = bench
+      const answers = [
+        await groups.ask(groupRequests.shareGroupHeartbeat, { ...join, groupId: 'h' }, CALLER),
+        await groups.ask(groupRequests.alterShareGroupOffsets, { groupId: 'i', topics }, CALLER),
+      ]
+      return answers.map(({ errorCode }) => errorCode)
+    }
+    const FULL = errorCodes.GROUP_MAX_SIZE_REACHED
+    expect(await createOthers()).toEqual([FULL, FULL])
+    expect(await bench.join('a', 't')).toBe('t0 t1')
+    await bench.beat('a', null, -1)
+    await bench.deleteGroup()
+    expect(await createOthers()).toEqual([0, FULL])
   })
 })
 

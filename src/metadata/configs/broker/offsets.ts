@@ -36,7 +36,7 @@ export const offsetConfigs = {
   'offsets.retention.minutes': int(10_080, {
     min: 1,
     importance: 'HIGH',
-    doc: 'How long the offsets of a group are kept after its last member left. For a group that never had members, or a topic that it does not read any more, the time counts from the commit.',
+    doc: 'How long the offsets of a group are kept after its last member left. For a group that never had members, or a topic that it does not read any more, the time counts from the commit. The offsets of a share group never expire; one that has neither offsets nor members is kept this long.',
   }),
   'offsets.retention.check.interval.ms': long(600_000, {
     min: 1,

@@ -44,6 +44,12 @@ export const shareConfigs = {
     max: 1000,
     doc: 'Maximum number of members in a share group.',
   }),
+  'max.broker.share.groups': int(100_000, {
+    min: 1,
+    update: 'cluster-wide',
+    origin: 'Highwater',
+    doc: 'A broker that coordinates this many share groups refuses new ones. Existing groups keep working, also those that it takes over from another broker.',
+  }),
   'group.share.assignors': list(['simple'], {
     doc: 'The way of assigning partitions to members of share groups.',
   }),

@@ -1,0 +1,45 @@
+/**
+ * What keeps share groups from piling up. Apache Kafka keeps them all for ever (KAFKA-19016).
+ *
+ * A group that has offsets is a queue, and no age makes it safe to forget one: made again, it would
+ * begin at the end and skip the jobs that have waited, or at the start and repeat those that are
+ * done. So only a group without offsets expires, and a broker limits the number of the others.
+ */
+import { errorCodes } from '../../../protocol/index.ts'
+import { appendTarget } from '../epochs/target.ts'
+import type { GroupCoordinator, GroupStep } from '../kind.ts'
+import { groupTombstones, TYPES } from './records.ts'
+import { refusal } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+import { ShareGroups, shareGroupsOf } from './stored.ts'
+
+/**
+ * Deletes the groups that have had neither members nor offsets for `offsets.retention.minutes`. With
+ * an empty ledger, they have no state at the share coordinator.
+ *
+ * That time must outlast restarts. So the first check that finds a group like this stores its empty
+ * target, whose record has a timestamp. Any use of the group raises its epoch, which outdates that.
+ */
+export function expireUnused(step: GroupStep): void {
+  for (const { id, members, ledger, epochs } of shareGroupsOf(step.state)) {
+    if (members.size > 0 || ledger.size > 0) continue
+    const { groupEpoch, assignmentEpoch, assignedAtMs } = epochs
+    if (assignmentEpoch < groupEpoch || assignedAtMs === 0) {
+      appendTarget(step, TYPES, id, groupEpoch, [], [])
+    } else if (step.nowMs - assignedAtMs >= step.config.offsetsRetentionMs) {
+      for (const tombstone of groupTombstones(id)) step.append(tombstone)
+      const message = `Deleted the share group '${id}', which has had neither members nor offsets for offsets.retention.minutes`
+      step.note('info', 'group.share.expired', message, { group: id })
+    }
+  }
+}
+
+/** Call it in the step that would create a group. Counts over all shards of this broker. */
+export function checkRoom(groups: GroupCoordinator, step: GroupStep, id: string): Refusal | null {
+  const countMax = step.config.settings().get('max.broker.share.groups')
+  const count = groups.states().reduce((sum, state) => sum + state.of(ShareGroups).byId.size, 0)
+  if (count < countMax) return null
+  const message = `Cannot create another share group: its coordinator has ${count}, and max.broker.share.groups allows ${countMax}. Delete the groups that are no longer needed, or raise that setting`
+  step.note('warn', 'group.share.too_many', message, { group: id })
+  return refusal(errorCodes.GROUP_MAX_SIZE_REACHED, `${message}.`)
+}
