@@ -290,6 +290,38 @@ test('a coordinator asks over the inter-broker listener, with the login of its n
     expect(await scene.watchedLag()).toEqual([2])
   }))
 
+test('a scrape of too many groups has those that matter, and visits the others once a minute', () =>
+  play(async (scene) => {
+    // Room for five groups in `orders`.
+    await scene.begin([1, 2], () => ({ 'http.metrics.max.series': '40' }))
+    await scene.create('orders', [[2]])
+    await scene.write(0, 3)
+    for (let index = 0; index < 30; index++) await scene.commit([2], `other ${index}`)
+    await scene.commit([0], 'x'.repeat(1_000))
+    await scene.commit([0], 'late')
+    const lagOf = (consumergroup: string) => scene.values(LAG, { consumergroup })
+    // Another broker leads, so the first choice knows no lag.
+    expect(await scene.watchedLag()).toEqual([1, 1, 1, 1, 1])
+    await scene.sleep(70_000)
+    expect([lagOf('late'), scene.values(LAG).length]).toEqual([[3], 5])
+    const omitted = (list: string) => scene.values('highwater_metrics_omitted_series', { list })
+    expect([omitted('offsets'), omitted('members')]).toEqual([
+      [27 * 4, 0],
+      [28, 0],
+    ])
+    expect(scene.values('highwater_classic_groups', { state: 'Empty' })).toEqual([32, 0])
+
+    await scene.commit([1], 'late')
+    expect(scene.values('kafka_consumergroup_current_offset', { consumergroup: 'late' })).toEqual([
+      1,
+    ])
+    const lag = [...scene.node(1).metrics.all()].find(({ name }) => name === LAG)
+    expect([...(lag?.collect() ?? [])]).toHaveLength(5)
+    await deleteTopics(scene.client, [{ name: 'orders' }])
+    await scene.sleep(500)
+    expect(scene.values(LAG)).toEqual([])
+  }))
+
 test('members are counted, and the name of a group stays text', () =>
   play(async (scene) => {
     await scene.begin([1])

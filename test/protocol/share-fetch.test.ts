@@ -433,7 +433,8 @@ describe('dead letters', () => {
       )
       await queue.sleep(IDLE_MS)
       expect(queue.census()).toBeUndefined()
-    }))
+    }),
+  )
 
   it('create their topic if the broker allows it, and can be given up', () =>
     Queue.play(

@@ -3,7 +3,7 @@
  * nothing comes twice, although groups come and go meanwhile.
  */
 import { findGroup, GroupStep } from './kind.ts'
-import type { GroupCoordinator, GroupView } from './kind.ts'
+import type { GroupCoordinator, GroupsState, GroupView } from './kind.ts'
 
 /** A topic in which a group has committed offsets. */
 export interface ConsumedTopic {
@@ -13,7 +13,10 @@ export interface ConsumedTopic {
    * By partition, without those of open transactions. It stays the same object until the group has
    * no offset in the topic, or the coordinator changes.
    */
-  readonly offsets: ReadonlyMap<number, { readonly offset: number }>
+  readonly offsets: ReadonlyMap<
+    number,
+    { readonly offset: number; readonly commitTimestampMs: number }
+  >
 }
 
 export function* consumedTopics(groups: GroupCoordinator): Generator<ConsumedTopic> {
@@ -25,20 +28,43 @@ export function* consumedTopics(groups: GroupCoordinator): Generator<ConsumedTop
   }
 }
 
+export function consumedTopic(
+  groups: GroupCoordinator,
+  groupId: string,
+  topic: string,
+): ConsumedTopic | undefined {
+  const offsets = groups.stateBeyondDoubt(groupId)?.offsets.committed.get(groupId)?.get(topic)
+  return offsets && { groupId, topic, offsets }
+}
+
 export interface CountedGroup extends Pick<GroupView, 'type' | 'state' | 'memberCount'> {
   readonly groupId: string
 }
 
 export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> {
-  const { options } = groups
   for (const state of groups.statesBeyondDoubt()) {
-    const step = new GroupStep(state, options.clock.wallMs(), options.config, options.topics())
+    const step = readingStep(groups, state)
     const seen = new Set<string>()
     for (const groupId of state.ids()) {
-      const group = seen.has(groupId) ? null : findGroup(step, groupId)
+      const group = seen.has(groupId) ? undefined : countIn(step, groupId)
       seen.add(groupId)
-      if (group === null) continue
-      yield { groupId, type: group.type, state: group.state, memberCount: group.memberCount }
+      if (group !== undefined) yield group
     }
   }
+}
+
+export function countedGroup(groups: GroupCoordinator, groupId: string): CountedGroup | undefined {
+  const state = groups.stateBeyondDoubt(groupId)
+  return state === null ? undefined : countIn(readingStep(groups, state), groupId)
+}
+
+/** No shard performs this step. */
+function readingStep({ options }: GroupCoordinator, state: GroupsState): GroupStep {
+  return new GroupStep(state, options.clock.wallMs(), options.config, options.topics())
+}
+
+function countIn(step: GroupStep, groupId: string): CountedGroup | undefined {
+  const group = findGroup(step, groupId)
+  if (group === null) return undefined
+  return { groupId, type: group.type, state: group.state, memberCount: group.memberCount }
 }

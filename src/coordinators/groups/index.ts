@@ -1,4 +1,4 @@
-export { consumedTopics, groupCensus } from './census.ts'
+export { consumedTopic, consumedTopics, countedGroup, groupCensus } from './census.ts'
 export type { ConsumedTopic, CountedGroup } from './census.ts'
 export { groupConfig } from './config.ts'
 export { inspectGroupRecord } from './inspection.ts'

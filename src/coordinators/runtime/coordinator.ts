@@ -170,6 +170,12 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     )
   }
 
+  /** The one of {@link statesBeyondDoubt} that `key` belongs to, if this node has it. */
+  stateBeyondDoubt(key: string): S['state'] | null {
+    const shard = this.#shards.get(this.partitionFor(key))
+    return shard === undefined || shard.isInDoubt ? null : shard.state
+  }
+
   /**
    * Starts a shard for a partition that this node now leads. Ignores an older epoch, and also the
    * current epoch unless its shard has failed.

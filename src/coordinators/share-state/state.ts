@@ -37,6 +37,8 @@ export interface Stored {
   /** Where that snapshot is in the log. A replay needs nothing earlier for this share-partition. */
   readonly snapshotOffset: number
   updateCount: number
+  /** Not in the log: when a leader last wrote to it under this coordinator; 0 if none has. */
+  usedMs: number
 }
 
 /** What is assumed of a share-partition without a snapshot. */
@@ -76,7 +78,13 @@ export class ShareStates {
     const { key } = known ?? record
     if ('update' in record) {
       // Pruning can leave updates without their snapshot. A later snapshot then replaces them.
-      const one = known ?? { key, value: NO_STATE, snapshotOffset: offset, updateCount: 0 }
+      const one = known ?? {
+        key,
+        value: NO_STATE,
+        snapshotOffset: offset,
+        updateCount: 0,
+        usedMs: 0,
+      }
       one.value = updated(one.value, record.update)
       one.updateCount += 1
       this.stored.set(name, one)
@@ -86,7 +94,8 @@ export class ShareStates {
     if (record.snapshot === null) return
     const { stateBatches, startOffset } = record.snapshot
     const value = { ...record.snapshot, stateBatches: mergeBatches([], stateBatches, startOffset) }
-    this.stored.set(name, { key, value, snapshotOffset: offset, updateCount: 0 })
+    const usedMs = known?.usedMs ?? 0
+    this.stored.set(name, { key, value, snapshotOffset: offset, updateCount: 0, usedMs })
   }
 
   /** A replay from this offset gives the same state as one of the whole log. */

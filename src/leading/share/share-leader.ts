@@ -80,6 +80,11 @@ export class ShareLeader {
     for (const driver of Array.from(this.#shares.drivers(groupId))) yield driver.census()
   }
 
+  /** One of {@link census}, if it is still loaded. Looking at it does not keep it so. */
+  censusOf({ groupId, topicId, partition }: SharePartitionKey): ShareCensus | undefined {
+    return this.#shares.driverOf(groupId, partitionKey(topicId, partition))?.census()
+  }
+
   /** For the simulator. Throws AssertionError. */
   checkInvariants(): void {
     for (const driver of this.#shares.drivers()) driver.checkInvariants()

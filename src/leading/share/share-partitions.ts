@@ -111,6 +111,12 @@ export class SharePartitions {
     }
   }
 
+  /** One of {@link drivers}. */
+  driverOf(groupId: string, key: string): SharePartitionDriver | null {
+    const found = this.#groups.get(groupId)?.get(key)
+    return found !== undefined && isLed(found.led) ? found.driver : null
+  }
+
   /** The share-partition of the present leader epoch, if there is one. */
   find(groupId: string, key: string): SharePartition | undefined {
     const found = this.#groups.get(groupId)?.get(key)

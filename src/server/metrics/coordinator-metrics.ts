@@ -1,9 +1,9 @@
 /** Metrics of the group coordinator: Kafka's `group-coordinator-metrics` (GroupCoordinatorMetrics). */
 import { groupCensus } from '../../coordinators/groups/index.ts'
-import type { CountedGroup } from '../../coordinators/groups/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
 import { single } from './collecting.ts'
+import { Survey } from './readings.ts'
 
 /** The states that each kind has. They have samples even while no group is in them. */
 const STATES = {
@@ -12,6 +12,12 @@ const STATES = {
   share: ['Empty', 'Stable'],
 } as const
 
+/** More groups than this are counted only once a minute. */
+const FEW_GROUPS_MAX = 10_000
+
+/** How many groups there are, by kind and state. */
+type Tally = Map<string, Map<string, number>>
+
 export function registerCoordinatorMetrics(broker: Broker): void {
   registerGroups(broker)
   registerWork(broker)
@@ -19,14 +25,27 @@ export function registerCoordinatorMetrics(broker: Broker): void {
 
 function registerGroups(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const byState = (kind: keyof typeof STATES): Samples =>
-    countBy(broker, 'state', STATES[kind], ({ type, state }) => (type === kind ? state : null))
+  const survey = new Survey(
+    broker.io.clock,
+    () => tallyOf(broker),
+    (tally) =>
+      sumOf([...tally.values()].flatMap((counts) => [...counts.values()])) > FEW_GROUPS_MAX,
+  )
+  function* byKind(): Samples {
+    for (const [protocol, counts] of yield* survey.result()) {
+      yield { labels: { protocol }, value: sumOf([...counts.values()]) }
+    }
+  }
+  function* byState(kind: keyof typeof STATES): Samples {
+    const tally = yield* survey.result()
+    for (const [state, value] of tally.get(kind) ?? []) yield { labels: { state }, value }
+  }
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_group_count',
     help: 'Groups that this node coordinates, by kind',
     kind: 'gauge',
     labels: ['protocol'],
-    collect: () => countBy(broker, 'protocol', Object.keys(STATES), ({ type }) => type),
+    collect: byKind,
   })
   metrics.register({
     name: 'highwater_classic_groups',
@@ -79,18 +98,19 @@ function registerWork({ io, groups }: Broker): void {
   })
 }
 
-/** @param valueOf null leaves the group out */
-function* countBy(
-  { groups }: Broker,
-  label: string,
-  always: readonly string[],
-  valueOf: (group: CountedGroup) => string | null,
-): Samples {
-  const counts = new Map(always.map((value) => [value, 0]))
-  for (const group of groupCensus(groups)) {
-    const value = valueOf(group)
-    if (value !== null) counts.set(value, (counts.get(value) ?? 0) + 1)
+function* tallyOf({ groups }: Broker): Generator<null, Tally> {
+  const tally: Tally = new Map()
+  for (const [kind, states] of Object.entries(STATES)) {
+    tally.set(kind, new Map(states.map((state) => [state, 0])))
+  }
+  for (const { type, state } of groupCensus(groups)) {
+    const counts = tally.get(type) ?? new Map<string, number>()
+    tally.set(type, counts.set(state, (counts.get(state) ?? 0) + 1))
     yield null
   }
-  for (const [text, value] of counts) yield { labels: { [label]: text }, value }
+  return tally
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0)
 }

@@ -1,19 +1,27 @@
 /** Metrics of client quotas and connection rates. Everything here runs only during a scrape. */
-import type { Sample } from '../../io/index.ts'
+import type { Samples } from '../../io/index.ts'
 import type { Account } from '../../security/quotas/index.ts'
 import type { ConnectionRates } from '../quotas/connection-rates.ts'
 import type { NodeServices } from '../services.ts'
+import { Shortlist } from './shortlist.ts'
 
-export function registerQuotaMetrics({ io, quotas }: NodeServices, rates: ConnectionRates): void {
-  const { metrics } = io.telemetry
-  function* byAccount(valueOf: (account: Account) => number): Generator<Sample> {
-    for (const account of quotas.accounts()) {
+export function registerQuotaMetrics(node: NodeServices, rates: ConnectionRates): void {
+  const { metrics } = node.io.telemetry
+  const accounts = new Shortlist<Account>(node, 'quotas', {
+    all: () => node.quotas.accounts(),
+    again: (account) => account,
+    seriesOf: () => 2,
+    namesOf: ({ owner: { user = '', clientId = '', ip = '' } }) => user + clientId + ip,
+    rankOf: ({ throttledMs, used }) => [throttledMs, used],
+  })
+  const byAccount = (valueOf: (account: Account) => number): Samples =>
+    accounts.flatMap((account) => {
       const { user = '', clientId, ip = '' } = account.owner
       // An empty label means all client ids, so the empty id needs another spelling.
       const id = clientId === '' ? '<empty>' : (clientId ?? '')
-      yield { labels: { quota: account.quota, user, client_id: id, ip }, value: valueOf(account) }
-    }
-  }
+      const labels = { quota: account.quota, user, client_id: id, ip }
+      return [{ labels, value: valueOf(account) }]
+    })
   metrics.register({
     name: 'highwater_quota_used_total',
     help: 'What clients have used of a quota. Its rate per second has the unit of the quota',

@@ -57,3 +57,33 @@ export class SlowReading<T> {
       .finally(() => (this.#running = null)))
   }
 }
+
+/** How long the result of a long walk serves. */
+export const SURVEY_INTERVAL_MS = 60_000
+
+/**
+ * The result of a walk over things of which clients can make any number. A short walk is made for
+ * each caller, and a long one once a minute, however many scrapes and metrics ask.
+ */
+export class Survey<T> {
+  readonly #clock: Clock
+  readonly #walk: () => Generator<null, T>
+  readonly #wasLong: (result: T) => boolean
+  #kept: { readonly result: T; readonly endMs: number } | null = null
+
+  constructor(clock: Clock, walk: () => Generator<null, T>, wasLong: (result: T) => boolean) {
+    this.#clock = clock
+    this.#walk = walk
+    this.#wasLong = wasLong
+  }
+
+  /** Yields at each step of the walk. */
+  *result(): Generator<null, T> {
+    if (this.#kept !== null && this.#clock.monotonicMs() < this.#kept.endMs)
+      return this.#kept.result
+    const result = yield* this.#walk()
+    const endMs = this.#clock.monotonicMs() + SURVEY_INTERVAL_MS
+    this.#kept = this.#wasLong(result) ? { result, endMs } : null
+    return result
+  }
+}

@@ -6,6 +6,7 @@ import type { Samples } from '../../io/index.ts'
 import type { ShareCensus } from '../../leading/index.ts'
 import type { Broker } from '../services.ts'
 import { single } from './collecting.ts'
+import { Shortlist } from './shortlist.ts'
 
 const ACK_TYPES = {
   Accept: 'accepted',
@@ -14,10 +15,26 @@ const ACK_TYPES = {
   Renew: 'renewed',
 } as const
 
+/** The metrics below that have a label `group`. */
+const SERIES_PER_PARTITION = 7
+
+type Loaded = Shortlist<ShareCensus>
+
 export function registerShareMetrics(broker: Broker): void {
+  const { shares } = broker
+  const loaded: Loaded = new Shortlist<ShareCensus>(broker, 'share_partitions', {
+    all: () => shares.census(),
+    again: (share) => shares.censusOf(share),
+    seriesOf: () => SERIES_PER_PARTITION,
+    namesOf: ({ groupId, topic }) => groupId + topic,
+    rankOf: ({ deadLetterProblem, counts }) => [
+      deadLetterProblem === null ? 0 : 1,
+      counts.deliveries,
+    ],
+  })
   registerTotals(broker)
-  registerPartitions(broker)
-  registerDeadLetters(broker)
+  registerPartitions(broker, loaded)
+  registerDeadLetters(broker, loaded)
 }
 
 function registerTotals({ io, shares, shareCoordinator }: Broker): void {
@@ -53,53 +70,53 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
   })
 }
 
-function registerPartitions(broker: Broker): void {
+function registerPartitions(broker: Broker, loaded: Loaded): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_inflightmessagecount',
     help: 'Offsets from the start offset to the last delivered record, whatever their state',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ startOffset, endOffset }) => endOffset - startOffset),
+    collect: () => byShare(loaded, ({ startOffset, endOffset }) => endOffset - startOffset),
   })
   metrics.register({
     name: 'highwater_share_acquired_records',
     help: 'Records that members have locked now',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ acquired }) => acquired),
+    collect: () => byShare(loaded, ({ acquired }) => acquired),
   })
   metrics.register({
     name: 'highwater_share_waiting_records',
     help: 'Records that wait to be delivered again',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ waiting }) => waiting),
+    collect: () => byShare(loaded, ({ waiting }) => waiting),
   })
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
     help: 'Records whose lock ended before they were acknowledged',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ counts }) => counts.lockTimeouts),
+    collect: () => byShare(loaded, ({ counts }) => counts.lockTimeouts),
   })
   metrics.register({
     name: 'highwater_share_redeliveries_total',
     help: "Deliveries that were not a record's first",
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ counts }) => counts.redeliveries),
+    collect: () => byShare(loaded, ({ counts }) => counts.redeliveries),
   })
   metrics.register({
     name: 'highwater_share_dead_records_total',
     help: 'Records that were rejected, or have used up their deliveries',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ counts }) => counts.dead),
+    collect: () => byShare(loaded, ({ counts }) => counts.dead),
   })
 }
 
-function registerDeadLetters(broker: Broker): void {
+function registerDeadLetters(broker: Broker, loaded: Loaded): void {
   const { metrics } = broker.io.telemetry
   const { shares } = broker
   metrics.register({
@@ -120,15 +137,15 @@ function registerDeadLetters(broker: Broker): void {
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      byShare(broker, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+      byShare(loaded, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
   })
 }
 
 /** One sample for each group in each partition that this broker leads and has loaded for it. */
-function* byShare({ shares }: Broker, figure: (share: ShareCensus) => number | null): Samples {
-  for (const share of shares.census()) {
+function byShare(loaded: Loaded, figure: (share: ShareCensus) => number | null): Samples {
+  return loaded.flatMap((share) => {
     const value = figure(share)
     const labels = { group: share.groupId, topic: share.topic, partition: String(share.partition) }
-    yield value === null ? null : { labels, value }
-  }
+    return [value === null ? null : { labels, value }]
+  })
 }

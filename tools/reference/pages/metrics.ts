@@ -116,6 +116,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/quota-metrics.ts'],
   },
   {
+    title: 'The scrape',
+    text: 'On every node. The series of groups and quotas have [a limit](../operations/monitoring.md#many-groups-or-clients).',
+    files: ['server/metrics/shortlist.ts'],
+  },
+  {
     title: 'Security',
     text: 'The metrics of certificates exist on nodes that use TLS, those of SASL on nodes with a SASL listener, and `highwater_authorizations_total` on nodes with an authorizer.',
     files: [
@@ -182,6 +187,10 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     'no sample',
     "A queue's dead-letter topic takes no records, so the queue will halt.",
   ],
+  highwater_metrics_omitted_series: [
+    '0',
+    'Some groups or clients have no series, so no alert fires for them.',
+  ],
   highwater_tls_certificate_expiry_timestamp_seconds: ['weeks ahead', 'Renew the certificate.'],
   highwater_tls_reload_refused: ['0', 'The new certificates are not in use. The log says why.'],
 }
@@ -226,6 +235,8 @@ const NOTES: Readonly<Record<string, string>> = {
     'Its last record is five minutes older than `transaction.max.timeout.ms`.',
   highwater_quota_used_total:
     'An empty label means that the quota does not depend on it. `<empty>` is the empty client id.',
+  highwater_metrics_omitted_series:
+    '`list` is `offsets`, `members`, `backlogs`, `share_partitions` or `quotas`.',
   highwater_connections_throttled_total: '`outcome` is `delayed` or `closed`.',
   highwater_tls_handshakes_total:
     '`result` is `ok`, `plaintext`, `certificate`, `principal`, `protocol` (also a later renegotiation) or `timeout`.',

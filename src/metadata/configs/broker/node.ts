@@ -65,6 +65,12 @@ export const httpConfigs = {
     origin: 'Highwater',
     doc: 'Address and port of health, metrics, administration and the web console; https:// in front turns TLS on, and empty switches it off.',
   }),
+  'http.metrics.max.series': int(100_000, {
+    min: 0,
+    update: 'cluster-wide',
+    origin: 'Highwater',
+    doc: 'How many series a scrape of one node may have whose labels name a group, or the user, client id or address of a quota. Beyond that it has those that matter most, and highwater_metrics_omitted_series counts the others.',
+  }),
   'http.allowed.hosts': list([], {
     origin: 'Highwater',
     doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin even without an authorizer.',

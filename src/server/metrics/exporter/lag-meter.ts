@@ -4,6 +4,9 @@
  *
  * A round keeps the lag, not the end: an old end minus a new offset would hide the lag of a busy
  * consumer, or be negative. For the same reason it reads the offsets before it asks.
+ *
+ * Most rounds measure only the groups that a scrape shows. One a minute measures all, so that one
+ * which falls behind gets onto the list.
  */
 import { byTopic, partitionName } from '../../../base/index.ts'
 import { Budget, NetworkError } from '../../../io/index.ts'
@@ -13,6 +16,7 @@ import type { PartitionImage } from '../../../metadata/index.ts'
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/index.ts'
 import { ConnectionCache, RpcError } from '../../../rpc/index.ts'
 import type { Broker } from '../../services.ts'
+import { SURVEY_INTERVAL_MS } from '../readings.ts'
 import { ledOffsets } from './led-offsets.ts'
 import { allPositions } from './positions.ts'
 import type { Position } from './positions.ts'
@@ -47,6 +51,7 @@ interface Question {
 export class LagMeter {
   readonly #broker: Broker
   readonly #connectTo: ConnectTo
+  readonly #listed: () => Iterable<Position | null>
   readonly #connections = new ConnectionCache()
   /** The leaders that have not answered yet. Rounds go on without them. */
   readonly #awaited = new Set<number>()
@@ -58,12 +63,14 @@ export class LagMeter {
   #timer: Timer | null = null
   #scrapedMs = -Infinity
   #roundMs = -Infinity
+  #fullRoundMs = -Infinity
   #takeoverMs = -Infinity
   #isClosed = false
 
-  constructor(broker: Broker, connectTo: ConnectTo) {
+  constructor(broker: Broker, connectTo: ConnectTo, listed: () => Iterable<Position | null>) {
     this.#broker = broker
     this.#connectTo = connectTo
+    this.#listed = listed
   }
 
   /** Call it at each scrape. */
@@ -73,12 +80,18 @@ export class LagMeter {
   }
 
   /** Exact where this node leads, otherwise from a recent round. Null if neither knows it. */
-  lagOf({ source, topic, partition, committed }: Position): number | null {
+  lagOf(position: Position, ageMsMax = AGE_MS_MAX): number | null {
+    const { source, topic, partition, committed } = position
     if (partition.leader < 0) return null
     const led = ledOffsets(this.#broker, topic, partition)
     if (led !== null) return led.highWatermark - committed
     const last = this.#measured.get(source)?.get(partition.index)
-    return last !== undefined && this.#nowMs - last.atMs <= AGE_MS_MAX ? last.lag : null
+    return last !== undefined && this.#nowMs - last.atMs <= ageMsMax ? last.lag : null
+  }
+
+  /** For the choice of the groups that a scrape shows. 0 if it is not known. */
+  roughLagOf(position: Position): number {
+    return this.lagOf(position, 2 * SURVEY_INTERVAL_MS) ?? 0
   }
 
   close(): void {
@@ -127,7 +140,11 @@ export class LagMeter {
     const broker = this.#broker
     const budget = new Budget(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, Question>>()
-    for (const position of allPositions(broker)) {
+    const isFull = atMs - this.#fullRoundMs >= SURVEY_INTERVAL_MS
+    if (isFull) this.#fullRoundMs = atMs
+    for (const position of isFull ? allPositions(broker) : this.#listed()) {
+      if (budget.isSpent()) await budget.rest()
+      if (position === null) continue
       const { topic, partition } = position
       const { leader, leaderEpoch, index } = partition
       const led = ledOffsets(broker, topic, partition)
@@ -143,7 +160,6 @@ export class LagMeter {
         question.positions.push(position)
         byLeader.set(leader, questions.set(partition, question))
       }
-      if (budget.isSpent()) await budget.rest()
     }
     return byLeader
   }

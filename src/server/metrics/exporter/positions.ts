@@ -1,6 +1,7 @@
 /** Where the groups that this node coordinates stand in their partitions. */
 import { consumedTopics } from '../../../coordinators/groups/index.ts'
 import type { ConsumedTopic } from '../../../coordinators/groups/index.ts'
+import type { StoredShare } from '../../../coordinators/share-state/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
 
@@ -30,23 +31,23 @@ export function* positionsIn(consumed: ConsumedTopic, image: MetadataImage): Gen
 
 /**
  * The share coordinator knows a queue even while no member fetches, which is when its backlog
- * matters most. Records that are done above the start offset are no backlog (KIP-1226).
+ * matters most.
  */
-export function* queuePositions(broker: Broker): Generator<Position> {
-  const { topics } = broker.image()
-  for (const { stored } of broker.shareCoordinator.statesBeyondDoubt()) {
-    for (const { key, value } of Array.from(stored.values())) {
-      const topic = topics.byId(key.topicId)
-      const partition = topic?.partitions[key.partition]
-      if (topic === undefined || partition === undefined || value.startOffset < 0) continue
-      const committed = value.startOffset + Math.max(0, value.deliveryCompleteCount)
-      yield { groupId: key.groupId, source: key, topic, partition, committed }
-    }
-  }
+export function* storedShares({ shareCoordinator }: Broker): Generator<StoredShare> {
+  for (const { stored } of shareCoordinator.statesBeyondDoubt()) yield* Array.from(stored.values())
 }
 
-export function* allPositions(broker: Broker): Generator<Position> {
+/** Records that are done above the start offset are no backlog (KIP-1226). Null without a start. */
+export function queuePosition({ key, value }: StoredShare, image: MetadataImage): Position | null {
+  const topic = image.topics.byId(key.topicId)
+  const partition = topic?.partitions[key.partition]
+  if (topic === undefined || partition === undefined || value.startOffset < 0) return null
+  const committed = value.startOffset + Math.max(0, value.deliveryCompleteCount)
+  return { groupId: key.groupId, source: key, topic, partition, committed }
+}
+
+export function* allPositions(broker: Broker): Generator<Position | null> {
   const image = broker.image()
   for (const consumed of consumedTopics(broker.groups)) yield* positionsIn(consumed, image)
-  yield* queuePositions(broker)
+  for (const stored of storedShares(broker)) yield queuePosition(stored, image)
 }

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest'
+import { FakeClock } from '../../coordinators/runtime/fakes.fixture.ts'
+import { MetricRegistry, samplesOf } from '../../io/index.ts'
+import type { Io } from '../../io/index.ts'
+import { BrokerSettings } from '../../metadata/index.ts'
+import { Shortlist } from './shortlist.ts'
+
+/** A list with room for ten series. Each name has two, and its rank. */
+function setUp(ranks: Map<string, number>) {
+  const clock = new FakeClock()
+  const metrics = new MetricRegistry()
+  const settings = new BrokerSettings(new Map([['http.metrics.max.series', '20']]))
+  const io = { clock, telemetry: { metrics } } as unknown as Io
+  const list = new Shortlist<string>({ io, brokerSettings: () => settings }, 'offsets', {
+    all: () => ranks.keys(),
+    again: (name) => (ranks.has(name) ? name : undefined),
+    seriesOf: () => 2,
+    namesOf: (name) => name,
+    rankOf: (name) => [ranks.get(name) ?? 0, 0],
+  })
+  const steps = () => [...list.flatMap((name) => [name])]
+  const listed = () =>
+    steps()
+      .filter((name) => name !== null)
+      .sort()
+  const omitted = () => samplesOf(metrics, 'highwater_metrics_omitted_series')[0]?.value
+  return { clock, steps, listed, omitted }
+}
+
+test('while everything fits, a new item is listed at once', () => {
+  const ranks = new Map([['a', 0]])
+  const { listed, omitted } = setUp(ranks)
+  expect(listed()).toEqual(['a'])
+  for (const name of 'bcde') ranks.set(name, 0)
+  expect([listed().join(''), omitted()]).toEqual(['abcde', 0])
+})
+
+test('a full list has the highest ranks, then the earliest, and is chosen once a minute', async () => {
+  const ranks = new Map(Array.from({ length: 1_000 }, (_, index) => [String(index), 0]))
+  const { clock, steps, listed, omitted } = setUp(ranks.set('700', 1))
+  expect([listed(), omitted()]).toEqual([['0', '1', '2', '3', '700'], 2 * 995])
+  ranks.set('800', 1).delete('0')
+  expect([listed(), steps().length]).toEqual([['1', '2', '3', '700'], 5])
+  await clock.advance(60_000)
+  expect(listed()).toEqual(['1', '2', '3', '700', '800'])
+})
+
+test('long names take more room, and one that can never fit takes none', () => {
+  const [long, tooLong] = ['l'.repeat(400), 't'.repeat(1_000)]
+  const { listed, omitted } = setUp(
+    new Map(Object.entries({ a: 1, b: 0, [long]: 2, [tooLong]: 3 })),
+  )
+  expect([listed(), omitted()]).toEqual([['a', long], 4])
+})
