@@ -24,7 +24,13 @@ export const SOCKET_OPTIONS = {
 export function dial(to: ConnectOptions): Promise<Connection> {
   const { host, port } = to
   const sink = newSink()
-  const socket = connect({ host, port, ...SOCKET_OPTIONS, ...receiveOptions(sink) })
+  let socket: Socket
+  try {
+    socket = connect({ host, port, ...SOCKET_OPTIONS, ...receiveOptions(sink) })
+  } catch (error) {
+    // Node throws at once for some addresses, and a broker may register any.
+    return Promise.reject(networkError(`connect to ${host}:${port}`, error))
+  }
   return whenOpen(socket, 'connect', to, () => {
     if (!canShareBuffer) receiveByEvents(socket, sink)
     return new NodeConnection(socket, sink)

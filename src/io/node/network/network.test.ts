@@ -167,3 +167,8 @@ describe('networkError()', () => {
     expect(networkError('talk', both).message).toBe('Cannot talk: first; second')
   })
 })
+
+it('fails like any other connection if Node refuses the address at once', async () => {
+  const connecting = network.connect({ host: HOST, port: -1, timeoutMs: PATIENCE_MS })
+  await expect(connecting).rejects.toBeInstanceOf(NetworkError)
+})
