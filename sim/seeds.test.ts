@@ -14,6 +14,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   slow: [0, 3, 30],
   outage: [0, 5, 100],
   security: [0, 3, 20],
+  requests: [0, 1, 20],
   backup: [0, 3, 50],
   compaction: [2, 15, 60],
   quorum: [10, 200, 2_000],
@@ -30,9 +31,13 @@ const BACKUP_RARE =
   'inexact points, gaps, takeovers, cleaned points, cleaned packs, deleted topics, ' +
   'restores to another size, interrupted restores, restores during the faults, revived topics, ' +
   'wipes, rollbacks, clones, restarts, new lines, damaged objects'
+const REQUESTS =
+  'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
+  'share deliveries, ended transactions'
 /** What the report of a profile must have counted. */
 const REACH: Partial<Record<string, readonly string[]>> = {
   groups: byDepth([], [COMMON], [COMMON, RARE]),
+  requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }
 

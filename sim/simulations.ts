@@ -5,6 +5,7 @@ import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
 import type { GroupsProfile } from './groups/profile.ts'
 import type { QuorumProfile } from './quorum/profile.ts'
+import type { RequestsProfile } from './requests/profile.ts'
 import type { SecurityProfile } from './security/profile.ts'
 import type { Simulation } from './seeds.ts'
 import type { Profile as StorageProfile } from './storage/profile.ts'
@@ -19,6 +20,7 @@ export interface Profiles {
   slow: ClusterProfile
   outage: ClusterProfile
   security: SecurityProfile
+  requests: RequestsProfile
   backup: BackupProfile
   compaction: CompactionProfile
   quorum: QuorumProfile
@@ -36,6 +38,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   slow: async () => (await import('./cluster/slow.ts')).slow,
   outage: async () => (await import('./outage/index.ts')).outage,
   security: async () => (await import('./security/index.ts')).security,
+  requests: async () => (await import('./requests/index.ts')).requests,
   backup: async () => (await import('./backup/index.ts')).backup,
   compaction: async () => (await import('./compaction/index.ts')).compaction,
   quorum: async () => (await import('./quorum/index.ts')).quorum,

@@ -30,6 +30,8 @@ export class ClusterNode {
   lastProblem: Error | null = null
   /** Called after each successful start. */
   onServing: (node: RunningNode) => void = () => {}
+  /** Called when the node exits by itself. */
+  onEnded: (error: Error) => void = () => {}
   /** The seams that the node gets at each start. */
   ioOf: (process: SimProcess) => Io = ({ io }) => io
 
@@ -180,6 +182,7 @@ export class ClusterNode {
   #ended(error: Error): void {
     this.lastProblem = error
     this.machine.world.note(`node ${this.id} ended: ${error.message}`)
+    this.onEnded(error)
   }
 }
 

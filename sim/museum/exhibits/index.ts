@@ -66,6 +66,7 @@ import { gapAfterARefusal } from './94-gap-after-a-refusal.ts'
 import { liveOffsetsDifferFromLog } from './92-live-offsets-differ-from-log.ts'
 import { sessionNeverEnds } from './session-never-ends.ts'
 import { shortReplicaLeads } from './short-replica-leads.ts'
+import { stringOutgrowsItsField } from './string-outgrows-its-field.ts'
 import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
 import { allowHidesDeny } from './allow-hides-deny.ts'
 import { fetchOutlivesItsRight } from './fetch-outlives-its-right.ts'
@@ -188,4 +189,5 @@ export const exhibits: readonly Exhibit[] = [
   epochsTakenForHistory,
   cleaningIgnoresHolds,
   producerIdsGivenAgain,
+  stringOutgrowsItsField,
 ]

@@ -1,0 +1,131 @@
+/** Runs one seed of the requests profile: rounds of requests, and the faults that bring out what they have left. */
+import type { Prng } from '../../src/base/index.ts'
+import { metadataRecord } from '../../src/metadata/index.ts'
+import { Cluster } from '../cluster/cluster.ts'
+import { failureOf, World } from '../index.ts'
+import type { Trace } from '../index.ts'
+import { poisonReturnedMemory } from '../poison.ts'
+import { outcomeOf } from '../seeds.ts'
+import type { Outcome } from '../seeds.ts'
+import { Violation } from '../violation.ts'
+import { Fuzzer } from './fuzzer.ts'
+import { Operator } from './operator.ts'
+import type { RequestsProfile } from './profile.ts'
+import { Scene } from './scene.ts'
+import { watch } from './watch.ts'
+
+const FUZZER_COUNT = 16
+const DAY_MS = 86_400_000
+/** The first outlasts sessions, locks and transactions; the second retention, offsets and int32 timeouts. */
+const SKIPS_MS = [20 * 60_000, 30 * DAY_MS]
+/** The time that the nodes get after a fault, for the work that it brings. */
+const WORK_MS = 3_000
+const START_MS_MAX = 60_000
+/** Many times what a seed needs. A setting or a request must not make a node spin. */
+const EVENTS_MAX = 1_000_000
+
+export async function runRequests(
+  profile: RequestsProfile,
+  { trace }: { trace: Trace },
+): Promise<Outcome> {
+  poisonReturnedMemory()
+  const world = new World({ seed: profile.seed, trace })
+  const scene = new Scene(world, profile, new Cluster(world, profile))
+  const run = new RequestsRun(scene)
+  const failure = await failureOf(() => world.settle(run.scenario(), { eventsMax: EVENTS_MAX }))
+  return { ...outcomeOf(world, scene.cluster.starts, failure), counts: scene.counts }
+}
+
+class RequestsRun {
+  readonly #scene: Scene
+  readonly #operator: Operator
+  readonly #prng: Prng
+
+  constructor(scene: Scene) {
+    this.#scene = scene
+    this.#operator = new Operator(scene)
+    this.#prng = scene.world.prng('nemesis')
+  }
+
+  async scenario(): Promise<void> {
+    const { world, cluster, profile } = this.#scene
+    const levels = Object.entries(profile.featureLevels).map(([name, featureLevel]) =>
+      metadataRecord('featureLevel', { name, featureLevel }),
+    )
+    for (const node of cluster.nodes) {
+      watch(node)
+      await node.format(levels)
+    }
+    await this.#startAll()
+    await this.#operator.setUp()
+    const machine = world.machine('clients')
+    const fuzzers = Array.from(
+      { length: FUZZER_COUNT },
+      (_, index) => new Fuzzer(this.#scene, machine.process(`client ${index}`)),
+    )
+    const faults = [() => this.#skipTime(), () => this.#failOver(), () => this.#restart()]
+    const roundCount = profile.faults + 1
+    for (let round = 1; ; round++) {
+      await this.#send(fuzzers, Math.ceil(profile.operations / roundCount))
+      if (round === roundCount) break
+      await this.#prng.pick(faults)()
+      await this.#operator.tidyUp()
+    }
+    for (const fault of faults) await fault()
+    // Now the timers that the nodes have set from what they had stored.
+    await this.#skipTime()
+    await this.#operator.tidyUp()
+    await this.#operator.checkService()
+    for (const node of cluster.nodes) node.kill()
+  }
+
+  async #send(fuzzers: readonly Fuzzer[], count: number): Promise<void> {
+    let left = count
+    const loops = fuzzers.map(async (fuzzer) => {
+      while (left-- > 0) await fuzzer.step()
+    })
+    await Promise.all(loops)
+  }
+
+  /** All machines sleep. That costs no events, and afterwards every timer is due. */
+  async #skipTime(): Promise<void> {
+    const { world, cluster } = this.#scene
+    for (const skipMs of SKIPS_MS) {
+      world.note(`nemesis: ${skipMs} ms pass`)
+      for (const { process } of cluster.nodes) process?.freeze()
+      await this.#operator.sleep(skipMs)
+      for (const { process } of cluster.nodes) process?.thaw()
+      await this.#operator.sleep(WORK_MS)
+    }
+  }
+
+  async #failOver(): Promise<void> {
+    const { world, cluster, node } = this.#scene
+    const victim = cluster.node(node.parts.quorum.leaderId ?? -1) ?? this.#prng.pick(cluster.nodes)
+    world.note(`nemesis: node ${victim.id} dies`)
+    victim.kill()
+    await this.#operator.sleep(WORK_MS)
+    await this.#startAll()
+  }
+
+  async #restart(): Promise<void> {
+    const { world, cluster } = this.#scene
+    const isClean = this.#prng.chance(0.5)
+    world.note(`nemesis: all nodes ${isClean ? 'stop' : 'die'}`)
+    for (const node of cluster.nodes) {
+      if (isClean) await node.stop()
+      else node.kill()
+    }
+    await this.#startAll()
+  }
+
+  async #startAll(): Promise<void> {
+    const { world, cluster } = this.#scene
+    for (const node of cluster.nodes) if (!node.isAlive) node.start()
+    const endMs = world.nowMs + START_MS_MAX
+    while (!cluster.nodes.every(({ isUp }) => isUp)) {
+      if (world.nowMs > endMs) throw new Violation('liveness', 'a node does not come up')
+      await this.#operator.sleep(100)
+    }
+  }
+}
