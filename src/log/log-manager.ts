@@ -29,7 +29,7 @@ const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
 const CLOSING_AT_ONCE = 8
 const ONE_MOVE_AT_FULL_SPEED = { movesAtOnce: 1, bytesPerSecond: Infinity }
-const DAY_MS = 24 * 60 * 60 * 1000
+const ONE_DAY = (): number => 24 * 60 * 60 * 1000
 
 export class LogManager {
   /** Called when new damage is found in a listed log. */
@@ -57,7 +57,7 @@ export class LogManager {
     this.#housekeeping = new Housekeeping(deps, {
       logs: () => this.list(),
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
-      producerExpirationMs: options.producerExpirationMs ?? (() => DAY_MS),
+      producerExpirationMs: options.producerExpirationMs ?? ONE_DAY,
     })
     const host = { ...deps, logs: () => this.list(), nowMs: () => this.#housekeeping.nowMs() }
     this.cleaner =
@@ -263,6 +263,7 @@ export class LogManager {
     const options: LogDirOptions = {
       ...this.#options,
       openFilesMax: Math.max(FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
+      producerExpirationMs: this.#options.producerExpirationMs ?? ONE_DAY,
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),
     }

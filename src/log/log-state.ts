@@ -2,6 +2,7 @@
 import { present } from '../base/index.ts'
 import type { AwaitedDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
 import type { Backlog } from './flush/backlog.ts'
+import type { ProducerTime } from './producers/bygones.ts'
 import type { Checkpoints } from './dirs/checkpoints.ts'
 import type { LogConfig } from './config.ts'
 import type { DirHealth } from './dirs/dir-health.ts'
@@ -83,6 +84,8 @@ export interface LogEnv {
   readonly journal: CommitJournal | null
   /** Null when the log dir keeps no reserve for a full disk. */
   readonly reserve: Pick<Reserve, 'isDiskNearlyFull'> | null
+  /** `producer.id.expiration.ms` */
+  producerExpirationMs(): number
   /** Asks the background flusher to settle the log in due time. Set `backlog.sinceMs` first. */
   wantsSettling(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
@@ -141,6 +144,12 @@ export function closedError(name: string): LogError {
 /** True if offsets may be missing because of compaction. Gaps stay when the policy changes. */
 export function mayHaveGapsIn(log: LogState): boolean {
   return log.config.cleanupCompact || log.compaction.cleanEnd !== null
+}
+
+export function producerTimeOf({ env }: LogState): ProducerTime {
+  const { clock } = env
+  const expirationMs = env.producerExpirationMs()
+  return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs(), expirationMs }
 }
 
 export function activeSegment(log: LogState): Segment {

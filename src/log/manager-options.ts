@@ -87,6 +87,10 @@ export interface LogManagerOptions {
   readonly onDirFailure?: (dir: LogDirStatus, error: LogError) => void
 }
 
+export function producerExpirationMsOf(options: LogManagerOptions): number {
+  return options.producerExpirationMs?.() ?? 24 * 60 * 60 * 1000
+}
+
 export interface CleanerOptions {
   /** They may change while the node runs. */
   readonly settings: () => CleanerSettings

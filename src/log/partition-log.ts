@@ -205,9 +205,12 @@ export class PartitionLog {
     return appendTogether(this.#writable, batches, options)
   }
 
-  /** Appends as follower: checks the fetched batches and keeps their offsets and epochs. */
-  appendFollower(batches: Buffer): FollowerAppendResult {
-    return appendFollower(this.#writable, batches)
+  /**
+   * Appends as follower: checks the fetched batches and keeps their offsets and epochs. Those from
+   * the leader's high watermark on are new, so their producers are remembered in any case.
+   */
+  appendFollower(batches: Buffer, leaderHighWatermark = Infinity): FollowerAppendResult {
+    return appendFollower(this.#writable, batches, leaderHighWatermark)
   }
 
   /** True if {@link appendFollower} would take the batches if the log ended at `logEnd`. */

@@ -10,7 +10,7 @@ export const producersForgotten: Exhibit = {
   patches: [
     {
       file: 'src/log/recovery/recovery.ts',
-      find: 'return log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())',
+      find: 'return this.#replay(header, buffer)',
       replace: 'return null',
     },
   ],

@@ -6,6 +6,7 @@ import { IndexCheck } from './index-check.ts'
 import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { bearsOnTransactions } from '../producers/producers.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -98,9 +99,9 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   return [...problems, `transaction index: ${txnIndex}`]
 }
 
-/** The producer state at the start of the segment; null if there is no snapshot for it. */
+/** The open transactions at the start of the segment; null if there is no snapshot for it. */
 function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
-  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, 0)
+  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, bearsOnTransactions)
 }
 
 /** Records the segment's damage. False if it was truncated, repaired or removed meanwhile. */

@@ -11,8 +11,9 @@ import type { BatchHeader } from '../../records/index.ts'
 import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
-import { offsetEndOfSegment, segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
+import { offsetEndOfSegment, producerTimeOf, segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
+import type { ProducerTime } from '../producers/bygones.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
@@ -74,6 +75,7 @@ function missingIn(log: LogState, segment: Segment): OffsetRange[] {
 class Replay {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
+  readonly #now: ProducerTime
   readonly #producers = new Producers()
   /** The offset of the snapshot that the replay began with. */
   #start = 0
@@ -82,6 +84,7 @@ class Replay {
   constructor(log: LogState) {
     this.#log = log
     this.#isUnchanged = watchChanges(log)
+    this.#now = producerTimeOf(log)
   }
 
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
@@ -152,10 +155,13 @@ class Replay {
   /** Returns the transaction that the batch aborts. */
   #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { producerId, baseOffset } = header
-    const { env } = this.#log
     const { highWatermark } = this.#log.ends
     if (producerId < 0 || baseOffset < this.#start) return null
-    const aborted = this.#producers.enter(header, baseOffset, buffer, env.clock.monotonicMs())
+    // The replay must not forget a producer that the live state knows, whose entry it has to correct.
+    const aborted =
+      this.#log.producers.find(producerId) === undefined
+        ? this.#producers.replay(header, buffer, this.#now)
+        : this.#producers.enter(header, baseOffset, buffer, this.#log.env.clock.monotonicMs())
     // Forget markers below the high watermark at once, so that memory does not grow with the log.
     if (isControl(header) && baseOffset < highWatermark)
       this.#producers.onHighWatermark(highWatermark)

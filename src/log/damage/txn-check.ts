@@ -1,7 +1,11 @@
 import type { BatchHeader } from '../../records/index.ts'
+import type { ProducerTime } from '../producers/bygones.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
+
+/** Only open transactions matter here, so all producers count as expired, and few are kept. */
+const END_OF_TIME: ProducerTime = { monotonicMs: 0, wallMs: Infinity, expirationMs: 0 }
 
 /**
  * Computes the expected transaction index of a segment, by replaying its batches on the producer
@@ -14,7 +18,8 @@ export class TxnCheck {
   readonly #isPartial: boolean
 
   private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
-    this.#producers.load(producers)
+    const stored = producers.map((entry) => ({ entry, seenAtMs: null }))
+    this.#producers.load(stored, END_OF_TIME)
     this.#isPartial = isCompacted || this.#producers.missing.length > 0
     // A state that lacks a marker takes two transactions for one, so use none of it.
     if (this.#isPartial) this.#producers.clear()
@@ -28,7 +33,7 @@ export class TxnCheck {
 
   /** The next sound batch, which lies in `buffer` at `header.position`. */
   note(header: BatchHeader, buffer: Buffer): void {
-    const aborted = this.#producers.enter(header, header.baseOffset, buffer, 0)
+    const aborted = this.#producers.replay(header, buffer, END_OF_TIME)
     if (aborted !== null) this.#aborted.push(aborted)
     // Forget ended transactions at once, so that memory does not grow with the segment.
     this.#producers.onHighWatermark(Infinity)

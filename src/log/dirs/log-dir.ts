@@ -20,6 +20,7 @@ import { removeLargerJournal } from '../journal/file.ts'
 import { Journal } from '../journal/journal.ts'
 import { discardJournal, replayJournal } from '../journal/replay.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
+import { producerExpirationMsOf } from '../manager-options.ts'
 import type {
   JournalFigures,
   LogDeps,
@@ -186,6 +187,10 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   forgetStray(name: string): void {
     this.#strays.delete(name)
+  }
+
+  producerExpirationMs(): number {
+    return producerExpirationMsOf(this.#options)
   }
 
   wantsSettling(log: LogState): void {

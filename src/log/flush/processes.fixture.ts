@@ -3,6 +3,7 @@ import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogManager } from '../log-manager.ts'
+import type { LogManagerOptions } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, readAll, SMALL } from '../logs.fixture.ts'
 
@@ -21,6 +22,8 @@ export interface LivesOptions extends Partial<LogConfig> {
 export class Lives {
   readonly world: World
   readonly machine: Machine
+  /** For the processes that start from now on. */
+  managerOptions: Partial<LogManagerOptions> = {}
   readonly #config: LogConfig
   readonly #isUnlisted: boolean
   readonly #journalBytes: number
@@ -49,6 +52,7 @@ export class Lives {
         format: true,
         configOf: () => config,
         journalBytes: this.#journalBytes,
+        ...this.managerOptions,
       }),
     )
     this.#end = { kill: () => process.kill(), stop: () => world.settle(manager.close()) }

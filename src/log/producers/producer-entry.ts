@@ -37,7 +37,7 @@ export interface ProducerEntry {
   txnFirstOffset: number
   /** Oldest first, at most {@link BATCHES_REMEMBERED}, all of {@link epoch}. */
   readonly batches: BatchMark[]
-  /** When this process last saw the producer (monotonic). Expiry uses this time. */
+  /** When this replica last got a batch of the producer (monotonic). Expiry uses this time. */
   seenMs: number
 }
 

@@ -1,12 +1,15 @@
 /** Rebuilds the producer state from the newest snapshot and the batches after it. */
 import { AssertionError } from '../../base/index.ts'
+import { isControl } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { readFlushed } from '../recovery/read-flushed.ts'
 import { locate } from '../read/locate.ts'
-import { offsetEndOfSegment, segmentAt, mayHaveGapsIn } from '../log-state.ts'
+import { mayHaveGapsIn, offsetEndOfSegment, producerTimeOf, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { Steps } from '../disk/steps.ts'
 import type { Producers } from './producers.ts'
 
@@ -18,11 +21,28 @@ const RECALL_BYTES = 4 * 1024 * 1024
 /** Each segment costs an open, however small it is. */
 const RECALL_SEGMENTS_MAX = 64
 
+/** Takes the next stored batch, and returns the transaction that it aborts. */
+export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | null
+
+/** Enters stored batches, in memory that does not grow with their number. */
+export function replayInto(log: LogState, highWatermark: number): ReplayBatch {
+  const { producers } = log
+  const now = producerTimeOf(log)
+  return (header, buffer) => {
+    const aborted = producers.replay(header, buffer, now)
+    if (isControl(header)) producers.onHighWatermark(highWatermark)
+    return aborted
+  }
+}
+
 /** Replaces the producer state by what it was at `offsetEnd`. */
 export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
+  const replay = replayInto(log, log.ends.highWatermark)
   for (const segment of log.segments) {
     if (segment.baseOffset >= offsetEnd) continue
+    // The snapshot covers this segment. Searching it would cost a read for each one in the log.
+    if (offsetEndOfSegment(log, segment) <= from) continue
     const range = {
       file: segment.log,
       from: yield* positionIn(log, segment, from),
@@ -32,8 +52,7 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
       mayHaveGaps: mayHaveGapsIn(log),
     }
     const { damage } = yield* readFlushed(range, (header, _position, buffer) => {
-      if (header.baseOffset < from) return
-      log.producers.enter(header, header.baseOffset, buffer, log.env.clock.monotonicMs())
+      if (header.baseOffset >= from) replay(header, buffer)
     })
     for (const lost of damage) if (lost.offsetEnd > from) log.producers.markMissing(lost)
   }
@@ -50,12 +69,12 @@ export function* loadSnapshot(
   offsetMax: number,
   producers: Producers = log.producers,
 ): Steps<number> {
-  const { env, snapshots } = log
-  const snapshot = snapshots.read(offsetMax, env.clock.monotonicMs())
-  producers.load(snapshot?.entries ?? [])
+  const now = producerTimeOf(log)
+  const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
+  producers.load(snapshot?.producers ?? [], now)
   // Include batches below the log start while their segment exists, as the live state did.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart
-  if (snapshot.entries.length > 0) {
+  if (!producers.isEmpty) {
     try {
       yield* recall(log, producers, snapshot.offset)
     } catch (error) {

@@ -1,7 +1,8 @@
 /**
  * What a log knows of its producers: who may append what next, which transactions are open
  * (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives from the batches
- * alone: leaders, followers and recovery all pass each batch to {@link Producers.enter}.
+ * alone: leaders, followers and recovery all pass each batch to {@link Producers.enter}, or to
+ * {@link Producers.replay} if it may be old.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -14,6 +15,8 @@ import {
   RecordsError,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
+import { Bygones, earliestWriteMs } from './bygones.ts'
+import type { ProducerTime } from './bygones.ts'
 import {
   checkBatch,
   checkMarker,
@@ -25,6 +28,7 @@ import {
   recallBatch,
 } from './producer-entry.ts'
 import type { BatchMark, ProducerEntry } from './producer-entry.ts'
+import type { StoredProducer } from './producer-snapshot.ts'
 import type { RefusedAppend } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
@@ -49,6 +53,17 @@ const NO_RANGES: readonly OffsetRange[] = []
  */
 const MISSING_RANGE_ID = -1
 
+/**
+ * The ages in a snapshot rest on the wall clock, which may be wrong. So after loading one, nobody
+ * expires for a tenth of the expiry, or this long: clients get time to send their batches again.
+ */
+const GRACE_MS_MAX = 10 * 60_000
+
+/** True for the entries of a snapshot that bear on the transactions after it. */
+export function bearsOnTransactions({ producerId, txnFirstOffset }: ProducerEntry): boolean {
+  return txnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
+}
+
 export class Producers {
   // The maps are allocated on demand: most logs have no idempotent producers or transactions.
   #entries: Map<number, ProducerEntry> = NO_ENTRIES
@@ -58,12 +73,21 @@ export class Producers {
   #openTxns: Map<number, number> = NO_TXNS
   /**
    * Ended transactions whose marker is not yet below the high watermark: first offset -> offset of
-   * the marker.
+   * the marker; in the order of the markers.
    */
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
   /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
   #missing = NO_RANGES
+  #bygones: Bygones | null = null
+  /** The next batch was written at this wall time or later, as the timestamps before it show. */
+  #writtenMs = -1
+  /** {@link expire} does nothing until its argument reaches this time. */
+  #graceEndMs: number | null = null
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0
+  }
 
   /** See {@link markMissing}. */
   get missing(): readonly OffsetRange[] {
@@ -147,6 +171,28 @@ export class Producers {
     }
   }
 
+  /**
+   * Like {@link enter}, for a batch that may have been written long ago: one that a replica copies
+   * to catch up, or reads from its own disk. See bygones.ts.
+   */
+  replay(header: BatchHeader, buffer: Buffer, now: ProducerTime): AbortedTxn | null {
+    const { producerId, baseOffset, maxTimestamp } = header
+    const aborted = this.enter(header, baseOffset, buffer, now.monotonicMs)
+    this.#writtenMs = Math.max(this.#writtenMs, earliestWriteMs(maxTimestamp, now))
+    if (this.#entries.has(producerId)) this.#judgeAge(producerId, baseOffset, this.#writtenMs, now)
+    return aborted
+  }
+
+  /** Makes the producer a bygone, unless it is known to have written within the expiry. */
+  #judgeAge(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
+    if (now.wallMs - writtenMs <= now.expirationMs) return
+    this.#bygones ??= new Bygones()
+    this.#bygones.add(producerId, offset, (oldId) => {
+      // The marker of an open transaction makes its producer a bygone again.
+      if (this.#entries.get(oldId)?.txnFirstOffset === -1) this.#entries.delete(oldId)
+    })
+  }
+
   /** The transaction is decided; it stays unstable until the high watermark passes its marker. */
   #complete(firstOffset: number, lastOffset: number): void {
     this.#openTxns.delete(firstOffset)
@@ -194,13 +240,15 @@ export class Producers {
   }
 
   #entryOf(producerId: number, nowMs: number): ProducerEntry {
-    let entry = this.#entries.get(producerId)
-    if (entry === undefined) {
-      entry = newProducerEntry(producerId, nowMs)
-      if (this.#entries === NO_ENTRIES) this.#entries = new Map()
-      this.#entries.set(producerId, entry)
-    }
+    const entry = this.#entries.get(producerId) ?? this.#add(newProducerEntry(producerId, nowMs))
     entry.seenMs = nowMs
+    this.#bygones?.delete(producerId)
+    return entry
+  }
+
+  #add(entry: ProducerEntry): ProducerEntry {
+    if (this.#entries === NO_ENTRIES) this.#entries = new Map()
+    this.#entries.set(entry.producerId, entry)
     return entry
   }
 
@@ -209,23 +257,33 @@ export class Producers {
    * unstable offset.
    */
   onHighWatermark(highWatermark: number): void {
-    if (this.#unreplicatedTxns.size === 0) return
+    const { size } = this.#unreplicatedTxns
+    if (size === 0) return
     for (const [firstOffset, lastOffset] of this.#unreplicatedTxns) {
-      if (lastOffset < highWatermark) this.#unreplicatedTxns.delete(firstOffset)
+      if (lastOffset >= highWatermark) break
+      this.#unreplicatedTxns.delete(firstOffset)
     }
-    this.#updateFirstUnstable()
+    if (this.#unreplicatedTxns.size < size) this.#updateFirstUnstable()
   }
 
-  /** Replaces the whole state with a snapshot's entries. */
-  load(found: readonly ProducerEntry[]): void {
+  /** Replaces the whole state with that of a snapshot. Its entries must be seen `now`. */
+  load(stored: Iterable<StoredProducer>, now: ProducerTime): void {
     this.clear()
-    if (found.length === 0) return
-    const entries = found.filter(({ producerId }) => producerId !== MISSING_RANGE_ID)
-    this.#missing = found.flatMap((entry) =>
-      entry.producerId === MISSING_RANGE_ID ? rangesOf(entry) : [],
-    )
-    this.#entries = new Map(entries.map((entry) => [entry.producerId, entry]))
+    for (const { entry, seenAtMs } of stored) {
+      if (entry.producerId === MISSING_RANGE_ID) {
+        this.#missing = [...this.#missing, ...rangesOf(entry)]
+        continue
+      }
+      this.#add(entry)
+      const writtenMs = earliestWriteMs(entry.lastTimestampMs, now)
+      this.#writtenMs = Math.max(this.#writtenMs, writtenMs)
+      if (seenAtMs !== null) entry.seenMs -= Math.max(0, now.wallMs - seenAtMs)
+      this.#judgeAge(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
+    }
+    if (this.isEmpty) return
     this.#indexOpenTxns()
+    const graceMs = Math.min(now.expirationMs / 10, GRACE_MS_MAX)
+    this.#graceEndMs = now.monotonicMs - now.expirationMs + graceMs
   }
 
   #indexOpenTxns(): void {
@@ -250,14 +308,20 @@ export class Producers {
     this.#unreplicatedTxns = NO_TXNS
     this.#firstUnstable = null
     this.#missing = NO_RANGES
+    this.#bygones = null
+    this.#writtenMs = -1
+    this.#graceEndMs = null
   }
 
   /** Forgets producers without an open transaction that were not heard of since `seenMsMin`. */
   expire(seenMsMin: number): void {
+    if (seenMsMin < (this.#graceEndMs ?? -Infinity)) return
     for (const entry of this.#entries.values()) {
       if (entry.seenMs >= seenMsMin || entry.txnFirstOffset !== -1) continue
       this.#entries.delete(entry.producerId)
+      this.#bygones?.delete(entry.producerId)
     }
+    if (this.#bygones?.size === 0) this.#bygones = null
     if (this.#entries.size === 0) this.#entries = NO_ENTRIES
     if (this.#openTxns.size === 0) this.#openTxns = NO_TXNS
     if (this.#unreplicatedTxns.size === 0) this.#unreplicatedTxns = NO_TXNS

@@ -7,7 +7,8 @@ import { DiskError } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { ProducerEntry } from './producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
+import { decodeSnapshot, encodeSnapshot, readSnapshot } from './producer-snapshot.ts'
+import type { StoredProducer } from './producer-snapshot.ts'
 import type { Producers } from './producers.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 
@@ -62,7 +63,8 @@ export class Snapshots {
    */
   write(offset: number, producers: Producers): void {
     if (this.latest === offset) return
-    const bytes = encodeSnapshot(producers.forSnapshot())
+    const { clock } = this.#writer
+    const bytes = encodeSnapshot(producers.forSnapshot(), clock.wallMs() - clock.monotonicMs())
     this.#writer.writeFile(this.#path(offset), bytes)
     const file = { offset, isSynced: false, queuedBytes: this.#writer.queue.isEmpty ? null : bytes }
     this.#files = this.#files.concat(file).sort((a, b) => a.offset - b.offset)
@@ -79,28 +81,26 @@ export class Snapshots {
   }
 
   /** The newest undamaged snapshot at or below `offsetMax`. Removes damaged ones on the way. */
-  read(offsetMax: number, seenMs: number): { offset: number; entries: ProducerEntry[] } | null {
-    for (const { offset } of this.#files.toReversed()) {
+  read(
+    offsetMax: number,
+    seenMs: number,
+  ): { offset: number; producers: Iterable<StoredProducer> } | null {
+    for (const file of this.#files.toReversed()) {
+      const { offset } = file
       if (offset > offsetMax) continue
-      const entries = this.readAt(offset, seenMs)
-      if (entries !== null) return { offset, entries }
+      const bytes = this.#bytesOf(file)
+      const producers = bytes === null ? null : readSnapshot(bytes, seenMs)
+      if (producers !== null) return { offset, producers }
       this.remove((other) => other === offset)
     }
     return null
   }
 
-  /** The snapshot at exactly `offset`; null when it is missing or damaged. */
-  readAt(offset: number, seenMs: number): ProducerEntry[] | null {
+  /** The wanted entries of the snapshot at exactly `offset`; null when it is missing or damaged. */
+  readAt(offset: number, isWanted: (entry: ProducerEntry) => boolean): ProducerEntry[] | null {
     const file = this.#files.find((one) => one.offset === offset)
-    if (file === undefined) return null
-    try {
-      const bytes = file.queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
-      return decodeSnapshot(bytes, seenMs)
-    } catch (error) {
-      // A lack of file descriptors says nothing about the file.
-      if (error instanceof DiskError && error.code !== 'TOO_MANY_FILES') return null
-      throw error
-    }
+    const bytes = file === undefined ? null : this.#bytesOf(file)
+    return bytes === null ? null : decodeSnapshot(bytes, 0, isWanted)
   }
 
   remove(matches: (offset: number) => boolean): void {
@@ -108,6 +108,16 @@ export class Snapshots {
       if (matches(offset)) this.#writer.remove(this.#path(offset))
     }
     this.#files = trimmed(this.#files.filter(({ offset }) => !matches(offset)))
+  }
+
+  #bytesOf({ offset, queuedBytes }: SnapshotFile): Buffer | null {
+    try {
+      return queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
+    } catch (error) {
+      // A lack of file descriptors says nothing about the file.
+      if (error instanceof DiskError && error.code !== 'TOO_MANY_FILES') return null
+      throw error
+    }
   }
 
   async #syncAll(): Promise<void> {

@@ -158,6 +158,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // records and the point 0 after a clean stop. Then keep what recovery cuts off.
   const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
   const aside = mayBeCopied ? new KeptAside(log) : null
+  const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   const findings: Findings = {
     fileSizes,
     recoveryPoint,
@@ -167,6 +168,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     aside,
     beforeCut: (offset, reason) => checkMayCut(request, offset, reason),
     mayBeLost: !isClean,
+    highWatermark,
     producersFrom,
     hasEpochs,
     replayFrom: hasEpochs ? producersFrom : 0,
@@ -184,7 +186,6 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const foundEnd = finishFrontDeletion(log, recovered.logEnd)
   const isShort = checkpointed !== null && foundEnd < checkpointed
   const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
-  const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   log.ends.recovered({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
   if (producersFrom > logEnd) await runLater(reloadProducers(log, logEnd))

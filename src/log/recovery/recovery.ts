@@ -28,7 +28,8 @@ import type { KeptAside } from './keep-aside.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
 import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
+import { loadSnapshot, positionIn, replayInto } from '../producers/producer-replay.ts'
+import type { ReplayBatch } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
 import { deleteSegments } from '../write/roll.ts'
 import { RewritingWindow } from './rewriting-window.ts'
@@ -64,6 +65,8 @@ export interface Findings {
   readonly aside: KeptAside | null
   /** Called before any record is removed from the end. It may throw to prevent that. */
   readonly beforeCut: (offset: number, reason: string) => void
+  /** As the checkpoint has it. */
+  readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
   readonly producersFrom: number
   /**
@@ -107,6 +110,7 @@ class Recovery {
   endsInDamage = false
   readonly #log: LogState
   readonly #findings: Findings
+  readonly #replay: ReplayBatch
   readonly #notes: string[] = []
   #verifiedBytes = 0
   #cut: CutTail | null = null
@@ -123,6 +127,7 @@ class Recovery {
   constructor(log: LogState, findings: Findings) {
     this.#log = log
     this.#findings = findings
+    this.#replay = replayInto(log, findings.highWatermark)
   }
 
   *run(): Steps<RecoveryOutcome> {
@@ -435,11 +440,10 @@ class Recovery {
 
   /** Enters a batch into epochs and producers; returns the transaction it aborted. */
   #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
-    const log = this.#log
     const { baseOffset, leaderEpoch } = header
     this.#learnEpoch(leaderEpoch, baseOffset)
     if (header.producerId < 0 || baseOffset < this.#findings.producersFrom) return null
-    return log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+    return this.#replay(header, buffer)
   }
 
   /**

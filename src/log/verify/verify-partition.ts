@@ -16,6 +16,7 @@ import {
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { decodeSnapshot } from '../producers/producer-snapshot.ts'
+import { bearsOnTransactions } from '../producers/producers.ts'
 import type { Finding, VerifyTotals } from './finding.ts'
 import { verifySegment } from './verify-segment.ts'
 
@@ -55,7 +56,7 @@ export async function* verifyPartition(
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
     const bytes = await unlessRemoved(() => disk.readFile(file))
     if (bytes === null) continue
-    const entries = decodeSnapshot(bytes, 0)
+    const entries = decodeSnapshot(bytes, 0, bearsOnTransactions)
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)
   }

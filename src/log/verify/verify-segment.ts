@@ -31,7 +31,7 @@ export interface SegmentToVerify {
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
   readonly isCompacted: boolean
-  /** The producer state at the start of the segment; null if unknown. */
+  /** The open transactions at the start of the segment; null if unknown. */
   readonly producers: readonly ProducerEntry[] | null
 }
 

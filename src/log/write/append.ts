@@ -6,8 +6,9 @@ import { assert, INT32_MAX } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import { BatchWalker, isControl, readBatchHeader, stampBatch } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
-import { activeSegment } from '../log-state.ts'
+import { activeSegment, producerTimeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import type { ProducerTime } from '../producers/bygones.ts'
 import { lastSequence } from '../producers/producer-entry.ts'
 import type {
   AppendResult,
@@ -58,7 +59,7 @@ export function appendLeader(
     leaderEpoch: options.leaderEpoch,
   })
   writeBatches(log, segment, buffer)
-  enterBatch(log, segment, header, baseOffset, buffer)
+  enterBatch(log, segment, header, baseOffset, buffer, null)
   noteDirty(log, baseOffset, buffer.length)
   return { kind: 'appended', baseOffset, lastOffset }
 }
@@ -116,7 +117,7 @@ export function appendTogether(
     offset += header.lastOffsetDelta + 1
     position += header.sizeBytes
   }
-  const count = appendRun(log, headers, 0, buffer)
+  const count = appendRun(log, headers, 0, buffer, 0)
   if (batches.length > 1) buffers.give(buffer)
   return count
 }
@@ -135,12 +136,16 @@ function joined(batches: readonly Buffer[], pool: BufferPool): Buffer {
  * Checks all fetched batches, then writes them unchanged. Apache Kafka cuts off the last batch of a
  * full response (LogSegment.read). If a whole batch precedes it, such a partial batch is dropped
  * and fetched again.
+ *
+ * @param pastEnd the batches below this offset may have been written long ago
  */
-export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendResult {
+export function appendFollower(log: LogState, buffer: Buffer, pastEnd: number): FollowerAppendResult {
   const headers = checkFetched(buffer, log.ends.logEnd, log.listed)
   if (!Array.isArray(headers)) return headers
   const baseOffset = headers[0]?.baseOffset ?? log.ends.logEnd
-  for (let index = 0; index < headers.length;) index = appendRun(log, headers, index, buffer)
+  for (let index = 0; index < headers.length;) {
+    index = appendRun(log, headers, index, buffer, pastEnd)
+  }
   return { kind: 'appended', baseOffset, lastOffset: log.ends.logEnd - 1 }
 }
 
@@ -153,6 +158,7 @@ function appendRun(
   headers: readonly BatchHeader[],
   first: number,
   buffer: Buffer,
+  pastEnd: number,
 ): number {
   const start = headers[first] as BatchHeader
   const segment = prepare(log, {
@@ -181,8 +187,10 @@ function appendRun(
   }
   if (sizeBytes > start.sizeBytes) checkRoom(log, sizeBytes)
   writeBatches(log, segment, buffer.subarray(start.position, start.position + sizeBytes))
+  const now = start.baseOffset < pastEnd ? producerTimeOf(log) : null
   for (const header of headers.slice(first, next)) {
-    enterBatch(log, segment, header, header.baseOffset, buffer)
+    const { baseOffset } = header
+    enterBatch(log, segment, header, baseOffset, buffer, baseOffset < pastEnd ? now : null)
   }
   noteDirty(log, start.baseOffset, sizeBytes)
   return next
@@ -259,18 +267,26 @@ function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
   }
 }
 
-/** Updates the indexes, producers and other derived state for a batch that was just written. */
+/**
+ * Updates the indexes, producers and other derived state for a batch that was just written.
+ *
+ * @param replayedAt null if the batch is known to be new
+ */
 function enterBatch(
   log: LogState,
   segment: Segment,
   header: BatchHeader,
   baseOffset: number,
   buffer: Buffer,
+  replayedAt: ProducerTime | null,
 ): void {
   const lastOffset = baseOffset + header.lastOffsetDelta
   segment.note(header, segment.sizeBytes, log.config, lastOffset)
   if (header.producerId >= 0) {
-    const aborted = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+    const aborted =
+      replayedAt === null
+        ? log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+        : log.producers.replay(header, buffer, replayedAt)
     if (aborted !== null) segment.indexes.txns.add(aborted)
   }
   moveEnd(log, baseOffset, lastOffset + 1)

@@ -245,7 +245,7 @@ export class Follower {
       }
       let result: FollowerAppendResult
       try {
-        result = log.appendFollower(records)
+        result = log.appendFollower(records, highWatermark)
       } catch (error) {
         // A full disk gets space back only if deletions go on, and they stop at the high watermark.
         const isFull = error instanceof LogError && error.code === 'NO_SPACE'

@@ -1,0 +1,52 @@
+/**
+ * Bounds what a log remembers of its past producers.
+ *
+ * A replica that copies or replays old batches cannot tell when they were written. A recent
+ * timestamp shows that a batch is recent, but an old one shows nothing, because producers choose
+ * their timestamps. So a producer that looks expired is only a *bygone*: it may be long gone, or it
+ * may be about to send its last batch again. If it is, that batch lies near the log's end. So the
+ * log keeps the last bygones, and forgets the others.
+ */
+
+/** A log keeps at least this many bygones, and fewer than twice as many. */
+export const BYGONES_KEPT = 1000
+
+/** The default of `message.timestamp.after.max.ms`. A timestamp further ahead dates nothing. */
+const AHEAD_MS_MAX = 3_600_000
+
+/** The moment at which a log judges the age of its producers. */
+export interface ProducerTime {
+  readonly monotonicMs: number
+  readonly wallMs: number
+  /** `producer.id.expiration.ms` */
+  readonly expirationMs: number
+}
+
+/** The wall time before which a batch with this timestamp was not written; -1 if unknown. */
+export function earliestWriteMs(timestampMs: number, now: ProducerTime): number {
+  return timestampMs <= now.wallMs + AHEAD_MS_MAX ? timestampMs : -1
+}
+
+export class Bygones {
+  /** Producer id -> the offset of its last batch. */
+  readonly #offsets = new Map<number, number>()
+
+  get size(): number {
+    return this.#offsets.size
+  }
+
+  /** Adds a producer, in any order. Calls `forget` for each one that no longer has room. */
+  add(producerId: number, offset: number, forget: (producerId: number) => void): void {
+    this.#offsets.set(producerId, offset)
+    if (this.#offsets.size < 2 * BYGONES_KEPT) return
+    const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)
+    for (const [oldId] of oldestFirst.slice(0, -BYGONES_KEPT)) {
+      this.#offsets.delete(oldId)
+      forget(oldId)
+    }
+  }
+
+  delete(producerId: number): void {
+    this.#offsets.delete(producerId)
+  }
+}
