@@ -13,7 +13,7 @@ export {
   readInt64,
   writeInt64,
 } from './int64.ts'
-export { isSameList, NO_ITEMS, trimmed } from './lists.ts'
+export { countWhile, isSameList, NO_ITEMS, trimmed } from './lists.ts'
 export { MinHeap } from './min-heap.ts'
 export { loadPackage, moduleUrl } from './packages.ts'
 export {

@@ -1,4 +1,4 @@
-/** Compares lists, and keeps small those that a node has for each of its partitions. */
+/** Compares and searches lists, and keeps small those that a node has for each of its partitions. */
 
 /** The empty list that everybody shares. */
 export const NO_ITEMS: readonly never[] = []
@@ -17,4 +17,15 @@ export function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
   if (a.length !== b.length) return false
   for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false
   return true
+}
+
+/** How many items pass the test, by binary search. Those that pass must all come first. */
+export function countWhile<T>(items: readonly T[], passes: (item: T) => boolean): number {
+  let [low, high] = [0, items.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (passes(items[middle] as T)) low = middle + 1
+    else high = middle
+  }
+  return low
 }

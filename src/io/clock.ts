@@ -3,7 +3,10 @@
  * what is measured against them: retention and rolling.
  */
 export interface Clock {
-  /** Milliseconds since an arbitrary start, never going back. May have a fraction. */
+  /**
+   * Milliseconds since an arbitrary start, never going back.
+   * It may stand still while the machine sleeps. May have a fraction.
+   */
   monotonicMs(): number
   /** Milliseconds since 1970-01-01 UTC, whole. May jump. */
   wallMs(): number

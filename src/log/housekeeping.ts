@@ -4,6 +4,7 @@ import { nextTurn } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, SKIPPED_SILENTLY } from './errors.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
+import { RetentionClock } from './retention-clock.ts'
 
 /**
  * After an unclean stop the logs in use are recovered at once; the others follow when the start is
@@ -12,10 +13,6 @@ import type { StoredLog } from './dirs/stored-log.ts'
 const RECOVERY_DELAY_MS = 2000
 /** As Kafka's `log.initial.task.delay.ms`. */
 const FIRST_RETENTION_MS = 30_000
-/**
- * How far the wall clock may run ahead of the monotonic one before retention stops believing it.
- */
-const CLOCK_SLACK_MS = 60_000
 /**
  * Retention takes the logs in at most this many groups. Deleting segments rewrites a checkpoint with
  * a line for every log, and the logs of a group share that write. One write for each log would make
@@ -30,11 +27,10 @@ export interface HousekeepingOptions {
 }
 
 export class Housekeeping {
+  readonly retentionClock: RetentionClock
   readonly #clock: Clock
   readonly #telemetry: Telemetry
   readonly #options: HousekeepingOptions
-  readonly #startWallMs: number
-  readonly #startMonotonicMs: number
   readonly #timers = new Set<Timer>()
   #work: Promise<void> = Promise.resolve()
   #stopped = false
@@ -46,8 +42,7 @@ export class Housekeeping {
     this.#clock = deps.clock
     this.#telemetry = deps.telemetry
     this.#options = options
-    this.#startWallMs = deps.clock.wallMs()
-    this.#startMonotonicMs = deps.clock.monotonicMs()
+    this.retentionClock = new RetentionClock(deps.clock)
   }
 
   start(recover: boolean): void {
@@ -63,15 +58,6 @@ export class Housekeeping {
     await this.#work
   }
 
-  /**
-   * The wall time for retention. Forward jumps are capped, so that they cannot delete young
-   * records. If it lags, deletion is only late.
-   */
-  nowMs(): number {
-    const expected = this.#startWallMs + (this.#clock.monotonicMs() - this.#startMonotonicMs)
-    return Math.min(this.#clock.wallMs(), expected + CLOCK_SLACK_MS)
-  }
-
   async #retainAll(): Promise<void> {
     const { retentionCheckIntervalMs, producerExpirationMs } = this.#options
     const seenMsMin = this.#clock.monotonicMs() - producerExpirationMs()
@@ -79,7 +65,8 @@ export class Housekeeping {
     await this.#eachLog(groupSize, async (stored) => {
       const log = await stored.open()
       log.expireProducers(seenMsMin)
-      const count = await log.retain(this.nowMs())
+      const { nowMs, jumpedMs } = this.retentionClock.now()
+      const count = await log.retain(nowMs, jumpedMs)
       if (count === 0) return
       const message = `${partitionName(log)}: retention removed ${count} segments; the log starts at ${log.logStart}`
       this.#telemetry.log('info', 'log.retention', message)

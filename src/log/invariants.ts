@@ -3,9 +3,10 @@
  * The simulator checks it after each step. `log-ends.ts` asserts the order of the ends as they move.
  */
 import { assert } from '../base/index.ts'
-import { activeSegment } from './log-state.ts'
+import { activeSegment, sizeOf } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import { lastOffset } from './producers/producer-entry.ts'
+import { sealedSegmentsOf, sizeOfLog } from './sealed-segments.ts'
 
 /** For each log, what {@link versionOf} returned at its last check. */
 const checked = new WeakMap<LogState, readonly unknown[]>()
@@ -17,6 +18,7 @@ export function checkLog(log: LogState): void {
   if (before !== undefined && version.every((part, index) => part === before[index])) return
   checked.set(log, version)
   checkSegments(log)
+  checkSealed(log)
   checkEpochs(log)
   // A truncation reloads the producers in several steps.
   if (!log.backlog.isHalfCut) checkProducers(log)
@@ -39,6 +41,17 @@ function checkSegments(log: LogState): void {
     assert(!retired || compaction.swap !== null, `${name} lists no segment that was removed`)
     assert(durability.durableBytes <= sizeBytes, `Only bytes that ${name} has count as durable`)
   }
+}
+
+/** Fails if somebody has changed a sealed segment without `noteRewrite`. */
+function checkSealed(log: LogState): void {
+  const { name, segments } = log
+  const skipped = segments.slice(0, sealedSegmentsOf(log).countSettled())
+  assert(
+    skipped.every(({ isSettled }) => isSettled),
+    `A flush of ${name} skips only what is durable`,
+  )
+  assert(sizeOfLog(log) === sizeOf(log), `The size of ${name} is that of its segments`)
 }
 
 function checkEpochs({ name, epochs: { entries } }: LogState): void {

@@ -9,6 +9,7 @@ import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { LogDir } from './dirs/log-dir.ts'
 import type { LogDirOptions } from './dirs/log-dir.ts'
+import { producerExpirationMsOf } from './manager-options.ts'
 import type {
   LogDeps,
   LogDirStatus,
@@ -29,7 +30,6 @@ const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
 const CLOSING_AT_ONCE = 8
 const ONE_MOVE_AT_FULL_SPEED = { movesAtOnce: 1, bytesPerSecond: Infinity }
-const ONE_DAY = (): number => 24 * 60 * 60 * 1000
 
 export class LogManager {
   /** Called when new damage is found in a listed log. */
@@ -57,9 +57,10 @@ export class LogManager {
     this.#housekeeping = new Housekeeping(deps, {
       logs: () => this.list(),
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
-      producerExpirationMs: options.producerExpirationMs ?? ONE_DAY,
+      producerExpirationMs: () => producerExpirationMsOf(options),
     })
-    const host = { ...deps, logs: () => this.list(), nowMs: () => this.#housekeeping.nowMs() }
+    const { retentionClock } = this.#housekeeping
+    const host = { ...deps, logs: () => this.list(), retentionClock }
     this.cleaner =
       options.cleaner === undefined ? null : new Cleaner({ ...host, ...options.cleaner })
     this.#scrubber = new Scrubber(deps, {
@@ -263,7 +264,6 @@ export class LogManager {
     const options: LogDirOptions = {
       ...this.#options,
       openFilesMax: Math.max(FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
-      producerExpirationMs: this.#options.producerExpirationMs ?? ONE_DAY,
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),
     }

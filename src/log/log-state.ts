@@ -1,5 +1,5 @@
 /** The state of an open log, and what the log needs from its log dir. */
-import { present } from '../base/index.ts'
+import { countWhile, present } from '../base/index.ts'
 import type { AwaitedDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
 import type { Backlog } from './flush/backlog.ts'
 import type { ProducerTime } from './producers/bygones.ts'
@@ -43,7 +43,8 @@ export interface LogState {
   phase: 'recovering' | 'open' | 'closing' | 'closed'
   /**
    * Ascending by base offset, never empty; appends go to the last one. The first ones may lie
-   * wholly below the log start until their deletion is committed.
+   * wholly below the log start until their deletion is committed. A log may have thousands, so a
+   * request must not visit each: see sealed-segments.ts.
    */
   segments: readonly Segment[]
   readonly ends: LogEnds
@@ -162,14 +163,8 @@ export function segmentAt(log: LogState, offset: number): Segment | null {
 }
 
 /** How many segments begin at or before `offset`. */
-function countUpTo({ segments }: LogState, offset: number): number {
-  let [low, high] = [0, segments.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((segments[middle] as Segment).baseOffset <= offset) low = middle + 1
-    else high = middle
-  }
-  return low
+export function countUpTo({ segments }: LogState, offset: number): number {
+  return countWhile(segments, ({ baseOffset }) => baseOffset <= offset)
 }
 
 export function segmentAfter(log: LogState, segment: Segment): Segment | null {
@@ -181,13 +176,8 @@ export function offsetEndOfSegment(log: LogState, segment: Segment): number {
   return segmentAfter(log, segment)?.baseOffset ?? log.ends.logEnd
 }
 
-export function sizeOf(log: Pick<LogState, 'segments'>): number {
-  return log.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-}
-
-/** Bytes that a power cut could take. */
-export function dirtyBytesOf(log: LogState): number {
-  return log.segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.durableBytes, 0)
+export function sizeOf({ segments }: Pick<LogState, 'segments'>): number {
+  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
 /** Bytes that no sync of their segment covers. The journal may still hold them. */

@@ -11,7 +11,7 @@ import { checkLog } from './invariants.ts'
 import { scrubLog } from './damage/examine.ts'
 import type { LoadedLog } from './recovery/loader.ts'
 import { checkpointUpTo, seal, whenDurable } from './flush/log-flush.ts'
-import { activeSegment, closedError, dirtyBytesOf, sizeOf, watchChanges } from './log-state.ts'
+import { activeSegment, closedError, watchChanges } from './log-state.ts'
 import type { LogEnv, LogState } from './log-state.ts'
 import type { Pause } from './moves/pause.ts'
 import { relocate } from './moves/relocate.ts'
@@ -34,6 +34,7 @@ import type {
   TimestampedOffset,
 } from './results.ts'
 import { KeptAside } from './recovery/keep-aside.ts'
+import { dirtyBytesOf, sizeOfLog } from './sealed-segments.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { retain } from './write/retain.ts'
 import { createSegment, rollTo } from './write/roll.ts'
@@ -168,7 +169,7 @@ export class PartitionLog {
   }
 
   get sizeBytes(): number {
-    return sizeOf(this.#log)
+    return sizeOfLog(this.#log)
   }
 
   get segmentCount(): number {
@@ -466,11 +467,15 @@ export class PartitionLog {
     return compact(this.#log, options)
   }
 
-  /** Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted. */
-  async retain(nowMs: number): Promise<number> {
-    if (this.#pause !== null) return this.#pause.ended.then(() => this.retain(nowMs))
+  /**
+   * Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted.
+   *
+   * @param jumpedMs see retention-clock.ts
+   */
+  async retain(nowMs: number, jumpedMs = 0): Promise<number> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.retain(nowMs, jumpedMs))
     this.#log.config = this.config
-    return retain(this.#log, nowMs)
+    return retain(this.#log, { nowMs, jumpedMs })
   }
 
   /** Checks the whole log as fast as `mayRead` allows. Returns what was wrong with its indexes. */

@@ -7,6 +7,7 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
 import type { CleanerOptions } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
+import type { RetentionClock } from '../retention-clock.ts'
 import { Pacer } from '../tasks/pacer.ts'
 import type { Circumstances, CompactionPlan } from './plan.ts'
 import type { RoundResult } from './round.ts'
@@ -20,8 +21,7 @@ export interface CleanerHost extends CleanerOptions {
   readonly clock: Clock
   readonly telemetry: Telemetry
   readonly logs: () => Iterable<StoredLog>
-  /** The wall time, without forward jumps. */
-  readonly nowMs: () => number
+  readonly retentionClock: RetentionClock
 }
 
 export interface CleanerFigures {
@@ -157,9 +157,13 @@ export class Cleaner {
     this.#succeeded(log, result, clock.monotonicMs() - startedMs)
   }
 
-  #circumstancesOf({ topic, partition }: PartitionLog): Circumstances {
-    const { nowMs, isFullyReplicated } = this.#host
-    return { nowMs: nowMs(), isFullyReplicated: isFullyReplicated(topic, partition) }
+  #circumstancesOf({ topic, partition, config }: PartitionLog): Circumstances {
+    const { retentionClock, isFullyReplicated } = this.#host
+    return {
+      nowMs: retentionClock.nowMsAfter(config.deleteRetentionMs),
+      wall: retentionClock.now(),
+      isFullyReplicated: isFullyReplicated(topic, partition),
+    }
   }
 
   #succeeded(log: PartitionLog, result: RoundResult, tookMs: number): void {

@@ -6,12 +6,17 @@ import { activeSegment, offsetEndOfSegment, sizeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 import type { CompactionStatus } from '../results.ts'
+import { ageOf } from '../retention-clock.ts'
+import type { WallTime } from '../retention-clock.ts'
+import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
 
 export interface Circumstances {
-  /** The wall time. It may lag, which only delays compaction. */
+  /** The wall time for delete horizons. It may lag, which only keeps tombstones for longer. */
   readonly nowMs: number
+  /** The time for `min.compaction.lag.ms` and `max.compaction.lag.ms`. Default: `nowMs`. */
+  readonly wall?: WallTime
   /** All replicas are in sync, so none of them still needs an old tombstone or marker. */
   readonly isFullyReplicated: boolean
 }
@@ -28,18 +33,19 @@ export interface CompactionPlan {
 
 export function* planCompaction(log: LogState, now: Circumstances): Steps<CompactionPlan> {
   const { config, compaction } = log
+  const { wall = { nowMs: now.nowMs } } = now
   const cleanEnd = compaction.cleanEnd ?? 0
   const clean = segmentsBelow(log, cleanEnd)
   const dirty: Segment[] = []
   let overdueMs = 0
   let offsetEnd = finalEndOf(log)
   for (const segment of segmentsBelow(log, offsetEnd).slice(clean.length)) {
-    if (yield* isTooYoung(log, segment, now.nowMs)) {
+    if (yield* isTooYoung(log, segment, wall)) {
       offsetEnd = segment.baseOffset
       break
     }
     dirty.push(segment)
-    overdueMs = Math.max(overdueMs, yield* overdueMsOf(log, segment, now.nowMs))
+    overdueMs = Math.max(overdueMs, yield* overdueMsOf(log, segment, wall.nowMs))
   }
   const dirtyBytes = sizeOf({ segments: dirty })
   const dirtyRatio = dirtyBytes === 0 ? 0 : dirtyBytes / (dirtyBytes + sizeOf({ segments: clean }))
@@ -88,15 +94,15 @@ export function groupSegments(log: LogState, segments: readonly Segment[]): Segm
 export function compactionStatus(log: LogState): CompactionStatus {
   const { cleanEnd, cleanedAtMs, failure } = log.compaction
   const cleanBytes = sizeOf({ segments: segmentsBelow(log, cleanEnd ?? 0) })
-  const dirtyBytes = sizeOf(log) - cleanBytes
+  const dirtyBytes = sizeOfLog(log) - cleanBytes
   return { cleanBytes, dirtyBytes, cleanedAtMs, problem: failure?.message ?? null }
 }
 
-function* isTooYoung(log: LogState, segment: Segment, nowMs: number): Steps<boolean> {
+function* isTooYoung(log: LogState, segment: Segment, now: WallTime): Steps<boolean> {
   const { minCompactionLagMs } = log.config
   if (minCompactionLagMs === 0) return false
   const newestMs = (yield* segmentTimestamp(log, segment)) ?? segment.modifiedMs()
-  return newestMs > nowMs - minCompactionLagMs
+  return ageOf(newestMs, segment.quietMs, now) < minCompactionLagMs
 }
 
 function* overdueMsOf({ config }: LogState, segment: Segment, nowMs: number): Steps<number> {

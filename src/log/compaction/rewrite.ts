@@ -152,6 +152,8 @@ export class Rewrite {
         names,
         old.map(({ baseOffset }) => baseOffset),
       )
+      const appendedMs = old.reduce((last, one) => Math.max(last, one.appendedMs), -Infinity)
+      for (const segment of fresh) segment.appendedMs = appendedMs
       const others = log.segments.filter(({ retired }) => !retired)
       log.segments = [...others, ...fresh].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {

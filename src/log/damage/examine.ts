@@ -7,6 +7,7 @@ import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { bearsOnTransactions } from '../producers/producers.ts'
+import { noteRewrite } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -95,6 +96,7 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (txnIndex === null || txns === null) return problems
   // Leave the index alone if the log was closed or the segment removed during the read.
   if (!isUnchanged([segment])) return problems
+  noteRewrite(log)
   segment.indexes.txns.replace(entries, txns.corrected(entries))
   return [...problems, `transaction index: ${txnIndex}`]
 }
@@ -145,6 +147,7 @@ function* reindex(
     if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position
   }
+  noteRewrite(log)
   segment.indexes.replace(builder.contents())
   segment.indexes.offsetsTrusted = true
 }

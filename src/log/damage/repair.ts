@@ -11,6 +11,7 @@ import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchSameRange, recopy } from './recopy.ts'
 import { judgeReplacement, PIECE_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
+import { noteRewrite } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runLater } from '../disk/steps.ts'
 
@@ -130,6 +131,7 @@ class Repair {
     const { env } = this.#log
     env.health.check()
     try {
+      noteRewrite(this.#log)
       this.#segment.mend(bytes, this.#position)
     } catch (error) {
       throw env.health.failed(error)
@@ -140,6 +142,7 @@ class Repair {
   #cutRest(): void {
     if (this.#position >= this.#segment.sizeBytes) return
     try {
+      noteRewrite(this.#log)
       this.#segment.sizeBytes = this.#position
       this.#segment.cut()
     } catch (error) {

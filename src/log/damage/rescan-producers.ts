@@ -11,12 +11,19 @@ import type { BatchHeader } from '../../records/index.ts'
 import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
-import { offsetEndOfSegment, producerTimeOf, segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
+import {
+  offsetEndOfSegment,
+  producerTimeOf,
+  segmentAfter,
+  segmentAt,
+  watchChanges,
+} from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import type { ProducerTime } from '../producers/bygones.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
+import { noteRewrite } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { Visit } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -146,7 +153,10 @@ class Replay {
     const isComplete = this.#producers.missing.every(
       ({ offsetEnd }) => offsetEnd <= log.ends.logStart,
     )
-    if (isComplete && segment.baseOffset >= this.#start) txns.replace(stored, aborted)
+    if (isComplete && segment.baseOffset >= this.#start) {
+      noteRewrite(log)
+      txns.replace(stored, aborted)
+    }
     this.#isAdopted = segmentAfter(log, segment) === null
     if (this.#isAdopted) log.producers.adopt(this.#producers, log.ends.highWatermark)
     return true

@@ -3,7 +3,7 @@
  * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
  * numbers ascend from entry to entry.
  */
-import { assert, trimmed } from '../../base/index.ts'
+import { assert, countWhile, trimmed } from '../../base/index.ts'
 import type { EpochEnd } from '../results.ts'
 
 export interface EpochEntry {
@@ -67,21 +67,27 @@ export class LeaderEpochs {
 
   /** The epoch of the record at `offset`; -1 when unknown. */
   epochAt(offset: number): number {
-    return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1
+    return this.#entries[countBegun(this.#entries, offset) - 1]?.epoch ?? -1
   }
 
   /** The first offset above `offset` that has another epoch; Infinity when none is known. */
   endAt(offset: number): number {
-    return this.#entries.find((entry) => entry.startOffset > offset)?.startOffset ?? Infinity
+    return this.#entries[countBegun(this.#entries, offset)]?.startOffset ?? Infinity
   }
 
   /** Where the largest epoch at or below `epoch` ends: what OffsetForLeaderEpoch answers. */
   endOf(epoch: number, logEnd: number): EpochEnd {
     if (epoch < 0) return UNKNOWN
     if (epoch === this.latest) return { leaderEpoch: epoch, endOffset: logEnd }
-    const higher = this.#entries.find((entry) => entry.epoch > epoch)
+    const count = countWhile(this.#entries, (entry) => entry.epoch <= epoch)
+    const higher = this.#entries[count]
     if (higher === undefined) return UNKNOWN
-    const floor = this.#entries.findLast((entry) => entry.epoch <= epoch)
+    const floor = this.#entries[count - 1]
     return { leaderEpoch: floor?.epoch ?? epoch, endOffset: higher.startOffset }
   }
+}
+
+/** How many epochs begin at or before `offset`. */
+function countBegun(entries: readonly EpochEntry[], offset: number): number {
+  return countWhile(entries, ({ startOffset }) => startOffset <= offset)
 }

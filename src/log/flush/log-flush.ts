@@ -1,6 +1,7 @@
 /** Makes a log durable, in three depths: commit, settle and seal. All functions reject with LogError. */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { sealedSegmentsOf, unsettledSegments } from '../sealed-segments.ts'
 import { OVERDUE_MS } from './backlog.ts'
 import { GroupCommit } from './group-commit.ts'
 
@@ -91,7 +92,9 @@ export async function seal(log: LogState): Promise<void> {
 /** Syncs the unsynced bytes of all segments and the ends of the sealed ones, but not the names. */
 export function syncSegments(log: LogState): Promise<void> {
   const active = activeSegment(log)
-  const syncs = log.segments.map((one) => (one === active ? one.syncAppends() : one.syncSealed()))
+  const syncs = unsettledSegments(log).map((one) =>
+    one === active ? one.syncAppends() : one.syncSealed(),
+  )
   return log.env.health.allSynced(syncs)
 }
 
@@ -124,10 +127,14 @@ export function settleSoon(log: LogState): void {
 }
 
 /** Removes the producer snapshots that are neither the newest nor at the start of a segment. */
-export function removeOldSnapshots({ snapshots, segments }: LogState): void {
+export function removeOldSnapshots(log: LogState): void {
+  const { snapshots, segments } = log
+  const sealed = sealedSegmentsOf(log)
+  if (sealed.tidySnapshots === snapshots.files) return
   const { latest } = snapshots
   const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
   snapshots.remove((offset) => offset < latest && !bases.has(offset))
+  sealed.tidySnapshots = snapshots.files
 }
 
 async function syncRecords(log: LogState): Promise<void> {
@@ -179,13 +186,13 @@ async function syncEverything(log: LogState): Promise<void> {
  * index (at a segment's first abort), marks the directory for a sync. The other indexes are rebuilt
  * when they are missing, but without this one consumers would receive aborted records.
  */
-function spillIndexes({ segments, directory }: LogState): void {
-  for (const { indexes } of segments) {
+function spillIndexes(log: LogState): void {
+  for (const { indexes } of unsettledSegments(log)) {
     indexes.spill()
-    if (indexes.takeIsTxnFileNew()) directory.changed()
+    if (indexes.takeIsTxnFileNew()) log.directory.changed()
   }
 }
 
-function syncIndexes({ segments, env }: LogState): Promise<void> {
-  return env.health.allSynced(segments.flatMap((segment) => segment.syncIndexes()))
+function syncIndexes(log: LogState): Promise<void> {
+  return log.env.health.allSynced(unsettledSegments(log).flatMap((one) => one.syncIndexes()))
 }

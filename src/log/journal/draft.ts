@@ -12,6 +12,7 @@ import { activeSegment } from '../log-state.ts'
 import type { FlushTarget } from '../log-ends.ts'
 import type { LogState } from '../log-state.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
+import { unsettledSegments } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /** Limits how long one frame delays all commits. The largest entry must fit. */
@@ -83,7 +84,7 @@ export class JournalDraft {
 export function isJournalable(log: LogState, bytesMax: number): boolean {
   if (log.phase !== 'open' || !log.directory.isDurable || log.backlog.hasUnsavedGap) return false
   const active = activeSegment(log)
-  return log.segments.every((segment) => {
+  return unsettledSegments(log).every((segment) => {
     const { isEndSynced, durableBytes } = segment.durability
     return isEndSynced && segment.sizeBytes - durableBytes <= (segment === active ? bytesMax : 0)
   })

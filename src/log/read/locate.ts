@@ -11,6 +11,7 @@ import { DamagedLog } from '../errors.ts'
 import { examine } from '../damage/examine.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import type { LogState } from '../log-state.ts'
+import { noteRewrite } from '../sealed-segments.ts'
 import { findNextBatch } from '../segments/resync.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -131,5 +132,6 @@ export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): 
     if (end.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
+  noteRewrite(log)
   segment.indexes.replace(builder.contents())
 }

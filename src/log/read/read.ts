@@ -22,6 +22,7 @@ import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadOptions, ReadResult } from '../results.ts'
 import { ReadHints } from './read-hints.ts'
 import type { ReadHint } from './read-hints.ts'
+import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
 
@@ -289,7 +290,7 @@ function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: num
 
 /**
  * The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says
- * that there are no more.
+ * that there are no more. Skips the segments without aborts.
  */
 function* readAborted(
   log: LogState,
@@ -300,8 +301,11 @@ function* readAborted(
   const found: AbortedTransaction[] = []
   let segment = offsetEnd > offset ? segmentAt(log, offset) : null
   while (segment !== null) {
-    if (yield* segment.indexes.txns.collect(offset, offsetEnd, found, hot)) break
-    segment = segmentAfter(log, segment)
+    const { indexes, baseOffset } = segment
+    if (indexes.mayHaveAborts && (yield* indexes.txns.collect(offset, offsetEnd, found, hot))) break
+    const active = activeSegment(log)
+    if (active.baseOffset <= baseOffset) break
+    segment = sealedSegmentsOf(log).nextWithAborts(baseOffset) ?? active
   }
   return found
 }

@@ -9,6 +9,7 @@ import { locate, rebuildIndexes } from './locate.ts'
 import type { Located } from './locate.ts'
 import { mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { sealedSegmentsOf } from '../sealed-segments.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
@@ -23,7 +24,10 @@ export function* findTimestamp(
   log: LogState,
   timestampMs: number,
 ): Steps<TimestampedOffset | null> {
-  for (const segment of log.segments) {
+  const { segments } = log
+  const olderCount = sealedSegmentsOf(log).countOlderThan(timestampMs)
+  for (let index = olderCount; index < segments.length; index++) {
+    const segment = segments[index] as Segment
     yield* checkTimeIndex(log, segment)
     const largest = yield* segment.indexes.readLargest(COLD)
     if (largest === null || largest.timestampMs < timestampMs) continue
@@ -47,7 +51,7 @@ export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null
 /** Reads all headers of the segments that begin below `scanEnd`, and the index of the others. */
 function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
-  for (const segment of log.segments) {
+  for (const segment of candidatesForLargest(log, scanEnd)) {
     yield* checkTimeIndex(log, segment)
     const timestampMs =
       segment.baseOffset < scanEnd
@@ -56,6 +60,13 @@ function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset |
     if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
   }
   return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
+}
+
+/** Leaves out the segments that are known to lose against one whose index counts. */
+function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[] {
+  const newest = sealedSegmentsOf(log).newest()
+  if (newest === null || newest.segment.baseOffset < scanEnd) return log.segments
+  return [newest.segment, ...log.segments.slice(newest.count)]
 }
 
 /**

@@ -24,6 +24,7 @@ import { recover } from './recovery.ts'
 import type { Findings, Recovered } from './recovery.ts'
 import type { RecoveryOutcome } from '../results.ts'
 import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
+import { noteRewrite } from '../sealed-segments.ts'
 import { Segment } from '../segments/segment.ts'
 import { Snapshots } from '../producers/snapshots.ts'
 import { runLater, runPaced } from '../disk/steps.ts'
@@ -73,6 +74,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const log = initialState(request, await readPartitionDir(env, path))
   try {
     const { outcome, damaged, endsInDamage } = await recoverRecords(log, request)
+    noteRewrite(log)
     await deriveState(log, request, outcome)
     assertRecovered(log)
     log.phase = 'open'

@@ -407,8 +407,9 @@ class Recovery {
    */
   #staleness({ leaderEpoch, baseOffset }: BatchHeader): string | null {
     const { recoveryPoint } = this.#findings
-    const begun = this.#log.epochs.entries.find((entry) => entry.startOffset === recoveryPoint)
-    const epochMin = Math.max(this.#epochMin, begun?.epoch ?? -1)
+    const { epochs } = this.#log
+    const hasBegun = epochs.endAt(recoveryPoint - 1) === recoveryPoint
+    const epochMin = Math.max(this.#epochMin, hasBegun ? epochs.epochAt(recoveryPoint) : -1)
     if (leaderEpoch >= 0 && leaderEpoch < epochMin) {
       return `leader epoch ${leaderEpoch} at offset ${baseOffset}, behind epoch ${epochMin}`
     }

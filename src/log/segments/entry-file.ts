@@ -54,6 +54,16 @@ export class EntryFile {
     return this.isOpen && this.count === 0 && !this.#isOnDisk
   }
 
+  /** True if there is nothing to write or to sync, and no sync is running. */
+  get isSettled(): boolean {
+    return this.#pendingCount === 0 && !this.#unsynced && this.#lastSync === null
+  }
+
+  /** See {@link takeIsNew}. */
+  get isNew(): boolean {
+    return this.#isNew
+  }
+
   /** Time to {@link spill}. */
   get isCrowded(): boolean {
     return this.#pendingCount >= PENDING_MAX
@@ -161,10 +171,16 @@ export class EntryFile {
   async sync(): Promise<void> {
     if (this.#unsynced) {
       this.#unsynced = false
-      this.#lastSync = this.#file.sync().catch((error: unknown) => {
-        this.#unsynced = true
-        throw error
-      })
+      const sync: Promise<void> = this.#file.sync().then(
+        () => {
+          if (this.#lastSync === sync) this.#lastSync = null
+        },
+        (error: unknown) => {
+          this.#unsynced = true
+          throw error
+        },
+      )
+      this.#lastSync = sync
     }
     if (this.#lastSync !== null) await this.#lastSync
   }

@@ -66,6 +66,30 @@ export class SegmentIndexes {
     return this.#txns
   }
 
+  /** False if the transaction index is known to be empty. */
+  get mayHaveAborts(): boolean {
+    if (this.#txns === null) return !this.#wereTxnsAbsent
+    return !this.#txns.file.isOpen || this.#txns.file.count > 0
+  }
+
+  /** The largest timestamp, or -Infinity for none; null until it is read and checked. */
+  get checkedLargestMs(): number | null {
+    if (!this.timesTrusted) return null
+    if (this.largest !== null) return this.largest.timestampMs
+    const { file } = this.times
+    return file.isOpen && file.count === 0 ? -Infinity : null
+  }
+
+  /** True if {@link spill}, {@link takeIsTxnFileNew} and {@link sync} have nothing to do. */
+  get isSettled(): boolean {
+    const isSettled = (index: { readonly file: EntryFile } | null): boolean =>
+      index?.file.isSettled !== false
+    const isTxnFileNew = this.#txns?.file.isNew === true
+    return (
+      isSettled(this.#offsets) && isSettled(this.#times) && isSettled(this.#txns) && !isTxnFileNew
+    )
+  }
+
   /** Starts the empty indexes of a new segment, without looking at the disk. */
   create(): void {
     for (const { file } of [this.offsets, this.times, this.txns]) file.assumeMissing()

@@ -45,6 +45,8 @@ export class Segment {
   damage: readonly Damage[] = NO_ITEMS
   /** Counts the steps of repairs, so that a survey can tell that the bytes changed under it. */
   mends = 0
+  /** When this process last appended to the segment, or else found it (monotonic). */
+  appendedMs: number
 
   readonly #writer: DirWriter
   readonly #dirPath: string
@@ -61,6 +63,8 @@ export class Segment {
     this.#writer = writer
     this.#dirPath = dirPath
     this.#createdMs = writer.clock.wallMs()
+    // A whole number takes no memory of its own.
+    this.appendedMs = Math.ceil(writer.clock.monotonicMs())
   }
 
   /** Set up at its first use, as are the indexes: the segment of an empty log has no files. */
@@ -70,6 +74,17 @@ export class Segment {
 
   get indexes(): SegmentIndexes {
     return (this.#indexes ??= new SegmentIndexes(this.#writer, this.#pathOf(''), this.baseOffset))
+  }
+
+  /** The time since {@link appendedMs}. */
+  get quietMs(): number {
+    return this.#writer.clock.monotonicMs() - this.appendedMs
+  }
+
+  /** True if the bytes, the file's length and the indexes are all durable. */
+  get isSettled(): boolean {
+    const { isEndSynced, syncedBytes } = this.durability
+    return isEndSynced && syncedBytes >= this.sizeBytes && this.#indexes?.isSettled !== false
   }
 
   /** Creates the `.log` file. `random` in [0, 1) picks this segment's `segment.jitter.ms`. */
@@ -243,6 +258,7 @@ export class Segment {
     next.onDisk = this.onDisk
     next.surveyed = this.surveyed
     next.damage = this.damage
+    next.appendedMs = this.appendedMs
     next.durability.syncedBytes = this.durability.syncedBytes
     next.durability.isEndSynced = this.durability.isEndSynced
     next.#jitterMs = this.#jitterMs

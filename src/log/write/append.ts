@@ -139,7 +139,11 @@ function joined(batches: readonly Buffer[], pool: BufferPool): Buffer {
  *
  * @param pastEnd the batches below this offset may have been written long ago
  */
-export function appendFollower(log: LogState, buffer: Buffer, pastEnd: number): FollowerAppendResult {
+export function appendFollower(
+  log: LogState,
+  buffer: Buffer,
+  pastEnd: number,
+): FollowerAppendResult {
   const headers = checkFetched(buffer, log.ends.logEnd, log.listed)
   if (!Array.isArray(headers)) return headers
   const baseOffset = headers[0]?.baseOffset ?? log.ends.logEnd
@@ -308,6 +312,7 @@ function moveEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
 function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
   const { env, backlog } = log
   const nowMs = env.clock.monotonicMs()
+  activeSegment(log).appendedMs = Math.ceil(nowMs)
   log.hot ??= new HotRange(baseOffset)
   log.hot.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
   backlog.needsSealing = true

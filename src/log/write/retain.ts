@@ -1,27 +1,37 @@
+import { isSameList } from '../../base/index.ts'
 import { dropSegments } from './drop-front.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 import { offsetEndOfSegment, sizeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { countExpired } from './expiry.ts'
 import type { SegmentFacts } from './expiry.ts'
+import type { WallTime } from '../retention-clock.ts'
+import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
-export async function retain(log: LogState, nowMs: number): Promise<number> {
+export async function retain(log: LogState, now: WallTime): Promise<number> {
   // An empty last segment stays in any case. Looking at it would set up its files in memory.
   if (log.segments.length === 1 && sizeOf(log) === 0) return 0
-  for (const segment of log.segments) await learnTimestamp(log, segment)
-  // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
-  if (log.phase !== 'open' || log.compaction.swap !== null) return 0
-  const { logStart, highWatermark } = log.ends
-  const facts = log.segments.map((segment) => factsOf(log, segment))
-  const count = countExpired(facts, { logStart, highWatermark, nowMs }, log.config)
-  const next = log.segments[count]
-  const nextFacts = facts[count]
-  if (next !== undefined && nextFacts !== undefined) warnOfFuture(log, next, nextFacts.timestampMs)
-  return dropSegments(log, count)
+  // Only the first segment that stays matters, so look at twice as many each time until one does.
+  for (let wanted = 4; ; wanted *= 2) {
+    const front = log.segments.slice(0, wanted)
+    for (const segment of front) await learnTimestamp(log, segment)
+    // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
+    if (log.phase !== 'open' || log.compaction.swap !== null) return 0
+    if (!isSameList(front, log.segments.slice(0, front.length))) continue
+    const { logStart, highWatermark } = log.ends
+    const hasMore = front.length < log.segments.length
+    const restBytes = hasMore ? sizeOfLog(log) - sizeOf({ segments: front }) : undefined
+    const facts = front.map((segment) => factsOf(log, segment))
+    const count = countExpired(facts, { ...now, logStart, highWatermark, restBytes }, log.config)
+    const next = front[count]
+    if (next === undefined && hasMore) continue
+    if (next !== undefined) warnOfFuture(log, next, facts[count]?.timestampMs ?? -1)
+    return dropSegments(log, count)
+  }
 }
 
 /** Allowed clock skew: a timestamp may be this far ahead of the local clock. */
@@ -36,7 +46,6 @@ const warnedOfFuture = new WeakSet<Segment>()
 function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampMs: number): void {
   const { cleanupDelete, retentionMs } = config
   if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
-  // Use the real wall clock. The time that retention uses may lag on purpose.
   if (timestampMs <= env.clock.wallMs() + AHEAD_MS_MAX) return
   warnedOfFuture.add(next)
   const date = new Date(timestampMs)
@@ -62,11 +71,11 @@ async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
 
 /** Uses the file's modification time if the segment has no readable timestamps. */
 function factsOf(log: LogState, segment: Segment): SegmentFacts {
-  const { sizeBytes, indexes } = segment
+  const { sizeBytes, indexes, quietMs } = segment
   const known = indexes.largest?.timestampMs ?? -1
   try {
     const timestampMs = known >= 0 ? known : segment.modifiedMs()
-    return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs }
+    return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs, quietMs }
   } catch (error) {
     throw log.env.health.failed(error)
   }

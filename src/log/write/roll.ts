@@ -1,6 +1,6 @@
 /** Adds segments to a log and takes them out. All functions throw DiskError or LogError. */
 import { trimmed } from '../../base/index.ts'
-import { activeSegment } from '../log-state.ts'
+import { activeSegment, countUpTo } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { Segment } from '../segments/segment.ts'
 import { settleSoon } from '../flush/log-flush.ts'
@@ -75,7 +75,6 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
 }
 
 /** The segments that hold only records below `offset`, oldest first. Never the active one. */
-export function segmentsBelow({ segments }: LogState, offset: number): Segment[] {
-  const firstKept = segments.findLastIndex(({ baseOffset }) => baseOffset <= offset)
-  return segments.slice(0, Math.max(firstKept, 0))
+export function segmentsBelow(log: LogState, offset: number): Segment[] {
+  return log.segments.slice(0, Math.max(countUpTo(log, offset) - 1, 0))
 }

@@ -1,0 +1,64 @@
+/**
+ * The time for decisions that remove records by their age.
+ *
+ * When the wall clock jumps ahead of the monotonic one, either the machine has slept or the clock
+ * is wrong, and a process cannot tell which. So a jump alone makes nothing older: it counts only as
+ * far as the monotonic clock confirms an age. What is written after a jump then goes on time, and
+ * what was written before it goes as if the clock had not jumped.
+ */
+import type { Clock } from '../io/index.ts'
+
+/** The wall clock may run this far ahead of the monotonic one without counting as a jump. */
+const SLACK_MS = 60_000
+/** Beyond this many, the oldest jump counts as part of the next, and so is believed later. */
+const JUMPS_MAX = 1000
+
+export interface WallTime {
+  readonly nowMs: number
+  /** The part of `nowMs` that comes from forward jumps since the process started. Default 0. */
+  readonly jumpedMs?: number
+}
+
+/**
+ * The age of a segment's records, whose timestamps producers have chosen.
+ *
+ * @param quietMs how long this process has not appended to the segment (monotonic)
+ */
+export function ageOf(timestampMs: number, quietMs: number, now: WallTime): number {
+  const wallAgeMs = now.nowMs - timestampMs
+  return Math.min(wallAgeMs, Math.max(wallAgeMs - (now.jumpedMs ?? 0), quietMs))
+}
+
+export class RetentionClock {
+  readonly #clock: Clock
+  /** The wall time minus the monotonic time at the start. */
+  readonly #offsetMs: number
+  /** When `jumpedMs` was seen to change (monotonic), oldest first. */
+  readonly #jumps: { readonly atMs: number; readonly jumpedMs: number }[] = []
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+    this.#offsetMs = clock.wallMs() - clock.monotonicMs()
+  }
+
+  now(): Required<WallTime> {
+    const nowMs = this.#clock.wallMs()
+    const steadyMs = this.#clock.monotonicMs() + this.#offsetMs + SLACK_MS
+    return { nowMs, jumpedMs: Math.max(0, nowMs - steadyMs) }
+  }
+
+  /**
+   * The time to compare with a deadline that a node has set `waitMs` ahead of its wall clock. It
+   * leaves out the jumps of the last `waitMs`, because the deadline may be older than those.
+   */
+  nowMsAfter(waitMs: number): number {
+    const { nowMs, jumpedMs } = this.now()
+    const atMs = this.#clock.monotonicMs()
+    if (Math.abs(jumpedMs - (this.#jumps.at(-1)?.jumpedMs ?? 0)) > SLACK_MS) {
+      this.#jumps.push({ atMs, jumpedMs })
+      if (this.#jumps.length > JUMPS_MAX) this.#jumps.shift()
+    }
+    const believedMs = this.#jumps.findLast((jump) => atMs - jump.atMs >= waitMs)?.jumpedMs ?? 0
+    return nowMs - Math.max(0, jumpedMs - believedMs)
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * What is worth knowing about all segments of a log but the active one, so that no request has to
+ * visit each. It is worked out at its first use, and again after the segments have changed.
+ */
+import { countWhile } from '../base/index.ts'
+import { activeSegment, sizeOf } from './log-state.ts'
+import type { LogState } from './log-state.ts'
+import type { Segment } from './segments/segment.ts'
+
+/** By the list of segments, which is replaced at each roll, deletion, truncation and compaction. */
+const known = new WeakMap<readonly Segment[], SealedSegments>()
+
+export function sealedSegmentsOf({ segments }: LogState): SealedSegments {
+  let sealed = known.get(segments)
+  if (sealed === undefined) {
+    sealed = new SealedSegments(segments)
+    // Most idle logs have one segment, and must stay small.
+    if (segments.length > 1) known.set(segments, sealed)
+  }
+  return sealed
+}
+
+/** Call this whenever you change the bytes or an index of a segment that may be sealed. */
+export function noteRewrite(log: LogState): void {
+  known.delete(log.segments)
+}
+
+export function sizeOfLog(log: LogState): number {
+  return sealedSegmentsOf(log).sizeBytes + activeSegment(log).sizeBytes
+}
+
+/** The active segment, after those that may have something to write or sync. */
+export function unsettledSegments(log: LogState): readonly Segment[] {
+  const { segments } = log
+  return segments.length === 1 ? segments : segments.slice(sealedSegmentsOf(log).countSettled())
+}
+
+/** Bytes that a power cut could take. */
+export function dirtyBytesOf(log: LogState): number {
+  const segments = unsettledSegments(log)
+  return segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.durableBytes, 0)
+}
+
+class SealedSegments {
+  readonly sizeBytes: number
+  /** The list of producer snapshots, if it has none that these segments make unnecessary. */
+  tidySnapshots: unknown = null
+  readonly #sealed: readonly Segment[]
+  #settledCount = 0
+  /** Has at least the segments that list an aborted transaction. */
+  #withAborts: readonly Segment[]
+  /** For each of the first segments, the largest timestamp in it or before it. */
+  readonly #largestUpTo: number[] = []
+
+  constructor(segments: readonly Segment[]) {
+    this.#sealed = this.#withAborts = segments.slice(0, -1)
+    this.sizeBytes = sizeOf({ segments: this.#sealed })
+  }
+
+  /** How many segments at the front are wholly durable, with their indexes. */
+  countSettled(): number {
+    while (this.#sealed[this.#settledCount]?.isSettled === true) this.#settledCount += 1
+    return this.#settledCount
+  }
+
+  /** The first segment that begins after `offset` and may list an aborted transaction. */
+  nextWithAborts(offset: number): Segment | null {
+    for (;;) {
+      const list = this.#withAborts
+      const next = list[countWhile(list, ({ baseOffset }) => baseOffset <= offset)]
+      if (next === undefined || next.indexes.mayHaveAborts) return next ?? null
+      // An index is unknown until somebody reads it.
+      this.#withAborts = list.filter(({ indexes }) => indexes.mayHaveAborts)
+    }
+  }
+
+  /** How many segments at the front are known to have only timestamps below this one. */
+  countOlderThan(timestampMs: number): number {
+    return countWhile(this.#timestamps(), (largestMs) => largestMs < timestampMs)
+  }
+
+  /**
+   * How many segments at the front have a known largest timestamp, and the first of them with the
+   * largest of all. Null if there are none.
+   */
+  newest(): { readonly count: number; readonly segment: Segment } | null {
+    const timestamps = this.#timestamps()
+    const largestMs = timestamps.at(-1)
+    const segment =
+      largestMs === undefined ? undefined : this.#sealed[this.countOlderThan(largestMs)]
+    return segment === undefined ? null : { count: timestamps.length, segment }
+  }
+
+  /** Takes in the timestamps that searches have read and checked since the last call. */
+  #timestamps(): readonly number[] {
+    const list = this.#largestUpTo
+    for (;;) {
+      const segment = this.#sealed[list.length]
+      const largestMs = segment?.sizeBytes === 0 ? -Infinity : segment?.indexes.checkedLargestMs
+      if (largestMs === undefined || largestMs === null) return list
+      list.push(Math.max(largestMs, list.at(-1) ?? -Infinity))
+    }
+  }
+}
