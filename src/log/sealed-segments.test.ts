@@ -10,13 +10,16 @@ const COUNT = byDepth(60, 200, 1000)
 const VISITED_MAX = 20
 const COMMITTED = { maxBytes: 1, minOneBatch: true, abortedTransactions: true }
 
-/** Notes in `visited` each item of which a number or an object in `keys` is read. */
+/** Notes in `visited` each item of which one of the `keys` is read. */
 function watch<T extends object>(items: readonly T[], keys: (keyof T)[], visited: Set<T>): void {
   for (const item of items) {
     for (const key of keys) {
       let value = item[key]
       Object.defineProperty(item, key, {
-        get: () => (visited.add(item), value),
+        get: () => {
+          visited.add(item)
+          return value
+        },
         set: (next: T[keyof T]) => void (value = next),
       })
     }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { stampBatch } from '../../records/index.ts'
 import type { CheckedBatch } from '../../records/index.ts'
-import { Lives } from '../flush/processes.fixture.ts'
+import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
 import { EPOCH, numbered } from '../logs.fixture.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -67,6 +67,25 @@ test.each<[string, (log: PartitionLog, nowMs: number) => void]>([
   const lives = newLives()
   fill(await lives.open(), lives.machine.wallMs)
   expect(isRetry(await lives.reopenAfter('stop'), 100)).toBe(true)
+})
+
+test('a replay of flushed batches makes no read for each producer, and finds damage', async () => {
+  const lives = newLives()
+  const first = await lives.open()
+  copy(first, crowd(MANY))
+  const { sizeBytes } = first
+  await lives.rest()
+  const { volume } = lives.machine
+  const before = volume.operationCount
+  const log = await lives.reopenAfter('kill')
+  expect(volume.operationCount - before).toBeLessThan(MANY / 10)
+  expect(log.activeProducers().length).toBeLessThanOrEqual(BOUND)
+  expect([log.recovery.verifiedBytes, log.damage, isRetry(log, 99 + MANY)]).toEqual([0, [], true])
+
+  // The last byte of the last batch but one.
+  await lives.overwrite(`${FIRST_SEGMENT}.log`, Buffer.of(0xff), sizeBytes - sizeBytes / MANY - 1)
+  const damaged = await lives.reopenAfter('kill')
+  expect(damaged.damage).toMatchObject([{ offset: MANY - 2, offsetEnd: MANY - 1 }])
 })
 
 test('a large snapshot that has no times of its own loads in part', async () => {

@@ -11,9 +11,15 @@ import { offsetEndOf, verifyBatch } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { findNextBatch } from '../segments/resync.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import type { VisitAll } from '../segments/scan.ts'
+import type { Visit, VisitAll } from '../segments/scan.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
 import { survey } from '../damage/survey.ts'
+
+/**
+ * With more producers than this in a range, one pass checks all its batches. Checking each one's
+ * last batch would take memory and a read for each.
+ */
+const PRODUCERS_MAX = 1000
 
 export interface FlushedRange {
   readonly file: ReadableFile
@@ -62,10 +68,19 @@ export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<Flushe
 function* isSound(range: FlushedRange): Steps<boolean> {
   const lastBatches = new Map<number, BatchPlace>()
   if (!(yield* isInOrder(range, lastBatches))) return false
+  if (lastBatches.size > PRODUCERS_MAX) return yield* areAllSound(range)
   for (const place of lastBatches.values()) {
     if (!(yield* isBatchSound(range.file, place))) return false
   }
   return true
+}
+
+/** For a range whose flushed batches are known to be in order. */
+function* areAllSound({ file, from, end, baseOffset, offsetEnd }: FlushedRange): Steps<boolean> {
+  const range = { file, from, end, baseOffset, mayHaveGaps: true }
+  const isFlushed: Visit = (header) => header.baseOffset < offsetEnd
+  const scan = yield* scanBatches(range, { verify: true, hot: false }, isFlushed)
+  return scan.problem === null || scan.offsetEnd === offsetEnd
 }
 
 function* isBatchSound(file: ReadableFile, place: BatchPlace): Steps<boolean> {
@@ -73,7 +88,10 @@ function* isBatchSound(file: ReadableFile, place: BatchPlace): Steps<boolean> {
   return verifyBatch(bytes, 0, bytes.length) === null
 }
 
-/** Enters into `lastBatches`, by producer id, where the last batch of each producer lies. */
+/**
+ * Enters into `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
+ * so beyond {@link PRODUCERS_MAX}.
+ */
 function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): Steps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
   /** The offset where the next batch must begin; -1 allows any below the end. */
@@ -89,8 +107,9 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
     if (isMisfit || isUnflushed) return false
     expected = offsetEndOf(header)
     last = { position, sizeBytes: header.sizeBytes }
+    const hasRoom = lastBatches.size <= PRODUCERS_MAX
     // A flipped sign would hide a producer's batch, so any id but "none" counts.
-    if (header.producerId !== -1) lastBatches.set(header.producerId, last)
+    if (header.producerId !== -1 && hasRoom) lastBatches.set(header.producerId, last)
     return true
   })
   if (isMisfit) return false
