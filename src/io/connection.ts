@@ -29,6 +29,8 @@ export interface Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
+  /** It has one of the process's last descriptors, which are kept for nodes and health checks. */
+  readonly isOnReserve?: boolean
   /** The verified certificate of the other side of a TLS connection, in DER. */
   readonly peerCertificate?: Buffer | null
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
@@ -46,14 +48,19 @@ export interface Connection {
    * is slow: wait for drain if you can.
    */
   write(buffers: readonly Buffer[], onSent?: () => void): boolean
-  /** Bytes queued and not yet handed to the kernel. */
+  /** Bytes queued and not yet handed to the kernel. It falls while a long write proceeds. */
   readonly bufferedBytes: number
   /** Stops and restarts the delivery of data: back-pressure towards the peer. */
   pause(): void
   resume(): void
   /**
+   * Asks for chunks of at most this size, so that what the owner has no room for stays with the
+   * kernel. Call it from the data handler. TLS and some platforms cannot obey.
+   */
+  limitReads?(sizeBytes: number): void
+  /**
    * Sends the queued bytes, then closes gracefully. Delivers no more data. Drops the connection if
-   * no queued write completes for five seconds.
+   * the peer takes nothing for five seconds.
    */
   end(): void
   /** Drops what is queued and closes now. */

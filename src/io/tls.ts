@@ -42,6 +42,8 @@ export interface TlsServerOptions extends TlsOptions {
 export interface TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
+  /** As for a {@link Connection}. */
+  readonly isOnReserve?: boolean
   watch(events: TlsPeerEvents): void
   /**
    * Starts the handshake; call `watch` first. Until then the connection costs no TLS memory and no

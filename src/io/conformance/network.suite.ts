@@ -305,6 +305,20 @@ function closing(make: MakeHarness): void {
     await finish(both)
   })
 
+  conforms(make, 'a long write shows its progress before it ends', async (harness) => {
+    const both = await pair(harness)
+    const { client, server } = both
+    const sizeBytes = 32 * 1024 * 1024
+    server.connection.onData(() => server.connection.pause())
+    client.connection.write([Buffer.alloc(sizeBytes)])
+    for (let round = 0; round < 500 && client.connection.bufferedBytes >= sizeBytes; round++) {
+      await sleep(harness.io.clock, 10)
+    }
+    expect(client.connection.bufferedBytes).toBeLessThan(sizeBytes)
+    expect(client.connection.bufferedBytes).toBeGreaterThan(0)
+    await finish(both)
+  })
+
   conforms(make, 'a paused end sees the data before the close', async (harness) => {
     const both = await pair(harness)
     const { client, server } = both

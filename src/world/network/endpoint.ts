@@ -56,6 +56,7 @@ export class Endpoint implements Connection, Owned {
   #hasPeerEnded = false
   #isDeliveryDue = false
   #isPaused = false
+  #readBytesMax = Infinity
   #onData: (chunk: Buffer) => void = () => {}
   #onClose: (error: NetworkError | null) => void = () => {}
   #onDrain: () => void = () => {}
@@ -114,6 +115,10 @@ export class Endpoint implements Connection, Owned {
   resume(): void {
     this.#isPaused = false
     this.#deliverSoon()
+  }
+
+  limitReads(sizeBytes: number): void {
+    this.#readBytesMax = sizeBytes
   }
 
   end(): void {
@@ -247,8 +252,10 @@ export class Endpoint implements Connection, Owned {
     const limitBytes = prng.chance(options.splitChance) ? 1 : CHUNK_BYTES_MAX
     const pieces: Buffer[] = []
     let sizeBytes = 0
-    while (this.#inbox.length > 0 && sizeBytes < limitBytes) {
-      const piece = this.#inbox.shift() as Buffer
+    while (this.#inbox.length > 0 && sizeBytes < Math.min(limitBytes, this.#readBytesMax)) {
+      const whole = this.#inbox.shift() as Buffer
+      const piece = whole.subarray(0, this.#readBytesMax - sizeBytes)
+      if (piece.length < whole.length) this.#inbox.unshift(whole.subarray(piece.length))
       pieces.push(piece)
       sizeBytes += piece.length
     }

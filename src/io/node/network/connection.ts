@@ -5,12 +5,17 @@ import type { ByteSink } from './receive.ts'
 
 /** With this many bytes queued, {@link NodeConnection.write} returns false. */
 const HIGH_WATER_BYTES = 256 * 1024
-/** Up to this size, one turn's writes are copied into one buffer, which is cheaper than writev. */
+/** Up to this size, a piece is copied into one buffer, which is cheaper than writev. */
 const COPY_BYTES_MAX = 16 * 1024
+/**
+ * The socket gets one piece of this size at a time. It reports only the end of a write, so a slow
+ * reader of a long one would seem to stand still. And with TLS it encrypts a whole write at once.
+ */
+const PIECE_BYTES_MAX = 256 * 1024
 /** A closing connection that completes no write for this long is dropped. */
 const LINGER_MS = 5_000
 
-export type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort'>
+export type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort' | 'isOnReserve'>
 
 export function remoteHostOf(socket: Socket): string {
   return (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
@@ -21,12 +26,14 @@ export class NodeConnection implements Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
+  readonly isOnReserve: boolean
   readonly #socket: Socket
-  /** Written in this turn of the loop and not yet given to the socket. */
-  #gathered: Buffer[] = []
-  #gatheredBytes = 0
-  /** The callbacks to run when the gathered buffers have been sent. */
-  #onSent: Array<() => void> = []
+  readonly #sink: ByteSink
+  /** What the socket has not got yet. A function is called when all before it is sent. */
+  readonly #queue: Array<Buffer | (() => void)> = []
+  #queuedBytes = 0
+  /** The socket has a piece, or will get one at the end of this turn. */
+  #isSending = false
   #wantsDrain = false
   /** While 'ending', writes are ignored and the owner gets only the close event. */
   #state: 'open' | 'ending' | 'closed' = 'open'
@@ -39,6 +46,8 @@ export class NodeConnection implements Connection {
   /** @param remote the address as read earlier; a socket that was reset since no longer knows it */
   constructor(socket: Socket, sink: ByteSink, remote?: RemoteAddress) {
     this.#socket = socket
+    this.#sink = sink
+    this.isOnReserve = remote?.isOnReserve ?? false
     this.remoteHost = remote?.remoteHost ?? remoteHostOf(socket)
     this.remotePort = remote?.remotePort ?? socket.remotePort ?? 0
     this.localPort = socket.localPort ?? 0
@@ -65,18 +74,21 @@ export class NodeConnection implements Connection {
   }
 
   get bufferedBytes(): number {
-    return this.#gatheredBytes + this.#socket.writableLength
+    return this.#queuedBytes + this.#socket.writableLength
   }
 
   write(buffers: readonly Buffer[], onSent?: () => void): boolean {
     if (this.#state !== 'open') return false
-    if (onSent !== undefined) this.#onSent.push(onSent)
-    // After the promise callbacks of this turn, so that answers that became ready together leave
-    // together.
-    if (this.#gathered.length === 0) process.nextTick(() => this.#flush())
     for (const buffer of buffers) {
-      this.#gathered.push(buffer)
-      this.#gatheredBytes += buffer.length
+      this.#queue.push(buffer)
+      this.#queuedBytes += buffer.length
+    }
+    if (onSent !== undefined) this.#queue.push(onSent)
+    if (!this.#isSending) {
+      this.#isSending = true
+      // After the promise callbacks of this turn, so that answers that became ready together leave
+      // together.
+      process.nextTick(() => this.#sendPiece())
     }
     if (this.bufferedBytes < HIGH_WATER_BYTES) return true
     this.#wantsDrain = true
@@ -91,11 +103,14 @@ export class NodeConnection implements Connection {
     if (this.#state === 'open') this.#socket.resume()
   }
 
+  limitReads(sizeBytes: number): void {
+    this.#sink.readBytesMax = sizeBytes
+  }
+
   end(): void {
     if (this.#state !== 'open') return
-    this.#flush()
     this.#state = 'ending'
-    this.#socket.end()
+    if (!this.#isSending) this.#socket.end()
     // What the peer still sends is thrown away; only its end matters now.
     this.#socket.resume()
     this.#lingerFrom(this.#sentBytes)
@@ -104,43 +119,61 @@ export class NodeConnection implements Connection {
   destroy(): void {
     if (this.#state === 'closed') return
     this.#state = 'ending'
-    this.#gathered = []
-    this.#gatheredBytes = 0
+    this.#queue.length = this.#queuedBytes = 0
     this.#socket.destroy()
   }
 
-  /** The writes that carry these buffers. A TLS connection joins small ones and splits large ones. */
-  protected piecesOf(buffers: Buffer[]): Buffer[] {
-    return buffers
-  }
-
-  #flush(): void {
-    const gathered = this.piecesOf(this.#gathered)
-    if (gathered.length === 0 || this.#state !== 'open') return
-    const sizeBytes = this.#gatheredBytes
-    const onSent = this.#onSent
-    const written = (error?: Error | null): void => this.#written(error ? [] : onSent)
-    this.#gathered = []
-    this.#gatheredBytes = 0
-    this.#onSent = []
-    if (gathered.length === 1 || sizeBytes <= COPY_BYTES_MAX) {
-      const [first] = gathered
-      const whole = gathered.length === 1 && first ? first : Buffer.concat(gathered, sizeBytes)
+  #sendPiece(): void {
+    if (this.#socket.destroyed) return
+    if (this.#queue.length === 0) return this.#sentAll()
+    const { buffers, sizeBytes, onSent } = this.#takePiece()
+    const written = (error?: Error | null): void => {
+      if (error) return
+      for (const sent of onSent) sent()
+      this.#sendPiece()
+    }
+    if (buffers.length === 1 || sizeBytes <= COPY_BYTES_MAX) {
+      const [first] = buffers
+      const whole = buffers.length === 1 && first ? first : Buffer.concat(buffers, sizeBytes)
       this.#socket.write(whole, written)
       return
     }
     this.#socket.cork()
-    const last = gathered.length - 1
-    for (const [index, buffer] of gathered.entries()) {
+    const last = buffers.length - 1
+    for (const [index, buffer] of buffers.entries()) {
       if (index < last) this.#socket.write(buffer)
       else this.#socket.write(buffer, written)
     }
     this.#socket.uncork()
   }
 
-  #written(onSent: ReadonlyArray<() => void>): void {
-    for (const sent of onSent) sent()
-    if (!this.#wantsDrain || this.#state !== 'open' || this.bufferedBytes > 0) return
+  #takePiece(): { buffers: Buffer[]; sizeBytes: number; onSent: Array<() => void> } {
+    const buffers: Buffer[] = []
+    const onSent: Array<() => void> = []
+    let [count, sizeBytes] = [0, 0]
+    for (const item of this.#queue) {
+      if (typeof item === 'function') onSent.push(item)
+      else if (sizeBytes + item.length <= PIECE_BYTES_MAX) {
+        buffers.push(item)
+        sizeBytes += item.length
+      } else {
+        const fittingBytes = PIECE_BYTES_MAX - sizeBytes
+        buffers.push(item.subarray(0, fittingBytes))
+        this.#queue[count] = item.subarray(fittingBytes)
+        sizeBytes = PIECE_BYTES_MAX
+        break
+      }
+      count += 1
+    }
+    this.#queue.splice(0, count)
+    this.#queuedBytes -= sizeBytes
+    return { buffers, sizeBytes, onSent }
+  }
+
+  #sentAll(): void {
+    this.#isSending = false
+    if (this.#state === 'ending') this.#socket.end()
+    if (!this.#wantsDrain || this.#state !== 'open') return
     this.#wantsDrain = false
     this.#onDrain()
   }

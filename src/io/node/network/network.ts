@@ -4,11 +4,11 @@ import type { Connection, Listener, ListenOptions, Network } from '../../network
 import type { NetworkError } from '../../network.ts'
 import { bindAll } from './bind.ts'
 import type { Bound } from './bind.ts'
-import { NodeConnection } from './connection.ts'
+import { NodeConnection, remoteHostOf } from './connection.ts'
 import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
-import { refuseIfOutOfFiles } from './refuse.ts'
+import { isOnReserve, refuseIfOutOfFiles } from './refuse.ts'
 import { newSink, receiveAccepted } from './receive.ts'
 import { NodeTlsPeer } from './tls-peer.ts'
 import { tryHandshake } from './tls-server.ts'
@@ -34,7 +34,13 @@ export function nodeNetwork(onAcceptError: (error: NetworkError) => void): Netwo
 
 function plainConnection(accepted: Socket): Connection {
   const sink = newSink()
-  return new NodeConnection(receiveAccepted(accepted, sink), sink)
+  const { remotePort = 0 } = accepted
+  const peer = {
+    remoteHost: remoteHostOf(accepted),
+    remotePort,
+    isOnReserve: isOnReserve(accepted),
+  }
+  return new NodeConnection(receiveAccepted(accepted, sink), sink, peer)
 }
 
 async function listen(

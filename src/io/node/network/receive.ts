@@ -12,14 +12,18 @@ import type { SocketConstructorOpts } from 'node:net'
 /** Receives the bytes of one read. They are overwritten after the call. */
 export interface ByteSink {
   deliver: (chunk: Buffer) => void
+  /** For the read after the current one. Only accepted plain connections obey it. */
+  readBytesMax: number
 }
 
 /** A socket needs its sink before it has a `NodeConnection`, whose constructor sets `deliver`. */
 export function newSink(): ByteSink {
-  return { deliver: () => {} }
+  return { deliver: () => {}, readBytesMax: Infinity }
 }
 
 const RECEIVE_BUFFER_BYTES = 256 * 1024
+/** The first read of an accepted connection comes before its owner can limit it. */
+const FIRST_READ_BYTES = 16 * 1024
 
 /**
  * One buffer for all is safe because libuv fills it and calls back in one go. On Windows a read is
@@ -28,11 +32,14 @@ const RECEIVE_BUFFER_BYTES = 256 * 1024
 export const canShareBuffer = process.platform !== 'win32'
 let sharedBuffer: Buffer | null = null
 
+function receiveBuffer(): Buffer {
+  return (sharedBuffer ??= Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES))
+}
+
 /** The options that make a socket deliver to `sink`; empty where the buffer cannot be shared. */
 export function receiveOptions(sink: ByteSink): Pick<SocketConstructorOpts, 'onread'> {
   if (!canShareBuffer) return {}
-  sharedBuffer ??= Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES)
-  const buffer = sharedBuffer
+  const buffer = receiveBuffer()
   return {
     onread: {
       buffer,
@@ -70,7 +77,21 @@ export function receiveAccepted(accepted: Socket, sink: ByteSink): Socket {
   }
   inside._handle = null
   accepted.destroy()
-  const options = { handle, allowHalfOpen: true, ...receiveOptions(sink) }
+  // Node asks for the buffer of the next read at the start, and after each read.
+  let next: Buffer | null = null
+  const buffer = (): Buffer => {
+    const sizeBytes = Math.min(
+      next === null ? FIRST_READ_BYTES : sink.readBytesMax,
+      RECEIVE_BUFFER_BYTES,
+    )
+    if (next?.length !== sizeBytes) next = receiveBuffer().subarray(0, sizeBytes)
+    return next
+  }
+  const options = {
+    handle,
+    allowHalfOpen: true,
+    onread: { ...receiveOptions(sink).onread, buffer },
+  }
   return new Socket(options as unknown as SocketConstructorOpts)
 }
 

@@ -3,6 +3,7 @@ import type { TlsFailure, TlsPeer, TlsPeerEvents, TlsServerOptions } from '../..
 import { isTlsError, tlsReason } from '../errors.ts'
 import { remoteHostOf } from './connection.ts'
 import { newSink, receiveDecrypted } from './receive.ts'
+import { isOnReserve } from './refuse.ts'
 import { TlsConnection } from './tls-connection.ts'
 import { acceptTls } from './tls-server.ts'
 
@@ -13,6 +14,7 @@ const HANDSHAKE_RECORD = 0x16
 export class NodeTlsPeer implements TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
+  readonly isOnReserve: boolean
   readonly #raw: Socket
   /** Null before `watch`, after the handshake and after `destroy`. */
   #events: TlsPeerEvents | null = null
@@ -24,6 +26,7 @@ export class NodeTlsPeer implements TlsPeer {
     raw.on('error', () => {})
     this.remoteHost = remoteHostOf(raw)
     this.remotePort = raw.remotePort ?? 0
+    this.isOnReserve = isOnReserve(raw)
   }
 
   watch(events: TlsPeerEvents): void {

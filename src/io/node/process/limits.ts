@@ -13,6 +13,9 @@ const RESERVED_SHARE = 1 / 4
  * syncs and Node's own files.
  */
 const LOG_FILES_SHARE = 3 / 4
+/** Below those for files, an eighth is reserved for nodes and health checks, up to this number. */
+const PEERS_MAX = 256
+const PEERS_SHARE = 1 / 8
 const SHELL_TIMEOUT_MS = 5000
 
 let known: number | null | undefined
@@ -69,6 +72,12 @@ export function logFilesMax(limit = openFilesMax()): number {
  */
 export function isReservedForFiles(descriptor: number, limit = openFilesMax()): boolean {
   return limit !== null && descriptor >= limit - reserved(limit)
+}
+
+/** True if this descriptor lies beyond the range that clients may use. */
+export function isReservedForPeers(descriptor: number, limit = openFilesMax()): boolean {
+  if (limit === null) return false
+  return isReservedForFiles(descriptor + Math.min(PEERS_MAX, limit * PEERS_SHARE), limit)
 }
 
 function reserved(limit: number): number {
