@@ -420,3 +420,20 @@ tests:
             exp_annotations:
               summary: 'The cluster has lost history that its backup holds, and has begun another archive.'
               runbook_url: docs/operations/runbook.md#highwaterbackupforked
+
+  - interval: 1m
+    input_series:
+      - series: highwater_saturation_ratio{job="highwater", instance="a:9644", resource="memory-produce"}
+        values: 0.1x29 0.9x60
+      - series: highwater_saturation_ratio{job="highwater", instance="a:9644", resource="cpu"}
+        values: 0.1x90
+    alert_rule_test:
+      - { alertname: HighwaterSaturated, eval_time: 39m, exp_alerts: [] }
+      - alertname: HighwaterSaturated
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, job: highwater, instance: 'a:9644', resource: memory-produce }
+            exp_annotations:
+              summary: Clients of a:9644 wait for memory-produce.
+              runbook_url: docs/operations/runbook.md#highwatersaturated

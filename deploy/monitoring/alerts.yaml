@@ -165,6 +165,14 @@ groups:
           summary: 'The event loop of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time.'
           runbook_url: docs/operations/runbook.md#highwatereventloopbusy
 
+      - alert: HighwaterSaturated
+        expr: highwater_saturation_ratio{job="highwater"} >= 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Clients of {{ $labels.instance }} wait for {{ $labels.resource }}.'
+          runbook_url: docs/operations/runbook.md#highwatersaturated
+
       - alert: HighwaterTooManyOpenFiles
         expr: process_open_fds{job="highwater"} / process_max_fds{job="highwater"} > 0.8
         for: 5m

@@ -29,6 +29,7 @@ export function nodeReport(node: ServedNode): NodeReport {
     uncleanable: logs.uncleanable(),
     unopened: node.partitions()?.unopened() ?? [],
     certificates: node.certificates(),
+    saturation: node.saturation().filter(({ ratio }) => ratio > 0),
   }
 }
 

@@ -20,6 +20,11 @@ export interface NodeReport {
   readonly unopened?: readonly { topic: string; partition: number; problem: string }[]
   /** The TLS certificates in use. Older nodes do not send this field. */
   readonly certificates?: readonly SeenCertificate[]
+  /**
+   * What clients have waited for, and in which part of the last minute. Older nodes do not send
+   * this field.
+   */
+  readonly saturation?: readonly { resource: string; ratio: number }[]
 }
 
 export interface LogDirDurability {

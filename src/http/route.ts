@@ -31,6 +31,8 @@ export interface ServedNode {
   /** Null unless this node archives the cluster's backup. */
   archiverReport(withEnds: boolean): Promise<ArchiverReport | null>
   certificates(): readonly SeenCertificate[]
+  /** For each resource, the part of the last minute in which somebody lacked it. */
+  saturation(): ReadonlyArray<{ resource: string; ratio: number }>
   /** The notable events with a number above `after`. */
   events(after: number): readonly NodeEvent[]
   /** Null while the node serves clients. */

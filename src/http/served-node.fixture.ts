@@ -20,6 +20,7 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     sharePartitions: () => [],
     archiverReport: async () => null,
     certificates: () => [],
+    saturation: () => [],
     events: () => [],
     whyNotReady: () => null,
     whyNoBroker: () => 'no broker',

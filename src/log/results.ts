@@ -54,6 +54,8 @@ export interface ReadOptions {
   readonly offsetEndMax: number
   /** Return the first batch with a record even if it is larger than `maxBytes` (KIP-74). */
   readonly minOneBatch: boolean
+  /** At least `maxBytes`. If that first batch is larger still, only its size is returned. */
+  readonly firstBatchBytesMax?: number | undefined
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
@@ -64,6 +66,8 @@ export type ReadResult = ReadBatches | ReadOutOfRange | ReadCorrupt
 
 export interface ReadBatches {
   readonly kind: 'batches'
+  /** The size of a first batch that was not read, because of `firstBatchBytesMax`. */
+  readonly neededBytes?: number | undefined
   /**
    * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when there
    * is nothing up to the bound, or nothing that fits.

@@ -338,6 +338,7 @@ async function openControllerListeners(
     {
       listeners: own.map((listener) => security.secured(listener)),
       handlers: controllerHandlers,
+      isOfController: true,
       services,
     },
     { waits: false },

@@ -7,6 +7,7 @@ export {
   encodeResponse,
   encodeResponseInSteps,
   openResponse,
+  REQUEST_ELEMENTS_MAX,
 } from './frame.ts'
 export type {
   OutgoingRequest,

@@ -1,3 +1,4 @@
+export { AbandonedAppends } from './requests/abandoned.ts'
 export { PendingAcks } from './requests/acks.ts'
 export { recordsLost, recordsOnFewerDisks } from './leader/exposure.ts'
 export { FetchSessions } from './requests/fetch-session.ts'

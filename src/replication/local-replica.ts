@@ -2,6 +2,7 @@ import { AssertionError, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
+import type { AbandonedAppends } from './requests/abandoned.ts'
 import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
 
 export interface Throttled {
@@ -61,6 +62,8 @@ export class LocalReplica {
   copiedReplacingEnd = 0
   /** How far the log had reached before it lost records. 0 once they are back, or given up. */
   knownEnd = 0
+  /** Null until a producer gives up waiting for this replica as its leader. */
+  abandoned: AbandonedAppends | null = null
   #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid, traffic = new TopicTraffic()) {
@@ -137,6 +140,7 @@ export class LocalReplica {
 
   /** Fails all pending acknowledgements and wakes all other waiting requests. */
   failWaiters(outcome: 'leadershipLost' | 'storageFailed'): void {
+    this.abandoned = null
     this.committed.fail(outcome)
     this.durable.fail(outcome)
     this.readers.notify(Infinity)

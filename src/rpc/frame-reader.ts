@@ -17,6 +17,8 @@ const FIRST_ALLOCATION_BYTES = 64 * 1024
 const LARGE_FRAME_BYTES = 2 * 1024 * 1024
 const LARGE_GROWTH = 8
 
+const NO_BYTES = Buffer.alloc(0)
+
 export interface FrameProblem {
   /** The protocol that the peer seems to speak, judged by four bytes; otherwise `length`. */
   readonly kind: 'http' | 'tls' | 'ssh' | 'length'
@@ -34,10 +36,17 @@ export class FrameReader {
   #frameBytes = 0
   #frameLength = 0
   #receivedBytes = 0
+  #isExpected = false
+  readonly #firstBytesMax: number
   readonly #buffers: BufferPool | null
 
-  /** @param buffers the pool that frames are allocated from; the caller may return them to it */
-  constructor(sizeBytesMax: number, buffers: BufferPool | null = null) {
+  /**
+   * @param buffers the pool that frames are allocated from; the caller may return them to it
+   * @param firstBytesMax the most that a frame gets before its bytes have come, for a caller that
+   *   decides itself when to {@link expectWholeFrame}
+   */
+  constructor(sizeBytesMax: number, buffers: BufferPool | null = null, firstBytesMax = Infinity) {
+    this.#firstBytesMax = firstBytesMax
     this.sizeBytesMax = sizeBytesMax
     this.#buffers = buffers
   }
@@ -52,6 +61,16 @@ export class FrameReader {
     return this.#frameBytes
   }
 
+  /** The declared size of the current frame. */
+  get frameLength(): number {
+    return this.#frameLength
+  }
+
+  /** The buffer of the current frame, which begins with the {@link frameBytes} received. */
+  get frameStart(): Buffer {
+    return this.#frame ?? NO_BYTES
+  }
+
   /** Memory taken for the frame that is not complete yet. */
   get heldBytes(): number {
     return this.#frame?.length ?? 0
@@ -60,6 +79,11 @@ export class FrameReader {
   /** Total bytes received. */
   get receivedBytes(): number {
     return this.#receivedBytes
+  }
+
+  /** The caller has set memory aside for the current frame, so its buffer may grow in one step. */
+  expectWholeFrame(): void {
+    this.#isExpected = true
   }
 
   /**
@@ -75,14 +99,14 @@ export class FrameReader {
       if (this.#headerBytes < 4) {
         position = this.#takeHeader(chunk, position)
         if (this.#headerBytes < 4) return null
-        const problem = this.#startFrame()
+        const problem = this.#startFrame(chunk.length - position)
         if (problem !== null) return problem
       }
       position = this.#takeBody(chunk, position)
       if (this.#frameBytes < this.#frameLength) return null
       const frame = (this.#frame as Buffer).subarray(0, this.#frameLength)
       this.#frame = null
-      this.#headerBytes = 0
+      this.#headerBytes = this.#frameBytes = 0
       onFrame(frame)
     }
     return null
@@ -95,13 +119,15 @@ export class FrameReader {
     return position
   }
 
-  #startFrame(): FrameProblem | null {
+  #startFrame(arrivedBytes: number): FrameProblem | null {
     const length = this.#header.readInt32BE(0)
     if (length <= 0 || length > this.sizeBytesMax) return this.#problem(length)
     this.#frameLength = length
     this.#frameBytes = 0
     const trusted = Math.max(FIRST_ALLOCATION_BYTES, this.#receivedBytes)
-    this.#frame = this.#allocate(Math.min(length, trusted, this.spareBytesMax))
+    const granted = Math.max(this.#firstBytesMax, arrivedBytes)
+    this.#frame = this.#allocate(Math.min(length, trusted, granted, this.spareBytesMax))
+    this.#isExpected = false
     return null
   }
 
@@ -111,7 +137,7 @@ export class FrameReader {
     if (this.#frameBytes + take > frame.length) {
       const growth = frame.length < LARGE_FRAME_BYTES ? 2 : LARGE_GROWTH
       const needed = this.#frameBytes + take
-      const wanted = Math.max(frame.length * growth, needed)
+      const wanted = this.#isExpected ? this.#frameLength : Math.max(frame.length * growth, needed)
       const grown = this.#allocate(Math.min(this.#frameLength, wanted, needed + this.spareBytesMax))
       frame.copy(grown, 0, 0, this.#frameBytes)
       this.#buffers?.give(frame)

@@ -28,8 +28,6 @@ const TOPIC_IDS_SINCE = 13
 const REPLICA_STATE_SINCE = 15
 /** Read limit per partition. Even cached bytes must be copied, which blocks the event loop. */
 const PARTITION_BYTES_MAX = 8 * 1024 * 1024
-/** Response size limit while memory is short. The first batch is sent even if it is larger. */
-const SHORT_BYTES = 64 * 1024
 /** How long a fetch beyond the log end waits for the proof that this node still leads. */
 const CONFIRM_MS_MAX = 1_000
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
@@ -72,7 +70,7 @@ export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number):
  * made.
  */
 export class Reading {
-  /** Memory was short: there may be more than was read. */
+  /** A partition with records has given none, because memory was short. */
   isCutShort = false
   /** New leaders were left unread. Read again when all of these have resolved. */
   readonly recoveries: Array<Promise<void>> = []
@@ -89,8 +87,8 @@ export class Reading {
   #readBytes = 0
   /** All partitions share one time limit for proofs, because they are read one after another. */
   #confirmEndMs: number | null = null
-  /** The byte limit of the partition that is being read. */
-  #askedBytes = 0
+  /** The last read got less memory than it wanted. */
+  #lacksRoom = false
   /** The client has disconnected, so the remaining partitions are skipped. */
   #isGone = false
   /** KIP-74: the first partition that has data gives at least one batch, whatever its size. */
@@ -127,7 +125,7 @@ export class Reading {
     while (this.#reads.length < this.#targets.length) {
       if (!this.#pace.mayGoOn()) return this.#runLater()
       const read = this.#readNext()
-      if (read instanceof Promise) return this.#runLater(read)
+      if (read instanceof Promise || lacksMemory(read)) return this.#runLater(read)
       this.#take(read)
     }
     return this.#reads
@@ -179,36 +177,35 @@ export class Reading {
     }
   }
 
-  async #runLater(first?: Promise<Read>): Promise<Read[]> {
+  async #runLater(first?: Read | Promise<Read>): Promise<Read[]> {
     const stopWatching = this.#context.onceGone(() => (this.#isGone = true))
     if (first !== undefined) await this.#takeLate(first)
     while (this.#reads.length < this.#targets.length && !this.#isGone) {
       while (!this.#pace.mayGoOn()) await this.#pace.rest()
       const read = this.#readNext()
-      if (read instanceof Promise) await this.#takeLate(read)
+      if (read instanceof Promise || lacksMemory(read)) await this.#takeLate(read)
       else this.#take(read)
     }
     stopWatching()
     return this.#reads
   }
 
-  /** Announces a pending read to the memory budget, so that other requests allow for it. */
-  async #takeLate(read: Promise<Read>): Promise<void> {
-    const { memory } = this.#context
-    const expectedBytes = this.#askedBytes
-    memory.expect(expectedBytes)
-    try {
-      this.#take(await read)
-    } finally {
-      memory.expect(-expectedBytes)
-    }
+  /** If the first batch lacks memory, waits for that instead. Its partition is then read again. */
+  async #takeLate(pending: Read | Promise<Read>): Promise<void> {
+    const read = await pending
+    const { neededBytes } = read.outcome
+    if (neededBytes === undefined) this.#take(read)
+    else await this.#context.memory.reserveBatch(neededBytes)
   }
 
   #take(read: Read): void {
     const { records } = read.outcome
     this.#reads.push(read)
-    if (records.length === 0) return
     this.#context.memory.hold(records)
+    if (records.length === 0) {
+      this.isCutShort ||= this.#lacksRoom && read.target.fetchOffset < read.seenEnd
+      return
+    }
     this.#readBytes += records.length
     this.#isFirst = false
   }
@@ -220,7 +217,6 @@ export class Reading {
     if (!(led instanceof Promise)) return this.#readFrom(target, led)
     // A follower asks again. If it waited here, acks=all would wait on all its other partitions.
     if (this.#replica !== null) return notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)
-    this.#askedBytes = this.#bytesFor(target)
     return led.then((opened) => this.#readFrom(target, opened))
   }
 
@@ -316,22 +312,19 @@ export class Reading {
     return leader.nearestFollower(this.#request.rackId, fetchOffset, rackOf) ?? -1
   }
 
-  /** Computed per partition, because other requests may have used up the memory meanwhile. */
-  #bytesFor({ partitionMaxBytes }: FetchTarget): number {
-    let bytesMax = this.#bytesMax
-    if (this.#context.memory.isShort) {
-      this.isCutShort = true
-      bytesMax = Math.min(bytesMax, SHORT_BYTES)
-    }
-    return Math.max(0, Math.min(partitionMaxBytes, bytesMax - this.#readBytes, PARTITION_BYTES_MAX))
-  }
-
   #read(partition: Partition, target: FetchTarget): FetchOutcome | Promise<FetchOutcome> {
-    this.#askedBytes = this.#bytesFor(target)
+    const leftBytes = Math.max(0, this.#bytesMax - this.#readBytes)
+    const wantedBytes = Math.max(
+      0,
+      Math.min(target.partitionMaxBytes, leftBytes, PARTITION_BYTES_MAX),
+    )
+    const roomBytes = this.#context.memory.reserve(wantedBytes)
+    this.#lacksRoom = roomBytes < wantedBytes
     const spec = {
       offset: target.fetchOffset,
-      maxBytes: this.#askedBytes,
+      maxBytes: Math.min(wantedBytes, roomBytes),
       minOneBatch: this.#isFirst,
+      firstBatchBytesMax: roomBytes,
       readCommitted: this.#request.isolationLevel === READ_COMMITTED,
       currentLeaderEpoch: target.currentLeaderEpoch,
       lastFetchedEpoch: target.lastFetchedEpoch,
@@ -345,6 +338,10 @@ export class Reading {
     const follower = { nodeId, brokerEpoch, fetchOffset, logStart, connection }
     return partition.fetchForFollower(spec, follower, this.#isLate)
   }
+}
+
+function lacksMemory({ outcome }: Read): boolean {
+  return outcome.neededBytes !== undefined
 }
 
 function readOf(

@@ -2,7 +2,8 @@ import type { TurnSource } from '../io/index.ts'
 import { errorMessage } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
 import type { Session } from '../security/index.ts'
-import type { AnswerMemory } from './connections/answer-memory.ts'
+import type { AnswerMemory } from './admission/answer-memory.ts'
+import type { Caller } from './admission/caller.ts'
 import type { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { Broker, NodeServices } from './services.ts'
 import type { Throttle } from './quotas/throttle.ts'
@@ -13,6 +14,8 @@ export interface Origin {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onceGone: (handler: () => void) => () => void
+  /** Tells the connection who has sent the request. Throws WireError if it serves only nodes. */
+  readonly identify: (caller: Caller) => void
   /** Lets a long request yield to the event loop; see Pace. */
   readonly turns: TurnSource
   /** Accounts for the response's large buffers. */

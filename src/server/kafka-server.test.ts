@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { BufferPool } from '../base/index.ts'
 import { nodeIo } from '../io/node/index.ts'
-import { BrokerSettings } from '../metadata/index.ts'
+import { BrokerSettings, emptyImage } from '../metadata/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../protocol/index.ts'
 import { everybody } from './rights.ts'
 import { defineHandler, Staged } from './handler.ts'
@@ -27,6 +27,7 @@ test('a request that came before the node served closes its connection when it c
     brokerSettings,
     buffers,
     quotas: { hasQuotas: false },
+    image: () => emptyImage,
   } as unknown as Broker
   const handler = defineHandler(ListOffsetsApi, {
     rights: everybody,
@@ -40,9 +41,10 @@ test('a request that came before the node served closes its connection when it c
     const port = endpoint.ports.get('L') ?? 0
     const client = await io.network.connect({ host: '127.0.0.1', port, timeoutMs: 60_000 })
     const closed = new Promise((resolve) => client.onClose(resolve))
-    const header = { correlationId: 1, clientId: 'test' }
+    // A long request, so that its lease shows when it has arrived.
+    const header = { correlationId: 1, clientId: 'x'.repeat(2_000) }
     client.write(encodeRequest(ListOffsetsRequest, 7, header, { replicaId: -1, topics: [] }))
-    await expect.poll(() => server.budget.usedBytes).toBeGreaterThan(0)
+    await expect.poll(() => server.admission.budget.usedBytes).toBeGreaterThan(0)
     server.serve()
     await closed
     expect(logged).toEqual([expect.stringContaining('no; closing the connection')])
@@ -60,7 +62,7 @@ test('memory for requests: what is configured; else no more than the process can
       settings: { ...settings, requestMemoryBytesMax: 256e6 },
       brokerSettings: () => new BrokerSettings(file),
     } as unknown as Broker
-    return new KafkaServer(services).budget.sizeBytesMax
+    return new KafkaServer(services).admission.budget.sizeBytesMax
   }
   expect(budgetOf(null, 256e6)).toBe(32e6)
   expect(budgetOf('256000000', 256e6)).toBe(256e6)

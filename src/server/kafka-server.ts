@@ -1,13 +1,14 @@
-import { Turns } from '../io/index.ts'
+import { planListeners } from '../metadata/index.ts'
+import { Admission } from './admission/admission.ts'
 import { Dispatcher } from './connections/dispatch.ts'
 import type { Dispatch } from './connections/dispatch.ts'
 import type { Handler, Origin } from './handler.ts'
 import { Listener } from './connections/listener.ts'
-import type { ListenerLimits } from './connections/listener.ts'
-import { MemoryBudget } from './connections/memory-budget.ts'
+import type { ListenerLimits, ListenerOptions } from './connections/listener.ts'
 import { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { QuotaLedger } from '../security/quotas/index.ts'
 import { ConnectionRates } from './quotas/connection-rates.ts'
+import { registerAdmissionMetrics } from './metrics/admission-metrics.ts'
 import { registerQuotaMetrics } from './metrics/quota-metrics.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { ListenerAddress, NodeServices } from './services.ts'
@@ -21,6 +22,8 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
   readonly services: Services
   /** Only for listeners on which the quotas of bytes and request time apply. */
   readonly quotas?: QuotaLedger
+  /** A controller's listeners carry votes and heartbeats, which wait for no client. */
+  readonly isOfController?: boolean
 }
 
 export interface OpenEndpoint {
@@ -66,6 +69,7 @@ function limitsOf(
   address: ListenerAddress,
   rates: ConnectionRates,
 ): ListenerLimits {
+  const isInterBroker = planListeners(node.brokerSettings()).plan.interBrokerName === address.name
   return {
     frameBytesMax: node.settings.requestBytesMax,
     // The cluster may change these while the node runs.
@@ -74,7 +78,10 @@ function limitsOf(
     },
     connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
     idleMsMax: node.settings.connectionsIdleMsMax,
-    admission: (host) => rates.admit(address.name, host),
+    atRate: (host) => rates.admit(address.name, host),
+    get hasPeers() {
+      return isInterBroker && node.image().cluster.brokers.size > 1
+    },
   }
 }
 
@@ -83,16 +90,15 @@ function connectionCountOf(listeners: readonly Listener[]): number {
 }
 
 /**
- * The listeners of one node and what they share: metrics, turns of the loop and the memory budget.
+ * The listeners of one node and what they share: metrics, and the admission of requests.
  */
 export class KafkaServer {
   readonly #listeners: Listener[] = []
   readonly #node: NodeServices
   readonly #metrics: RequestMetrics
-  readonly #turns: Turns
   readonly #rates: ConnectionRates
   readonly #unsupported: UnsupportedLog
-  readonly budget: MemoryBudget
+  readonly admission: Admission
   #isServing = false
   #startServing: () => void = () => {}
   readonly #serving = new Promise<void>((resolve) => {
@@ -103,10 +109,10 @@ export class KafkaServer {
     const { io } = node
     this.#node = node
     this.#metrics = new RequestMetrics(io.telemetry.metrics)
-    this.budget = new MemoryBudget(requestMemoryBytesMax(node))
-    this.#turns = new Turns(io.clock, 'requests')
+    this.admission = new Admission(io.clock, requestMemoryBytesMax(node))
     this.#rates = new ConnectionRates(node)
     this.#unsupported = new UnsupportedLog(io)
+    registerAdmissionMetrics(io, this.admission)
     registerQuotaMetrics(node, this.#rates)
     io.telemetry.metrics.register({
       name: 'highwater_tls_handshakes_total',
@@ -150,13 +156,17 @@ export class KafkaServer {
    * @param waits if true, requests wait until {@link serve} is called
    */
   async open<Services extends NodeServices>(
-    { listeners, handlers, services, quotas, front = (next) => next }: Endpoint<Services>,
+    endpoint: Endpoint<Services>,
     { waits }: { waits: boolean },
   ): Promise<OpenEndpoint> {
+    const { listeners, handlers, services, quotas, front = (next) => next } = endpoint
+    const { isOfController = false } = endpoint
     const dispatcher = new Dispatcher(services, handlers, this.#metrics, quotas)
     const newDispatch = () => (waits ? this.#onceServing(front(dispatcher)) : front(dispatcher))
     const ready = waits ? this.#serving : Promise.resolve()
-    const opened = listeners.map((address) => this.#listener(address, newDispatch, ready))
+    const opened = listeners.map((address) =>
+      this.#listener(address, newDispatch, { ready, isOfController }),
+    )
     this.#listeners.push(...opened)
     const close = async (): Promise<void> => {
       await Promise.all(opened.map((listener) => listener.close()))
@@ -192,29 +202,42 @@ export class KafkaServer {
     }
   }
 
-  #listener(address: ListenerAddress, newDispatch: () => Dispatch, ready: Promise<void>): Listener {
+  #listener(
+    address: ListenerAddress,
+    newDispatch: () => Dispatch,
+    traits: Pick<ListenerOptions, 'ready' | 'isOfController'>,
+  ): Listener {
     const { io, buffers } = this.#node
-    const [turns, unsupported] = [this.#turns, this.#unsupported]
-    return new Listener({
+    const unsupported = this.#unsupported
+    const listener: Listener = new Listener({
       security: { protocol: 'PLAINTEXT', tls: null },
       ...address,
-      ready,
+      ...traits,
       io,
       limits: limitsOf(this.#node, address, this.#rates),
-      budget: this.budget,
-      turns,
+      admission: this.admission,
       buffers,
       unsupported,
       newStart: () => {
         const dispatch = newDispatch()
         return (frame, client, memory) => {
           const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
-          const { session } = client
+          const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
+          const { session, turns } = client
           // Otherwise all logins would share the quota of the user ANONYMOUS.
           const throttle = client.isStranger ? null : client.throttle
-          return dispatch.start(frame, { session, turns, onceGone, memory, throttle, unsupported })
+          return dispatch.start(frame, {
+            session,
+            turns,
+            identify,
+            onceGone,
+            memory,
+            throttle,
+            unsupported,
+          })
         }
       },
     })
+    return listener
   }
 }

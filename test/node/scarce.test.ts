@@ -15,7 +15,7 @@ import { errorCodes, FetchRequest, FetchResponse } from '../../src/protocol/inde
 import { connectTo, consume, produce } from '../harness/client.ts'
 import { isLong } from '../harness/depth.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 
 const MIB = 1024 * 1024
 /** Programs of the system, where it has them. */
@@ -27,15 +27,20 @@ function portOf({ bootstrap }: HighwaterNode): number {
 }
 
 test.skipIf(!isLinux)(
-  'descriptors: idle clients that want more are refused, all others are served',
+  'descriptors: idle clients that want more are refused, all others and health checks are served',
   { tags: 'ci' },
   async () => {
-    const node = await HighwaterNode.create({ openFilesMax: 256 })
+    const http = `127.0.0.1:${(await freePorts(1)).join()}`
+    const node = await HighwaterNode.create({
+      openFilesMax: 256,
+      settings: { 'http.listener': http },
+    })
     await node.start()
     const client = await connectTo(portOf(node))
     const before = await createTopic(client, { name: 'before', partitions: 20 })
     const idle = await crowd(portOf(node), 400)
     await expect.poll(() => idle.filter(({ destroyed }) => destroyed).length).toBeGreaterThan(150)
+    expect((await fetch(`http://${http}/health/live`)).status).toBe(200)
     // For longer than the second in which the process looks at its own memory.
     for (let i = 0; i < 30; i++) {
       expect(await produce(client, before, `value ${i}`)).toBe(0)

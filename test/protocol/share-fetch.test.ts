@@ -152,7 +152,11 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       const caller = {
         onceGone: () => () => {},
         turns: { mayGoOn: () => true, wait: () => {} },
-        memory: { isShort: false, hold: (buffer: Buffer) => held.push(buffer) },
+        memory: {
+          reserve: () => Infinity,
+          reserveBatch: async () => {},
+          hold: (buffer: Buffer) => buffer.length > 0 && held.push(buffer),
+        },
       }
       const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }]
       const request = {

@@ -44,13 +44,18 @@ async function serve(work: (pace: Pace) => unknown, version = 1) {
   const frame = unframed(
     m.encodeRequest(m.ListGroupsRequest, version, { correlationId: 1, clientId: 'a' }, {}),
   )
-  const sent = await dispatcher.start(frame, { session, turns, throttle } as Origin).response
+  const sent = await dispatcher.start(frame, {
+    session,
+    turns,
+    throttle,
+    identify: () => {},
+  } as unknown as Origin).response
   const { throttleTimeMs } = m.decodeResponse(
     m.ListGroupsResponse,
     version,
     m.openResponse(unframed(sent ?? [])),
   )
-  return { throttleTimeMs, isHeld: () => throttle.holds(session, frame) }
+  return { throttleTimeMs, isHeld: () => throttle.holds(session, frame.readInt16BE(0)) }
 }
 
 const unframed = (parts: readonly Buffer[]): Buffer => Buffer.concat(parts).subarray(4)

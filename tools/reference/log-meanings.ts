@@ -86,7 +86,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Make the client keep its connections, or raise the rate that the message names.',
   ],
   'connection.too_slow': [
-    'The listener closed a connection that sent a request too slowly, held scarce memory, or was held too long by a quota.',
+    'The listener closed a connection that sent a request too slowly, stood still while others waited for its memory, or was held too long by a quota.',
     'Check that client and its network.',
   ],
   'console.change': ['Somebody changed the cluster in the web console. The message says what.'],

@@ -193,6 +193,7 @@ describe('diagnose', () => {
     ['warning disk-nearly-full', withLogDir({ usableBytes: 14 })],
     ['warning clocks-apart', withHttp(http(3, -2500))],
     ['note versions-differ', withReport({ version: '2' })],
+    ['warning saturated', withReport({ saturation: [{ resource: 'cpu', ratio: 0.5 }] })],
     ['warning few-open-files', withReport({ openFilesMax: 1024 })],
     [
       'critical log-dir-failed',

@@ -3,6 +3,7 @@ import { checkBackup } from './backup-checks.ts'
 import { checkCluster } from './cluster-checks.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { checkDisks } from './disk-checks.ts'
+import { checkLoad } from './load-checks.ts'
 import { checkRecords } from './record-checks.ts'
 import { bySeverity } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -16,6 +17,7 @@ export function diagnose(facts: ClusterFacts): Finding[] {
     ...checkTopics(facts),
     ...checkRecords(facts),
     ...checkDisks(facts),
+    ...checkLoad(facts),
     ...checkBackup(facts),
     ...(facts.security ? clusterRisks(facts.security, topics, facts.nowMs) : []),
   ].sort(bySeverity)

@@ -15,6 +15,7 @@ import type { LeadingNode, TopicGate } from '../lookup.ts'
 import { refusal } from './acknowledgements.ts'
 import type { Refusal } from './acknowledgements.ts'
 import { NOT_LEADER } from './environment.ts'
+import { READ_BYTES_MAX } from './log-reader.ts'
 import type { AcquiredRange, Wish } from './selection.ts'
 import type { PartitionRef, SessionPartition, ShareSession } from './sessions.ts'
 import type { SharePartitionDriver } from './share-partition-driver.ts'
@@ -24,8 +25,7 @@ import type { SharePartition, SharePartitions } from './share-partitions.ts'
 export const RECORD_LIMIT = 1
 /** Even a fetch that wants no wait gives a partition this long to load, or to prove its leader. */
 const PATIENCE_MS = 500
-/** The size of an answer while memory is short. The first batch is sent even if it is larger. */
-const SHORT_BYTES = 64 * 1024
+const NO_RECORDS = Buffer.alloc(0)
 /**
  * An answer takes no further batch once it has so many records. A member may acknowledge each of
  * them on its own, and a request with more than 50,000 elements closes its connection.
@@ -40,8 +40,11 @@ export interface Caller {
   /** The most bytes that a quota allows now. */
   readonly quotaBytesMax?: number | undefined
   readonly memory: {
-    readonly isShort: boolean
-    /** Takes over pooled memory that the answer refers to. */
+    /** Reserves memory for a read. Returns the most bytes that it may bring. */
+    reserve(wantedBytes: number): number
+    /** Waits for the memory of a first batch that had no room. */
+    reserveBatch(sizeBytes: number): Promise<void>
+    /** Takes over pooled memory that the answer refers to, and ends the reservation. */
     hold(buffer: Buffer): void
   }
 }
@@ -141,12 +144,21 @@ export class Fetching {
       this.#isWoken = false
       const isDue = clock.monotonicMs() >= dueMs
       const { candidates, readyBytes } = this.#look()
-      if (isDue || this.#isUrgent || readyBytes >= minBytes) await this.#serve(candidates)
+      const mayServe = isDue || this.#isUrgent || readyBytes >= minBytes
+      const neededBytes = mayServe ? await this.#serve(candidates) : null
       if (this.#recordCount > 0 || this.#isUrgent) return
+      if (neededBytes !== null) {
+        await this.#caller.memory.reserveBatch(neededBytes)
+        continue
+      }
       const endMs = this.#isPreparing ? Math.max(dueMs, this.#arrivedMs + PATIENCE_MS) : dueMs
       const nowMs = clock.monotonicMs()
       if (isDue && nowMs >= endMs) return
-      if (!this.#isWoken) await this.#sleep((isDue ? endMs : dueMs) - nowMs)
+      if (!this.#isWoken) {
+        // Another member may have taken the batch for which this fetch has reserved memory.
+        this.#caller.memory.hold(NO_RECORDS)
+        await this.#sleep((isDue ? endMs : dueMs) - nowMs)
+      }
       while (!this.#pace.mayGoOn()) await this.#pace.rest()
     }
   }
@@ -203,26 +215,31 @@ export class Fetching {
     return share
   }
 
-  async #serve(candidates: readonly Candidate[]): Promise<void> {
+  /** Resolves with the size of a batch that lacks memory, if it has come to one. */
+  async #serve(candidates: readonly Candidate[]): Promise<number | null> {
     const { memory } = this.#caller
     const isWanted = (): boolean => !this.#isInterrupted
     for (const { place, share, driver } of candidates) {
       while (!this.#pace.mayGoOn()) await this.#pace.rest()
       const wish = this.#wish()
-      if (wish === null) return
+      if (wish === null) break
       // Another fetch has been quicker. Other partitions than the candidates may have records.
       this.#isWoken ||= driver.backlog === 0
       if (driver.backlog === 0) continue
       if (!driver.mayAcquire(this.#arrivedMs)) {
         this.#isPreparing = true
         this.#blocking = wish.isFirst ? place : null
-        return
+        break
       }
-      const result = await driver.acquire(wish, isWanted)
+      const roomBytes = memory.reserve(Math.min(wish.bytesMax, READ_BYTES_MAX))
+      const bytesMax = Math.min(wish.bytesMax, roomBytes)
+      const result = await driver.acquire({ ...wish, bytesMax, roomBytes }, isWanted)
       this.#isWoken = true
       this.#blocking = null
+      if (typeof result === 'number') return result
+      memory.hold(result !== null && 'records' in result ? result.records : NO_RECORDS)
       // What does not fit this answer comes first in the next.
-      if (result === null && !wish.isFirst) return
+      if (result === null && !wish.isFirst) break
       this.#sendToBack(place)
       if (result === null) continue
       if ('errorCode' in result) {
@@ -230,20 +247,19 @@ export class Fetching {
         continue
       }
       const { records, selection } = result
-      memory.hold(records)
       share.led.partition.traffic.bytesOut += records.length
       this.#results.set(place.key, { ...place, records, ranges: selection.ranges })
       this.#recordCount += selection.recordCount
       this.#sizeBytes += records.length
-      if (selection.isIsolated) return
+      if (selection.isIsolated) break
     }
+    return null
   }
 
   /** Null if the answer is full. */
   #wish(): Wish | null {
     const { batchSize, shareAcquireMode } = this.#request
-    const isShort = this.#caller.memory.isShort
-    const bytesMax = Math.min(this.#bytesMax, isShort ? SHORT_BYTES : Infinity) - this.#sizeBytes
+    const bytesMax = this.#bytesMax - this.#sizeBytes
     const recordsMax = this.#recordsMax - this.#recordCount
     const isFirst = this.#recordCount === 0
     if (this.#isInterrupted || recordsMax <= 0 || (bytesMax <= 0 && !isFirst)) return null

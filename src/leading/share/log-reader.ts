@@ -10,7 +10,7 @@ import type { Wish } from './selection.ts'
 const FIRST_READ_BYTES = 1024 * 1024
 const READ_BYTES_MIN = 16 * 1024
 /** Even cached bytes must be copied, which blocks the event loop. */
-const READ_BYTES_MAX = 8 * 1024 * 1024
+export const READ_BYTES_MAX = 8 * 1024 * 1024
 /** Records vary in size. A read that falls short costs a round trip, a long one only a copy. */
 const READ_MARGIN = 1.125
 /** A slice may keep this many times its size in memory. The pool alone may double it. */
@@ -28,10 +28,14 @@ export class LogReader {
     this.#buffers = buffers
   }
 
-  /** The caller owns the outcome's pooled buffer. It holds at least one batch, if there is one. */
+  /** The caller owns the outcome's pooled buffer. It holds at least one batch, if there is room for one. */
   read(
     offset: number,
-    { recordsMax, bytesMax }: Pick<Wish, 'recordsMax' | 'bytesMax'>,
+    {
+      recordsMax,
+      bytesMax,
+      roomBytes = Infinity,
+    }: Pick<Wish, 'recordsMax' | 'bytesMax' | 'roomBytes'>,
     readCommitted: boolean,
   ): FetchOutcome | Promise<FetchOutcome> {
     const neededBytes =
@@ -42,6 +46,7 @@ export class LogReader {
       offset,
       maxBytes: Math.min(Math.max(neededBytes, READ_BYTES_MIN), bytesMax, READ_BYTES_MAX),
       minOneBatch: true,
+      firstBatchBytesMax: roomBytes,
       readCommitted,
       currentLeaderEpoch: -1,
       lastFetchedEpoch: -1,

@@ -22,6 +22,8 @@ export interface Wish {
   /** A range of this many records ends with its batch; 0 for no limit. */
   readonly rangeRecords: number
   readonly bytesMax: number
+  /** The memory that is reserved for the read. Not even a first batch may exceed it. */
+  readonly roomBytes?: number
   /** The answer has no records yet. Only then may it get suspects, or exceed `bytesMax` (KIP-74). */
   readonly isFirst: boolean
 }

@@ -147,8 +147,11 @@ export class SharePartitionDriver {
     this.#proofs.hasStateEpoch(this.#nowMs)
   }
 
-  /** Locks records for a member. Resolves with null if it gets none after all. */
-  async acquire(wish: Wish, isWanted: () => boolean): Promise<Delivery | Refusal | null> {
+  /**
+   * Locks records for a member. Resolves with null if it gets none after all, and with the size of
+   * the first batch if that exceeds the wish's room.
+   */
+  async acquire(wish: Wish, isWanted: () => boolean): Promise<Delivery | Refusal | number | null> {
     assert(!this.#isReading, 'Cannot read for two fetches at once: they would find the same')
     const window = this.#window
     const place = { offset: window.nextOffset, visibleEnd: this.#visibleEnd }
@@ -162,7 +165,12 @@ export class SharePartitionDriver {
       this.#isReading = true
       outcome = await outcome.finally(() => (this.#isReading = false))
     }
-    const { errorCode, records } = outcome
+    const { errorCode, records, neededBytes } = outcome
+    if (neededBytes !== undefined) {
+      // Other fetches have waited for the end of this read.
+      this.#changed()
+      return neededBytes
+    }
     // The log start has passed the offset meanwhile.
     const isFailed = errorCode !== 0 && errorCode !== errorCodes.OFFSET_OUT_OF_RANGE
     if (!isFailed && records.length === 0) this.#barren = place

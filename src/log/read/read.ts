@@ -19,7 +19,7 @@ import {
   mayHaveGapsIn,
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import type { AbortedTransaction, ReadOptions, ReadResult } from '../results.ts'
+import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 import { ReadHints } from './read-hints.ts'
 import type { ReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
@@ -50,7 +50,8 @@ export function* readBatches(
     const found = yield* readPastEmpty(log, offset, { ...options, offsetEndMax }, hot)
     if (found === null)
       return { kind: 'outOfRange', logStart: log.ends.logStart, logEnd: log.ends.logEnd }
-    const { buffer, offsetEnd } = found
+    const { buffer, offsetEnd, neededBytes } = found
+    if (neededBytes !== undefined) return { ...nothing(offset, options), neededBytes }
     if (options.abortedTransactions !== true) {
       return { kind: 'batches', buffer, offsetEnd, abortedTransactions: null }
     }
@@ -71,6 +72,7 @@ function isHot(log: LogState, offset: number): boolean {
 interface Run {
   readonly buffer: Buffer
   readonly offsetEnd: number
+  readonly neededBytes?: number
 }
 
 /**
@@ -91,6 +93,8 @@ function* readPastEmpty(
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
     if (maxBytes < 0 || isDamaged) break
     const next = yield* readRun(log, offsetEnd, { ...options, maxBytes }, hot)
+    if (next?.neededBytes !== undefined)
+      return { ...next, neededBytes: buffer.length + next.neededBytes }
     if (next === null || next.buffer.length === 0) break
     run = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
   }
@@ -182,11 +186,14 @@ function* readAt(
   hot: boolean,
 ): Steps<Run & { readonly problem: string | null }> {
   const { segment, position } = place
-  const { maxBytes, minOneBatch, offsetEndMax, buffers } = options
+  const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const damage = damageFrom(segment, position)
   const available = (damage?.position ?? segment.sizeBytes) - position
   const nothingFits = { buffer: NO_BYTES, offsetEnd: offset, problem: null }
+  if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
+    return { ...nothingFits, neededBytes: place.sizeBytes }
+  }
   let wanted = maxBytes
   if (minOneBatch) wanted = Math.max(wanted, place.sizeBytes, BATCH_HEADER_SIZE)
   if (wanted < BATCH_HEADER_SIZE) return nothingFits
@@ -199,6 +206,7 @@ function* readAt(
   }
   if (firstBytes > bytes.length) {
     if (!minOneBatch) return nothingFits
+    if (firstBytes > firstBatchBytesMax) return { ...nothingFits, neededBytes: firstBytes }
     bytes = yield { file, position, sizeBytes: firstBytes, hot, buffers }
   }
   const run = trim(bytes, segment, offset, offsetEndMax)
@@ -323,7 +331,7 @@ function noteHint(log: LogState, hint: ReadHint): void {
   if (hint.position > 0) (log.hints ??= new ReadHints()).note(hint)
 }
 
-function nothing(offset: number, options: ReadOptions): ReadResult {
+function nothing(offset: number, options: ReadOptions): ReadBatches {
   const abortedTransactions = options.abortedTransactions === true ? [] : null
   return { kind: 'batches', buffer: NO_BYTES, offsetEnd: offset, abortedTransactions }
 }

@@ -10,6 +10,8 @@ export interface FetchSpec {
   readonly offset: number
   readonly maxBytes: number
   readonly minOneBatch: boolean
+  /** A first batch above this size is not read: see {@link FetchOutcome.neededBytes}. */
+  readonly firstBatchBytesMax?: number
   readonly readCommitted: boolean
   /** -1: unchecked. */
   readonly currentLeaderEpoch: number
@@ -26,6 +28,8 @@ export interface FetchOutcome {
   readonly records: Buffer
   /** True if the byte limits ended the read before the last available record. */
   readonly hasMore: boolean
+  /** The size of a first batch that was too large to be read. */
+  readonly neededBytes?: number | undefined
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStart: number
@@ -53,6 +57,7 @@ export function readReplica(
       maxBytes: spec.maxBytes,
       offsetEndMax,
       minOneBatch: spec.minOneBatch,
+      firstBatchBytesMax: spec.firstBatchBytesMax,
       abortedTransactions: isConsumer && spec.readCommitted,
       buffers: spec.buffers,
     }
@@ -118,7 +123,11 @@ function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
       const aborted =
         result.abortedTransactions && arrangeAborted(result.abortedTransactions, result.buffer)
-      return { ...outcomeOf(replica, result.buffer, aborted, null), hasMore }
+      return {
+        ...outcomeOf(replica, result.buffer, aborted, null),
+        hasMore,
+        neededBytes: result.neededBytes,
+      }
     }
     case 'outOfRange':
       return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)

@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { BufferPool } from '../../base/index.ts'
-import { Turns } from '../../io/index.ts'
 import type { Clock, Connection } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
+import { Admission } from '../admission/admission.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { Exchange } from './client-connection.ts'
-import { MemoryBudget } from './memory-budget.ts'
 
 /** A connection under the test's control. */
 class FakeConnection implements Connection {
@@ -16,13 +15,11 @@ class FakeConnection implements Connection {
   /** Callbacks that wait for the kernel to accept the written bytes. */
   readonly onSent: Array<() => void> = []
   bufferedBytes = 0
-  /** Above this size `write` returns false, and a drain event follows. */
-  highWaterBytes = 0
+  readBytesMax = Infinity
   isPaused = false
   isDestroyed = false
   isEnded = false
   data: (chunk: Buffer) => void = () => {}
-  drain: () => void = () => {}
   close: () => void = () => {}
   onData(handler: (chunk: Buffer) => void): void {
     this.data = handler
@@ -30,13 +27,18 @@ class FakeConnection implements Connection {
   onClose(handler: (error: null) => void): void {
     this.close = () => handler(null)
   }
-  onDrain(handler: () => void): void {
-    this.drain = handler
+  onDrain(): void {}
+  limitReads(sizeBytes: number): void {
+    this.readBytesMax = sizeBytes
+  }
+  /** The kernel takes all that is written. */
+  send(): void {
+    for (const sent of this.onSent.splice(0)) sent()
   }
   write(buffers: readonly Buffer[], onSent?: () => void): boolean {
     if (onSent !== undefined) this.onSent.push(onSent)
     this.written.push(Buffer.concat([...buffers]).toString())
-    return this.bufferedBytes <= this.highWaterBytes
+    return true
   }
   pause(): void {
     this.isPaused = true
@@ -68,14 +70,25 @@ function nextTurn(): void {
   for (const callback of callbacks) callback()
 }
 
+function settle(): void {
+  while (soon.length > 0) nextTurn()
+}
+
 beforeEach(() => {
   nowMs = 0
   soon = []
 })
 
+/** Produce requests are sure of 100 kB, and can borrow 400 kB. Above 25 kB a frame is large. */
+const BUDGET_BYTES = 800_000
+
+/** The API key of Produce, which stands for 'p' on the wire. */
+const PRODUCE = '\0\0'
+
 function frames(...bodies: string[]): Buffer {
   return Buffer.concat(
-    bodies.map((body) => {
+    bodies.map((text) => {
+      const body = text.replace(/^p/, PRODUCE)
       const header = Buffer.alloc(4)
       header.writeInt32BE(body.length, 0)
       return Buffer.concat([header, Buffer.from(body)])
@@ -88,10 +101,10 @@ function frames(...bodies: string[]): Buffer {
  * with '!' fails.
  */
 function serve(
-  budget = new MemoryBudget(1000),
-  turns = new Turns(clock, 'requests'),
-  buffers = new BufferPool(0),
+  admission = new Admission(clock, BUDGET_BYTES),
+  { buffers = new BufferPool(0), isToController = false } = {},
 ) {
+  const { budget } = admission
   let closedCount = 0
   const connection = new FakeConnection()
   const started: string[] = []
@@ -101,12 +114,12 @@ function serve(
     connection,
     session: anonymousSession('PLAINTEXT', '127.0.0.1'),
     clock,
-    budget,
-    turns,
+    admission,
+    isToController,
     buffers,
     frameBytesMax: 100_000,
     start(frame, _client, memory): Exchange {
-      const body = frame.toString()
+      const body = frame.toString().replace(PRODUCE, 'p')
       started.push(body)
       if (body === '!') throw new Error('bad request')
       if (body === 'late!') {
@@ -119,7 +132,7 @@ function serve(
       if (body === 'none') return { overlaps: true, response: null }
       // A request whose frame nobody refers to afterwards.
       if (body.startsWith('p')) memory.holdFrame(frame)
-      if (body === 'records') memory.hold(Buffer.alloc(5_000))
+      if (body === 'long') return { overlaps: false, response: [Buffer.alloc(600_000)] }
       const response = new Promise<Buffer[]>((resolve) => {
         answers.set(body, async (text) => {
           resolve([Buffer.from(text)])
@@ -164,29 +177,26 @@ describe('ClientConnection', () => {
 
   test('uses the memory of a frame again when its answer has left, not before', async () => {
     const buffers = new BufferPool(1024 * 1024)
-    const { connection, answer } = serve(
-      new MemoryBudget(1e6),
-      new Turns(clock, 'requests'),
-      buffers,
-    )
+    const { connection, answer } = serve(undefined, { buffers })
     const [kept, released] = ['k'.repeat(20_000), 'p'.repeat(20_000)]
     connection.data(frames(released, kept))
     await answer(released)
     expect(buffers.heldBytes).toBe(0)
-    for (const sent of connection.onSent) sent()
+    connection.send()
     expect(buffers.heldBytes).toBe(32 * 1024)
     await answer(kept)
-    expect(connection.onSent).toHaveLength(1)
+    connection.send()
+    expect(buffers.heldBytes).toBe(32 * 1024)
   })
 
   test('starts nothing new while the client does not read its answers', () => {
     const { connection, started } = serve()
-    connection.bufferedBytes = 2 * 1024 * 1024
-    connection.data(frames('now'))
-    expect(started).toEqual([])
-    connection.bufferedBytes = 0
-    connection.drain()
-    expect(started).toEqual(['now'])
+    connection.data(frames('long', 'now'))
+    settle()
+    expect(started).toEqual(['long'])
+    connection.send()
+    settle()
+    expect(started).toEqual(['long', 'now'])
   })
 
   test('closes on a failed request once those before it are answered, and gives memory back', async () => {
@@ -229,17 +239,14 @@ describe('ClientConnection', () => {
   })
 
   test('lets answers go out before it closes', () => {
-    const { connection, client, problems, budget, closed } = serve()
+    const { connection, problems, closed } = serve()
     connection.bufferedBytes = 100
     connection.data(frames('now', '!'))
     expect(problems).toEqual(['bad request'])
     expect([connection.isEnded, connection.isDestroyed]).toEqual([true, false])
-    // Responses use memory until the client reads them or the connection closes.
-    expect([budget.usedBytes, closed()]).toEqual([100, 0])
-    connection.bufferedBytes = 40
-    expect([client.bytesHeldByPeer, budget.usedBytes]).toEqual([40, 40])
+    expect(closed()).toBe(0)
     connection.close()
-    expect([budget.usedBytes, closed()]).toEqual([0, 1])
+    expect(closed()).toBe(1)
   })
 
   test('tells who waits for it that the client is gone, once', () => {
@@ -255,25 +262,36 @@ describe('ClientConnection', () => {
   })
 
   test('lets others have a turn after some milliseconds of requests', () => {
-    const turns = new Turns(clock, 'requests')
-    const first = serve(new MemoryBudget(1000), turns)
-    const second = serve(new MemoryBudget(1000), turns)
-    first.connection.data(frames('slow', 'slow', 'now'))
-    second.connection.data(frames('now'))
+    const admission = new Admission(clock, BUDGET_BYTES)
+    const [first, second] = [serve(admission), serve(admission)]
+    first.connection.data(frames('slow', 'slow', 'slow', 'now'))
+    second.connection.data(frames('now', 'now'))
     expect([first.started, second.started]).toEqual([['slow'], []])
-    expect(first.connection.isPaused).toBe(true)
+    expect([first.connection.isPaused, first.client.awaitedResource]).toEqual([true, 'cpu'])
     nextTurn()
     nextTurn()
     // The longest waiter goes first. After 10 ms the turn is over again.
     expect([first.started, second.started]).toEqual([['slow', 'slow'], []])
     nextTurn()
-    expect([first.started.length, second.started.length]).toEqual([3, 1])
+    expect([first.started.length, second.started.length]).toEqual([3, 2])
+    settle()
     expect(first.connection.isPaused).toBe(false)
   })
 
+  test('lets no vote, follower or small client queue behind heavy clients', () => {
+    const admission = new Admission(clock, BUDGET_BYTES)
+    const heavy = Array.from({ length: 10 }, () => serve(admission))
+    for (const { connection } of heavy) connection.data(frames('slow', 'slow'))
+    const others = [serve(admission, { isToController: true }), serve(admission), serve(admission)]
+    others[1]?.client.identify('follower')
+    for (const { connection } of others) connection.data(frames('slow'))
+    expect(others.map(({ started }) => started)).toEqual([['slow'], ['slow'], ['slow']])
+    expect(heavy.filter(({ started }) => started.length === 0)).toHaveLength(9)
+  })
+
   test('takes no more of a long frame in a turn that is over, and does not hold that against the peer', () => {
-    const turns = new Turns(clock, 'requests')
-    const { connection, client } = serve(new MemoryBudget(1e6), turns)
+    const admission = new Admission(clock, 1e7)
+    const { connection, client } = serve(admission)
     const long = frames('x'.repeat(60_000))
     connection.data(long.subarray(0, 20_000))
     expect([connection.isPaused, client.frameStartedMs]).toEqual([false, 0])
@@ -284,7 +302,7 @@ describe('ClientConnection', () => {
     nextTurn()
     nextTurn()
     expect([connection.isPaused, client.frameStartedMs]).toEqual([false, 5])
-    const short = serve(new MemoryBudget(1e6), turns).connection
+    const short = serve(admission).connection
     nowMs += 9
     short.data(frames('y'.repeat(10_000)).subarray(0, 5_000))
     expect(short.isPaused).toBe(false)
@@ -292,114 +310,88 @@ describe('ClientConnection', () => {
 })
 
 describe('ClientConnection, when memory is short', () => {
-  const large = 'x'.repeat(20_000)
+  /** A Produce request of 20,000 bytes. */
+  const produce = (name: string): string => `p${name}`.padEnd(19_999, '.')
 
-  test('counts what arrives, what waits and what is not read', async () => {
-    const { connection, budget, answer } = serve(new MemoryBudget(1_000_000))
-    const whole = frames(large)
+  function exhausted(): { admission: Admission; free: () => void } {
+    const admission = new Admission(clock, BUDGET_BYTES)
+    const others = admission.budget.pool('produce').take(500_000, () => {})
+    return { admission, free: () => others.release() }
+  }
+
+  test('counts a frame in full before it has arrived, and until it is answered', async () => {
+    const { connection, budget, answer } = serve()
+    const whole = frames(produce('a'))
     connection.data(whole.subarray(0, 5_004))
-    expect(budget.usedBytes).toBe(5_000)
-    connection.data(whole.subarray(5_004))
+    expect([budget.usedBytes, connection.readBytesMax]).toEqual([0, 16_384])
+    connection.data(whole.subarray(5_004, 18_004))
+    expect([budget.usedBytes, connection.readBytesMax]).toEqual([20_000, 2_000 + 16_384])
+    connection.data(whole.subarray(18_004))
     expect(budget.usedBytes).toBe(20_000)
-    connection.bufferedBytes = 300_000
-    await answer(large)
-    expect(budget.usedBytes).toBe(300_000)
-    connection.bufferedBytes = 0
-    connection.drain()
+    await answer(produce('a'))
     expect(budget.usedBytes).toBe(0)
   })
 
-  test('counts what is gathered for an answer until that is written', async () => {
-    const { connection, budget, answer } = serve(new MemoryBudget(1_000_000))
-    connection.data(frames('records'))
-    expect(budget.usedBytes).toBe(5_007)
-    await answer('records')
-    expect([connection.written, budget.usedBytes]).toEqual([['re:records'], 0])
-  })
-
-  test('counts nothing for a client that has gone', () => {
-    const budget = new MemoryBudget(1000)
-    const share = budget.share()
-    share.addRequest(500)
-    share.release()
-    share.addRequest(500)
-    expect(budget.usedBytes).toBe(0)
-  })
-
-  test('starts and receives in one connection at a time', async () => {
-    const budget = new MemoryBudget(1000)
-    const [a, b, c] = [serve(budget), serve(budget), serve(budget)]
-    budget.add(1000)
-    a.connection.data(frames('a'))
-    b.connection.data(frames('now'))
-    c.connection.data(frames(large).subarray(0, 18_000))
-    expect([a.started, b.started]).toEqual([['a'], ['now']])
-    // `a` waits for its answer and needs nothing; `c` cannot end without more.
-    expect(c.connection.isPaused).toBe(false)
-    b.connection.data(frames('now'))
-    expect(b.started).toEqual(['now'])
-    c.connection.data(frames(large).subarray(18_000))
-    await c.answer(large)
-    expect(b.started).toEqual(['now', 'now'])
-    await a.answer('a')
-    expect(budget.usedBytes).toBe(1000)
-  })
-
-  test('goes on when others give memory back, or have closed', () => {
-    const budget = new MemoryBudget(1000)
-    const [a, b] = [serve(budget), serve(budget)]
-    budget.add(1000)
-    a.connection.data(frames(large).subarray(0, 18_000))
-    b.connection.data(frames('now'))
-    expect(b.started).toEqual([])
-    expect(b.connection.isPaused).toBe(true)
+  test('stops reading from producers, and goes on in order when memory is free', () => {
+    const { admission, free } = exhausted()
+    const [a, b] = [serve(admission), serve(admission)]
+    a.connection.data(frames(produce('a')).subarray(0, 18_000))
+    b.connection.data(frames(produce('b')))
+    expect([a.connection.isPaused, a.client.frameStartedMs, b.started]).toEqual([true, null, []])
+    expect([a.client.awaitedResource, a.client.withheldBytes]).toEqual(['memory-produce', 0])
+    free()
+    settle()
+    expect([a.connection.isPaused, b.started.length]).toEqual([false, 1])
     a.connection.close()
-    expect(b.started).toEqual(['now'])
-    a.connection.data(frames('late'))
-    expect(a.started).toEqual([])
-    expect(budget.usedBytes).toBe(1000)
+    b.connection.close()
+    expect(admission.budget.usedBytes).toBe(0)
   })
 
-  test('answers in order, also when an answer gives back the memory that the next request waits for', async () => {
-    const budget = new MemoryBudget(50_000)
-    const [first, second] = [serve(budget), serve(budget)]
-    const growing = frames(large).subarray(0, 18_000)
-    first.connection.data(growing)
-    second.connection.data(Buffer.concat([frames('early', 'now'), growing]))
-    budget.add(50_000 - budget.usedBytes)
-    // The first one gets the right of way, the second one waits for memory.
-    first.connection.data(Buffer.alloc(1))
-    second.connection.data(Buffer.alloc(1))
-    await second.answer('early')
-    expect(budget.isExhausted).toBe(false)
-    expect(second.connection.written).toEqual(['re:early', 'now'])
+  test('still serves small requests, other kinds of requests, and nodes', () => {
+    const { admission } = exhausted()
+    const [small, other, node] = [
+      serve(admission),
+      serve(admission),
+      serve(admission, { isToController: true }),
+    ]
+    small.connection.data(frames('p1'))
+    other.connection.data(frames('x'.repeat(3_000)))
+    node.connection.data(frames('x'.repeat(30_000)))
+    expect([small, other, node].map(({ started }) => started.length)).toEqual([1, 1, 1])
   })
 
-  test('lets others go on while its client reads an answer that no drain will follow', () => {
-    const budget = new MemoryBudget(1000)
-    const [reading, other] = [serve(budget), serve(budget)]
-    reading.connection.highWaterBytes = 5000
-    reading.connection.bufferedBytes = 2000
-    // The sweep of the listener counts it.
-    expect(reading.client.bytesHeldByPeer).toBe(2000)
-    expect(budget.isExhausted).toBe(true)
-    reading.connection.data(frames('now'))
+  test('lets a producer overlap its requests only as long as the pool need not borrow', async () => {
+    const { connection, started, answer, budget } = serve()
+    const requests = Array.from({ length: 30 }, (_, index) => produce(String(index)))
+    connection.data(frames(...requests))
+    expect([started.length, budget.usedBytes, connection.isPaused]).toEqual([5, 100_000, true])
+    await answer(produce('0'))
+    expect([started.length, budget.usedBytes]).toEqual([6, 100_000])
+  })
+
+  test('starts no request while unread responses have overdrawn their pool, and names who holds it', () => {
+    const admission = new Admission(clock, BUDGET_BYTES)
+    const [reader, other] = [serve(admission), serve(admission)]
+    reader.connection.data(frames('long'))
+    expect(reader.client.withheldBytes).toBe(0)
     other.connection.data(frames('now'))
-    expect([reading.started, other.started]).toEqual([['now'], ['now']])
+    expect([other.started, other.client.awaitedResource]).toEqual([[], 'memory-responses'])
+    expect(reader.client.withheldBytes).toBe(600_000 - 65_536)
+    reader.connection.close()
+    settle()
+    expect([other.started, admission.budget.usedBytes]).toEqual([['now'], 0])
   })
 
-  test('names what its peer holds, and nothing while it is not the peer who is waited for', () => {
-    const budget = new MemoryBudget(1000)
-    const { connection, client } = serve(budget)
-    connection.data(frames(large).subarray(0, 18_000))
-    expect(client.bytesHeldByPeer).toBe(17_996)
-    expect(client.movedBytes).toBe(18_000)
-    const other = serve(budget)
-    other.connection.data(frames(large).subarray(0, 18_000))
-    expect(other.connection.isPaused).toBe(true)
-    expect(other.client.bytesHeldByPeer).toBe(0)
-    expect(other.client.frameStartedMs).toBeNull()
-    other.connection.bufferedBytes = 70_000
-    expect(other.client.bytesHeldByPeer).toBe(17_996 + 70_000)
+  test('blames a client for its unfinished frame or long poll, not for its wait for replicas', () => {
+    const admission = new Admission(clock, BUDGET_BYTES)
+    const [sending, waiting, polling] = [serve(admission), serve(admission), serve(admission)]
+    sending.connection.data(frames(produce('a')).subarray(0, 18_000))
+    waiting.connection.data(frames(produce('b')))
+    polling.connection.data(frames('x'.repeat(3_000)))
+    const withheld = () => [sending, waiting, polling].map(({ client }) => client.withheldBytes)
+    expect(withheld()).toEqual([0, 0, 0])
+    for (const name of ['produce', 'requests'] as const)
+      admission.budget.pool(name).take(1e6, () => {})
+    expect(withheld()).toEqual([20_000, 0, 3_000])
   })
 })

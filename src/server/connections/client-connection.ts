@@ -14,18 +14,16 @@ import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
 import { Throttle } from '../quotas/throttle.ts'
-import { AnswerMemory } from './answer-memory.ts'
-import type { MemoryBudget, MemoryShare } from './memory-budget.ts'
+import type { Admission, TrafficClass } from '../admission/admission.ts'
+import { AnswerMemory, FREE_RESPONSE_BYTES } from '../admission/answer-memory.ts'
+import type { AnswerOwner } from '../admission/answer-memory.ts'
+import type { Caller } from '../admission/caller.ts'
+import type { Lease, MemoryBudget } from '../admission/memory-budget.ts'
+import { FREE_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
+import type { Resource } from '../admission/saturation.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const OVERLAPPING_MAX = 64
-/** No request starts while the client has more than this many response bytes left to read. */
-const UNREAD_RESPONSE_BYTES_MAX = 1024 * 1024
-/**
- * A frame may reach this size even when memory is short. Most frames are smaller, and the kernel
- * buffers as much for each connection anyway.
- */
-const FRAME_BYTES_ALWAYS = 16 * 1024
 /** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
 const STRANGER_SPARE_BYTES = 32 * 1024
 const STRANGER_QUEUE_MAX = 16
@@ -54,8 +52,9 @@ export interface ClientConnectionOptions {
   /** Only on SASL listeners. */
   readonly authenticate?: ((connection: Guarded) => Authenticator) | null | undefined
   readonly clock: Clock
-  readonly budget: MemoryBudget
-  readonly turns: Turns
+  readonly admission: Admission
+  /** The connection came in on a controller's listener. */
+  readonly isToController: boolean
   readonly buffers: BufferPool
   readonly frameBytesMax: number
   /**
@@ -72,15 +71,16 @@ export interface ClientConnectionOptions {
 }
 
 interface Slot {
-  /** Size of the frame plus the decoded request. */
-  requestBytes: number
+  readonly overlaps: boolean
+  /** For the frame and the decoded request. */
+  readonly lease: Lease | null
   /** The next request may start. */
   isOpen: boolean
   response: readonly Buffer[] | null | undefined
   readonly memory: AnswerMemory
 }
 
-export class ClientConnection {
+export class ClientConnection implements AnswerOwner {
   readonly remoteHost: string
   readonly remotePort: number
   readonly throttle: Throttle
@@ -91,7 +91,7 @@ export class ClientConnection {
   readonly #connection: Connection
   readonly #reader: FrameReader
   readonly #authenticator: Authenticator | undefined
-  readonly #memory: MemoryShare
+  readonly #memory: RequestMemory
   /** Requests under way, oldest first. */
   readonly #slots: Slot[] = []
   /** Whole frames that may not start yet. */
@@ -99,28 +99,32 @@ export class ClientConnection {
   readonly #closeHandlers = new Set<() => void>()
   /** Why the connection will close, once the earlier requests are answered. */
   #problem: FrameProblem | Error | null = null
+  /** The responses of which the kernel has not taken all, oldest first. */
+  readonly #unsent: AnswerMemory[] = []
+  #unsentBytes = 0
   #writtenBytes = 0
-  /** The socket's send buffer is full, and a drain event will follow. */
-  #isDraining = false
+  /** The last request was a follower's. */
+  #isFollower = false
+  /** The last request or its response was large, or another request was queued behind it. */
+  #wasHeavy = false
   #isPaused = false
   #pausedMs = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
   #isOver = false
   #isClosed = false
-  #isWaiting = false
+  #awaitsTurn = false
 
   constructor(options: ClientConnectionOptions) {
     this.#options = options
     this.#connection = options.connection
-    this.#memory = options.budget.share()
+    this.#memory = new RequestMemory(options.admission.budget, () => this.#awaitTurn())
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
     this.throttle = new Throttle(options.clock, () => this.#pump())
-    this.#reader = new FrameReader(options.frameBytesMax, options.buffers)
+    this.#reader = new FrameReader(options.frameBytesMax, options.buffers, FREE_REQUEST_BYTES)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
-    options.connection.onDrain(() => this.#onDrain())
     options.connection.onClose(() => this.#onClose())
   }
 
@@ -148,12 +152,51 @@ export class ClientConnection {
     return this.#reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
   }
 
-  /** Memory held until the client sends or reads more; 0 if we are not waiting for the client. */
-  get bytesHeldByPeer(): number {
-    this.#noteUnread()
-    const isWaitedFor =
-      this.frameStartedMs !== null || this.#memory.unreadBytes > 0 || this.throttle.isHolding
-    return isWaitedFor ? this.#memory.heldBytes : 0
+  get budget(): MemoryBudget {
+    return this.#options.admission.budget
+  }
+
+  get buffers(): BufferPool {
+    return this.#options.buffers
+  }
+
+  get isNode(): boolean {
+    return this.#options.isToController || this.#isFollower
+  }
+
+  /** The turns of the connection's class. */
+  get turns(): Turns {
+    return this.#options.admission.turns[this.#trafficClass]
+  }
+
+  /** What the connection waits for because others have it. */
+  get awaitedResource(): Resource | null {
+    const pool = this.#memory.awaitedPool ?? this.#slots.at(-1)?.memory.awaitedPool ?? null
+    if (pool !== null) return `memory-${pool}`
+    return this.#awaitsTurn ? 'cpu' : null
+  }
+
+  /**
+   * The memory that others wait for, and that stays in use for as long as this client likes: until
+   * it sends the rest of a frame, reads a response, or its long poll ends.
+   */
+  get withheldBytes(): number {
+    const isClientsTurn =
+      this.frameStartedMs !== null ||
+      this.throttle.isHolding ||
+      this.#unsentBytes > FREE_RESPONSE_BYTES
+    const last = this.#slots.at(-1)
+    const isPolling = last?.overlaps === false && last.memory.awaitedPool === null
+    return (
+      (isClientsTurn ? this.#memory.wantedBytes : 0) +
+      (isPolling ? (last.lease?.wantedBytes ?? 0) : 0) +
+      this.#unsent.reduce((sum, { wantedBytes }) => sum + wantedBytes, 0)
+    )
+  }
+
+  /** Notes who has sent the request that starts. Its class lasts until the next one is decoded. */
+  identify(caller: Caller): void {
+    this.#isFollower = caller === 'follower'
   }
 
   /**
@@ -192,35 +235,25 @@ export class ClientConnection {
     const framesMax = this.isStranger ? STRANGER_QUEUE_MAX - this.#queue.length : Infinity
     const onFrame = (frame: Buffer): void => {
       this.#frameStartedMs = now
-      this.#memory.addRequest(frame.length)
       this.#queue.push(frame)
     }
-    const problem = this.#reader.push(chunk, onFrame, framesMax)
-    this.#memory.setArriving(this.#reader.isInsideFrame ? this.#reader.frameBytes : 0)
-    this.#problem = problem
-    this.#pump()
-  }
-
-  #onDrain(): void {
-    this.#isDraining = false
-    this.#noteUnread()
+    this.#problem = this.#reader.push(chunk, onFrame, framesMax)
+    // The rest of a large frame is read only once it has a lease. What follows it has none yet.
+    const restBytes = this.#isGrowing ? this.#reader.frameLength - this.#reader.frameBytes : 0
+    this.#connection.limitReads?.(restBytes + FREE_REQUEST_BYTES)
     this.#pump()
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #pump(): void {
-    while (!this.#isOver && this.#queue.length > 0 && this.#mayStart()) {
+    while (!this.#isOver && this.#queue.length > 0 && this.#mayStart(this.#queue[0] as Buffer)) {
       this.#start(this.#queue.shift() as Buffer)
     }
     if (this.#isOver) return
     if (this.#problem !== null && this.#queue.length === 0 && this.#slots.length === 0) {
       return this.#close(this.#problem)
     }
-    const mayReceive = this.#mayReceive()
-    // Give up the right of way even if a few bytes are unread: without a drain event we would never
-    // learn that the client has read them.
-    if ((!this.#isGrowing || this.throttle.isHolding) && !this.#isDraining) this.#memory.rest()
-    const wantsPause = this.#queue.length > 0 || this.#problem !== null || !mayReceive
+    const wantsPause = this.#queue.length > 0 || this.#problem !== null || !this.#mayReceive()
     if (wantsPause === this.#isPaused) return
     this.#isPaused = wantsPause
     const nowMs = this.#options.clock.monotonicMs()
@@ -234,67 +267,72 @@ export class ClientConnection {
     }
   }
 
-  #mayStart(): boolean {
-    if (this.#connection.bufferedBytes > UNREAD_RESPONSE_BYTES_MAX) return false
+  /** @param frame all of the next request, or the part that has arrived */
+  #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
+    if (this.#awaitsTurn || this.#unsentBytes > FREE_RESPONSE_BYTES) return false
     const last = this.#slots.at(-1)
     if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
-    if (this.throttle.holds(this.session, this.#queue[0])) return false
-    return (this.#slots.length > 0 || this.#mayGrow()) && this.#hasTurn()
+    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1
+    if (this.throttle.holds(this.session, apiKey)) return false
+    const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
+    if (!this.#memory.admits(next)) return false
+    if (this.turns.mayGoOn()) return true
+    this.#awaitTurn()
+    return false
   }
 
   /**
-   * One event loop turn can deliver megabytes per connection, so a large frame waits for memory and
-   * for a turn, as requests do.
+   * Beyond its first bytes, a frame arrives only when its request could start. Until then the
+   * kernel's buffers push back on the client.
    */
   #mayReceive(): boolean {
-    return (
-      !this.#isGrowing || (!this.throttle.holds(this.session) && this.#mayGrow() && this.#hasTurn())
-    )
+    if (!this.#isGrowing) return true
+    if (!this.#mayStart(this.#reader.frameStart, this.#reader.frameLength)) return false
+    this.#reader.expectWholeFrame()
+    return true
   }
 
-  /** True while a frame is arriving that is large enough to need the memory budget's permission. */
+  /** True while a frame is arriving that has used up what it gets without a lease. */
   get #isGrowing(): boolean {
-    return this.#reader.isInsideFrame && this.#reader.frameBytes > FRAME_BYTES_ALWAYS
+    return this.#reader.isInsideFrame && this.#reader.frameBytes >= FREE_REQUEST_BYTES
   }
 
-  #mayGrow(): boolean {
-    return !this.#isWaiting && this.#waitUnless((resume) => this.#memory.mayGrow(resume))
+  get #trafficClass(): TrafficClass {
+    if (this.#options.isToController) return 'cluster'
+    if (this.#isFollower) return 'replication'
+    const isPipelining = this.#slots.length > 0 || this.#queue.length > 1
+    return this.#wasHeavy || isPipelining || this.#isGrowing ? 'heavy' : 'light'
   }
 
-  #hasTurn(): boolean {
-    const { turns } = this.#options
-    if (this.#isWaiting) return false
-    return this.#waitUnless((resume) => {
-      if (turns.mayGoOn()) return true
-      turns.wait(resume)
-      return false
-    })
-  }
-
-  /** Returns what `ask` returns. After a refusal, pumps again when `ask` calls `resume`. */
-  #waitUnless(ask: (resume: () => void) => boolean): boolean {
-    const isAllowed = ask(() => {
-      this.#isWaiting = false
+  /** Pumps again in a later turn of the event loop. */
+  #awaitTurn(): void {
+    if (this.#awaitsTurn) return
+    this.#awaitsTurn = true
+    this.turns.wait(() => {
+      this.#awaitsTurn = false
       this.#pump()
     })
-    this.#isWaiting = !isAllowed
-    return isAllowed
   }
 
   #start(frame: Buffer): void {
-    const memory = new AnswerMemory(this.#memory, this.#options.buffers)
+    const isHeavy = frame.length > FREE_REQUEST_BYTES || this.#queue.length > 0
+    this.#wasHeavy ||= isHeavy
+    const lease = this.#memory.start()
+    const memory = new AnswerMemory(this)
     let exchange: Exchange
     try {
       const response = this.#authenticator?.intercept(frame)
       exchange = response ? { overlaps: false, response } : this.#options.start(frame, this, memory)
     } catch (error) {
+      release({ lease, memory })
       this.#queue.length = 0
       this.#problem = asProblem(error)
       return
     }
     const { overlaps, started, response, decodedBytes = 0 } = exchange
     const isOpen = overlaps && started === undefined
-    const slot: Slot = { requestBytes: frame.length, isOpen, response: undefined, memory }
+    const slot: Slot = { overlaps, lease, isOpen, response: undefined, memory }
+    this.#wasHeavy = isHeavy
     this.#slots.push(slot)
     started?.then(
       () => {
@@ -303,17 +341,11 @@ export class ClientConnection {
       },
       (error: unknown) => this.#fail(slot, error),
     )
-    if (!(response instanceof Promise)) {
-      slot.response = response
-      this.#flush()
-      return
-    }
-    slot.requestBytes += decodedBytes
-    this.#memory.addRequest(decodedBytes)
+    if (!(response instanceof Promise)) return this.#answer(slot, response)
+    lease?.resize(frame.length + decodedBytes)
     response.then(
       (late) => {
-        slot.response = late
-        this.#flush()
+        this.#answer(slot, late)
         this.#pump() // Requests that had to wait for this one may start.
       },
       (error: unknown) => this.#fail(slot, error),
@@ -324,36 +356,38 @@ export class ClientConnection {
   #fail(slot: Slot, error: unknown): void {
     const index = this.#slots.indexOf(slot)
     if (index === -1) return
-    this.#slots.length = index
+    for (const dropped of this.#slots.splice(index)) release(dropped)
     this.#queue.length = 0
     this.#problem = asProblem(error)
     this.#pump()
   }
 
-  #flush(): void {
+  /** Sends the response, and those behind it, once all earlier ones are sent. */
+  #answer(answered: Slot, response: readonly Buffer[] | null): void {
     if (this.#isOver) return
-    let answeredBytes = 0
+    answered.response = response
+    answered.memory.countEncoded(sizeOf(response ?? []))
     for (let slot = this.#slots[0]; slot?.response !== undefined; slot = this.#slots[0]) {
       this.#slots.shift()
-      answeredBytes += slot.requestBytes + slot.memory.heldBytes
-      if (slot.response === null) slot.memory.reuse()
+      slot.lease?.release()
+      if (slot.response === null) slot.memory.drop()
       else this.#write(slot.response, slot.memory)
     }
-    // Count the unread bytes first, so that their memory never looks free in between.
-    if (this.#isDraining) this.#noteUnread()
-    // Release last: this may start more requests here, and their responses must follow these.
-    this.#memory.addRequest(-answeredBytes)
   }
 
   #write(response: readonly Buffer[], memory: AnswerMemory): void {
+    const sizeBytes = sizeOf(response)
     this.lastActiveMs = this.#options.clock.monotonicMs()
-    for (const { length } of response) this.#writtenBytes += length
-    const onSent = memory.isReusable ? (): void => memory.reuse() : undefined
-    if (!this.#connection.write(response, onSent)) this.#isDraining = true
-  }
-
-  #noteUnread(): void {
-    if (!this.#isClosed) this.#memory.setUnread(this.#connection.bufferedBytes)
+    this.#wasHeavy ||= sizeBytes > FREE_RESPONSE_BYTES
+    this.#writtenBytes += sizeBytes
+    this.#unsentBytes += sizeBytes
+    this.#unsent.push(memory)
+    this.#connection.write(response, () => {
+      const wasHeldUp = this.#isPaused && this.#unsentBytes > FREE_RESPONSE_BYTES
+      this.#unsentBytes -= sizeBytes
+      this.#unsent.shift()?.drop()
+      if (wasHeldUp) this.#awaitTurn()
+    })
   }
 
   /** Ends the connection; what is written already still goes out. */
@@ -364,7 +398,6 @@ export class ClientConnection {
     else this.#options.onProblem(this, problem)
     // A reset could discard the response that tells the client why its login failed.
     if (problem !== FINISHED && this.#connection.bufferedBytes === 0) return this.destroy()
-    this.#noteUnread()
     this.#end()
     this.#connection.end()
   }
@@ -373,9 +406,9 @@ export class ClientConnection {
     if (this.#isOver) return
     this.#isOver = true
     this.#queue.length = 0
-    this.#slots.length = 0
     this.throttle.close()
-    this.#memory.endRequests()
+    this.#memory.close()
+    for (const slot of this.#slots.splice(0)) release(slot)
     for (const handler of this.#closeHandlers) handler()
     this.#closeHandlers.clear()
   }
@@ -384,9 +417,18 @@ export class ClientConnection {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#end()
-    this.#memory.release()
+    for (const memory of this.#unsent.splice(0)) memory.close()
     this.#options.onClosed(this)
   }
+}
+
+function release({ lease, memory }: Pick<Slot, 'lease' | 'memory'>): void {
+  lease?.release()
+  memory.close()
+}
+
+function sizeOf(buffers: readonly Buffer[]): number {
+  return buffers.reduce((sum, { length }) => sum + length, 0)
 }
 
 function asProblem(error: unknown): Error {

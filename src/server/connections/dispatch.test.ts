@@ -52,7 +52,7 @@ function dispatch(partitions: number, isStaged: boolean, topic = 't') {
     },
   })
   const dispatcher = new Dispatcher(services, [handler], metrics)
-  const origin = { turns: new Turns(clock, 'requests') } as unknown as Origin
+  const origin = { turns: new Turns(clock, 'requests'), identify: () => {} } as unknown as Origin
   const { response, started } = dispatcher.start(frame(partitions, topic), origin)
   if (response instanceof Promise) void response.then(() => log.push('answered'))
   else log.push('answered')

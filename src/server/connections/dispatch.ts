@@ -17,12 +17,11 @@ import { Staged } from '../handler.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { QuotaLedger } from '../../security/quotas/index.ts'
-import { isFromNode } from '../quotas/exempt.ts'
+import { callerOf } from '../admission/caller.ts'
+import { ELEMENT_BYTES } from '../admission/request-memory.ts'
 import { Meter } from '../quotas/meter.ts'
 import type { NodeServices } from '../services.ts'
 
-/** Approximate memory used by one decoded element of a request. */
-const ELEMENT_BYTES = 200
 /** Shorter frames have few elements, so they are decoded in one step. */
 const LONG_FRAME_BYTES = 16 * 1024
 /** So is a long frame with at most this many elements, such as a producer's few large batches. */
@@ -83,10 +82,13 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     const isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
     const serve = (decoded: unknown, within: RequestContext): Handled =>
       refusalAtDoor(api, decoded, reader) ?? handler.handle(this.#services, decoded, within)
-    const handle = (decoded: unknown): Handled =>
-      meter === null || isFromNode(this.#services, api.key, decoded, context)
+    const handle = (decoded: unknown): Handled => {
+      const caller = callerOf(this.#services, api.key, decoded, context)
+      origin.identify(caller)
+      return meter === null || caller !== 'client'
         ? serve(decoded, context)
         : meter.run(frame.length, context, (metered) => serve(decoded, metered))
+    }
     const answer = (handled: unknown): Answer => {
       const response = meter === null ? handled : meter.finish(handled)
       this.#metrics.observe(api, version, response, clock.monotonicMs() - startedMs)

@@ -4,24 +4,20 @@
  */
 import type { BufferPool } from '../../base/index.ts'
 import { LogLimiter, tlsOf } from '../../io/index.ts'
-import type {
-  Connection,
-  Io,
-  Listener as NetworkListener,
-  Timer,
-  TlsPeer,
-  Turns,
-} from '../../io/index.ts'
+import type { Connection, Io, Listener as NetworkListener, Timer, TlsPeer } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { ListenerSecurity } from '../../security/index.ts'
 import { UnwritableError, WireError } from '../../wire/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
-import type { MemoryBudget } from './memory-budget.ts'
+import type { Admission } from '../admission/admission.ts'
+import type { Caller } from '../admission/caller.ts'
+import { Guests, GUESTS_MAX, NoRoom } from '../admission/guests.ts'
+import { FREE_REQUEST_BYTES } from '../admission/request-memory.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
 import type { UnsupportedLog } from './unsupported-requests.ts'
-import type { Admission } from '../quotas/connection-rates.ts'
+import type { RateVerdict } from '../quotas/connection-rates.ts'
 import { WaitingConnections } from '../quotas/waiting-connections.ts'
 import { Authenticator } from '../sasl/authenticator.ts'
 import { TlsHandshakes } from '../tls/tls-handshakes.ts'
@@ -35,12 +31,16 @@ const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
 /** We do not read while a quota holds a request, so we cannot see whether its client has left. */
 const HELD_MS_MAX = 600_000
 const SWEEP_MS = 1_000
-/**
- * While memory is short, a connection that holds more than this must transfer at least
- * {@link MOVED_BYTES_MIN} between two sweeps.
- */
-const HELD_BYTES_ALWAYS = 16 * 1024
-const MOVED_BYTES_MIN = 1024 * 1024
+/** A client that keeps memory from others is cut if it transfers less than this in so many sweeps. */
+const PROGRESS_BYTES = 16 * 1024
+const STALL_SWEEPS_MAX = 10
+
+/** A client has kept memory from others since it had transferred `movedBytes`. */
+interface Stall {
+  readonly movedBytes: number
+  /** Counted in sweeps, so that a pause of this node is not held against the client. */
+  readonly sweeps: number
+}
 
 export interface ListenerLimits {
   readonly frameBytesMax: number
@@ -48,7 +48,9 @@ export interface ListenerLimits {
   connectionsPerHostMax(host: string): number
   readonly idleMsMax: number
   /** Counts a new connection against the rate limits. Null: it is served at once. */
-  admission(host: string): Admission | null
+  atRate(host: string): RateVerdict | null
+  /** True if other brokers connect here, and must get in when the listener is full. */
+  readonly hasPeers: boolean
 }
 
 export interface ListenerOptions {
@@ -60,8 +62,8 @@ export interface ListenerOptions {
   readonly ready: Promise<void>
   readonly io: Io
   readonly limits: ListenerLimits
-  readonly budget: MemoryBudget
-  readonly turns: Turns
+  readonly admission: Admission
+  readonly isOfController: boolean
   readonly buffers: BufferPool
   readonly unsupported: UnsupportedLog
   /** Makes the function that starts the requests of one connection. */
@@ -73,8 +75,9 @@ export class Listener {
   /** Null without TLS. */
   readonly handshakes: TlsHandshakes | null
   readonly #options: ListenerOptions
-  /** Each client's transferred bytes at the last sweep; -Infinity if it held little memory then. */
-  readonly #clients = new Map<ClientConnection, number>()
+  /** With the stall of each, if it has one. */
+  readonly #clients = new Map<ClientConnection, Stall | null>()
+  readonly #guests = new Guests()
   readonly #countByHost = new Map<string, number>()
   readonly #log: LogLimiter
   readonly #waiting: WaitingConnections
@@ -113,6 +116,12 @@ export class Listener {
     return this.#clients.size + this.#waiting.count + (this.handshakes?.pendingCount ?? 0)
   }
 
+  /** Notes who has sent a request. Throws WireError if the connection must close. */
+  identify(client: ClientConnection, caller: Caller): void {
+    client.identify(caller)
+    this.#guests.identify(client, caller)
+  }
+
   /** Binds the address. Rejects with NetworkError. */
   async open(): Promise<void> {
     const { host, port, io } = this.#options
@@ -143,57 +152,80 @@ export class Listener {
     const { limits } = this.#options
     const host = connection.remoteHost
     const ofHost = this.#countByHost.get(host) ?? 0
-    const isFull = this.connectionCount >= limits.connectionsMax
-    if (isFull || ofHost >= limits.connectionsPerHostMax(host)) {
-      const limit = isFull
-        ? `${this.connectionCount}, see max.connections`
-        : `${ofHost} from there, see max.connections.per.ip`
-      this.#log.log(
-        'warn',
-        'connection.refused',
-        `Cannot accept a connection from ${host}: too many are open (${limit})`,
-        { host },
-      )
-      connection.destroy()
-      return false
+    const mayBeGuest = limits.hasPeers && this.connectionCount - this.#clients.size < GUESTS_MAX
+    const whyFull = mayBeGuest ? null : this.#whyFull(connection, this.connectionCount)
+    if (whyFull !== null) {
+      this.#refuse(host, whyFull)
+    } else if (ofHost >= limits.connectionsPerHostMax(host)) {
+      this.#logRefusal(host, `${ofHost} from there, see max.connections.per.ip`)
+    } else {
+      this.#countByHost.set(host, ofHost + 1)
+      return true
     }
-    this.#countByHost.set(host, ofHost + 1)
-    return true
+    connection.destroy()
+    return false
+  }
+
+  /** The limit that keeps a client out if `count` others are connected, or null. */
+  #whyFull({ isOnReserve }: Connection | TlsPeer, count: number): string | null {
+    const { limits, isOfController } = this.#options
+    if (isOnReserve === true && !isOfController) {
+      return 'the remaining descriptors are kept for nodes, health checks and files, see ulimit -n'
+    }
+    const stayingCount = count - this.#guests.count
+    return stayingCount >= limits.connectionsMax ? `${stayingCount}, see max.connections` : null
+  }
+
+  #refuse(host: string, limit: string): void {
+    this.#options.admission.saturation.note('connections')
+    this.#logRefusal(host, limit)
+  }
+
+  #logRefusal(host: string, limit: string): void {
+    const message = `Cannot accept a connection from ${host}: too many are open (${limit})`
+    this.#log.log('warn', 'connection.refused', message, { host })
   }
 
   /** Calls `serve` when the rate limits allow it, unless they close the connection. */
   #atRate(peer: Connection | TlsPeer, serve: () => void): void {
     const host = peer.remoteHost
-    const admission = this.#options.limits.admission(host)
-    if (admission === null) return serve()
-    this.#waiting.add(peer, admission, serve)
-    if (admission.refusedBy === null) return
-    const message = `Cannot accept a connection from ${host}: connections are opened too fast (see ${admission.refusedBy})`
+    const verdict = this.#options.limits.atRate(host)
+    if (verdict === null) return serve()
+    this.#waiting.add(peer, verdict, serve)
+    if (verdict.refusedBy === null) return
+    const message = `Cannot accept a connection from ${host}: connections are opened too fast (see ${verdict.refusedBy})`
     this.#log.log('warn', 'connection.throttled', message, { host })
   }
 
   /** @param principal of the client's certificate, if that names the client */
   #serve(connection: Connection, principal: string | null, acceptedMs?: number): void {
     const { sasl } = this.#options.security
-    const { limits, io, budget, turns, buffers } = this.#options
+    const { limits, io, admission, buffers } = this.#options
     const anonymous = anonymousSession(this.name, connection.remoteHost)
     const client = new ClientConnection({
       connection,
       session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
       authenticate: sasl && ((it) => new Authenticator(sasl, io.clock, it, anonymous, acceptedMs)),
       clock: io.clock,
-      budget,
-      turns,
+      admission,
+      isToController: this.#options.isOfController,
       buffers,
       frameBytesMax: limits.frameBytesMax,
       start: this.#options.newStart(),
       onProblem: (it, problem) => this.#onProblem(it, problem),
       onClosed: (it) => this.#onClosed(it),
     })
-    this.#clients.set(client, -Infinity)
+    if (limits.hasPeers && this.#whyFull(connection, this.#clients.size) !== null)
+      this.#guests.add(client)
+    this.#clients.set(client, null)
   }
 
   #onProblem(client: ClientConnection, problem: FrameProblem | Error): void {
+    if (problem instanceof NoRoom)
+      return this.#refuse(
+        client.remoteHost,
+        'the rest is kept for brokers; see max.connections and ulimit -n',
+      )
     if (problem instanceof UnsupportedRequest) {
       return this.#options.unsupported.note(client.session, problem.header, problem.message)
     }
@@ -214,6 +246,7 @@ export class Listener {
 
   #onClosed(client: ClientConnection): void {
     this.#clients.delete(client)
+    this.#guests.delete(client)
     // A handshake that led to no login counts like a failed one.
     if (this.#options.security.protocol === 'SASL_SSL' && client.session.proof === 'none') {
       this.handshakes?.pacer.charge(client.remoteHost)
@@ -231,28 +264,22 @@ export class Listener {
     const { clock } = this.#options.io
     this.#sweep = clock.after(SWEEP_MS, () => {
       const now = clock.monotonicMs()
-      for (const [client, movedBytesBefore] of this.#clients) {
-        const heldBytes = client.bytesHeldByPeer
-        const isMoving = client.movedBytes - movedBytesBefore >= MOVED_BYTES_MIN
-        const reason = this.#overdue(client, now, isMoving ? 0 : heldBytes)
+      for (const [client, stallBefore] of this.#clients) {
+        const { awaitedResource } = client
+        if (awaitedResource !== null) this.#options.admission.saturation.note(awaitedResource)
+        const stall = stallOf(client, stallBefore)
+        const reason = this.#overdue(client, now, stall)
         if (reason !== null) this.#evict(client, reason)
-        else {
-          const holdsMuch = heldBytes > HELD_BYTES_ALWAYS
-          this.#clients.set(client, holdsMuch ? client.movedBytes : -Infinity)
-        }
+        else if (stall !== stallBefore) this.#clients.set(client, stall)
       }
       this.handshakes?.pacer.prune()
       this.#scheduleSweep()
     })
   }
 
-  /**
-   * Returns why the connection must close (empty if it is just idle), or null to keep it.
-   *
-   * @param stuckBytes memory that the connection holds without making progress
-   */
-  #overdue(client: ClientConnection, now: number, stuckBytes: number): string | null {
-    const { limits, budget } = this.#options
+  /** Returns why the connection must close (empty if it is just idle), or null to keep it. */
+  #overdue(client: ClientConnection, now: number, stall: Stall | null): string | null {
+    const { limits } = this.#options
     const { frameStartedMs } = client
     if (frameStartedMs !== null) {
       const elapsedMs = now - frameStartedMs
@@ -261,8 +288,8 @@ export class Listener {
         return 'its frame takes too long'
       }
     }
-    if (budget.isExhausted && stuckBytes > HELD_BYTES_ALWAYS) {
-      return `memory is short, and it moves too little of the ${stuckBytes} bytes that it holds`
+    if (stall !== null && stall.sweeps >= STALL_SWEEPS_MAX) {
+      return `it stands still while others wait for the ${client.withheldBytes} bytes that it holds`
     }
     if (client.throttle.isHolding) {
       const isAbandoned = now - client.lastActiveMs > HELD_MS_MAX
@@ -280,4 +307,14 @@ export class Listener {
     }
     client.destroy()
   }
+}
+
+function stallOf(
+  { withheldBytes, movedBytes }: ClientConnection,
+  before: Stall | null,
+): Stall | null {
+  if (withheldBytes <= FREE_REQUEST_BYTES) return null
+  if (before === null || movedBytes - before.movedBytes >= PROGRESS_BYTES)
+    return { movedBytes, sweeps: 0 }
+  return { ...before, sweeps: before.sweeps + 1 }
 }

@@ -5,9 +5,9 @@ import type { FetchResponse } from '../../protocol/index.ts'
 import { FetchSessions } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { AnswerMemory } from '../connections/answer-memory.ts'
+import { AnswerMemory } from '../admission/answer-memory.ts'
 import type { RequestContext } from '../handler.ts'
-import { MemoryBudget } from '../connections/memory-budget.ts'
+import { MemoryBudget } from '../admission/memory-budget.ts'
 import type { Broker } from '../services.ts'
 import { fetch } from './fetch.ts'
 
@@ -29,7 +29,7 @@ let disk: Array<() => void> | null
 let wake: (newBytes: number) => void
 
 beforeEach(() => {
-  budget = new MemoryBudget(300 * KIB)
+  budget = new MemoryBudget(6_400 * KIB)
   pool = new BufferPool(1024 * KIB)
   allowed = []
   disk = null
@@ -48,11 +48,18 @@ const partition = {
     },
     remove: () => {},
   },
-  fetch({ maxBytes, minOneBatch }: Parameters<Partition['fetch']>[0]) {
+  fetch({
+    maxBytes,
+    minOneBatch,
+    firstBatchBytesMax = Infinity,
+  }: Parameters<Partition['fetch']>[0]) {
     allowed.push(maxBytes)
     const fitting = Math.min(2, Math.floor(maxBytes / BATCH_BYTES))
-    const records = pool.take(Math.max(fitting, minOneBatch ? 1 : 0) * BATCH_BYTES)
-    const outcome = { errorCode: 0, records, hasMore: false, divergingEpoch: null }
+    const neededBytes = minOneBatch && BATCH_BYTES > firstBatchBytesMax ? BATCH_BYTES : undefined
+    const records = pool.take(
+      neededBytes ? 0 : Math.max(fitting, minOneBatch ? 1 : 0) * BATCH_BYTES,
+    )
+    const outcome = { errorCode: 0, records, neededBytes, hasMore: false, divergingEpoch: null }
     if (disk === null) return outcome
     return new Promise((resolve) => disk?.push(() => resolve(outcome)))
   },
@@ -70,7 +77,7 @@ const broker = {
 } as unknown as Broker
 
 /** A consumer's request that names the one partition `count` times. */
-function send(count: number, minBytes = 1) {
+function send(count: number, minBytes = 1, isNode = false) {
   const part = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1e9 }
   const request = {
     replicaId: -1,
@@ -87,11 +94,12 @@ function send(count: number, minBytes = 1) {
     forgottenTopicsData: [],
   }
   let leave = (): void => {}
+  const memory = new AnswerMemory({ budget, buffers: pool, isNode })
   const context = {
     session: { principal: 'User:a' },
     apiVersion: 12,
     turns: new Turns(clock, 'requests'),
-    memory: new AnswerMemory(budget.share(), pool),
+    memory: memory,
     onceGone: (handler: () => void) => {
       leave = handler
       return () => {}
@@ -104,7 +112,11 @@ function send(count: number, minBytes = 1) {
       partitions.map(({ records }) => (records?.length ?? 0) / KIB),
     )
   }
-  return { sizes, leave: () => leave() }
+  const close = (): void => {
+    memory.close()
+    leave()
+  }
+  return { sizes, leave: close }
 }
 
 /** Lets the disk answer once. */
@@ -120,7 +132,7 @@ describe('the memory of a Fetch', () => {
     expect(pool.heldBytes).toBe(256 * KIB)
     wake(1e6)
     expect(await sizes()).toEqual([200])
-    expect(budget.usedBytes).toBe(200 * KIB)
+    expect(budget.usedBytes).toBe((200 - 64) * KIB)
   })
 
   test('is given back when the client goes, and no records are answered', async () => {
@@ -129,33 +141,37 @@ describe('the memory of a Fetch', () => {
     expect([await sizes(), allowed.length, budget.usedBytes]).toEqual([[], 1, 0])
   })
 
-  test('counts as it is read: what is left to read gets small when it is short', async () => {
+  test('is reserved before the read, and is a quarter of what is free at most', async () => {
     disk = []
-    const first = send(3)
+    const readers = [send(1), send(1)]
+    expect(allowed).toEqual([(64 + 1_000) * KIB, (64 + 750) * KIB])
+    expect(budget.usedBytes).toBe(1_750 * KIB)
     await readOnce()
-    expect(budget.usedBytes).toBe(200 * KIB)
-    await readOnce()
-    expect(budget.usedBytes).toBe(400 * KIB)
-    await readOnce()
-    expect(await first.sizes()).toEqual([200, 200, 0])
+    expect(await Promise.all(readers.map(({ sizes }) => sizes()))).toEqual([[200], [200]])
+    expect(budget.usedBytes).toBe(2 * (200 - 64) * KIB)
   })
 
-  test('is small for those who begin while others are still reading, but never less than a batch', async () => {
-    disk = []
-    const readers = [send(2), send(2), send(2)]
-    expect(allowed).toEqual([8192 * KIB, 64 * KIB, 64 * KIB])
-    for (let i = 0; i < 2; i++) await readOnce()
-    const sizes = await Promise.all(readers.map((reader) => reader.sizes()))
-    expect(sizes).toEqual([
-      [200, 0],
-      [100, 0],
-      [100, 0],
-    ])
+  test('is waited for if the first batch has no room, and the answer then waits for no more', async () => {
+    const others = budget.pool('fetch').take(4_000 * KIB, () => {})
+    const { sizes } = send(2, 1e6)
+    await readOnce()
+    expect([allowed, budget.usedBytes]).toEqual([[64 * KIB], 4_000 * KIB])
+    others.resize(3_950 * KIB)
+    expect(await sizes()).toEqual([100, 0])
   })
 
-  test('is not waited with for more while it is short', async () => {
-    budget.add(300 * KIB)
-    expect(await send(2, 1e6).sizes()).toEqual([100, 0])
+  test('is not waited for by a client that has gone', async () => {
+    budget.pool('fetch').take(4_000 * KIB, () => {})
+    const { sizes, leave } = send(1, 0)
+    await readOnce()
+    leave()
+    expect([await sizes(), budget.pool('fetch').hasWaiters]).toEqual([[], false])
+  })
+
+  test('of a follower is never short', async () => {
+    budget.pool('fetch').take(4_000 * KIB, () => {})
+    expect(await send(2, 1, true).sizes()).toEqual([200, 200])
+    expect(budget.usedBytes).toBe(4_000 * KIB)
   })
 
   test('grows no more once the client has gone', async () => {

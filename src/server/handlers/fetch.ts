@@ -195,15 +195,8 @@ class Fetching {
     )
     if (session !== null) lists.push(session.waiters)
     // Drop the records and read them again later: a request may wait for weeks.
-    const { memory } = this.#context
-    if (isLate) {
-      memory.drop()
-      return this.#readAgain()
-    }
-    const response = this.#wait(lists, bytes)
-    // Release memory only once we listen: it may wake producers, and we must see their appends.
-    memory.drop()
-    return response
+    this.#context.memory.drop()
+    return isLate ? this.#readAgain() : this.#wait(lists, bytes)
   }
 
   /** Waits for all new leaders together, so that their flushes overlap, and starts again. */

@@ -17,7 +17,7 @@ import {
   readBatchHeader,
 } from '../../records/index.ts'
 import type { Refusal } from '../../records/index.ts'
-import { PendingAcks } from '../../replication/index.ts'
+import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
@@ -267,6 +267,11 @@ class Producing {
     if (isInternalTopic(found.topic) && this.#context.clientId !== ADMIN_CLIENT_ID) {
       return this.#refuse(result, errorCodes.INVALID_TOPIC_EXCEPTION)
     }
+    const { replica } = found
+    if (acks === -1 && replica.abandoned?.isOverLimit(replica.highWatermark) === true) {
+      const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
+      return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
+    }
     const checked = checkProduced(data.records, {
       ...found.produceRules,
       nowMs: this.#broker.io.clock.wallMs(),
@@ -297,6 +302,14 @@ class Producing {
       offsetEnd: appended.offsetEnd,
       done: (errorCode) => {
         if (errorCode === 0) return
+        if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
+          replica.abandoned ??= new AbandonedAppends()
+          replica.abandoned.add(
+            appended.offsetEnd,
+            data.records?.length ?? 0,
+            replica.highWatermark,
+          )
+        }
         this.#refuse(result, errorCode)
         this.#rememberRefused(topic, data)
       },

@@ -10,7 +10,7 @@ const RATE_KEY = 'max.connection.creation.rate'
 const WAIT_MS_MAX = 10_000
 
 /** What happens to a new connection. */
-export interface Admission {
+export interface RateVerdict {
   readonly delayMs: number
   /** The limit that closes the connection after the delay; null if it is served then. */
   readonly refusedBy: string | null
@@ -31,13 +31,13 @@ export class ConnectionRates {
   }
 
   /** Counts a new connection. Returns null if it is served at once. */
-  admit(listenerName: string, host: string): Admission | null {
+  admit(listenerName: string, host: string): RateVerdict | null {
     const admission = this.#byAddress(listenerName, host) ?? this.#byListener(listenerName)
     if (admission !== null) this.counts[admission.refusedBy === null ? 'delayed' : 'closed'] += 1
     return admission
   }
 
-  #byAddress(listenerName: string, host: string): Admission | null {
+  #byAddress(listenerName: string, host: string): RateVerdict | null {
     const { quotas, io } = this.#node
     if (!quotas.hasQuotas || this.#isReserved(listenerName)) return null
     const account = quotas.ofAddress(host, io.clock.monotonicMs())
@@ -49,7 +49,7 @@ export class ConnectionRates {
     return { delayMs, refusedBy: IP_QUOTA }
   }
 
-  #byListener(name: string): Admission | null {
+  #byListener(name: string): RateVerdict | null {
     const settings = this.#node.brokerSettings()
     const brokerRate = settings.get(RATE_KEY)
     const buckets: TokenBucket[] = []

@@ -7,9 +7,9 @@ import {
   errorCodes,
 } from '../../protocol/index.ts'
 import type { Account } from '../../security/quotas/index.ts'
+import { callerOf } from '../admission/caller.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
-import { isFromNode } from './exempt.ts'
 
 /** From these versions on, clients understand a refusal. Older ones are served and then delayed. */
 const REFUSED_SINCE = new Map([
@@ -33,7 +33,7 @@ export function askWithinQuota<Request, Response>(
   const refusedSince = REFUSED_SINCE.get(key)
   if (refusedSince === undefined) return controller.ask(what, request, context)
   const account = accountOf(node, context)
-  if (account === null || isFromNode(node, key, request, context))
+  if (account === null || callerOf(node, key, request, context) !== 'client')
     return controller.ask(what, request, context)
   const isStrict = context.apiVersion >= refusedSince
   let mustWait = false

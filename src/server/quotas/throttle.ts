@@ -5,7 +5,7 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
-import { FetchRequest, ProduceRequest, ShareFetchRequest } from '../../protocol/index.ts'
+import { FetchRequest, ShareFetchRequest } from '../../protocol/index.ts'
 import type { Session } from '../../security/index.ts'
 
 /** The longest time for which one response stops all requests. */
@@ -75,12 +75,9 @@ export class Throttle {
   /**
    * True if the request must wait. A Fetch does not wait for its own delay, because heartbeats may
    * be queued behind it. It gets an empty response instead.
-   *
-   * @param frame undefined for a large frame that is still arriving, which counts as Produce
    */
-  holds(session: Session, frame?: Buffer): boolean {
+  holds(session: Session, apiKey: number): boolean {
     if (this.#delays === null && this.#pauseEndMs === null) return false
-    const apiKey = frame && frame.length >= 2 ? frame.readInt16BE(0) : ProduceRequest.key
     const ownMs = isFetch(apiKey) ? 0 : (this.remainingMs(apiKey) ?? 0)
     const waitMs = Math.max(ownMs, (this.#pauseEndMs ?? -Infinity) - this.#clock.monotonicMs())
     if (waitMs <= 0 || this.#passesLeft(session) > 0) return false

@@ -1,5 +1,5 @@
 import type { Clock, Connection, Timer, TlsPeer } from '../../io/index.ts'
-import type { Admission } from './connection-rates.ts'
+import type { RateVerdict } from './connection-rates.ts'
 
 /** New connections that a rate limit delays. Nothing is read from them meanwhile. */
 export class WaitingConnections {
@@ -17,7 +17,7 @@ export class WaitingConnections {
     return this.#timers.size
   }
 
-  add(peer: Connection | TlsPeer, { delayMs, refusedBy }: Admission, serve: () => void): void {
+  add(peer: Connection | TlsPeer, { delayMs, refusedBy }: RateVerdict, serve: () => void): void {
     // A TLS peer reads nothing until it is watched.
     const plain = 'pause' in peer ? peer : null
     plain?.pause()

@@ -112,7 +112,7 @@ export const networkConfigs = {
     doc: 'Number of queued requests at which the node stops reading new ones.',
   }),
   'queued.max.request.bytes': long(268_435_456, {
-    doc: 'Bytes of requests and responses in memory at which the node stops reading new requests; -1 means no limit, the default in Apache Kafka. Unless this is set, it is also at most an eighth of the memory that the process may use.',
+    doc: 'Bytes of requests and responses in memory at which the node stops reading large requests; -1 means no limit, the default in Apache Kafka. Unless this is set, it is also at most an eighth of the memory that the process may use.',
   }),
   'request.timeout.ms': int(30_000, {
     importance: 'HIGH',

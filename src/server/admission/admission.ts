@@ -1,0 +1,27 @@
+/** What all connections of a node compete for. README.md has the rules. */
+import { Turns } from '../../io/index.ts'
+import type { Clock } from '../../io/index.ts'
+import { MemoryBudget } from './memory-budget.ts'
+import { Saturation } from './saturation.ts'
+
+/**
+ * - `cluster`: connections to a controller's listener, with votes and heartbeats
+ * - `replication`: followers, whose fetches free the memory of Produce requests
+ * - `light`: clients that have one small request at a time
+ * - `heavy`: all other clients
+ */
+export type TrafficClass = 'cluster' | 'replication' | 'light' | 'heavy'
+
+export class Admission {
+  readonly budget: MemoryBudget
+  readonly saturation: Saturation
+  /** Each class has its own time in every turn of the event loop, so none queues behind another. */
+  readonly turns: Readonly<Record<TrafficClass, Turns>>
+
+  constructor(clock: Clock, memoryBytesMax: number) {
+    this.budget = new MemoryBudget(memoryBytesMax)
+    this.saturation = new Saturation(clock, this.budget)
+    const turns = (): Turns => new Turns(clock, 'requests')
+    this.turns = { cluster: turns(), replication: turns(), light: turns(), heavy: turns() }
+  }
+}

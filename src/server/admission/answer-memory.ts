@@ -1,0 +1,113 @@
+import type { BufferPool } from '../../base/index.ts'
+import type { Lease, MemoryBudget, PoolName } from './memory-budget.ts'
+
+/** A response of this size needs no lease: the kernel usually takes it at once. */
+export const FREE_RESPONSE_BYTES = 64 * 1024
+/** One response takes at most this part of the free memory, so that the next ones find some. */
+const FREE_SHARE = 1 / 4
+
+/** What a response's memory knows of its connection. */
+export interface AnswerOwner {
+  readonly budget: MemoryBudget
+  readonly buffers: BufferPool
+  /** Answers to nodes are neither counted nor cut short: they free memory, or keep the cluster alive. */
+  readonly isNode: boolean
+}
+
+/** The memory of one response, from the first read until the kernel has taken the last byte. */
+export class AnswerMemory {
+  readonly #owner: AnswerOwner
+  readonly #buffers: Buffer[] = []
+  /** For the records beyond {@link FREE_RESPONSE_BYTES}. */
+  #records: Lease | null = null
+  /** For the rest of a long response. */
+  #encoded: Lease | null = null
+  #heldBytes = 0
+  #endWait: (() => void) | null = null
+  #isClosed = false
+
+  constructor(owner: AnswerOwner) {
+    this.#owner = owner
+  }
+
+  /** The pool for which {@link reserveBatch} waits. */
+  get awaitedPool(): PoolName | null {
+    return this.#records?.isWaiting === true ? this.#records.pool.name : null
+  }
+
+  /** See {@link Lease.wantedBytes}. */
+  get wantedBytes(): number {
+    return (this.#records?.wantedBytes ?? 0) + (this.#encoded?.wantedBytes ?? 0)
+  }
+
+  /**
+   * Reserves memory for the next read, as far as it is free. Returns the most bytes that the read
+   * may bring, which can be more or less than wanted. {@link hold} ends the reservation.
+   */
+  reserve(wantedBytes: number): number {
+    if (this.#owner.isNode) return Infinity
+    const neededBytes = this.#heldBytes + wantedBytes - FREE_RESPONSE_BYTES
+    if (neededBytes > (this.#records?.sizeBytes ?? 0) && !this.#isClosed) {
+      const lease = (this.#records ??= this.#owner.budget.pool('fetch').open())
+      const fairBytes = Math.floor((lease.sizeBytes + lease.pool.freeBytes) * FREE_SHARE)
+      lease.resize(Math.max(lease.sizeBytes, Math.min(neededBytes, fairBytes)))
+    }
+    return Math.max(0, FREE_RESPONSE_BYTES + (this.#records?.sizeBytes ?? 0) - this.#heldBytes)
+  }
+
+  /**
+   * Waits in line for the memory of a first batch that {@link reserve} had no room for. Also
+   * resolves when the connection closes.
+   */
+  reserveBatch(sizeBytes: number): Promise<void> {
+    this.#records?.release()
+    if (this.#isClosed) return Promise.resolve()
+    return new Promise((resolve) => {
+      this.#endWait = resolve
+      const neededBytes = Math.max(0, this.#heldBytes + sizeBytes - FREE_RESPONSE_BYTES)
+      this.#records = this.#owner.budget.pool('fetch', sizeBytes).take(neededBytes, resolve)
+      if (!this.#records.isWaiting) resolve()
+    })
+  }
+
+  /** Takes ownership of what a read has brought, even if it is empty, and frees the rest of its reservation. */
+  hold(records: Buffer): void {
+    if (records.length > 0) this.#buffers.push(records)
+    this.#heldBytes += records.length
+    if (!this.#isClosed) this.#records?.resize(Math.max(0, this.#heldBytes - FREE_RESPONSE_BYTES))
+  }
+
+  /** Also reuses the request's frame after the response is sent. The frame has its own lease. */
+  holdFrame(frame: Buffer): void {
+    this.#buffers.push(frame)
+  }
+
+  /** Counts the encoded response. Its size was not known before, so it may overdraw its pool. */
+  countEncoded(sizeBytes: number): void {
+    const neededBytes = sizeBytes - this.#heldBytes - FREE_RESPONSE_BYTES
+    if (neededBytes <= 0 || this.#owner.isNode || this.#isClosed) return
+    this.#encoded = this.#owner.budget.pool('responses').open()
+    this.#encoded.resize(neededBytes)
+  }
+
+  /** Frees all memory and reuses the buffers: the response is sent, or will not contain them. */
+  drop(): void {
+    for (const buffer of this.#buffers) this.#owner.buffers.give(buffer)
+    this.#buffers.length = 0
+    this.#heldBytes = 0
+    this.#release()
+  }
+
+  /** The connection has closed. The buffers are not reused, because a write may still refer to them. */
+  close(): void {
+    this.#isClosed = true
+    this.#release()
+    this.#endWait?.()
+  }
+
+  #release(): void {
+    this.#records?.release()
+    this.#encoded?.release()
+    this.#records = this.#encoded = null
+  }
+}

@@ -1,0 +1,195 @@
+/**
+ * Bounds the memory of all requests and responses of a node. Work takes a {@link Lease} before it
+ * allocates, and for all that it needs at once, so nobody holds a part while waiting for the rest.
+ *
+ * Each kind of work has a pool, so that it never waits behind another kind. A pool is sure of its
+ * share of the budget. The other half of the budget is lent to whichever pool asks first.
+ */
+import { assert } from '../../base/index.ts'
+
+/** The part of the budget that each pool is sure of. */
+const SHARES = {
+  /** Produce requests, until they are answered. */
+  produce: 1 / 8,
+  /** Records for consumers, until they are sent. */
+  fetch: 1 / 8,
+  /** Frames and batches so large that a few would fill one of the other pools. */
+  large: 1 / 16,
+  /** Other requests of clients, until they are answered. */
+  requests: 1 / 16,
+  /** Long responses other than records, until they are sent. */
+  responses: 1 / 16,
+  /** Requests of nodes, while they arrive. */
+  nodes: 1 / 16,
+} as const
+const LENT_SHARE = 1 / 2
+const LARGE_SHARE = 1 / 32
+
+export type PoolName = keyof typeof SHARES
+
+export class MemoryBudget {
+  readonly sizeBytesMax: number
+  readonly pools: readonly MemoryPool[]
+  readonly #byName: ReadonlyMap<string, MemoryPool>
+
+  constructor(sizeBytesMax: number) {
+    this.sizeBytesMax = sizeBytesMax
+    const pools: MemoryPool[] = []
+    const common = { freeBytes: sizeBytesMax * LENT_SHARE, pools }
+    for (const [name, share] of Object.entries(SHARES)) {
+      pools.push(new MemoryPool(name as PoolName, sizeBytesMax * share, common))
+    }
+    this.pools = pools
+    this.#byName = new Map(pools.map((pool) => [pool.name, pool]))
+  }
+
+  get usedBytes(): number {
+    return this.pools.reduce((sum, { usedBytes }) => sum + usedBytes, 0)
+  }
+
+  /** The pool for one frame or batch of this size. */
+  pool(name: PoolName, sizeBytes = 0): MemoryPool {
+    const isLarge = name !== 'nodes' && sizeBytes > this.sizeBytesMax * LARGE_SHARE
+    return this.#byName.get(isLarge ? 'large' : name) as MemoryPool
+  }
+}
+
+/** The half of the budget that the pools borrow from. */
+interface Common {
+  /** Negative if a pool has taken more than there was. */
+  freeBytes: number
+  readonly pools: readonly MemoryPool[]
+}
+
+/** Grants leases in the order in which they were asked for. */
+export class MemoryPool {
+  readonly name: PoolName
+  readonly #shareBytes: number
+  readonly #common: Common
+  readonly #waiting = new Map<Lease, { sizeBytes: number; onGranted: () => void }>()
+  #usedBytes = 0
+
+  constructor(name: PoolName, shareBytes: number, common: Common) {
+    this.name = name
+    this.#shareBytes = shareBytes
+    this.#common = common
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes
+  }
+
+  get hasWaiters(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  /** What a lease can get without waiting. Negative if the pool is overdrawn. */
+  get freeBytes(): number {
+    if (this.hasWaiters) return Math.min(0, this.#roomBytes)
+    return this.#roomBytes
+  }
+
+  /** True if the pool can grant so much at once, and without borrowing. */
+  canSpare(sizeBytes: number): boolean {
+    return !this.hasWaiters && this.#usedBytes + sizeBytes <= this.#shareBytes
+  }
+
+  /** A lease of no bytes, for an owner that will {@link Lease.resize} it. */
+  open(): Lease {
+    return new Lease(this)
+  }
+
+  /**
+   * Asks for `sizeBytes`. If the lease must wait, `onGranted` is called later, inside the call that
+   * frees the memory. So it must only schedule work.
+   */
+  take(sizeBytes: number, onGranted: () => void): Lease {
+    const lease = this.open()
+    if (!this.hasWaiters && this.#fits(sizeBytes)) lease.resize(sizeBytes)
+    else this.#waiting.set(lease, { sizeBytes, onGranted })
+    return lease
+  }
+
+  /** For {@link Lease}. */
+  isWaiting(lease: Lease): boolean {
+    return this.#waiting.has(lease)
+  }
+
+  /** For {@link Lease}: ends its wait. */
+  cancel(lease: Lease): void {
+    if (this.#waiting.delete(lease)) this.#grant()
+  }
+
+  /** For {@link Lease}: counts bytes, or takes them off again when negative. */
+  add(sizeBytes: number): void {
+    const borrowedBefore = this.#borrowedBytes
+    this.#usedBytes += sizeBytes
+    assert(this.#usedBytes >= 0, 'A pool cannot get back more memory than it has granted')
+    const returnedBytes = borrowedBefore - this.#borrowedBytes
+    this.#common.freeBytes += returnedBytes
+    if (sizeBytes < 0) this.#grant()
+    if (returnedBytes > 0) for (const pool of this.#common.pools) pool.#grant()
+  }
+
+  get #borrowedBytes(): number {
+    return Math.max(0, this.#usedBytes - this.#shareBytes)
+  }
+
+  get #roomBytes(): number {
+    const ownBytes = this.#shareBytes - this.#usedBytes
+    const { freeBytes } = this.#common
+    return ownBytes >= 0 ? ownBytes + Math.max(0, freeBytes) : freeBytes
+  }
+
+  /** An empty pool grants any size. Otherwise a request above its share might never be served. */
+  #fits(sizeBytes: number): boolean {
+    return this.#usedBytes === 0 || sizeBytes <= this.#roomBytes
+  }
+
+  #grant(): void {
+    if (!this.hasWaiters) return
+    for (const [lease, { sizeBytes, onGranted }] of this.#waiting) {
+      if (!this.#fits(sizeBytes)) return
+      this.#waiting.delete(lease)
+      lease.resize(sizeBytes)
+      onGranted()
+    }
+  }
+}
+
+/** Bytes of a pool that one request or response holds, or waits for. */
+export class Lease {
+  readonly pool: MemoryPool
+  #sizeBytes = 0
+
+  constructor(pool: MemoryPool) {
+    this.pool = pool
+  }
+
+  /** 0 while the lease waits. */
+  get sizeBytes(): number {
+    return this.#sizeBytes
+  }
+
+  get isWaiting(): boolean {
+    return this.pool.isWaiting(this)
+  }
+
+  /** The bytes that it keeps from others who wait for its pool. */
+  get wantedBytes(): number {
+    return this.pool.hasWaiters ? this.#sizeBytes : 0
+  }
+
+  /** Never waits, so it may overdraw the pool: for memory that is known to be free, or is in use. */
+  resize(sizeBytes: number): void {
+    const grownBytes = sizeBytes - this.#sizeBytes
+    this.#sizeBytes = sizeBytes
+    if (grownBytes !== 0) this.pool.add(grownBytes)
+  }
+
+  /** Gives the memory back, or ends the wait for it. May be called again. */
+  release(): void {
+    this.pool.cancel(this)
+    this.resize(0)
+  }
+}

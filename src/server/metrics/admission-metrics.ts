@@ -1,0 +1,23 @@
+/** Metrics of overload. */
+import type { Io } from '../../io/index.ts'
+import type { Admission } from '../admission/admission.ts'
+
+export function registerAdmissionMetrics(io: Io, { saturation, budget }: Admission): void {
+  const { metrics } = io.telemetry
+  metrics.register({
+    name: 'highwater_saturation_ratio',
+    help: 'The part of the last minute in which requests waited for a resource, or connections were refused',
+    kind: 'gauge',
+    labels: ['resource'],
+    collect: () =>
+      saturation.ratios().map(({ resource, ratio }) => ({ labels: { resource }, value: ratio })),
+  })
+  metrics.register({
+    name: 'highwater_request_memory_bytes',
+    help: 'What requests and responses hold of queued.max.request.bytes',
+    kind: 'gauge',
+    labels: ['pool'],
+    collect: () =>
+      budget.pools.map(({ name, usedBytes }) => ({ labels: { pool: name }, value: usedBytes })),
+  })
+}

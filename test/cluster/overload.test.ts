@@ -1,0 +1,173 @@
+/** Whole nodes in simulated time, with clients that ask for too much. */
+import { expect, test } from 'vitest'
+import { present } from '../../src/base/index.ts'
+import { createTopic } from '../../src/client/admin/index.ts'
+import { ClusterClient } from '../../src/client/index.ts'
+import type { Connection } from '../../src/io/index.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
+import { encodeRequest, errorCodes, FetchRequest, FetchResponse } from '../../src/protocol/index.ts'
+import type { Settings } from '../harness/broker.ts'
+import { produce } from '../harness/client.ts'
+import type { Topic } from '../harness/client.ts'
+
+const [KIB, MIB] = [1024, 1024 * 1024]
+
+/** Node 1 is the controller, and leads the topic. */
+class Scene extends TestWorld {
+  readonly #settings: Settings
+
+  constructor(budgetBytes: number, settings: Settings = {}) {
+    super()
+    this.#settings = {
+      'queued.max.request.bytes': String(budgetBytes),
+      'socket.request.max.bytes': String(budgetBytes),
+      ...settings,
+    }
+  }
+
+  async start(id: number): Promise<void> {
+    const source = sourceOf({
+      'node.id': String(id),
+      'process.roles': id === 1 ? 'broker,controller' : 'broker',
+      listeners: `PLAINTEXT://m${id}:9092${id === 1 ? ',CONTROLLER://m1:9093' : ''}`,
+      'controller.listener.names': 'CONTROLLER',
+      'controller.quorum.voters': '1@m1:9093',
+      // Records have the real time.
+      'log.message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER),
+      'log.flush.journal.bytes': '0',
+      'log.dir.reserve.bytes': '0',
+      'replica.lag.time.max.ms': '300000',
+      'broker.session.timeout.ms': '300000',
+      ...this.#settings,
+    })
+    await this.node(id).launch({ ...source, clusterId: CLUSTER_ID })
+  }
+
+  async open(replicas: number[]): Promise<Topic> {
+    for (const id of replicas) await this.start(id)
+    const io = { ...this.io, fetchJson: () => Promise.reject(new Error('No HTTP here')) }
+    const client = new ClusterClient(io, [{ host: 'm1', port: 9092 }], 30_000, 'test')
+    const { topicId } = await createTopic(client, { name: 'load', assignments: [replicas] })
+    await this.sleep(1_000)
+    await client.close()
+    return { name: 'load', topicId }
+  }
+
+  logEndOn(id: number): number | undefined {
+    return this.node(id).running.parts.logs.get('load', 0)?.extent?.logEnd
+  }
+
+  socket(): Promise<Connection> {
+    return this.io.network.connect({ host: 'm1', port: 9092, timeoutMs: 60_000 })
+  }
+
+  /** Fetches the first record, and takes one read of it in every `pauseMs`. True if all has come. */
+  async readSlowly(sizeBytes: number, pauseMs: number): Promise<boolean> {
+    const socket = await this.socket()
+    const topics = [{ topic: 'load', partitions: [FIRST] }]
+    const header = { correlationId: 1, clientId: 'slow' }
+    socket.write(encodeRequest(FetchRequest, 12, header, { maxWaitMs: 0, minBytes: 1, topics }))
+    let leftBytes = sizeBytes
+    return new Promise((resolve) => {
+      socket.onClose(() => resolve(false))
+      socket.onData((chunk) => {
+        if ((leftBytes -= chunk.length) <= 0) return resolve(true)
+        socket.limitReads?.(32 * KIB)
+        socket.pause()
+        this.io.clock.after(pauseMs, () => socket.resume())
+      })
+    })
+  }
+
+  count(event: string): number {
+    return this.log.filter((line) => line.includes(event)).length
+  }
+}
+
+const FIRST = { partition: 0, fetchOffset: 0, partitionMaxBytes: MIB }
+
+test('a leader takes records no faster than its follower copies them, and serves others meanwhile', async () => {
+  const scene = new Scene(2 * MIB)
+  await scene.run(async () => {
+    const topic = await scene.open([1, 2])
+    scene.node(2).process.freeze()
+    const producers = await Promise.all(Array.from({ length: 10 }, () => scene.connectTo(1)))
+    const record = Buffer.alloc(50 * KIB)
+    const answers = producers.flatMap((node) =>
+      Array.from({ length: 6 }, () => produce(node, topic, record, { timeoutMs: 60_000 })),
+    )
+    await scene.sleep(1_500)
+    expect(present(scene.logEndOn(1), 'The log is open') * record.length).toBeLessThan(MIB)
+    expect(await produce(await scene.connectTo(1), topic, 'small', { acks: 1 })).toBe(0)
+    scene.node(2).process.thaw()
+    expect(await Promise.all(answers)).toEqual(answers.map(() => 0))
+    expect(scene.logEndOn(2)).toBe(61)
+  })
+})
+
+test(
+  'producers that give up and send again do not push a leader ever further ahead',
+  { tags: 'ci' },
+  async () => {
+    const scene = new Scene(16 * MIB)
+    await scene.run(async () => {
+      const topic = await scene.open([1, 2])
+      scene.node(2).process.freeze()
+      const node = await scene.connectTo(1)
+      const write = (timeoutMs: number) =>
+        produce(node, topic, Buffer.alloc(1_000_000), { timeoutMs })
+      for (let count = 0; count < 34; count++)
+        expect(await write(1)).toBe(errorCodes.REQUEST_TIMED_OUT)
+      expect([await write(1), scene.logEndOn(1)]).toEqual([errorCodes.NOT_ENOUGH_REPLICAS, 34])
+      scene.node(2).process.thaw()
+      await scene.until(() => scene.logEndOn(2) === 34)
+      await scene.sleep(1_000)
+      expect(await write(10_000)).toBe(0)
+    })
+  },
+)
+
+test('slow readers of a large record take turns, and only one that stands still is cut', async () => {
+  const scene = new Scene(MIB)
+  await scene.run(async () => {
+    const topic = await scene.open([1])
+    const node = await scene.connectTo(1)
+    expect(await produce(node, topic, Buffer.alloc(900 * KIB))).toBe(0)
+    const stalled = scene.readSlowly(900 * KIB, 30_000)
+    await scene.sleep(100)
+    const slow = Promise.all([1, 2].map(() => scene.readSlowly(900 * KIB, 1_000)))
+    await scene.sleep(5_000)
+    expect(await produce(node, topic, Buffer.alloc(20 * KIB))).toBe(0)
+    expect(scene.count('connection.too_slow')).toBe(0)
+    expect([await stalled, await slow]).toEqual([false, [true, true]])
+    expect(scene.count('connection.too_slow')).toBe(1)
+  })
+})
+
+test('a follower gets in while clients hold all connections, and a client in its name does not stay', async () => {
+  const scene = new Scene(MIB, { 'max.connections': '10', 'http.listener': '127.0.0.1:9644' })
+  await scene.run(async () => {
+    const topic = await scene.open([1, 2])
+    const writer = await scene.connectTo(1)
+    await scene.node(2).running.stop()
+    for (let count = 0; count < 10; count++) await scene.socket()
+    await expect(scene.connectTo(1)).rejects.toThrow('Lost m1:9092')
+    const impostor = await scene.connectTo(1, { clientId: 'broker-2-fetcher' })
+    const replicaState = { replicaId: 2, replicaEpoch: 0 }
+    await impostor.send(FetchRequest, FetchResponse, {
+      replicaState,
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [],
+    })
+    await scene.start(2)
+    expect(await produce(writer, topic, 'a', { acks: 1 })).toBe(0)
+    await scene.until(() => scene.logEndOn(2) === 1)
+    const lostBefore = scene.count('replica.fetch.failed')
+    for (let count = 0; count < 40; count++) await scene.socket()
+    await scene.sleep(1_000)
+    expect([impostor.isClosed, scene.count('replica.fetch.failed')]).toEqual([true, lostBefore])
+    const report = await (await scene.node(1).get('/api/node'))?.json()
+    expect(report).toMatchObject({ saturation: [{ resource: 'connections' }] })
+  })
+})
