@@ -13,6 +13,8 @@ import type { Actor, ScheduledEvent, WorkCosts } from './timeline.ts'
 
 /** The shortest turn, so that time passes for code that only yields. */
 export const TURN_MS = 0.005
+/** A shorter time is an error of rounding. */
+const ROUNDING_MS = 1e-6
 const PHASES = ['timers', 'io', 'soon'] as const
 
 export class SimLoop {
@@ -56,6 +58,8 @@ export class SimLoop {
   /** Returns true if the event, which is due, must wait for its turn. The loop then runs it. */
   defers(event: ScheduledEvent): boolean {
     if (event.phase === 'kernel' || (this.#costs === null && this.#waitingCount === 0)) return false
+    const idleMs = this.#process.world.nowMs - this.#busyUntilMs
+    if (this.#waitingCount === 0 && idleMs > ROUNDING_MS) this.#beginTurn()
     this.#waiting[event.phase].push(event)
     this.#waitingCount += 1
     this.goOn()
@@ -64,8 +68,7 @@ export class SimLoop {
 
   /** Schedules the next callback, if one waits, for the time when the work so far is done. */
   goOn(): void {
-    if (this.#isStepDue) return
-    if (this.#waitingCount === 0 && this.#phases.length === 0) return
+    if (this.#isStepDue || this.#waitingCount === 0) return
     this.#isStepDue = true
     const { world } = this.#process
     world.schedule(this.aheadMs, this.#label, () => this.#step(), this.#process, 'kernel')
@@ -84,8 +87,8 @@ export class SimLoop {
   /** Begins a turn, or runs one callback. The world calls {@link goOn} after its microtasks. */
   #step(): void {
     this.#isStepDue = false
-    // Sending is charged between two callbacks. Below a nanosecond it is only rounding.
-    if (this.aheadMs > 1e-6) return
+    // Sending is charged between two callbacks.
+    if (this.aheadMs > ROUNDING_MS) return
     while (this.#current.length === 0) {
       const phase = this.#phases.shift()
       if (phase === undefined) return this.#beginTurn()
@@ -100,7 +103,6 @@ export class SimLoop {
   }
 
   #beginTurn(): void {
-    if (this.#waitingCount === 0) return
     this.#phases = [...PHASES]
     this.#charge(Math.max(TURN_MS, this.#costs?.turnMs ?? 0))
   }
