@@ -12,6 +12,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   disks: [0, 3, 20],
   groups: [0, 8, 80],
   slow: [0, 3, 30],
+  overload: [0, 3, 80],
   outage: [0, 5, 100],
   security: [0, 3, 20],
   requests: [0, 1, 20],

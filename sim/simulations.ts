@@ -4,6 +4,7 @@ import type { ClusterProfile } from './cluster/profile.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
 import type { GroupsProfile } from './groups/profile.ts'
+import type { OverloadProfile } from './overload/profile.ts'
 import type { QuorumProfile } from './quorum/profile.ts'
 import type { RequestsProfile } from './requests/profile.ts'
 import type { SecurityProfile } from './security/profile.ts'
@@ -18,6 +19,7 @@ export interface Profiles {
   disks: ClusterProfile
   groups: GroupsProfile
   slow: ClusterProfile
+  overload: OverloadProfile
   outage: ClusterProfile
   security: SecurityProfile
   requests: RequestsProfile
@@ -36,6 +38,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   disks: async () => (await import('./cluster/disks/index.ts')).disks,
   groups: async () => (await import('./groups/index.ts')).groups,
   slow: async () => (await import('./cluster/slow.ts')).slow,
+  overload: async () => (await import('./overload/index.ts')).overload,
   outage: async () => (await import('./outage/index.ts')).outage,
   security: async () => (await import('./security/index.ts')).security,
   requests: async () => (await import('./requests/index.ts')).requests,

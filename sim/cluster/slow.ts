@@ -75,7 +75,7 @@ async function runSlow(profile: ClusterProfile, { trace }: { trace: Trace }): Pr
   return outcomeOf(world, cluster.starts, failure)
 }
 
-function checkNobodyIsRemoved({ nodes }: Cluster): void {
+export function checkNobodyIsRemoved({ nodes }: Cluster): void {
   for (const { id, process, lastProblem } of nodes) {
     if (lastProblem !== null)
       throw new Violation('only slow', `node ${id} ended: ${lastProblem.message}`)
