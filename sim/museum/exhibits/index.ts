@@ -85,6 +85,9 @@ import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
 import { acceptedBeforeItIsStored } from './accepted-before-it-is-stored.ts'
 import { queueSkipsAfterALostTail } from './queue-skips-after-a-lost-tail.ts'
 import { offsetOutlivesItsRecords } from './offset-outlives-its-records.ts'
+import { pipeliningPassesTheBudget } from './pipelining-passes-the-budget.ts'
+import { slowReaderIsCut } from './slow-reader-is-cut.ts'
+import { anybodyIsAFollower } from './anybody-is-a-follower.ts'
 import { noSecondLook } from './no-second-look.ts'
 import { offsetsReadLast } from './offsets-read-last.ts'
 import { archiveContinuedByAny } from './archive-continued-by-any.ts'
@@ -181,6 +184,9 @@ export const exhibits: readonly Exhibit[] = [
   acceptedBeforeItIsStored,
   queueSkipsAfterALostTail,
   offsetOutlivesItsRecords,
+  pipeliningPassesTheBudget,
+  slowReaderIsCut,
+  anybodyIsAFollower,
   noSecondLook,
   offsetsReadLast,
   archiveMissesTombstone,
