@@ -43,3 +43,4 @@ export {
 } from './snapshots/snapshot-file.ts'
 export type { Snapshot, SnapshotId } from './snapshots/snapshot-file.ts'
 export type { Voter, VoterEndpoint, VoterSet } from './core/voters.ts'
+export type { LocalHealth } from './replica-driver.ts'

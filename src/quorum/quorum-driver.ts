@@ -3,7 +3,7 @@
  * the committed ones, and the server passes in the requests of other nodes.
  */
 import { assert, AssertionError, describeBug } from '../base/index.ts'
-import { DiskError, sleep } from '../io/index.ts'
+import { DiskError, LogLimiter, sleep } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { MetadataError } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -35,6 +35,7 @@ import type { FoundSnapshot } from './snapshots/snapshots-driver.ts'
 import { heardMs } from './core/leader.ts'
 import { TIMING_DEFAULTS } from './core/state.ts'
 import type { QuorumState } from './core/state.ts'
+import { electionTimeoutMs } from './core/timeouts.ts'
 import { upgradedVoters } from './core/version-upgrade.ts'
 import { isVoter } from './core/voters.ts'
 import type { VoterSet } from './core/voters.ts'
@@ -55,6 +56,7 @@ interface Waiter {
 const BYTES_MAX = 1024 * 1024
 /** How long a stopping leader waits for the responses to EndQuorumEpoch. */
 const RESIGN_WAIT_MS = 500
+const UNLED_EPOCHS_TO_WARN = 3
 
 export class Quorum {
   readonly #deps: QuorumDeps
@@ -65,6 +67,7 @@ export class Quorum {
   readonly #delivery: Delivery
   readonly #replica: Replica
   readonly #requests: QuorumRequests
+  readonly #limiter: LogLimiter
   #told: LeaderChange = { leaderId: null, epoch: 0, isSelf: false }
   #catchingUp: Waiter[] = []
   #failure: QuorumError | null = null
@@ -85,6 +88,7 @@ export class Quorum {
     this.#log = log
     this.#listener = listener
     this.#options = options
+    this.#limiter = new LogLimiter(deps.telemetry, deps.clock)
     const fail = (error: unknown): void => this.#fail(error)
     this.#delivery = new Delivery(log, listener, {
       onDelivered: (sizeBytes) => this.#onDelivered(sizeBytes),
@@ -407,7 +411,10 @@ export class Quorum {
     const { role, leader, epoch } = this.#state
     const isNewRole = before.role.name !== role.name || before.epoch !== epoch
     if (before.role.name === 'leader' && isNewRole) this.#delivery.refuse(notLeader())
-    if (isNewRole) this.#logRole()
+    if (isNewRole) {
+      this.#logRole()
+      this.#logFailedElection(before)
+    }
     if (role.name === 'leader' || role.name === 'failed') {
       if (role.name === 'leader') this.#tellLeadership()
     } else {
@@ -431,6 +438,20 @@ export class Quorum {
       logStart: log.base.offsetEnd,
       logEnd: log.end,
     })
+  }
+
+  /** A few failures are normal while voters start, so only a series of epochs is a warning. */
+  #logFailedElection({ role: was, epoch, voters }: QuorumState): void {
+    const { role, epoch: epochNow, unledEpochs } = this.#state
+    if (was.name !== 'prospective' && was.name !== 'candidate') return
+    // A pre-vote is overtaken by a new epoch, and an election is decided by any leader.
+    const isOver = role.name === 'leader' || (role.name === 'follower' && !role.isLost)
+    if (isOver || (was.name === 'prospective' && epochNow > epoch)) return
+    const what = was.name === 'candidate' ? 'election' : 'pre-vote'
+    const message = `The ${what} in epoch ${epoch} has failed: ${was.ballot.granted.length} of ${voters.length} voters agreed`
+    const level = unledEpochs >= UNLED_EPOCHS_TO_WARN ? 'warn' : 'info'
+    const fields = { epoch, timeoutMs: Math.round(electionTimeoutMs(this.#state)) }
+    this.#limiter.log(level, 'quorum.election.failed', message, fields)
   }
 
   #tell(change: LeaderChange): void {

@@ -2,7 +2,7 @@
  * Feeds events to the core and performs its effects. All effects of one event finish, including
  * disk waits, before the next event is taken. So a vote is on disk before its response is sent, and
  * nothing is appended during a truncation. Only the leader's own appends, which are synchronous,
- * bypass the queue.
+ * bypass the queue, and a follower notes its leader on disk in the background.
  *
  * If a full disk blocks the election state or an epoch's first record, the queue stalls and the
  * other nodes continue without this one.
@@ -18,17 +18,20 @@ import { checkAgainstLog, checkState } from './invariants.ts'
 import { DiskRoom } from './storage/disk-room-driver.ts'
 import { isFullDisk, writeElection } from './storage/files-driver.ts'
 import type { MetadataLog } from './storage/log-driver.ts'
+import type { Election } from './storage/quorum-state.ts'
 import { lastEpochOf } from './core/log-shape.ts'
 import { buildEpochStart, buildVotersBatch, foldFacts, noFacts } from './storage/metadata-batch.ts'
 import { knownEndpoint } from './network/peers.ts'
 import { Peers } from './network/peers-driver.ts'
-import type { PeersOptions } from './network/peers-driver.ts'
+import type { PeersDeps, PeersOptions } from './network/peers-driver.ts'
 import { nextTickMs, step } from './core/quorum.ts'
+import { growthOf } from './core/timeouts.ts'
 import { SnapshotFetcher } from './snapshots/snapshot-exchange-driver.ts'
 import type { SnapshotDeps } from './snapshots/snapshots-driver.ts'
 import type {
   AppendedBatch,
   EpochNews,
+  Moment,
   QuorumEffect,
   QuorumEvent,
   QuorumState,
@@ -36,6 +39,11 @@ import type {
 } from './core/state.ts'
 import type { VoterSet } from './core/voters.ts'
 import type { ClientSecurity } from '../rpc/index.ts'
+
+/** How slow this node is: see `FailureDetector.slowdown`. */
+export interface LocalHealth {
+  readonly slowdown: number
+}
 
 /** Everything that a quorum touches. */
 export interface QuorumDeps extends SnapshotDeps {
@@ -45,6 +53,8 @@ export interface QuorumDeps extends SnapshotDeps {
   readonly security?: ClientSecurity
   readonly entropy: Entropy
   readonly telemetry: Telemetry
+  /** Default: the node is never slow. */
+  readonly health?: LocalHealth
 }
 
 export interface ReplicaEvents {
@@ -79,6 +89,9 @@ export class Replica {
   #token = 0
   #isWorking = false
   #working: Promise<void> = Promise.resolve()
+  /** The writes of the election state, one after the other. It never rejects. */
+  #persisting: Promise<void> = Promise.resolve()
+  #persistedEpoch = -1
   #timer: Timer | null = null
   #timerAtMs = Infinity
   /** Epoch whose first record this node has written. */
@@ -100,7 +113,12 @@ export class Replica {
     this.#events = events
     const report = (event: QuorumEvent): void => this.feed(event)
     this.#room = new DiskRoom(deps.clock, deps.telemetry, () => events.mayWait())
-    this.peers = new Peers(deps, options, report)
+    // Connections use this clock for their timeouts, which grow with those of the core.
+    const clock: PeersDeps['clock'] = {
+      monotonicMs: () => deps.clock.monotonicMs(),
+      after: (delayMs, callback) => deps.clock.after(delayMs * growthOf(this.#state), callback),
+    }
+    this.peers = new Peers({ ...deps, clock }, options, report)
     const { id: nodeId, directoryId } = state.self
     const { clusterId, snapshotBytesMax: bytesMax } = options
     const fetchOptions = { nodeId, directoryId, clusterId, bytesMax }
@@ -134,9 +152,10 @@ export class Replica {
     this.#working = this.#work()
   }
 
-  /** Resolves when no event waits. */
+  /** Resolves when no event waits, and the election state is on disk. */
   async idle(): Promise<void> {
     while (this.#isWorking) await this.#working
+    await this.#persisting
   }
 
   /** Passes another node's request to the core and resolves with the reply. */
@@ -193,9 +212,9 @@ export class Replica {
     return { reply: { kind: 'plain', errorCode }, news: this.news(errorCode) }
   }
 
-  #moment(): { nowMs: number; random: number } {
-    const { clock, entropy } = this.#deps
-    return { nowMs: clock.monotonicMs(), random: entropy.random() }
+  #moment(): Moment {
+    const { clock, entropy, health } = this.#deps
+    return { nowMs: clock.monotonicMs(), random: entropy.random(), slowdown: health?.slowdown ?? 1 }
   }
 
   async #work(): Promise<void> {
@@ -242,14 +261,9 @@ export class Replica {
 
   /** Effects without a promise are done when this returns. */
   #perform(effect: QuorumEffect): Promise<void> | null {
-    const { disk } = this.#deps
     switch (effect.kind) {
-      case 'persistElection': {
-        const { kraftVersion, voters } = this.#state
-        return this.#room.until(() =>
-          writeElection(disk, this.#log.dir, effect.election, kraftVersion, voters),
-        )
-      }
+      case 'persistElection':
+        return this.#persist(effect.election)
       case 'appendEpochStart':
         return this.#room.until(() => this.#appendEpochStart(effect))
       case 'appendVoters':
@@ -286,6 +300,21 @@ export class Replica {
       default:
         return unreachable(effect)
     }
+  }
+
+  /**
+   * A follower that has only learned who leads its epoch does not wait for the write. If it forgets
+   * that in a crash, it still has its vote, and the new leader needs its fetches to commit anything.
+   */
+  #persist(election: Election): Promise<void> | null {
+    const { kraftVersion, voters, role } = this.#state
+    const write = (): Promise<void> =>
+      writeElection(this.#deps.disk, this.#log.dir, election, kraftVersion, voters)
+    const written = this.#persisting.then(() => this.#room.until(write))
+    this.#persisting = written.catch((error: unknown) => this.#events.onFailure(error))
+    const mayGoOn = role.name === 'follower' && election.epoch === this.#persistedEpoch
+    this.#persistedEpoch = election.epoch
+    return mayGoOn ? null : written
   }
 
   #appendEpochStart(effect: Extract<QuorumEffect, { kind: 'appendEpochStart' }>): void {

@@ -20,7 +20,9 @@ import {
   becomeUnattached,
   isVoterNow,
   observe,
+  randomTimeoutMs,
 } from './transitions.ts'
+import { electionTimeoutMs, fetchTimeoutMs, growthOf } from './timeouts.ts'
 import type { Turn } from './turn.ts'
 import { isMajority } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
@@ -48,12 +50,14 @@ export function onVoteAsked(turn: Turn, token: number, request: VoteRequestCore)
   if (request.epoch > turn.state.epoch) becomeUnattached(turn, request.epoch)
   const isGranted = mayGrant(turn.state, request)
   if (isGranted && !request.preVote && turn.state.votedFor === null) {
-    const atMs = turn.nowMs + turn.state.timings.electionTimeoutMs * (1 + turn.random)
-    becomeUnattached(turn, turn.state.epoch, atMs)
+    becomeUnattached(turn, turn.state.epoch, turn.nowMs + randomTimeoutMs(turn))
     turn.set({ votedFor: request.candidate })
     turn.persist()
   }
   turn.answer(token, { kind: 'vote', errorCode, isGranted })
+  // Slow voters ask for pre-votes at the same time. If all went on, each would vote for itself.
+  const givesWay = isGranted && request.preVote && request.candidate.id < turn.state.self.id
+  if (givesWay) endPreVote(turn, electionTimeoutMs(turn.state))
 }
 
 function voteProblem(state: QuorumState, request: VoteRequestCore): number {
@@ -133,17 +137,20 @@ function backoffMs(turn: Turn): number {
   turn.set({ retries: retries + 1 })
   const leastMs = timings.electionTimeoutMs * BACKOFF_SHARE
   const mostMs = Math.min(timings.electionBackoffMaxMs, leastMs * 2 ** Math.min(retries + 1, 10))
-  return leastMs + turn.random * mostMs
+  return (leastMs + turn.random * mostMs) * growthOf(turn.state)
 }
 
-/** After a failed pre-vote, follows the known leader again or becomes unattached. */
-export function losePreVote(turn: Turn): void {
-  const { leader, epoch, role, timings } = turn.state
+function losePreVote(turn: Turn): void {
+  endPreVote(turn, backoffMs(turn))
+}
+
+/** Follows the known leader again or becomes unattached, until it is time for the next pre-vote. */
+function endPreVote(turn: Turn, waitMs: number): void {
+  const { leader, epoch, role } = turn.state
   if (role.name !== 'prospective') return
-  const waitMs = backoffMs(turn)
   if (leader === null) return becomeUnattached(turn, epoch, turn.nowMs + waitMs)
   becomeFollower(turn, epoch, leader.id, leader.endpoint)
-  const fetchTimeoutAtMs = turn.nowMs + Math.min(timings.fetchTimeoutMs, 2 * waitMs)
+  const fetchTimeoutAtMs = turn.nowMs + Math.min(fetchTimeoutMs(turn.state), 2 * waitMs)
   turn.setRole('follower', { fetchTimeoutAtMs, isLost: true })
 }
 
@@ -196,7 +203,7 @@ function losesLeader(turn: Turn, rank: number): void {
   const { state, nowMs, random } = turn
   const role = turn.role('follower')
   if (role === null || role.isLost) return
-  const stepMs = state.timings.electionTimeoutMs * SUCCESSION_SHARE
+  const stepMs = electionTimeoutMs(state) * SUCCESSION_SHARE
   const atMs = nowMs + (rank + random / 4) * stepMs
   turn.setRole('follower', {
     isLost: true,

@@ -21,6 +21,7 @@ import {
   isVoterNow,
   observe,
 } from './transitions.ts'
+import { electionTimeoutMs, fetchTimeoutMs } from './timeouts.ts'
 import type { Turn } from './turn.ts'
 
 /** Maximum wait of a fetch at the leader (KafkaRaftClient). Short fetch timeouts lower it. */
@@ -39,10 +40,10 @@ export function tickFollower(turn: Turn): void {
 }
 
 function onLeaderSilent(turn: Turn, timeoutAtMs: number): void {
-  const { leader, timings } = turn.state
+  const { leader, leaderHeardMs, timings } = turn.state
   // If the timer is late, this node was paused itself, and the leader's answer may be waiting.
   if (leader !== null && turn.nowMs - timeoutAtMs < timings.fetchTimeoutMs / 4) {
-    turn.set({ silentLeader: { ...leader, heardMs: timeoutAtMs - timings.fetchTimeoutMs } })
+    turn.set({ silentLeader: { ...leader, heardMs: leaderHeardMs } })
   }
   turn.setRole('follower', { fetchTimeoutAtMs: Infinity })
   onLeaderGone(turn)
@@ -53,8 +54,8 @@ function onLeaderSilent(turn: Turn, timeoutAtMs: number): void {
  * then would learn of its successor only after another fetch timeout.
  */
 function shunnedLeader({ state, nowMs }: Turn): SilentLeader | null {
-  const { silentLeader, timings } = state
-  const shunnedMs = timings.fetchTimeoutMs + timings.electionTimeoutMs
+  const { silentLeader } = state
+  const shunnedMs = fetchTimeoutMs(state) + electionTimeoutMs(state)
   return silentLeader !== null && nowMs < silentLeader.heardMs + shunnedMs ? silentLeader : null
 }
 
@@ -132,10 +133,9 @@ function onFetched(turn: Turn, answer: FetchAnswer): void {
 
 /** Restarts the fetch timeout after a response from the leader. */
 function heardLeader(turn: Turn): void {
-  const { timings } = turn.state
-  turn.set({ retries: 0, silentLeader: null })
+  turn.set({ retries: 0, unledEpochs: 0, leaderHeardMs: turn.nowMs, silentLeader: null })
   turn.setRole('follower', {
-    fetchTimeoutAtMs: turn.nowMs + timings.fetchTimeoutMs,
+    fetchTimeoutAtMs: turn.nowMs + fetchTimeoutMs(turn.state),
     hasFetched: true,
     isLost: false,
   })

@@ -5,6 +5,7 @@ import { leaderHighWatermark, leaderProblem } from './leadership.ts'
 import { compareLogs } from './log-shape.ts'
 import { addressOf, otherVoters } from '../network/peers.ts'
 import type { EpochNews, FetchCore, FetchReply, QuorumState, Replica } from './state.ts'
+import { fetchTimeoutMs } from './timeouts.ts'
 import { fetchRefusal, observe, replicaName, resign } from './transitions.ts'
 import type { RoleOf, Turn } from './turn.ts'
 import { isMajority, isVoter, majorityEnd } from './voters.ts'
@@ -136,7 +137,7 @@ export function commit(turn: Turn): void {
   const reached = Math.min(majorityEnd(ends), state.log.end)
   const known = state.highWatermark ?? 0
   if (reached <= role.epochStart || reached <= known) return
-  turn.set({ highWatermark: reached })
+  turn.set({ highWatermark: reached, unledEpochs: 0 })
   turn.do({ kind: 'commit', highWatermark: reached })
   wakeFetches(turn)
   onChangeCommitted(turn)
@@ -145,14 +146,15 @@ export function commit(turn: Turn): void {
 }
 
 /** When the leader must resign unless more voters fetch; Infinity for a single voter. */
-export function checkQuorumAtMs({ voters, self, timings }: QuorumState, role: LeaderRole): number {
+export function checkQuorumAtMs(state: QuorumState, role: LeaderRole): number {
+  const { voters, self } = state
   const seen = voters.map((voter) =>
     voter.id === self.id && isVoter([voter], self)
       ? Infinity
       : (role.replicas.get(replicaName(voter))?.lastFetchMs ?? role.sinceMs),
   )
   // A majority has fetched at or after `majorityEnd(seen)`.
-  return majorityEnd(seen) + CHECK_QUORUM_TIMEOUTS * timings.fetchTimeoutMs
+  return majorityEnd(seen) + CHECK_QUORUM_TIMEOUTS * fetchTimeoutMs(state)
 }
 
 export function tickLeader(turn: Turn): void {
@@ -174,12 +176,12 @@ export function onOwnRefused(turn: Turn): void {
   const { state, nowMs } = turn
   const role = turn.role('leader')
   if (role === null) return
-  const { fetchTimeoutMs } = state.timings
+  const timeoutMs = state.timings.fetchTimeoutMs
   const { sinceMs, lastMs } = role.fullDisk ?? { sinceMs: nowMs, lastMs: nowMs }
-  const isSameTime = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * fetchTimeoutMs
+  const isSameTime = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * timeoutMs
   const fullDisk = { sinceMs: isSameTime ? sinceMs : nowMs, lastMs: nowMs }
   turn.setRole('leader', { fullDisk })
-  if (nowMs - fullDisk.sinceMs >= fetchTimeoutMs && isDispensable(state, role, nowMs)) resign(turn)
+  if (nowMs - fullDisk.sinceMs >= timeoutMs && isDispensable(state, role, nowMs)) resign(turn)
 }
 
 /** True if a majority without the leader is caught up, which shows that their disks have space. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { afterSnapshot, emptyLog, withBatch } from './log-shape.ts'
-import { initialState, step } from './quorum.ts'
+import { initialState, nextTickMs, step } from './quorum.ts'
 import type { Step } from './quorum.ts'
 import type { QuorumEffect, QuorumEvent, QuorumState } from './state.ts'
 import type { Voter } from './voters.ts'
@@ -218,6 +218,40 @@ describe('an election', () => {
     })
     expect(won.state).toMatchObject({ epoch: 1, votedFor: self, role: { name: 'candidate' } })
     expect(kindsOf(won.effects)).toEqual(['persistElection', 'send', 'send'])
+  })
+
+  it('gets twice the time after each epoch without a leader, and more on a slow node', () => {
+    const tick = { kind: 'tick' } as const
+    let { state } = run(replica({ voters: [own, second, third] }), fresh)
+    const timesMs = [1, 2, 3, 4, 5].map((round) => {
+      const nowMs = round * 100_000
+      const news = { ...NO_NEWS, epoch: state.epoch }
+      const granted = { kind: 'voteAnswered', from: 2, preVote: true, isGranted: true } as const
+      state = runAt(nowMs, state, tick, { ...granted, news }).state
+      return state.role.name === 'candidate' ? state.role.endsAtMs - nowMs : null
+    })
+    expect(timesMs).toEqual([1000, 2000, 4000, 8000, 8000])
+    const started = run(replica({ voters: [own, second, third] }), fresh).state
+    const slow = step(started, tick, { nowMs: 1000, random: 0, slowdown: 3 }).state
+    expect(nextTickMs(slow)).toBe(4000)
+  })
+
+  it('is left to the lower id if two voters ask for pre-votes at once', () => {
+    const voters = [own, second, third]
+    const roleAfter = (candidate: Voter): string => {
+      const started = run(replica({ voters, self: second }), fresh).state
+      const request = { epoch: 0, candidate, voter: null, lastEpoch: 0, lastOffset: 0 }
+      const asked = { kind: 'voteAsked', token: 1, request: { ...request, preVote: true } } as const
+      return runAt(1000, started, { kind: 'tick' }, asked).state.role.name
+    }
+    expect([own, third].map(roleAfter)).toEqual(['unattached', 'prospective'])
+  })
+
+  it('stores a vote and its new epoch in one write', () => {
+    const voter = run(replica({ voters: [own, second, third] }), fresh).state
+    const request = { epoch: 2, candidate: second, voter: self, lastEpoch: 1, lastOffset: 5 }
+    const asked = { kind: 'voteAsked', token: 1, request: { ...request, preVote: false } } as const
+    expect(kindsOf(run(voter, asked).effects)).toEqual(['persistElection', 'answer'])
   })
 
   it('grants a vote once, on disk before it is answered, and only to a log that is as long', () => {

@@ -190,6 +190,12 @@ export interface QuorumState {
   readonly role: Role
   /** Elections in a row that this node could not win. */
   readonly retries: number
+  /** The epochs that have begun since this node last saw a leader at work. */
+  readonly unledEpochs: number
+  /** When a leader last answered a fetch. */
+  readonly leaderHeardMs: number
+  /** See {@link Moment.slowdown}. */
+  readonly slowdown: number
   readonly fetching: Fetching
   readonly fetchId: number
   /**
@@ -211,6 +217,8 @@ export interface Moment {
   readonly nowMs: number
   /** In [0, 1). */
   readonly random: number
+  /** By how much timeouts grow because this node is slow. Default: 1. */
+  readonly slowdown?: number
 }
 
 /** The epoch and leader reported in a response. */
@@ -386,7 +394,7 @@ export type Reply =
   | ({ readonly kind: 'fetch' } & FetchReply)
 
 export type QuorumEffect =
-  /** Write and fsync quorum-state before performing the next effect. */
+  /** Write and fsync quorum-state. A new epoch, vote or own leadership precedes the next effect. */
   | { readonly kind: 'persistElection'; readonly election: Election }
   /**
    * Append the epoch's first batch: LeaderChange, then, if `voters` is set, KRaftVersion and

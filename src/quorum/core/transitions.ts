@@ -8,6 +8,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { Ballot, EpochNews, HostPort, QuorumState, Replica } from './state.ts'
 import { addressOf, knownEndpoint, otherVoters } from '../network/peers.ts'
 import { lastEpochOf } from './log-shape.ts'
+import { electionTimeoutMs, fetchTimeoutMs, growthOf } from './timeouts.ts'
 import type { Turn } from './turn.ts'
 import { isMajority, isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, VoterSet } from './voters.ts'
@@ -33,8 +34,12 @@ export function replicaName({ id, directoryId }: ReplicaKey): string {
   return `${id}:${directoryId}`
 }
 
-function electionTimeoutMs({ state, random }: Turn): number {
-  return state.timings.electionTimeoutMs * (1 + random)
+export function randomTimeoutMs({ state, random }: Turn): number {
+  return electionTimeoutMs(state) * (1 + random)
+}
+
+function enterEpoch(turn: Turn, epoch: number): void {
+  turn.set({ epoch, votedFor: null, leader: null, unledEpochs: turn.state.unledEpochs + 1 })
 }
 
 /** Enters the unattached role in `epoch`. By default, a running election timer keeps running. */
@@ -42,17 +47,15 @@ export function becomeUnattached(turn: Turn, epoch: number, electionAtMs?: numbe
   const { state } = turn
   const { role } = state
   const isNewEpoch = epoch > state.epoch
+  if (isNewEpoch) enterEpoch(turn, epoch)
   const running =
     role.name === 'unattached'
       ? role.electionAtMs
       : role.name === 'prospective' || role.name === 'candidate'
         ? role.endsAtMs
         : Infinity
-  const atMs =
-    electionAtMs ?? (running === Infinity ? turn.nowMs + electionTimeoutMs(turn) : running)
+  const atMs = electionAtMs ?? (running === Infinity ? turn.nowMs + randomTimeoutMs(turn) : running)
   turn.set({
-    epoch,
-    ...(isNewEpoch ? { votedFor: null, leader: null } : {}),
     role: { name: 'unattached', electionAtMs: isVoterNow(state) ? atMs : Infinity },
     fetching: { kind: 'idle', atMs: turn.nowMs },
   })
@@ -70,13 +73,12 @@ export function becomeFollower(
   const isNewEpoch = epoch > state.epoch
   const isNewLeader = isNewEpoch || state.leader === null
   const known = endpoint ?? (isNewLeader ? null : (state.leader?.endpoint ?? null))
+  if (isNewEpoch) enterEpoch(turn, epoch)
   turn.set({
-    epoch,
     leader: { id: leaderId, endpoint: known ?? knownEndpoint(state, leaderId) },
-    ...(isNewEpoch ? { votedFor: null } : {}),
     role: {
       name: 'follower',
-      fetchTimeoutAtMs: turn.nowMs + state.timings.fetchTimeoutMs,
+      fetchTimeoutAtMs: turn.nowMs + fetchTimeoutMs(turn.state),
       hasFetched: false,
       isLost: false,
       leaderHighWatermark: null,
@@ -129,7 +131,7 @@ export function becomeProspective(turn: Turn): void {
   const { state } = turn
   assert(isVoterNow(state), 'Only a voter stands for election')
   const ballot = newBallot(turn)
-  const endsAtMs = turn.nowMs + electionTimeoutMs(turn)
+  const endsAtMs = turn.nowMs + randomTimeoutMs(turn)
   turn.set({ role: { name: 'prospective', ballot, endsAtMs } })
   if (isMajority(ballot.granted.length, state.voters)) becomeCandidate(turn)
   else askForVotes(turn)
@@ -143,11 +145,10 @@ export function becomeCandidate(turn: Turn): void {
   const { state } = turn
   assert(turn.role('prospective') !== null, 'Only a prospective replica becomes candidate')
   const ballot = newBallot(turn)
-  const endsAtMs = turn.nowMs + electionTimeoutMs(turn)
+  enterEpoch(turn, state.epoch + 1)
+  const endsAtMs = turn.nowMs + randomTimeoutMs(turn)
   turn.set({
-    epoch: state.epoch + 1,
     votedFor: state.self,
-    leader: null,
     role: { name: 'candidate', ballot, endsAtMs, isLost: false },
   })
   if (isMajority(ballot.granted.length, state.voters)) return becomeLeader(turn)
@@ -163,7 +164,7 @@ export function askForVotes(turn: Turn): void {
   const askAtMs = new Map(role.ballot.askAtMs)
   for (const voter of otherVoters(state)) {
     if ((askAtMs.get(voter.id) ?? Infinity) > nowMs) continue
-    askAtMs.set(voter.id, nowMs + timings.requestTimeoutMs)
+    askAtMs.set(voter.id, nowMs + timings.requestTimeoutMs * growthOf(state))
     const to = addressOf(state, voter)
     if (to === null) continue
     const { id, directoryId } = voter
@@ -239,7 +240,7 @@ export function resign(turn: Turn): void {
     silentLeader: null,
     role: {
       name: 'resigned',
-      endsAtMs: turn.nowMs + electionTimeoutMs(turn),
+      endsAtMs: turn.nowMs + randomTimeoutMs(turn),
       askAtMs: new Map(candidates.map(({ id }) => [id, turn.nowMs] as const)),
       candidates,
     },

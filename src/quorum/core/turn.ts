@@ -9,8 +9,8 @@ export class Turn {
   readonly nowMs: number
   readonly random: number
 
-  constructor(state: QuorumState, { nowMs, random }: Moment) {
-    this.state = state
+  constructor(state: QuorumState, { nowMs, random, slowdown = 1 }: Moment) {
+    this.state = slowdown === state.slowdown ? state : { ...state, slowdown }
     this.nowMs = nowMs
     this.random = random
   }
@@ -42,6 +42,8 @@ export class Turn {
   /** Makes the election state durable before any later effect runs. */
   persist(): void {
     const { epoch, leader, votedFor } = this.state
+    // A vote in a new epoch changes the state twice, and one write is enough for both.
+    if (this.effects.at(-1)?.kind === 'persistElection') this.effects.pop()
     this.do({
       kind: 'persistElection',
       election: { epoch, leaderId: leader?.id ?? null, votedFor },

@@ -41,7 +41,7 @@ import {
 } from './wire-requests.ts'
 
 export interface PeersDeps {
-  readonly clock: Clock
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs'>
   readonly network: Network
   /** How to connect to controllers. */
   readonly security?: ClientSecurity

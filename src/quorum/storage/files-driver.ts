@@ -23,8 +23,12 @@ export async function replaceFile(
   pause: () => Promise<void> = () => Promise.resolve(),
 ): Promise<number> {
   const temporary = `${dir}/${name}.part`
-  await disk.removeLater(temporary)
-  const file = await disk.openLater(temporary, 'exclusive')
+  // Each call takes a turn of the event loop, and a vote waits for all. So remove only what is there.
+  const file = await disk.openLater(temporary, 'exclusive').catch(async (error: unknown) => {
+    if (!(error instanceof DiskError) || error.code !== 'EXISTS') throw error
+    await disk.removeLater(temporary)
+    return disk.openLater(temporary, 'exclusive')
+  })
   let sizeBytes = 0
   try {
     for (const piece of content) {
