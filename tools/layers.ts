@@ -20,11 +20,11 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['protocol', ['base', 'wire']],
   ['rpc', ['base', 'io', 'wire', 'protocol']],
   ['metadata', ['base', 'wire', 'records']],
-  ['silence', ['metadata']],
+  ['liveness', ['base', 'io', 'protocol', 'metadata']],
   ['security', ['base', 'io', 'wire', 'protocol', 'rpc', 'metadata']],
   ['quorum', ['base', 'io', 'wire', 'records', 'log', 'protocol', 'rpc', 'metadata']],
-  ['controller', ['base', 'io', 'wire', 'metadata', 'silence', 'protocol', 'security', 'quorum']],
-  ['replication', ['base', 'io', 'records', 'log', 'metadata', 'silence', 'protocol', 'rpc']],
+  ['controller', ['base', 'io', 'wire', 'metadata', 'liveness', 'protocol', 'security', 'quorum']],
+  ['replication', ['base', 'io', 'records', 'log', 'metadata', 'liveness', 'protocol', 'rpc']],
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
   ['http', ['base', 'io', 'wire', 'log', 'protocol', 'metadata', 'security', 'replication']],
   [
@@ -57,7 +57,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'http',
     ],
   ],
-  ['durability', ['base', 'metadata', 'security', 'replication', 'http', 'client']],
+  ['durability', ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client']],
   [
     'console',
     ['base', 'io', 'records', 'protocol', 'metadata', 'security', 'http', 'client', 'durability'],

@@ -1,6 +1,5 @@
 /**
- * The limits of the rules for silent nodes. `silent-node.test.ts` tests the faults that they
- * handle.
+ * The limits of the failure detector. `silent-node.test.ts` tests the faults that it handles.
  */
 import { expect, test } from 'vitest'
 import * as kafka from '../../src/protocol/index.ts'
@@ -35,10 +34,10 @@ async function produce({ router, world }: Scene, { id }: ClusterNode) {
   const topicData = [{ name: TOPIC, partitionData: [{ index: FIRST.partition, records }] }]
   const startMs = world.nowMs
   const api = [kafka.ProduceRequest, kafka.ProduceResponse] as const
-  const request = { acks: -1, timeoutMs: 8_000, topicData }
-  const reply = await router.client.send(id, ...api, request, { version: 12, timeoutMs: 9_000 })
+  const request = { acks: -1, timeoutMs: 9_000, topicData }
+  const reply = await router.client.send(id, ...api, request, { version: 12, timeoutMs: 10_000 })
   const answer = reply.kind === 'answer' ? reply.answer.responses[0]?.partitionResponses[0] : null
-  return { errorCode: answer?.errorCode, isQuick: world.nowMs - startMs <= 3_000 }
+  return { errorCode: answer?.errorCode, isQuick: world.nowMs - startMs <= 7_500 }
 }
 
 function logged({ process }: ClusterNode, isWanted: (event: string) => boolean): string[] {
@@ -58,6 +57,17 @@ test('a follower whose disk is full leaves the in-sync set, although it goes on 
     expect(await produce(scene, leader)).toEqual({ errorCode: 0, isQuick: true })
   }))
 
+test('a follower stays in sync while its disk stalls for 5 s', () =>
+  withPartition(
+    { ...THREE, topicConfigs: { 'flush.before.ack': 'true' } },
+    async (scene, { leader, followers }) => {
+      const slow = followers.find((node) => logged(node, isActivation).length === 0) as ClusterNode
+      slow.machine.volume.stall(5_000)
+      expect(await produce(scene, leader)).toMatchObject({ errorCode: 0 })
+      expect(verdicts(scene)).toEqual([])
+    },
+  ))
+
 test('a leader does not hand its partition to followers whose disks are full', () =>
   withPartition(THREE, async (scene, { leader, followers }) => {
     const fault = {
@@ -73,16 +83,15 @@ test('a leader does not hand its partition to followers whose disks are full', (
     expect(verdicts(scene)).toEqual([])
   }))
 
-test('a cut-off leader answers NOT_LEADER_OR_FOLLOWER, also to producers that wait', () =>
+test('a cut-off leader lets the records in its log wait, and refuses further ones', () =>
   withPartition(THREE, async (scene, { leader, followers }) => {
     scene.world.network.partition(
       [leader.machine],
       followers.map(({ machine }) => machine),
     )
-    const sentAway = { errorCode: kafka.errorCodes.NOT_LEADER_OR_FOLLOWER, isQuick: true }
     expect([await produce(scene, leader), await produce(scene, leader)]).toEqual([
-      sentAway,
-      sentAway,
+      { errorCode: kafka.errorCodes.REQUEST_TIMED_OUT, isQuick: false },
+      { errorCode: kafka.errorCodes.NOT_LEADER_OR_FOLLOWER, isQuick: true },
     ])
   }))
 

@@ -10,6 +10,7 @@
 import { randomUuid } from '../base/index.ts'
 import { nextTurn } from '../io/index.ts'
 import type { Clock, Entropy, Telemetry } from '../io/index.ts'
+import type { FailureDetector } from '../liveness/index.ts'
 import {
   decodeRecord,
   encodeRecord,
@@ -28,8 +29,7 @@ import { QuorumError } from '../quorum/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import { activationRecords } from './cluster/activation.ts'
 import type { ApiError, ControllerContext, Decision } from './decision.ts'
-import { Hearing } from './brokers/hearing.ts'
-import { Liveness } from './brokers/liveness.ts'
+import { BrokerSessions } from './brokers/sessions.ts'
 import { checkBatch } from './invariants.ts'
 import { isUncleanElection } from './partitions/elections.ts'
 
@@ -55,6 +55,7 @@ export interface ControllerDeps {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly telemetry: Telemetry
+  readonly detector: FailureDetector
 }
 
 export type DecisionLog = Pick<
@@ -92,8 +93,7 @@ export const notController: ApiError = {
 }
 
 export class ActiveController {
-  readonly liveness: Liveness
-  readonly hearing: Hearing
+  readonly sessions: BrokerSessions
   /** When the last record was appended. */
   lastWriteMs: number
   /** The leaders that this leadership has elected although they may lack committed records. */
@@ -129,11 +129,11 @@ export class ActiveController {
     this.#onLost = onLost
     this.#image = image
     this.#broker = options.broker
-    const nowMs = deps.clock.monotonicMs()
-    const timeoutMs = options.broker.get('broker.session.timeout.ms')
-    this.liveness = new Liveness(timeoutMs, image.cluster, nowMs)
-    this.hearing = new Hearing(options.nodeId, quorum)
-    this.lastWriteMs = nowMs
+    const { clock, detector } = deps
+    const fetchedMs = (id: number): number =>
+      id === options.nodeId ? clock.monotonicMs() : (quorum.heardMs(id) ?? -Infinity)
+    this.sessions = new BrokerSessions({ clock, detector, fetchedMs }, image.cluster)
+    this.lastWriteMs = clock.monotonicMs()
   }
 
   /** Everything decided so far, committed or not. */
@@ -245,7 +245,7 @@ export class ActiveController {
       voterIds: this.#quorum.voters.map(({ id }) => id),
       kraftVersion: this.#quorum.kraftVersion,
       quorumUpgradeProblem: () => this.#quorum.upgradeProblem(),
-      isAlive: (id) => this.hearing.isAlive(id, this.#deps.clock.monotonicMs()),
+      isAlive: (id) => this.sessions.isAlive(id),
       broker: this.settings,
       ignoresCase: this.#options.ignoresCase ?? false,
       nextOffset: this.#quorum.nextOffset,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { AssertionError, present } from '../base/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { BrokerSettings, metadataRecord, snapshotRecords } from '../metadata/index.ts'
 import { errorName } from '../protocol/index.ts'
 import { ActiveController } from './active-controller-driver.ts'
@@ -30,7 +31,14 @@ function activeAt(metadataVersion: number): {
     broker: new BrokerSettings(new Map()),
     bootstrap: [metadataRecord('featureLevel', version)],
   }
-  const active = new ActiveController(deps, quorum, quorum.loader, options, () => {})
+  const detector = new FailureDetector(deps.clock, timingOf(options.broker))
+  const active = new ActiveController(
+    { ...deps, detector },
+    quorum,
+    quorum.loader,
+    options,
+    () => {},
+  )
   active.activate(quorum.loader)
   return { active, quorum, clock: deps.clock }
 }

@@ -23,7 +23,7 @@ export interface ClusterController {
     info?: RequestInfo,
   ): Promise<Response>
 
-  // Registration and heartbeats have their own methods, because they also update liveness.
+  // Registration and heartbeats have their own methods, because they also update sessions.
 
   registerBroker(
     request: RequestOf<typeof BrokerRegistrationRequest>,

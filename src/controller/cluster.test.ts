@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../base/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { BrokerSettings, metadataRecord } from '../metadata/index.ts'
 import type { PartitionImage } from '../metadata/index.ts'
 import { errorName } from '../protocol/index.ts'
@@ -44,13 +45,15 @@ class Cluster {
       log: () => {},
       metrics: { register: () => () => undefined, all: () => [] },
     }
-    const deps = { clock: this.clock, entropy, telemetry }
+    const broker = new BrokerSettings(
+      new Map(Object.entries({ 'broker.session.timeout.ms': '8000', ...this.#config })),
+    )
+    const detector = new FailureDetector(this.clock, timingOf(broker))
+    const deps = { clock: this.clock, entropy, telemetry, detector }
     return new Controller(deps, this.quorum, this.quorum.loader, {
       clusterId: CLUSTER_ID,
       nodeId,
-      broker: new BrokerSettings(
-        new Map(Object.entries({ 'broker.session.timeout.ms': '8000', ...this.#config })),
-      ),
+      broker,
       bootstrap: [metadataRecord('featureLevel', { name: 'metadata.version', featureLevel: 30 })],
     })
   }
@@ -485,9 +488,9 @@ describe('the first controller after an outage', () => {
     const back = [cluster.register(2, 200), cluster.register(3, 200)]
     await settle()
     expect(cluster.partition.leader).toBe(1)
-    for (let eighth = 0; eighth < 8; eighth++) {
+    for (let tick = 0; tick < 18; tick++) {
       // Timers are always a little late.
-      cluster.clock.freeze(1001)
+      cluster.clock.freeze(501)
       cluster.clock.advance(0)
     }
     expect(await Promise.all(back)).toEqual(['NONE', 'NONE'])

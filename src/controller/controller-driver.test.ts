@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
 import { nextTurn } from '../io/index.ts'
 import { AssertionError, Prng } from '../base/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { BrokerSettings, metadataRecord } from '../metadata/index.ts'
 import { errorName } from '../protocol/index.ts'
 import { QuorumError } from '../quorum/index.ts'
@@ -24,10 +25,12 @@ function controllerOf(config: Readonly<Record<string, string>> = {}) {
       metrics: { register: () => () => undefined, all: () => [] },
     },
   }
-  const controller = new Controller(deps, quorum, quorum.loader, {
+  const broker = new BrokerSettings(new Map(Object.entries(config)))
+  const detector = new FailureDetector(clock, timingOf(broker))
+  const controller = new Controller({ ...deps, detector }, quorum, quorum.loader, {
     clusterId: CLUSTER_ID,
     nodeId: 1,
-    broker: new BrokerSettings(new Map(Object.entries(config))),
+    broker,
     bootstrap: [metadataRecord('featureLevel', { name: 'metadata.version', featureLevel: 30 })],
   })
   return { controller, quorum, clock, lines }

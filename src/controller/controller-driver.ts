@@ -3,6 +3,7 @@
  * answers NOT_CONTROLLER. The decisions themselves are in the sub-folders.
  */
 import type { Timer } from '../io/index.ts'
+import type { BrokerProcess } from '../liveness/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { BrokerHeartbeatApi, BrokerRegistrationApi, errorCodes } from '../protocol/index.ts'
 import type { BrokerHeartbeatResponse, BrokerRegistrationRequest } from '../protocol/index.ts'
@@ -25,7 +26,6 @@ import { Housekeeping } from './housekeeping-driver.ts'
 import { checkImage } from './invariants.ts'
 import { ensureTopicRequest } from './topics/internal-topics.ts'
 import { missesLastLeader } from './brokers/leaderships.ts'
-import type { BrokerProcess } from './brokers/liveness.ts'
 import { holdsDirectories, registerBroker } from './brokers/register-broker.ts'
 import { controllerRequests } from './requests.ts'
 import type { ControllerRequest } from './requests.ts'
@@ -128,7 +128,7 @@ export class Controller implements ClusterController {
     const hasOthers = (): boolean => this.#quorum.voters.length > 1
     const { broker } = this.#options
     if (this.#mayAllHaveDied(active)) {
-      active.liveness.callRoll((dead, returned) => missesLastLeader(active.image, dead, returned))
+      active.sessions.callRoll((dead, returned) => missesLastLeader(active.image, dead, returned))
     }
     const housekeeping = new Housekeeping(this.#deps, active, broker, hasOthers)
     this.#leadership = { epoch, active, housekeeping, registeredOffsets: new Map() }
@@ -173,7 +173,7 @@ export class Controller implements ClusterController {
    */
   brokerRefuses(process: BrokerProcess, hasWorked: boolean): void {
     const { active, housekeeping } = this.#leadership ?? {}
-    housekeeping?.fence(active?.liveness.refused(process, hasWorked) ?? null)
+    housekeeping?.fence(active?.sessions.refused(process, hasWorked) ?? null)
   }
 
   /**
@@ -181,11 +181,12 @@ export class Controller implements ClusterController {
    * registration is older than this process. A controller-only node checks whether it has seen an
    * active controller for a full session, which is enough for that one to finish a roll call.
    */
-  #mayAllHaveDied({ image, liveness }: ActiveController): boolean {
+  #mayAllHaveDied({ image }: ActiveController): boolean {
     if (image.cluster.brokers.size <= 1) return false
     const own = image.cluster.broker(this.#options.nodeId)
     if (own !== undefined) return own.epoch < this.#offsetAtStartup
-    return this.#deps.clock.monotonicMs() - this.#hasControllerSinceMs < liveness.timeoutMs
+    const { clock, detector } = this.#deps
+    return clock.monotonicMs() - this.#hasControllerSinceMs < detector.timing.sessionMs
   }
 
   ask<Request, Response>(
@@ -213,7 +214,7 @@ export class Controller implements ClusterController {
           image,
           request,
           context,
-          (id, epoch) => leadership?.active.liveness.isInSession(id, epoch) === true,
+          (id, epoch) => leadership?.active.sessions.isInSession(id, epoch) === true,
         ),
       refuse: ({ code }) => BrokerRegistrationApi.refuse(request, code),
       appended: ({ records }, offsetLast) => {
@@ -229,9 +230,9 @@ export class Controller implements ClusterController {
   async #answerRoll(request: RequestOf<typeof BrokerRegistrationRequest>): Promise<void> {
     const { active, housekeeping } = this.#leadership ?? {}
     const known = active?.image.cluster.broker(request.brokerId)
-    if (known === undefined || active?.liveness.isAsked(known) !== true) return
+    if (known === undefined || active?.sessions.isAsked(known) !== true) return
     if (known.incarnationId === request.incarnationId || !holdsDirectories(known, request)) return
-    housekeeping?.fence(active.liveness.replaced(known, request.logDirs))
+    housekeeping?.fence(active.sessions.replaced(known, request.logDirs))
     await housekeeping?.rollOver
   }
 
@@ -242,30 +243,27 @@ export class Controller implements ClusterController {
       return Promise.resolve(BrokerHeartbeatApi.refuse(request, notController.code))
     }
     const { active, housekeeping, registeredOffsets } = leadership
-    const { liveness, image } = active
-    const nowMs = this.#deps.clock.monotonicMs()
+    const { sessions, image } = active
+    const process = { id: brokerId, epoch: brokerEpoch }
     const voterIds = this.#quorum.voters.map(({ id }) => id)
     // The heartbeat renews the session even if the decision below fails.
     if (brokerEpochError(image.cluster, brokerId, brokerEpoch) === errorCodes.NONE) {
-      const process = { id: brokerId, epoch: brokerEpoch }
-      housekeeping.fence(liveness.heard(process, currentMetadataOffset, nowMs))
+      housekeeping.fence(sessions.heard(process, currentMetadataOffset))
     }
     const registeredOffset = registeredOffsets.get(brokerId) ?? brokerEpoch
     const answer = active.run<ResponseOf<typeof BrokerHeartbeatResponse>, HeartbeatDecision>({
       name: `a heartbeat of broker ${brokerId}`,
       principal: BROKER,
       // The broker takes "not fenced" as a sign that it still leads its partitions.
-      needsProof: !active.hearing.hearsMajority(voterIds, nowMs),
-      decide: (now, context) => heartbeat(now, request, context, liveness, registeredOffset),
+      needsProof: !sessions.hearsMajority(voterIds),
+      decide: (now, context) => heartbeat(now, request, context, sessions, registeredOffset),
       refuse: ({ code }) => BrokerHeartbeatApi.refuse(request, code),
       appended: ({ state }, offsetLast) => {
-        if (state === 'leaving') liveness.beginShutdown(brokerId, brokerEpoch, offsetLast)
-        if (state === 'gone') liveness.end(brokerId)
+        if (state === 'leaving') sessions.beginShutdown(brokerId, brokerEpoch, offsetLast)
+        if (state === 'gone') sessions.end(brokerId)
       },
     })
-    if (!liveness.isInSession(brokerId, brokerEpoch)) return answer
-    const answered = active.hearing.beat({ id: brokerId, epoch: brokerEpoch })
-    return answer.finally(() => answered(this.#deps.clock.monotonicMs()))
+    return answer.finally(() => sessions.answered(process))
   }
 
   async ensureTopic(name: string, configs?: Readonly<Record<string, string>>): Promise<number> {

@@ -4,6 +4,7 @@
  */
 import { contain, LogLimiter } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
+import type { BrokerProcess } from '../liveness/index.ts'
 import { metadataRecord } from '../metadata/index.ts'
 import type {
   BrokerImage,
@@ -12,7 +13,6 @@ import type {
   MetadataRecord,
 } from '../metadata/index.ts'
 import { QuorumError } from '../quorum/index.ts'
-import { LOOK_MS, timingOf } from '../silence/index.ts'
 import type { ActiveController, ControllerDeps, Operation } from './active-controller-driver.ts'
 import type { Decision } from './decision.ts'
 import {
@@ -21,7 +21,7 @@ import {
   electUncleanLeaders,
 } from './partitions/elect-leaders.ts'
 import { fenceTogether } from './brokers/fencing.ts'
-import type { BrokerProcess, Deaths } from './brokers/liveness.ts'
+import type { Deaths } from './brokers/sessions.ts'
 
 type RecordsFor = (
   image: MetadataImage,
@@ -30,6 +30,8 @@ type RecordsFor = (
 ) => Iterable<MetadataRecord>
 
 const CONTROLLER = 'the controller'
+/** A predecessor that has been only paused gets this long to be heard. */
+const FIRST_CHECK_MS = 100
 const FENCE_RETRY_MS = 1_000
 const MISSING_LEADERS_MS = 5_000
 
@@ -58,9 +60,7 @@ export class Housekeeping {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.rollOver = promise
     this.#endRoll = resolve
-    const { liveness } = active
-    this.#every(liveness.checkIntervalMs, () => this.fence(liveness.check(clock.monotonicMs())))
-    if (timingOf(settings).fencesEarly) this.#after(LOOK_MS, () => this.#listen())
+    this.#after(FIRST_CHECK_MS, () => this.#checkSessions())
     const idleMs = settings.get('metadata.max.idle.interval.ms')
     if (idleMs > 0) this.#every(idleMs, () => this.#appendNoOpIfIdle(idleMs))
     if (settings.get('auto.leader.rebalance.enable')) {
@@ -80,11 +80,10 @@ export class Housekeeping {
     void this.rollOver.then(() => this.#electMissing())
   }
 
-  #listen(): void {
-    const { hearing, liveness } = this.#active
-    const { silent, againInMs } = hearing.look(liveness.watched, this.#clock.monotonicMs())
-    this.#after(againInMs, () => this.#listen())
-    this.fence(liveness.silent(silent))
+  #checkSessions(): void {
+    const { deaths, againInMs } = this.#active.sessions.check()
+    this.#after(againInMs, () => this.#checkSessions())
+    this.fence(deaths)
   }
 
   #electMissing(): void {
@@ -100,7 +99,7 @@ export class Housekeeping {
     this.#endRoll()
   }
 
-  /** Fences the brokers that {@link Liveness} found dead, unless already fenced or unregistered. */
+  /** Fences the brokers that {@link BrokerSessions} found dead, unless already fenced or unregistered. */
   fence(deaths: Deaths | null): void {
     if (deaths !== null) {
       const { dead, why, returned } = deaths
@@ -109,7 +108,7 @@ export class Housekeeping {
         fenceTogether(image, settings, brokers, returned),
       )
     }
-    if (!this.#active.liveness.isCallingRoll) this.#endRoll()
+    if (!this.#active.sessions.isCallingRoll) this.#endRoll()
   }
 
   /**
@@ -117,14 +116,14 @@ export class Housekeeping {
    * brokers that have sent a heartbeat meanwhile.
    */
   #fence(name: string, dead: readonly BrokerProcess[], recordsFor: RecordsFor): void {
-    const { liveness } = this.#active
+    const { sessions } = this.#active
     this.#run({
       name,
       decide: (image, { broker: settings }) => {
         const brokers = dead.flatMap(({ id, epoch }) => {
           const broker = image.cluster.broker(id)
           const isToFence =
-            broker?.epoch === epoch && !broker.fenced && !liveness.isInSession(id, epoch)
+            broker?.epoch === epoch && !broker.fenced && !sessions.isInSession(id, epoch)
           return isToFence ? [broker] : []
         })
         const records = [...recordsFor(image, settings, brokers)]

@@ -166,12 +166,12 @@ const beat: Step = ({ image, context }, { a, b, c }) => {
     offlineLogDirs: online.length > 1 && c % 5 === 0 ? online.slice(0, 1) : [],
     cordonedLogDirs: null,
   }
-  const liveness = {
+  const sessions = {
     isInSession: () => false,
     shutdownOffset: () => (c % 2 === 0 ? null : 10),
     lowestActiveOffset: () => c % 20,
   }
-  return heartbeat(image, request, context, liveness, 0).records
+  return heartbeat(image, request, context, sessions, 0).records
 }
 
 const drop: Step = ({ image, context }, { a }) => {

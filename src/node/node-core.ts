@@ -6,6 +6,7 @@ import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { NodeHistory } from '../http/index.ts'
 import type { Io } from '../io/index.ts'
 import type { ShareLeader } from '../leading/index.ts'
+import type { BrokerWatch, FailureDetector } from '../liveness/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
@@ -14,7 +15,6 @@ import type { NodeSecurity } from '../security/node/index.ts'
 import type { QuotaLedger } from '../security/quotas/index.ts'
 import type { KafkaServer } from '../server/index.ts'
 import type { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
-import type { BrokerWatch } from './cluster/broker-watch.ts'
 import type { Identity } from './storage/identity.ts'
 import type { LastRun } from './storage/last-run.ts'
 import type { Leadership } from './cluster/leadership.ts'
@@ -55,6 +55,7 @@ export interface NodeCore {
   readonly quotas: QuotaLedger
   readonly leadership: Leadership
   readonly membership: Membership
+  readonly detector: FailureDetector
   readonly watch: BrokerWatch
   readonly server: KafkaServer
   readonly teardown: Teardown

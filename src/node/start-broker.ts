@@ -29,7 +29,6 @@ import {
   startHistorySoon,
 } from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
-import { timingOf } from '../silence/index.ts'
 import { startBackup } from './backup.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
@@ -81,7 +80,7 @@ export async function startBroker(
         directoryId === null || failure === null || !holdsPartitions ? [] : [directoryId],
       ),
     cordonedDirs: () => cordon.directoryIds(),
-    heartbeatIntervalMs: timingOf(config.settings).heartbeatMs,
+    heartbeatIntervalMs: core.detector.timing.heartbeatMs,
     registrationTimeoutMs: config.settings.get('initial.broker.registration.timeout.ms'),
   })
   membership.lifecycle = lifecycle
@@ -161,6 +160,7 @@ function makeBroker(
     ...io,
     nodeId,
     logs,
+    detector: core.detector,
     policyOf: (topic, partition) =>
       policies.of(metadata.image, metadata.settings, topic, partition),
     image: () => metadata.image,
@@ -257,7 +257,7 @@ function makeBroker(
 
 /** Connects to another broker's inter-broker listener. */
 function connectTo(
-  { io, config, identity, metadata, buffers, security }: NodeCore,
+  { io, config, identity, metadata, buffers, security, detector }: NodeCore,
   id: number,
   purpose: string,
 ): Promise<NodeConnection> {
@@ -275,7 +275,7 @@ function connectTo(
     port: endpoint.port,
     clientId: `broker-${identity.nodeId}-${purpose}`,
     buffers,
-    timeoutMs: CONNECT_MS_MAX,
+    timeoutMs: CONNECT_MS_MAX * detector.slowdown,
   })
 }
 

@@ -11,6 +11,7 @@
 import { randomUuid } from '../base/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io } from '../io/index.ts'
+import { BrokerWatch, FailureDetector, timingOf } from '../liveness/index.ts'
 import { readBootstrapRecords } from '../quorum/index.ts'
 import { SecurityConfigError } from '../security/index.ts'
 import {
@@ -29,7 +30,6 @@ import {
 import type { NodeServices } from '../server/index.ts'
 import { checkBackup } from './backup.ts'
 import { withOwnName } from './config/addresses.ts'
-import { BrokerWatch } from './cluster/broker-watch.ts'
 import { openClusterAccess } from './remote/cluster-access.ts'
 import type { ClusterAccess } from './remote/cluster-access.ts'
 import { ConsoleUsers } from './console-users.ts'
@@ -236,10 +236,11 @@ async function startCore(
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
   const lastRun = new LastRun(io.disk, { ...identity, config, logs }, metadata)
-  const shared = { config, security, identity, logs, metadata, lastRun, leadership, onFailure }
-  const quorum = await startQuorum(io, shared)
+  const detector = startDetector(io, config, teardown)
+  const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }
+  const quorum = await startQuorum(io, { ...shared, onFailure })
   teardown.push(() => quorum.close())
-  const controller = new Controller(io, quorum, metadata, {
+  const controller = new Controller({ ...io, detector }, quorum, metadata, {
     ...identity,
     broker: config.settings,
     ignoresCase: logs.ignoresCase,
@@ -304,6 +305,14 @@ function registerAsController(core: NodeCore, { controller }: ClusterAccess): vo
   })
   registration.start()
   teardown.push(() => registration.close())
+}
+
+function startDetector(io: Io, config: NodeConfig, teardown: Teardown): FailureDetector {
+  const detector = new FailureDetector(io.clock, timingOf(config.settings))
+  teardown.push(() => detector.close())
+  const notes = config.standsAlone ? [] : detector.timing.notes
+  for (const note of notes) io.telemetry.log('info', 'config.failover', note)
+  return detector
 }
 
 function watchBrokers(

@@ -5,6 +5,7 @@ import type { WorldOptions } from '../../sim/index.ts'
 import { BufferPool } from '../base/index.ts'
 import { sleep } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { LOG_CONFIG_DEFAULTS, LogManager } from '../log/index.ts'
 import type { LogConfig } from '../log/index.ts'
 import { BrokerSettings, emptyImage, ImageEditor, metadataRecord } from '../metadata/index.ts'
@@ -129,6 +130,7 @@ export class TestBroker {
       logs,
       clock: io.clock,
       telemetry: io.telemetry,
+      detector: new FailureDetector(io.clock, timingOf(settings)),
       policyOf: () => policy,
       image: () => this.image,
       settings: () => settings,

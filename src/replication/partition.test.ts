@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { randomUuid } from '../base/index.ts'
 import { DiskError, nodeIo } from '../io/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { LogManager } from '../log/index.ts'
+import { BrokerSettings } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../records/index.ts'
 import { PendingAcks } from './requests/acks.ts'
@@ -12,7 +14,6 @@ import type { PendingAck } from './requests/acks.ts'
 import { policyWith } from './cluster.fixture.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import type { LeaderAssignment } from './leader/leader-state.ts'
-import { Vigil } from './leader/vigil.ts'
 import { Partition } from './partition.ts'
 import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import { ReplicationThrottle } from './throttle.ts'
@@ -25,13 +26,17 @@ afterEach(async () => {
 })
 
 const alone: LeaderAssignment = { leaderEpoch: 3, partitionEpoch: 0, replicas: [1], isr: [1] }
+/** Closed, so that it judges nobody. */
+const detector = new FailureDetector(io.clock, timingOf(new BrokerSettings(new Map())))
+detector.close()
 const env: LeaderEnv = {
   nodeId: 1,
   clock: io.clock,
   brokers: { epochOf: () => 7, isActive: () => true, isOnProbation: () => false },
-  vigil: new Vigil(io.clock, false),
+  detector,
+  fetchedMs: () => -Infinity,
   lagMsMax: () => 30_000,
-  doubtMs: 6_000,
+  leaseMs: 6_000,
   unfencedMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
   propose: () => {},

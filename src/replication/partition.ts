@@ -168,9 +168,9 @@ export class Partition {
     return this.isRecovering || this.isInDoubt || this.#policy.isRestoring === true
   }
 
-  /** True if this node leads as far as it knows, but may have been replaced. See `Tenure`. */
+  /** True if this node leads as far as it knows, but may have been replaced. See `Lease`. */
   get isInDoubt(): boolean {
-    return this.#leader?.tenure.isInDoubt ?? false
+    return this.#leader?.lease.isInDoubt ?? false
   }
 
   /**

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 import { randomUuid } from '../base/index.ts'
 import { DiskError, nodeIo } from '../io/index.ts'
+import { FailureDetector, timingOf } from '../liveness/index.ts'
 import { LOG_CONFIG_DEFAULTS, LogError, LogManager } from '../log/index.ts'
 import { applyRecords, BrokerSettings, metadataRecord, MetadataLoader } from '../metadata/index.ts'
 import type { MetadataDelta, MetadataImage, TopicImage } from '../metadata/index.ts'
@@ -68,7 +69,10 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
   /** With a step, each look at the clock finds it further on, as on a node with much to do. */
   const time = { stepMs: 0, aheadMs: 0 }
   const monotonicMs = (): number => io.clock.monotonicMs() + (time.aheadMs += time.stepMs)
+  const detector = new FailureDetector(io.clock, timingOf(settings))
+  detector.close()
   const partitions = new Partitions({
+    detector,
     nodeId: 1,
     logs,
     clock: { ...io.clock, monotonicMs },

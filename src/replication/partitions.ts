@@ -3,6 +3,8 @@ import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { Budget, Turns } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
+import { Probation } from '../liveness/index.ts'
+import type { FailureDetector } from '../liveness/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import {
   configResourceTypes,
@@ -21,13 +23,11 @@ import type {
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
-import { timingOf } from '../silence/index.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
 import { checkPartition, checkRole } from './invariants.ts'
 import { IsrChanges } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
-import { isVouchedFor } from './leader/tenure.ts'
-import { Vigil } from './leader/vigil.ts'
+import { isVouchedFor } from './leader/lease.ts'
 import { TopicTraffic, UNTHROTTLED } from './local-replica.ts'
 import type { LocalReplica } from './local-replica.ts'
 import type {
@@ -60,6 +60,7 @@ export interface PartitionsOptions {
   readonly logs: LogManager
   readonly clock: Clock
   readonly telemetry: Telemetry
+  readonly detector: FailureDetector
   /** The policy of a topic in the newest image, for a partition with these replicas. */
   policyOf(topic: string, partition: PartitionImage): TopicPolicy
   /** The newest committed metadata. */
@@ -92,6 +93,9 @@ export class Partitions {
   readonly #refused: RefusedTopics
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
+  readonly #probation = new Probation()
+  /** The last fetch of each follower's node, whatever partitions it named. */
+  readonly #fetchedMs = new Map<number, number>()
   /** Passes opens and deletions on to the logs in their order, a few per turn of the loop. */
   readonly #logCalls: Turns
   /** Does the same for changes of the metadata, which must not wait behind thousands of opens. */
@@ -104,7 +108,7 @@ export class Partitions {
   #isClosed = false
 
   constructor(options: PartitionsOptions) {
-    const { nodeId, clock, telemetry } = options
+    const { nodeId, clock, telemetry, detector } = options
     this.#options = options
     this.#logCalls = new Turns(clock, 'urgent')
     this.#changes = new Turns(clock, 'urgent')
@@ -139,8 +143,6 @@ export class Partitions {
         opened.then((partition) => this.#directories.offer(partition)).catch(ignoreLogError)
       },
     })
-    const { doubtMs, dropsEarly } = timingOf(options.settings())
-    const vigil = new Vigil(clock, dropsEarly)
     const epochOf = (id: number): number | null => options.image().cluster.broker(id)?.epoch ?? null
     this.#leaderEnv = {
       nodeId,
@@ -148,14 +150,15 @@ export class Partitions {
       brokers: {
         epochOf,
         isActive: (id) => options.image().cluster.isActive(id),
-        isOnProbation: (id) => !vigil.probation.isOver(id, epochOf(id) ?? -1),
+        isOnProbation: (id) => !this.#probation.isOver(id, epochOf(id) ?? -1),
       },
-      vigil,
+      detector,
+      fetchedMs: (id) => this.#fetchedMs.get(id) ?? -Infinity,
       throttle: new ReplicationThrottle(() =>
         options.settings().get('leader.replication.throttled.rate'),
       ),
       lagMsMax: () => options.settings().get('replica.lag.time.max.ms'),
-      doubtMs,
+      leaseMs: detector.timing.leaseMs,
       unfencedMs: () => options.unfencedMs(),
       propose: (leader, proposal) => this.#isrChanges.propose(leader, proposal),
     }
@@ -183,8 +186,12 @@ export class Partitions {
 
   /** Call it for each fetch of a follower, whatever partitions it names. */
   heard(brokerId: number): void {
+    const { clock, detector } = this.#options
     if (this.#options.image().cluster.broker(brokerId) === undefined) return
-    this.#leaderEnv.vigil.heard(brokerId)
+    const [lastMs, nowMs] = [this.#leaderEnv.fetchedMs(brokerId), clock.monotonicMs()]
+    this.#fetchedMs.set(brokerId, nowMs)
+    const isSteady = detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.slowdown
+    this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
   }
 
   /** The costly checks, for the simulator. Throws AssertionError. */
@@ -310,9 +317,9 @@ export class Partitions {
    * are gone. Thousands of partitions take several turns of the event loop.
    */
   apply(delta: MetadataDelta): void {
-    this.#leaderEnv.vigil.apply(delta)
+    const { nodeId, clock, detector } = this.#options
+    if (detector.timing.watchesFollowers) this.#probation.apply(delta, clock.monotonicMs())
     this.#refreshCount = 0
-    const { nodeId } = this.#options
     for (const topic of delta.topics.removed) this.#remove(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
       const hasLeft = before?.replicas.includes(nodeId) && !partition.replicas.includes(nodeId)
@@ -351,7 +358,6 @@ export class Partitions {
     this.#isClosed = true
     this.#opener.close()
     this.#timer?.cancel()
-    this.#leaderEnv.vigil.close()
     this.#isrChanges.close()
     this.#vetting.close()
     this.#directories.close()

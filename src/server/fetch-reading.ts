@@ -273,7 +273,7 @@ export class Reading {
     // The consumer may have its position from a newer leader, of which this one has not heard.
     const nowMs = this.#broker.io.clock.monotonicMs()
     this.#confirmEndMs ??= nowMs + CONFIRM_MS_MAX
-    const isConfirmed = leader.tenure.confirm(Math.max(0, this.#confirmEndMs - nowMs))
+    const isConfirmed = leader.lease.confirm(Math.max(0, this.#confirmEndMs - nowMs))
     return isConfirmed instanceof Promise ? isConfirmed.then(readIf) : readIf(isConfirmed)
   }
 

@@ -69,6 +69,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Check that the quorum has a leader before you stop another node.',
   ],
   'broker.unclean': ['The broker starts after a crash or a power cut, and recovers its logs.'],
+  'config.failover': [
+    'A timeout that is set turns off a part of the [failure detector](../operations/cluster.md#when-a-node-falls-silent). Logged at each start.',
+  ],
   'config.ignored': [
     'A setting is unknown or has no effect here. Logged at each start, and when the value is set.',
     'Correct or remove the setting.',
@@ -337,6 +340,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'quorum.disk.full': [
     'The disk of the metadata log is full, and the node waits for room.',
     FREE_SPACE,
+  ],
+  'quorum.election.failed': [
+    'This voter asked for votes, and got no majority in time. It is a warning after three epochs without a leader. At most one line in 10 s.',
+    'If it repeats, check that most voters run and reach each other, and how busy their CPUs and disks are.',
   ],
   'quorum.failed': [
     'The node cannot go on with its metadata log, and stops.',

@@ -17,7 +17,7 @@ export const deposedCoordinatorAnswers: Exhibit = {
     },
     {
       file: 'src/node/storage/partition-shard-log.ts',
-      find: 'return this.#partition.leader?.tenure.confirm(waitMsMax) ?? false',
+      find: 'return this.#partition.leader?.lease.confirm(waitMsMax) ?? false',
       replace: 'return waitMsMax > 0',
     },
   ],

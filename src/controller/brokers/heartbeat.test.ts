@@ -6,7 +6,7 @@ import type { BrokerHeartbeatRequest } from '../../protocol/index.ts'
 import type { RequestOf } from '../decision.ts'
 import { brokerRecord, clusterOf, contextOf, directoryOf, withTopic } from '../images.fixture.ts'
 import { heartbeat } from './heartbeat.ts'
-import { Liveness } from './liveness.ts'
+import { TestSessions } from './sessions.fixture.ts'
 
 type Request = RequestOf<typeof BrokerHeartbeatRequest>
 
@@ -29,10 +29,10 @@ function requestOf(overrides: Partial<Request>): Request {
 function beat(
   image: MetadataImage,
   overrides: Partial<Request> = {},
-  liveness: Liveness = new Liveness(9000, image.cluster, 0),
+  sessions = new TestSessions(image.cluster),
 ) {
   const request = requestOf(overrides)
-  const decision = heartbeat(image, request, contextOf(), liveness, REGISTERED_OFFSET)
+  const decision = heartbeat(image, request, contextOf(), sessions, REGISTERED_OFFSET)
   return { ...decision, after: applyRecords(image, decision.records) }
 }
 
@@ -100,19 +100,19 @@ describe('an alive broker', () => {
   })
 
   it('that leads partitions hands them over, and may stop once all other brokers know', () => {
-    const liveness = new Liveness(9000, leading.cluster, 0)
-    liveness.heard({ id: 2, epoch: 20 }, 50, 0)
-    liveness.heard({ id: 3, epoch: 30 }, 50, 0)
-    const first = beat(leading, { wantShutDown: true }, liveness)
+    const sessions = new TestSessions(leading.cluster)
+    sessions.heard({ id: 2, epoch: 20 }, 50)
+    sessions.heard({ id: 3, epoch: 30 }, 50)
+    const first = beat(leading, { wantShutDown: true }, sessions)
     expect(first.response).toMatchObject({ isFenced: false, shouldShutDown: false })
     expect(first.state).toBe('leaving')
     expect(first.after.topics.partition(TOPIC_ID, 0)).toMatchObject({ leader: 2, isr: [2] })
-    liveness.beginShutdown(1, 10, 60)
-    liveness.heard({ id: 2, epoch: 20 }, 60, 1)
-    const second = beat(first.after, { wantShutDown: true }, liveness)
+    sessions.beginShutdown(1, 10, 60)
+    sessions.heard({ id: 2, epoch: 20 }, 60)
+    const second = beat(first.after, { wantShutDown: true }, sessions)
     expect([second.state, second.records]).toEqual(['leaving', []])
-    liveness.heard({ id: 3, epoch: 30 }, 60, 2)
-    const third = beat(second.after, { wantShutDown: true }, liveness)
+    sessions.heard({ id: 3, epoch: 30 }, 60)
+    const third = beat(second.after, { wantShutDown: true }, sessions)
     expect(third.response).toMatchObject({ isFenced: true, shouldShutDown: true })
     expect(third.after.cluster.isAlive(1)).toBe(false)
   })

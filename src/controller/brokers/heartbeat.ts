@@ -10,7 +10,7 @@ import { brokerEpochError } from './broker-epoch.ts'
 import type { ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
 import { beginShutdown, fence, unfence } from './fencing.ts'
 import { isAlone, leadsAnything, partitionChanges } from './leaderships.ts'
-import type { LivenessView } from './liveness.ts'
+import type { SessionsView } from './sessions.ts'
 
 type Heartbeat = RequestOf<typeof BrokerHeartbeatRequest>
 type Response = ResponseOf<typeof BrokerHeartbeatResponse>
@@ -30,7 +30,7 @@ export function heartbeat(
   image: MetadataImage,
   request: Heartbeat,
   context: ControllerContext,
-  liveness: LivenessView,
+  sessions: SessionsView,
   registeredOffset: number,
 ): HeartbeatDecision {
   const { brokerId, brokerEpoch, currentMetadataOffset } = request
@@ -43,14 +43,14 @@ export function heartbeat(
   // The elections below must see the replicas that failed directories took offline.
   const seen = ofDirectories.length === 0 ? image : applyRecords(image, ofDirectories)
   const isCaughtUp = currentMetadataOffset >= registeredOffset
-  const state = nextState(seen, broker, request, isCaughtUp, liveness)
+  const state = nextState(seen, broker, request, isCaughtUp, sessions)
   const response = {
     errorCode: errorCodes.NONE,
     isCaughtUp,
     isFenced: state === 'fenced' || state === 'gone',
     shouldShutDown: state === 'gone',
   }
-  const records = [...ofDirectories, ...stateRecords(seen, broker, state, liveness, context)]
+  const records = [...ofDirectories, ...stateRecords(seen, broker, state, sessions, context)]
   return { records, response, state, divisible: true }
 }
 
@@ -59,9 +59,9 @@ function nextState(
   { id, fenced }: BrokerImage,
   { wantFence, wantShutDown }: Heartbeat,
   isCaughtUp: boolean,
-  liveness: LivenessView,
+  sessions: SessionsView,
 ): BrokerState {
-  const shutdownOffset = liveness.shutdownOffset(id)
+  const shutdownOffset = sessions.shutdownOffset(id)
   // The only broker of a cluster keeps its leaderships.
   const hasMore = (): boolean => !isAlone(image, id) && leadsAnything(image, id)
   if (fenced) {
@@ -69,7 +69,7 @@ function nextState(
     return !wantFence && isCaughtUp ? 'alive' : 'fenced'
   }
   if (shutdownOffset !== null) {
-    const isKnownToOthers = shutdownOffset <= liveness.lowestActiveOffset(image.cluster)
+    const isKnownToOthers = shutdownOffset <= sessions.lowestActiveOffset(image.cluster)
     return isKnownToOthers && !hasMore() ? 'gone' : 'leaving'
   }
   if (wantFence) return wantShutDown ? 'gone' : 'fenced'
@@ -81,11 +81,11 @@ function stateRecords(
   image: MetadataImage,
   broker: BrokerImage,
   state: BrokerState,
-  liveness: LivenessView,
+  sessions: SessionsView,
   { broker: settings }: ControllerContext,
 ): Iterable<MetadataRecord> {
   if (state === 'leaving') {
-    const isKnown = liveness.shutdownOffset(broker.id) !== null
+    const isKnown = sessions.shutdownOffset(broker.id) !== null
     return isKnown ? [] : beginShutdown(image, settings, broker)
   }
   if (state === 'alive') return broker.fenced ? unfence(image, settings, broker) : []

@@ -1,4 +1,6 @@
 /** Checks on the cluster as a whole: controllers, racks, clocks and configuration. Pure. */
+import { timingOf } from '../../liveness/index.ts'
+import { BrokerSettings } from '../../metadata/index.ts'
 import type { BrokerFacts, ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -11,6 +13,7 @@ export function checkCluster(facts: ClusterFacts): Finding[] {
     ...racks(facts),
     ...agreement(facts),
     ...withoutEffect(facts),
+    ...failover(facts),
   ]
 }
 
@@ -181,6 +184,24 @@ function withoutEffect({ ineffective = [] }: ClusterFacts): Finding[] {
     severity: 'note',
     problem: 'These settings are stored, but change nothing',
     advice: "Do not rely on them. 'highwater config delete' removes them",
+  })
+}
+
+function failover({ brokers }: ClusterFacts): Finding[] {
+  if (brokers.length < 2) return []
+  const evidence = brokers.flatMap(({ id, settings }) => {
+    // Apache Kafka's brokers have no such detector.
+    if (settings?.has('failure.detector.timeout.ms') !== true) return []
+    const set = [...settings.values()].filter(({ origin }) => !origin.startsWith('default'))
+    const { notes } = timingOf(new BrokerSettings(new Map(set.map((it) => [it.key, it.value]))))
+    return notes.map((note) => `${nameOf(id)}: ${note}`)
+  })
+  return findingOf(evidence, {
+    check: 'failover-by-timeouts',
+    severity: 'note',
+    problem: 'These settings turn off a part of the failure detector',
+    advice:
+      'Remove them. If nodes stand still for seconds, raise failure.detector.timeout.ms instead',
   })
 }
 

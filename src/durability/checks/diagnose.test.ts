@@ -176,6 +176,21 @@ describe('diagnose', () => {
       },
     ],
     [
+      'note failover-by-timeouts',
+      {
+        brokers: [1, 2, 3].map((id) =>
+          broker(id, {
+            settings: new Map(
+              [
+                setting('failure.detector.timeout.ms', '2150', 'default'),
+                setting('broker.session.timeout.ms', '30000', "broker's file"),
+              ].map((it) => [it.key, it]),
+            ),
+          }),
+        ),
+      },
+    ],
+    [
       'note new-topics-have-one-replica',
       {
         brokers: [1, 2, 3].map((id) =>

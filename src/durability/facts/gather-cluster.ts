@@ -13,6 +13,7 @@ import type { HttpNode } from '../../client/http/index.ts'
 import type { Address, ClusterClient } from '../../client/index.ts'
 import { newestTimestamps } from '../../client/offsets/index.ts'
 import { findHanging } from '../../client/transactions/index.ts'
+import { DETECTOR_KEYS } from '../../liveness/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
 import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
@@ -133,7 +134,7 @@ async function brokerFacts(
   return {
     ...broker,
     settings: await ask('Configuration', async () =>
-      brokerSettings(await client.node(id), id, SHARED_KEYS),
+      brokerSettings(await client.node(id), id, [...SHARED_KEYS, ...DETECTOR_KEYS]),
     ),
     logDirs: await ask('Log directories', () => describeLogDirs(client, id, [])),
     http: http ?? null,

@@ -52,11 +52,11 @@ export class Proofs {
   /** True if no other node had taken over by `sinceMs`. Otherwise finds that out. */
   hasLead(sinceMs: number): boolean {
     const { writer } = this.#parts
-    const { state, tenure } = this.#led.leader
+    const { state, lease } = this.#led.leader
     if (Math.max(this.#loadedMs, writer.confirmedMs) >= sinceMs) return true
-    if (state.undisputedMs >= sinceMs && !tenure.isInDoubt) return true
+    if (state.undisputedMs >= sinceMs && !lease.isInDoubt) return true
     if (writer.willWrite || this.#isConfirming) return false
-    const confirmation = tenure.confirm(CONFIRM_MS_MAX)
+    const confirmation = lease.confirm(CONFIRM_MS_MAX)
     if (!(confirmation instanceof Promise)) return confirmation
     this.#isConfirming = true
     this.#led.contain(async () => {

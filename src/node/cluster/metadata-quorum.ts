@@ -1,14 +1,18 @@
 import type { Io } from '../../io/index.ts'
+import type { FailureDetector } from '../../liveness/index.ts'
 import type { LogManager } from '../../log/index.ts'
+import { brokerConfigs } from '../../metadata/index.ts'
 import { openMetadataLog, Quorum } from '../../quorum/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
-import { timingOf } from '../../silence/index.ts'
 import { checkMetadataEnd } from '../storage/evidence.ts'
 import type { Identity } from '../storage/identity.ts'
 import type { LastRun } from '../storage/last-run.ts'
 import type { Leadership } from './leadership.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import { SupportCheck } from './support-check.ts'
+
+/** How long a voter that has just started looks for a leader, with the default election timeout. */
+const FIRST_ELECTION_MS = 100
 
 export interface StartQuorumOptions {
   readonly config: NodeConfig
@@ -18,6 +22,7 @@ export interface StartQuorumOptions {
   /** Gets the committed records, and passes them on to the node's metadata. */
   readonly lastRun: LastRun
   readonly leadership: Leadership
+  readonly detector: FailureDetector
   onFailure(error: Error): void
 }
 
@@ -37,7 +42,11 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
   const support = new SupportCheck(io, config, identity.nodeId)
   const [listenerName] = config.listeners.controllerNames
   const disk = logs.diskOf(config.metadataLogDir)
-  return Quorum.start({ ...io, disk, security: options.security.toControllers }, log, lastRun, {
+  const deps = { ...io, disk, security: options.security.toControllers, health: options.detector }
+  const electionTimeoutMs = settings.get('controller.quorum.election.timeout.ms')
+  const isUsual =
+    electionTimeoutMs === brokerConfigs['controller.quorum.election.timeout.ms'].defaultValue
+  return Quorum.start(deps, log, lastRun, {
     ...identity,
     directoryId: directoryId ?? '',
     staticVoters: config.staticVoters,
@@ -49,8 +58,8 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     snapshotBytesMax: settings.get('controller.quorum.fetch.snapshot.max.bytes'),
     ...(listenerName === undefined ? {} : { listenerName }),
     timings: {
-      electionTimeoutMs: settings.get('controller.quorum.election.timeout.ms'),
-      firstElectionMs: timingOf(settings).firstElectionMs,
+      electionTimeoutMs,
+      firstElectionMs: isUsual ? FIRST_ELECTION_MS : electionTimeoutMs,
       fetchTimeoutMs: settings.get('controller.quorum.fetch.timeout.ms'),
       electionBackoffMaxMs: settings.get('controller.quorum.election.backoff.max.ms'),
       requestTimeoutMs: settings.get('controller.quorum.request.timeout.ms'),

@@ -24,6 +24,7 @@ export function openClusterAccess(core: NodeCore): ClusterAccess {
       security: core.security.toControllers,
       nodeId: identity.nodeId,
       leader,
+      health: core.detector,
     })
   }
   const channels = { forwarding: channel(), asking: channel(), lifecycle: channel() }

@@ -5,7 +5,7 @@
 import type { Clock, Network } from '../../io/index.ts'
 import { NetworkError, sleep } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { KnownLeader } from '../../quorum/index.ts'
+import type { KnownLeader, LocalHealth } from '../../quorum/index.ts'
 import { ConnectionCache, NodeConnection, RpcError } from '../../rpc/index.ts'
 import type { ClientSecurity } from '../../rpc/index.ts'
 import type { Message } from '../../wire/index.ts'
@@ -17,6 +17,8 @@ export interface ControllerChannelOptions {
   readonly clock: Clock
   readonly nodeId: number
   leader(): KnownLeader
+  /** A slow node gets more time to connect. Default: it is never slow. */
+  readonly health?: LocalHealth
 }
 
 export interface Question<D, T> {
@@ -85,7 +87,7 @@ export class ControllerChannel {
     { request, response, body }: Question<D, T>,
     timeoutMs: number,
   ): Promise<T | null> {
-    const { network, clock, security, nodeId } = this.#options
+    const { network, clock, security, nodeId, health } = this.#options
     const { id, endpoint } = this.#options.leader()
     if (id === null || endpoint === null) return null
     this.leaderChanged()
@@ -96,7 +98,7 @@ export class ControllerChannel {
         security,
         ...endpoint,
         clientId: `broker-${nodeId}`,
-        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX),
+        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX * (health?.slowdown ?? 1)),
       }),
     )
     return connection.send(request, response, body, { timeoutMs })

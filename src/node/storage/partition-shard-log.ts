@@ -49,7 +49,7 @@ export class PartitionShardLog implements ShardLog {
   }
 
   confirm(waitMsMax: number): boolean | Promise<boolean> {
-    return this.#partition.leader?.tenure.confirm(waitMsMax) ?? false
+    return this.#partition.leader?.lease.confirm(waitMsMax) ?? false
   }
 
   get logStart(): number {

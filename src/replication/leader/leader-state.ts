@@ -4,8 +4,9 @@
  * and the broker metadata.
  */
 import { assert, AssertionError } from '../../base/index.ts'
+import { HEARTBEAT_MS } from '../../liveness/index.ts'
+import type { PeerState } from '../../liveness/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isrWithoutLeader, isrWithoutSilent, PULSE_MS, SILENT_MS } from '../../silence/index.ts'
 import { isCaughtUp, keepUp, noteFetch, unseenFollower } from './follower-progress.ts'
 import type { FetchRhythm, FollowerFetch, FollowerProgress } from './follower-progress.ts'
 import { Isr, isUnknownChange } from './isr.ts'
@@ -37,12 +38,12 @@ export interface LeaderEnds {
   readonly highWatermark: number
 }
 
-/** For how long a follower has been silent. */
-export interface Silence {
-  /** It has sent no fetch. */
-  readonly fetchMs: number
-  /** The same, or it has not acknowledged what it was sent. */
-  readonly ackMs: number
+/** What the failure detector says of a follower. */
+export interface FollowerStates {
+  /** Judged by its fetches. */
+  readonly fetching: PeerState
+  /** Judged also by whether it acknowledges what it is sent. */
+  readonly storing: PeerState
 }
 
 export class LeaderState {
@@ -275,40 +276,50 @@ export class LeaderState {
     if (follower !== null && follower.ackedEnd < logEnd) follower.owesSinceMs ??= nowMs
   }
 
+  /** If this fetch of an ISR member acknowledges records: when it was sent them. Else null. */
+  owedSinceMs({ nodeId, fetchOffset }: FollowerFetch): number | null {
+    const follower = this.#follower(nodeId)
+    if (follower === null || fetchOffset <= follower.ackedEnd) return null
+    return this.isr.committed.includes(nodeId) ? follower.owesSinceMs : null
+  }
+
   /**
-   * Proposes an ISR without the silent members, or a handover to them. A silent follower outside the
-   * ISR stops counting as about to join, so that it does not hold back the high watermark.
+   * Proposes an ISR without its dead members. If they are most of it, the fault is probably here,
+   * and it proposes a handover to them, which the controller makes only if it knows them to be
+   * alive. Neither goes below `min.insync.replicas`.
    *
-   * @returns `isHeldUp` if a member is silent, whether or not anything can be done
+   * @param hearsController if false, a proposal would wait, and take effect when the fault is over
    */
-  withoutSilent(
-    silenceOf: (follower: FollowerProgress) => Silence,
+  withoutDead(
+    statesOf: (follower: FollowerProgress) => FollowerStates,
+    hearsController: boolean,
     nowMs: number,
-  ): { readonly isHeldUp: boolean; readonly proposal: IsrProposal | null } {
-    const silences = new Map([[this.nodeId, 0]])
-    const fetching = new Set<number>()
-    let isHeldUp = false
+  ): IsrProposal | null {
+    const { committed } = this.isr
+    const members = new Map<number, FollowerStates>()
     for (const follower of this.followers) {
-      const { fetchMs, ackMs } = silenceOf(follower)
-      if (this.isr.committed.includes(follower.nodeId)) {
-        silences.set(follower.nodeId, ackMs)
-        if (fetchMs <= SILENT_MS) fetching.add(follower.nodeId)
-        isHeldUp ||= ackMs > SILENT_MS
-      } else if (ackMs > SILENT_MS) follower.lastCaughtUpMs = -Infinity
+      const states = statesOf(follower)
+      if (committed.includes(follower.nodeId)) members.set(follower.nodeId, states)
+      // It stops counting as about to join, so that it does not hold back the high watermark.
+      else if (states.storing !== 'alive') follower.lastCaughtUpMs = -Infinity
     }
-    const kept = isHeldUp ? isrWithoutSilent(silences, this.minIsr) : null
-    if (kept === null) return { isHeldUp, proposal: null }
-    const isr = this.isr.committed.filter((id) => kept.includes(id))
-    if (isr.includes(this.nodeId)) return { isHeldUp, proposal: this.#propose('shrink', isr) }
+    const dead = committed.filter((id) => members.get(id)?.storing === 'dead')
+    // Followers of a leader that is cut off fall silent one after the other. Wait for all of them.
+    const isOpen = committed.some((id) => members.get(id)?.storing === 'suspect')
+    if (dead.length === 0 || isOpen || !hearsController) return null
+    const alive = committed.filter((id) => !dead.includes(id))
+    if (alive.length >= dead.length) {
+      return alive.length >= this.minIsr ? this.#propose('shrink', alive) : null
+    }
     // Followers that fetch and store nothing would be no better as leaders.
-    const mayLead = !isr.some((id) => fetching.has(id))
-    return { isHeldUp, proposal: mayLead ? this.#handOver(isr, nowMs) : null }
+    const mayLead = dead.every((id) => members.get(id)?.fetching === 'dead')
+    return mayLead ? this.#handOver(dead, nowMs) : null
   }
 
   /** Proposes that the other members of the ISR go on without this leader, if they are enough. */
   withoutLeader(nowMs: number): IsrProposal | null {
-    const isr = isrWithoutLeader(this.isr.committed, this.nodeId, this.minIsr)
-    return isr === null ? null : this.#handOver(isr, nowMs)
+    const others = this.isr.committed.filter((id) => id !== this.nodeId)
+    return this.#handOver(others, nowMs)
   }
 
   answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
@@ -317,8 +328,9 @@ export class LeaderState {
   }
 
   #handOver(isr: readonly number[], nowMs: number): IsrProposal | null {
+    if (isr.length < this.minIsr) return null
     if (nowMs < this.#handoverMs || this.isr.pending !== null) return null
-    this.#handoverMs = nowMs + PULSE_MS
+    this.#handoverMs = nowMs + HEARTBEAT_MS
     return this.#propose('handover', isr)
   }
 

@@ -9,6 +9,7 @@
  * The file is long because each of these events may move the high watermark.
  */
 import { assert } from '../../base/index.ts'
+import type { FailureDetector } from '../../liveness/index.ts'
 import { isDiskFull, LogError } from '../../log/index.ts'
 import type { AppendOptions, AppendResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -19,13 +20,12 @@ import { bestReadReplica } from './follower-progress.ts'
 import type { FetchRhythm, FollowerFetch, FollowerProgress } from './follower-progress.ts'
 import type { IsrAnswer, IsrProposal, IsrVerdict } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
-import type { BrokerRegister, LeaderAssignment, Silence } from './leader-state.ts'
+import type { BrokerRegister, FollowerStates, LeaderAssignment } from './leader-state.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import type { TopicPolicy } from '../policy.ts'
 import type { DataListener, DataSource } from '../requests/waiting.ts'
-import { DoubtedGaps, Tenure } from './tenure.ts'
-import type { TenureEnv } from './tenure.ts'
-import type { SilenceOf, Vigil } from './vigil.ts'
+import { DoubtedGaps, isVouchedFor, Lease } from './lease.ts'
+import type { LeaseEnv } from './lease.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 
 /**
@@ -49,14 +49,16 @@ export type AppendOutcome =
   | { readonly ok: false; readonly errorCode: number; readonly message: string }
 
 /** What a leader needs of its node. */
-export interface LeaderEnv extends TenureEnv {
+export interface LeaderEnv extends LeaseEnv {
   readonly nodeId: number
   readonly brokers: BrokerRegister
   /** `replica.lag.time.max.ms` */
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
-  readonly vigil: Vigil
+  readonly detector: FailureDetector
+  /** When the broker last sent a fetch, whatever partitions it named; -Infinity: never. */
+  fetchedMs(brokerId: number): number
   /** Asks the controller for an ISR change. {@link Leader.answered} receives the response. */
   propose(leader: Leader, proposal: IsrProposal): void
 }
@@ -64,7 +66,7 @@ export interface LeaderEnv extends TenureEnv {
 export class Leader {
   readonly replica: LocalReplica
   readonly state: LeaderState
-  readonly tenure: Tenure
+  readonly lease: Lease
   /** The high watermark when the epoch began. */
   readonly inheritedEnd: number
   readonly #env: LeaderEnv
@@ -75,7 +77,6 @@ export class Leader {
   #isLogAwaited = false
   #isOver = false
   #isWatched = false
-  #isStranded = false
   /** When commits last waited only for this leader's own disk; at first its start. */
   #readyMs: number
   #recovering: Promise<void> | null = null
@@ -105,7 +106,7 @@ export class Leader {
       env.brokers,
       startedMs,
     )
-    this.tenure = new Tenure(this.state, env, () => this.#askFollowers())
+    this.lease = new Lease(this.state, env, () => this.#askFollowers())
     this.#advance()
     if (replica.highWatermark >= this.state.epochStart) return
     this.#recovering = new Promise((resolve) => {
@@ -130,14 +131,6 @@ export class Leader {
    */
   get recovering(): Promise<void> | null {
     return this.#recovering
-  }
-
-  /**
-   * True if a silent follower holds up commits, and the controller is silent too. Another node
-   * probably leads by now, so producers should look for it.
-   */
-  get isStranded(): boolean {
-    return this.#isStranded
   }
 
   /** Applies a changed topic configuration. */
@@ -167,7 +160,7 @@ export class Leader {
   resign(isSucceeded: boolean): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.tenure.end()
+    this.lease.end()
     if (!isSucceeded) this.replica.failWaiters('leadershipLost')
   }
 
@@ -184,7 +177,7 @@ export class Leader {
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }
     if (acks === -1 && state.isUnderMinIsr) return this.#tooFewReplicas()
-    if (this.#isStranded && acks === -1 && origin === 'client') {
+    if (acks === -1 && origin === 'client' && this.#isCutOff()) {
       const message = `Cannot append to ${replica.name}: this node is cut off from its followers and the controller`
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }
@@ -265,7 +258,7 @@ export class Leader {
 
   #failedAppend(error: unknown): AppendOutcome {
     if (!(error instanceof LogError)) throw error
-    if (isDiskFull(error) && this.#env.vigil.isOn) {
+    if (isDiskFull(error) && this.#env.detector.timing.watchesFollowers) {
       this.#propose(this.state.withoutLeader(this.#env.clock.monotonicMs()))
     }
     return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }
@@ -280,8 +273,14 @@ export class Leader {
     const { state, replica } = this
     // It rests in another session, which must not go on with what this fetch has outdated.
     if (state.isResting(fetch.nodeId)) replica.stir()
-    const errorCode = state.fetched(fetch, replica.log.logEnd, this.#env.clock.monotonicMs())
+    const { clock, detector, brokers } = this.#env
+    const owedSinceMs = state.owedSinceMs(fetch)
+    const errorCode = state.fetched(fetch, replica.log.logEnd, clock.monotonicMs())
     if (errorCode !== 0) return errorCode
+    if (owedSinceMs !== null) {
+      const process = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
+      detector.noteDelay(process, detector.silenceMs(owedSinceMs))
+    }
     replica.starts.notify(0)
     this.#propose(state.expansion(fetch.nodeId, replica.highWatermark))
     this.#advance()
@@ -377,38 +376,49 @@ export class Leader {
     this.#advance()
   }
 
-  /** Acts on followers that have fallen silent. Returns false if nothing waits for them. */
-  checkSilence(silenceOf: SilenceOf): boolean {
-    const { state, replica, tenure } = this
-    this.#isStranded = false
+  /** Acts on followers that the detector finds dead. Returns false if nothing waits for them. */
+  #checkFollowers(): boolean {
+    const { state, replica, lease } = this
     this.#isWatched =
       !this.#isOver &&
       replica.isUsable &&
-      (replica.highWatermark < replica.log.logEnd || tenure.isAsked)
+      (replica.highWatermark < replica.log.logEnd || lease.isAsked)
     if (!this.#isWatched) return false
     const nowMs = this.#env.clock.monotonicMs()
-    // A leader whose own disk stalls is no witness: its followers may share that disk.
+    // A leader whose own disk stalls is no judge: its followers may share that disk.
     const { ackEnd, logEnd } = replica.log
     if (ackEnd <= replica.highWatermark && ackEnd < logEnd) this.#readyMs = nowMs
-    // Any fetch of a follower's node counts, because it may not have opened this partition yet.
-    const silenceOfFollower = ({ nodeId, lastReadMs, owesSinceMs }: FollowerProgress): Silence => {
-      const fetchedMs = Math.max(lastReadMs, this.#env.vigil.heardMs(nodeId))
-      return {
-        fetchMs: silenceOf(Math.max(this.#readyMs, fetchedMs)),
-        ackMs: silenceOf(Math.max(this.#readyMs, owesSinceMs ?? fetchedMs)),
-      }
-    }
-    const { isHeldUp, proposal } = state.withoutSilent(silenceOfFollower, nowMs)
-    this.#isStranded = isHeldUp && tenure.isInDoubt
-    this.#propose(proposal)
+    this.#propose(state.withoutDead((it) => this.#statesOf(it), isVouchedFor(this.#env), nowMs))
     this.#advance()
     return true
+  }
+
+  #statesOf({ nodeId, lastReadMs, owesSinceMs }: FollowerProgress): FollowerStates {
+    const stateSince = (heardMs: number) =>
+      this.#env.detector.stateOf(nodeId, Math.max(this.#readyMs, heardMs), 'unconfirmed')
+    // Any fetch of a follower's node counts, because it may not have opened this partition yet.
+    const fetchedMs = Math.max(lastReadMs, this.#env.fetchedMs(nodeId))
+    return { fetching: stateSince(fetchedMs), storing: stateSince(owesSinceMs ?? fetchedMs) }
+  }
+
+  /**
+   * True if the controller and an in-sync follower are both gone, so that another node probably
+   * leads. That is a reason to refuse new records, but never to fail those in the log: they may yet
+   * be committed, and their producer would send them again.
+   */
+  #isCutOff(): boolean {
+    if (!this.#env.detector.timing.watchesFollowers || !this.lease.isInDoubt) return false
+    const { followers, isr } = this.state
+    return followers.some(
+      (it) => isr.committed.includes(it.nodeId) && this.#statesOf(it).fetching === 'dead',
+    )
   }
 
   #watch(): void {
     if (this.#isWatched || this.state.followers.length === 0) return
     this.#isWatched = true
-    this.#env.vigil.watch(this)
+    const { detector } = this.#env
+    if (detector.timing.watchesFollowers) detector.watch(() => this.#checkFollowers())
   }
 
   #askFollowers(): void {
@@ -475,7 +485,7 @@ export class Leader {
   #advance(): void {
     const { replica, state } = this
     const { logEnd, ackEnd: ackedEnd } = replica.log
-    this.tenure.update()
+    this.lease.update()
     if (ackedEnd < logEnd) this.#awaitLog()
     replica.durable.advance(ackedEnd)
     const before = replica.highWatermark

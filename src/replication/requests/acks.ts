@@ -1,6 +1,5 @@
-import type { Clock, Timer } from '../../io/index.ts'
+import type { Clock } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { LOOK_MS, SILENT_MS } from '../../silence/index.ts'
 import type { Acks } from '../leader/leader.ts'
 import type { Partition } from '../partition.ts'
 import type { CommitOutcome, CommitWaiter, CommitWaiters } from './waiting.ts'
@@ -44,17 +43,12 @@ export class PendingAcks {
    * for the leader's disk however long it takes: a timeout would make the client send a stored
    * record again.
    *
-   * A stranded leader ends the wait sooner, so that the client looks for its successor.
+   * For the same reason, a leader that only suspects that it was replaced goes on waiting.
    */
   settled(clock: Clock, timeoutMs: number): Promise<void> {
     if (this.#open.size === 0) return Promise.resolve()
     return new Promise((resolve) => {
-      const waitFor = (leftMs: number, stepMs: number): Timer =>
-        clock.after(Math.min(leftMs, stepMs), () => {
-          if (leftMs > stepMs) timer = waitFor(leftMs - stepMs, LOOK_MS)
-          this.#endWaits(leftMs <= stepMs)
-        })
-      let timer = waitFor(Math.max(0, timeoutMs), SILENT_MS)
+      const timer = clock.after(Math.max(0, timeoutMs), () => this.#timeOut())
       this.#onSettled = () => {
         timer.cancel()
         resolve()
@@ -67,24 +61,14 @@ export class PendingAcks {
     for (const [ack, waiter] of this.#open) this.#expire(ack, waiter)
   }
 
-  #endWaits(isTimeOver: boolean): void {
-    for (const [ack, waiter] of this.#open) {
-      if (ack.acks !== -1) continue
-      if (isTimeOver) this.#expire(ack, waiter)
-      else if (ack.partition.leader?.isStranded === true) {
-        this.#expire(ack, waiter, errorCodes.NOT_LEADER_OR_FOLLOWER)
-      }
-    }
+  #timeOut(): void {
+    for (const [ack, waiter] of this.#open) if (ack.acks === -1) this.#expire(ack, waiter)
   }
 
-  #expire(
-    ack: PendingAck,
-    waiter: CommitWaiter,
-    errorCode: number = errorCodes.REQUEST_TIMED_OUT,
-  ): void {
+  #expire(ack: PendingAck, waiter: CommitWaiter): void {
     // Otherwise the request would stay in memory for as long as the partition stands still.
     waitersOf(ack).remove(waiter)
-    this.#settle(ack, errorCode)
+    this.#settle(ack, errorCodes.REQUEST_TIMED_OUT)
   }
 
   #settle(ack: PendingAck, errorCode: number): void {

@@ -157,7 +157,7 @@ describe('a follower in whose session the partition rests', () => {
       present(cluster.broker(1).process, 'it runs').io.clock.monotonicMs() -
       leaderOf(index).state.undisputedMs
     expect(ageMs(0)).toBeLessThan(1_000)
-    expect(await cluster.world.settle(Promise.resolve(leaderOf().tenure.confirm(100)))).toBe(true)
+    expect(await cluster.world.settle(Promise.resolve(leaderOf().lease.confirm(100)))).toBe(true)
     cluster.metadataDelayMs.set(1, 60_000)
     cluster.controller.change(0, { leader: 2 })
     await pass(5_000)

@@ -4,6 +4,8 @@ import { NODE_IDS } from './stage.ts'
 import type { Drop, Stage, Undo } from './stage.ts'
 
 const SILENT_MS_MAX = 3_000
+/** Only the leader sees such a fault, and nobody confirms its suspicion. */
+const UNCONFIRMED_MS_MAX = 7_500
 const RESTART_MS_MAX = 2_000
 /** A fault that nobody reacts to lasts longer than a broker's session of 9 s: the stall may begin only then. */
 const UNNOTICED_MS = 12_000
@@ -149,7 +151,7 @@ export const CASES: readonly Case[] = [
   ...casesOf(
     'cut-pair',
     [LEADER, LEADING_CONTROLLER, FOLLOWING_CONTROLLER],
-    SILENT,
+    { silentMs: UNCONFIRMED_MS_MAX },
     lasting(cutPair),
   ),
   ...casesOf(

@@ -48,10 +48,15 @@ export const nodeConfigs = {
     doc: 'How long a starting broker tries to register before it stops. The time counts from when it has the metadata, for which it waits without a limit.',
   }),
   'broker.heartbeat.interval.ms': int(2000, {
-    doc: 'Time between two heartbeats of a broker to the active controller. If neither this nor broker.session.timeout.ms is set, it is 500 ms.',
+    doc: 'Time between two heartbeats of a broker to the active controller. While this and broker.session.timeout.ms have their defaults, it is 500 ms.',
   }),
   'broker.session.timeout.ms': int(9000, {
-    doc: 'Time without a heartbeat after which the controller fences a broker and gives its partitions other leaders. Leaders use it too, to notice that they may have been replaced, so give all nodes the same value. If neither this nor broker.heartbeat.interval.ms is set, a broker that is wholly silent is fenced after 2.15 s.',
+    doc: 'Time without a heartbeat after which the controller fences a broker and gives its partitions other leaders. Leaders use it too, to notice that they may have been replaced, so give all nodes the same value. If it is set, it takes the place of an unset failure.detector.timeout.ms.',
+  }),
+  'failure.detector.timeout.ms': int(2150, {
+    min: 2000,
+    origin: 'Highwater',
+    doc: 'Time after which the controller fences a broker that is wholly silent. A leader waits three times as long for a follower that the controller still hears. Both times grow up to eightfold while nodes are slow. Give all nodes the same value.',
   }),
   'controlled.shutdown.enable': bool(true, {
     doc: 'Hands leaderships over to other brokers before the broker stops.',

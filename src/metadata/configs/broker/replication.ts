@@ -17,7 +17,7 @@ export const brokerReplicationConfigs = {
   }),
   'replica.lag.time.max.ms': long(30_000, {
     importance: 'HIGH',
-    doc: 'Time after which a follower that has not caught up leaves the in-sync set. If no timeout is set, a silent follower that holds up commits leaves it after 2.15 s.',
+    doc: 'Time after which a follower that has not caught up leaves the in-sync set. With the default, a silent follower that holds up commits leaves it sooner: see failure.detector.timeout.ms.',
   }),
   'replica.fetch.wait.max.ms': int(500, {
     importance: 'HIGH',

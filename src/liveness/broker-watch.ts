@@ -1,8 +1,8 @@
 /**
  * Detects dead brokers early by keeping a connection to each unfenced broker. The kernel resets the
  * connections of a killed process. The watch then reconnects at once, and reports a *refused*
- * connection to the controller, which decides ({@link Liveness}). A slow, paused or partitioned
- * broker neither resets nor refuses.
+ * connection to the controller, which decides. A slow, paused or partitioned broker neither resets
+ * nor refuses: it is left to the failure detector.
  *
  * Metadata responses use the watch to spare librdkafka two delays of one second each:
  * - A broker whose connection broke is no longer named as leader. A client that is sent back to a
@@ -10,12 +10,12 @@
  * - A fenced broker stays in the broker list briefly. A client that sees the new leader and the old
  *   one's removal together waits for its requests to the old one.
  */
-import type { Uuid } from '../../base/index.ts'
-import { NetworkError } from '../../io/index.ts'
-import type { Clock, Connection, Network } from '../../io/index.ts'
-import { securityProtocolIds } from '../../metadata/index.ts'
-import type { MetadataImage } from '../../metadata/index.ts'
-import { ApiVersionsRequest, encodeRequest } from '../../protocol/index.ts'
+import { NetworkError } from '../io/index.ts'
+import type { Clock, Connection, Network } from '../io/index.ts'
+import { securityProtocolIds } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+import { ApiVersionsRequest, encodeRequest } from '../protocol/index.ts'
+import type { BrokerProcess } from './failure-detector.ts'
 
 export interface BrokerWatchOptions {
   readonly network: Network
@@ -35,13 +35,10 @@ export interface BrokerWatchOptions {
    *
    * @param hasWorked an earlier connection worked; if not, a firewall may be the cause
    */
-  onRefused(broker: { readonly id: number; readonly epoch: number }, hasWorked: boolean): void
+  onRefused(broker: BrokerProcess, hasWorked: boolean): void
 }
 
-interface Watched {
-  readonly id: number
-  readonly epoch: number
-  readonly incarnationId: Uuid
+interface Watched extends BrokerProcess {
   readonly host: string
   readonly port: number
   /** The listener uses TLS or SASL. */
@@ -135,13 +132,13 @@ export class BrokerWatch {
   #wanted({ cluster }: MetadataImage): Map<number, Watched> {
     const wanted = new Map<number, Watched>()
     for (const broker of cluster.brokers.values()) {
-      const { id, epoch, incarnationId, fenced, inControlledShutdown } = broker
+      const { id, epoch, fenced, inControlledShutdown } = broker
       if (id === this.#options.nodeId || fenced || inControlledShutdown) continue
       const endpoint = broker.endpoints.find(({ name }) => name === this.#options.listenerName)
       if (endpoint === undefined) continue
       const { host, port } = endpoint
       const isSecured = endpoint.securityProtocol !== securityProtocolIds.PLAINTEXT
-      wanted.set(id, { id, epoch, incarnationId, host, port, isSecured })
+      wanted.set(id, { id, epoch, host, port, isSecured })
     }
     return wanted
   }

@@ -6,27 +6,27 @@
  * - A *confirmation* is a proof. Only a member of the ISR can take over, so nobody had done that at
  *   a given time if all members fetched from this leader afterwards. It costs one round trip, and
  *   needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
- * - *Doubt* is free, and limits how long a former leader goes on. It begins when neither the
- *   followers nor the controller have been heard for some time.
+ * - The *lease* is free, and limits how long a former leader goes on. The followers and the
+ *   controller renew it. A leader whose lease has ended is *in doubt*.
  */
 import type { Clock } from '../../io/index.ts'
 import type { LeaderState } from './leader-state.ts'
 
-export interface TenureEnv {
+export interface LeaseEnv {
   readonly clock: Clock
-  /** See `Timing.doubtMs`. */
-  readonly doubtMs: number
+  /** See `Timing.leaseMs`. */
+  readonly leaseMs: number
   /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
   unfencedMs(): number
 }
 
 /** True if the controller has lately said that this broker is unfenced. No leader is in doubt then. */
-export function isVouchedFor(env: TenureEnv): boolean {
+export function isVouchedFor(env: LeaseEnv): boolean {
   return env.unfencedMs() >= recentMs(env)
 }
 
-function recentMs(env: TenureEnv): number {
-  return env.clock.monotonicMs() - env.doubtMs
+function recentMs(env: LeaseEnv): number {
+  return env.clock.monotonicMs() - env.leaseMs
 }
 
 interface Question {
@@ -35,16 +35,16 @@ interface Question {
 }
 
 /** One instance per leader epoch. */
-export class Tenure {
+export class Lease {
   readonly #state: LeaderState
-  readonly #env: TenureEnv
+  readonly #env: LeaseEnv
   readonly #wakeFollowers: () => void
   /** Oldest first. Allocated on demand, because most partitions are never asked. */
   #questions: Set<Question> | null = null
   #isOver = false
 
   /** @param wakeFollowers answers the fetches of followers that wait for records */
-  constructor(state: LeaderState, env: TenureEnv, wakeFollowers: () => void) {
+  constructor(state: LeaderState, env: LeaseEnv, wakeFollowers: () => void) {
     this.#state = state
     this.#env = env
     this.#wakeFollowers = wakeFollowers

@@ -1,27 +1,33 @@
 /**
- * How the active controller decides which brokers are alive. Apache Kafka has only the first rule
- * (BrokerHeartbeatTracker, BrokerHeartbeatManager).
+ * The brokers' sessions at the active controller. Apache Kafka has only the first of these rules
+ * (BrokerHeartbeatTracker, BrokerHeartbeatManager). A session ends:
  *
- * 1. A broker that sends no heartbeat for `broker.session.timeout.ms` is dead.
- * 2. If its port refuses a connection after an earlier one to the same process worked, the session
- *    ends at once. If a heartbeat still follows, only the network path is blocked, so further
- *    refusals of that process are ignored.
- * 3. After an outage of the whole cluster, the controller checks all brokers before it fences any:
- *    see {@link Liveness.callRoll}.
- * 4. With default settings, a silent broker's session ends early: see `hearing.ts`.
+ * 1. after `broker.session.timeout.ms` without a heartbeat;
+ * 2. when the failure detector finds the broker dead: it neither beats nor fetches metadata;
+ * 3. when its port refuses a connection after an earlier one to the same process worked. If a
+ *    heartbeat still follows, only the path is blocked, and further refusals are ignored;
+ * 4. after an outage of the whole cluster, by a {@link BrokerSessions.callRoll | roll call}.
  *
  * This state is not in the log: a new controller gives every broker a full session. The caller
- * passes monotonic times and fences the brokers that the methods return.
+ * fences the brokers that the methods return.
  */
-import { INT64_MAX } from '../../base/index.ts'
+import { INT64_MAX, untilTickMs } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import type { Clock } from '../../io/index.ts'
+import { HEARTBEAT_MS } from '../../liveness/index.ts'
+import type { BrokerProcess, FailureDetector, PeerState } from '../../liveness/index.ts'
 import type { ClusterImage } from '../../metadata/index.ts'
 import type { Returned } from './leaderships.ts'
 
-/** A process of a broker. */
-export interface BrokerProcess {
-  readonly id: number
-  readonly epoch: number
+/** A node that was heard within this time has missed at most one heartbeat or fetch. */
+const RECENT_MS = 2 * HEARTBEAT_MS + 100
+const SUSPECT_CHECK_MS = 50
+
+export interface SessionsEnv {
+  readonly clock: Clock
+  readonly detector: FailureDetector
+  /** When a node last fetched the metadata log: now for this node, -Infinity if it never has. */
+  fetchedMs(nodeId: number): number
 }
 
 /** Brokers to fence together, because the order of their deaths is unknown. */
@@ -34,34 +40,41 @@ export interface Deaths {
 
 interface Session {
   readonly epoch: number
-  lastContactMs: number
+  readonly lastContactMs: number
   /** Offset of the last metadata record that the broker has applied; -1 if unknown. */
   metadataOffset: number
   /** Offset of the last record of its controlled shutdown; null if it is not shutting down. */
   shutdownOffset: number | null
 }
 
-/** The read-only part of {@link Liveness}, for decisions. */
-export interface LivenessView {
-  isInSession(brokerId: number, brokerEpoch: number): boolean
-  /** See {@link Liveness.beginShutdown}. */
-  shutdownOffset(brokerId: number): number | null
-  /** The lowest offset that an active broker has applied, `INT64_MAX` where there is none. */
-  lowestActiveOffset(cluster: ClusterImage): number
+interface Heartbeat {
+  readonly epoch: number
+  /** Null while its answer waits for a commit. */
+  answeredMs: number | null
+  /** The process was alive at this time, because it beats only after the previous answer. */
+  readonly aliveMs: number
 }
 
-export class Liveness implements LivenessView {
-  /** `broker.session.timeout.ms` */
-  readonly timeoutMs: number
+/** The read-only part of {@link BrokerSessions}, for decisions. */
+export type SessionsView = Pick<
+  BrokerSessions,
+  'isInSession' | 'shutdownOffset' | 'lowestActiveOffset'
+>
+
+export class BrokerSessions {
+  readonly #env: SessionsEnv
   readonly #sessions = new Map<number, Session>()
+  /** Each broker's last one. It outlasts the session. */
+  readonly #heartbeats = new Map<number, Heartbeat>()
   /** Epochs of the processes whose port has refused once, by broker. */
   readonly #refused = new Map<number, number>()
   #roll: Roll | null = null
-  #lastCheckMs: number
+  /** When most brokers were last suspect at once. */
+  #deafMs = -Infinity
 
-  constructor(timeoutMs: number, cluster: ClusterImage, nowMs: number) {
-    this.timeoutMs = timeoutMs
-    this.#lastCheckMs = nowMs
+  constructor(env: SessionsEnv, cluster: ClusterImage) {
+    this.#env = env
+    const nowMs = this.#nowMs
     for (const { id, epoch, fenced } of cluster.brokers.values()) {
       if (!fenced) this.#touch({ id, epoch }, -1, nowMs)
     }
@@ -98,18 +111,25 @@ export class Liveness implements LivenessView {
     return this.#roll?.silent.get(id) === epoch || this.#roll?.dead.get(id) === epoch
   }
 
-  /** How often {@link check} is to be called. */
-  get checkIntervalMs(): number {
-    return this.timeoutMs / 8
-  }
-
   /** Records a heartbeat. It overrides any earlier conclusion that the broker is dead. */
-  heard(process: BrokerProcess, metadataOffset: number, nowMs: number): Deaths | null {
-    this.#touch(process, metadataOffset, nowMs)
+  heard(process: BrokerProcess, metadataOffset: number): Deaths | null {
+    const { id, epoch } = process
+    const { detector } = this.#env
+    const last = this.#heartbeats.get(id)
+    const aliveMs = (last?.epoch === epoch ? last.answeredMs : null) ?? -Infinity
+    this.#heartbeats.set(id, { epoch, answeredMs: null, aliveMs })
+    detector.noteDelay(process, detector.silenceMs(aliveMs) - detector.timing.heartbeatMs)
+    this.#touch(process, metadataOffset, this.#nowMs)
     if (this.#roll === null || !this.isAsked(process)) return null
     const { silent, dead, returned } = this.#roll
     for (const them of [silent, dead, returned]) them.delete(process.id)
     return this.#endRollIfKnown()
+  }
+
+  /** The heartbeat that {@link heard} has recorded is answered. */
+  answered({ id, epoch }: BrokerProcess): void {
+    const last = this.#heartbeats.get(id)
+    if (last?.epoch === epoch) last.answeredMs = this.#nowMs
   }
 
   /**
@@ -127,8 +147,7 @@ export class Liveness implements LivenessView {
     }
     if (!hasWorked) return null
     this.#refused.set(id, epoch)
-    this.end(id)
-    return { dead: [process], why: 'whose process is gone', returned: new Map() }
+    return this.#endAll([process], 'whose process is gone')
   }
 
   /** A new process holds the broker's log dirs. They are locked, so the old process is dead. */
@@ -138,39 +157,40 @@ export class Liveness implements LivenessView {
     return this.#isDead(process)
   }
 
-  /**
-   * Ends expired sessions.
-   *
-   * A paused controller (stopped process, blocked event loop) cannot receive heartbeats, so all
-   * sessions are extended by the length of the pause.
-   */
-  check(nowMs: number): Deaths | null {
-    const missedMs = nowMs - this.#lastCheckMs - 2 * this.checkIntervalMs
-    this.#lastCheckMs = nowMs
-    const dead: BrokerProcess[] = []
-    for (const [id, session] of this.#sessions) {
-      if (missedMs > 0) session.lastContactMs = Math.min(nowMs, session.lastContactMs + missedMs)
-      if (nowMs - session.lastContactMs > this.timeoutMs) dead.push({ id, epoch: session.epoch })
-    }
+  /** Ends the sessions of dead brokers. */
+  check(): { readonly deaths: Deaths | null; readonly againInMs: number } {
+    const { timing } = this.#env.detector
+    const all = [...this.#sessions].map(([id, { epoch }]) => ({ id, epoch }))
+    const expired = all.filter(({ id }) => this.#isExpired(id))
+    const tickMs = timing.fencesEarly ? untilTickMs(this.#nowMs, HEARTBEAT_MS) : Infinity
+    const againInMs = Math.min(tickMs, timing.sessionMs / 8)
     // All sessions in a roll call began together, so they expire together.
-    if (dead.some((process) => this.isAsked(process))) return this.#endRoll(dead)
-    for (const { id } of dead) this.end(id)
-    if (dead.length === 0) return null
-    return { dead, why: 'whose session has ended', returned: new Map() }
+    if (expired.some((process) => this.isAsked(process))) {
+      return { deaths: this.#endRoll(expired), againInMs }
+    }
+    if (expired.length > 0 || !timing.fencesEarly || this.#roll !== null) {
+      return { deaths: this.#endAll(expired, 'whose session has ended'), againInMs }
+    }
+    const late = all.filter(({ id }) => this.#stateOf(id) !== 'alive')
+    // If most brokers are late, the fault is probably here. Their silence counts anew.
+    if (2 * late.length > all.length) this.#deafMs = this.#nowMs
+    const dead = late.filter(({ id }) => this.#stateOf(id) === 'dead')
+    const deaths = this.#endAll(dead, 'which is silent')
+    return { deaths, againInMs: late.length > 0 ? SUSPECT_CHECK_MS : againInMs }
   }
 
-  /** The brokers that are in session. None during a roll call, which has to decide about all. */
-  get watched(): number[] {
-    return this.#roll === null ? [...this.#sessions.keys()] : []
+  /**
+   * True if the broker's process has proved that it was alive a moment ago. A fetch is no proof: it
+   * may come from a new process that has lost records.
+   */
+  isAlive(brokerId: number): boolean {
+    return this.#nowMs - (this.#heartbeats.get(brokerId)?.aliveMs ?? -Infinity) <= RECENT_MS
   }
 
-  /** Ends the sessions of brokers that have fallen silent. */
-  silent(brokerIds: readonly number[]): Deaths | null {
-    const dead = [...this.#sessions].flatMap(([id, { epoch }]) =>
-      brokerIds.includes(id) ? [{ id, epoch }] : [],
-    )
-    for (const { id } of dead) this.end(id)
-    return dead.length === 0 ? null : { dead, why: 'which is silent', returned: new Map() }
+  /** False if so few voters have fetched lately that they may have elected another controller. */
+  hearsMajority(voterIds: readonly number[]): boolean {
+    const heard = voterIds.filter((id) => this.#nowMs - this.#env.fetchedMs(id) <= RECENT_MS)
+    return 2 * heard.length > voterIds.length
   }
 
   /** Ends the broker's session. */
@@ -195,12 +215,37 @@ export class Liveness implements LivenessView {
     return this.#sessions.get(brokerId)?.shutdownOffset ?? null
   }
 
+  /** The lowest offset that an active broker has applied, `INT64_MAX` where there is none. */
   lowestActiveOffset(cluster: ClusterImage): number {
     let lowest = INT64_MAX
     for (const [id, { metadataOffset, shutdownOffset }] of this.#sessions) {
       if (shutdownOffset === null && cluster.isActive(id)) lowest = Math.min(lowest, metadataOffset)
     }
     return lowest
+  }
+
+  get #nowMs(): number {
+    return this.#env.clock.monotonicMs()
+  }
+
+  #isExpired(brokerId: number): boolean {
+    const { detector } = this.#env
+    const { sessionMs, timeoutMs, fencesEarly } = detector.timing
+    const silenceMs = detector.silenceMs(this.#sessions.get(brokerId)?.lastContactMs ?? -Infinity)
+    return silenceMs > Math.max(sessionMs, fencesEarly ? timeoutMs * detector.slowdown : 0)
+  }
+
+  #stateOf(brokerId: number): PeerState {
+    const { answeredMs = -Infinity } = this.#heartbeats.get(brokerId) ?? {}
+    const heardMs = Math.max(answeredMs ?? this.#nowMs, this.#env.fetchedMs(brokerId))
+    // A broker that was never heard may still be looking for this controller.
+    if (heardMs === -Infinity) return 'alive'
+    return this.#env.detector.stateOf(brokerId, Math.max(heardMs, this.#deafMs), 'confirmed')
+  }
+
+  #endAll(dead: BrokerProcess[], why: string, returned: Returned = new Map()): Deaths | null {
+    for (const { id } of dead) this.end(id)
+    return dead.length === 0 ? null : { dead, why, returned }
   }
 
   #touch({ id, epoch }: BrokerProcess, metadataOffset: number, nowMs: number): void {
@@ -232,9 +277,8 @@ export class Liveness implements LivenessView {
     const { dead: known = new Map<number, number>(), returned = new Map() } = this.#roll ?? {}
     this.#roll = null
     const all = new Map([...known, ...expired.map(({ id, epoch }) => [id, epoch] as const)])
-    for (const id of all.keys()) this.end(id)
     const dead = [...all].map(([id, epoch]) => ({ id, epoch }))
-    return dead.length === 0 ? null : { dead, why: 'dead when this controller came up', returned }
+    return this.#endAll(dead, 'dead when this controller came up', returned)
   }
 }
 

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
 import { TestCluster } from '../cluster.fixture.ts'
-import { DoubtedGaps } from './tenure.ts'
+import { DoubtedGaps } from './lease.ts'
 
 const { NOT_LEADER_OR_FOLLOWER: NOT_SURE, OUT_OF_ORDER_SEQUENCE_NUMBER: GAP } = errorCodes
 /** Every follower fetches at least once in this time. */

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { World } from '../../../sim/index.ts'
-import type { Machine, SimProcess } from '../../../sim/index.ts'
-import { ZERO_UUID } from '../../base/index.ts'
-import type { Connection } from '../../io/index.ts'
-import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
-import type { MetadataImage } from '../../metadata/index.ts'
+import { World } from '../../sim/index.ts'
+import type { Machine, SimProcess } from '../../sim/index.ts'
+import { ZERO_UUID } from '../base/index.ts'
+import type { Connection } from '../io/index.ts'
+import { applyRecords, emptyImage, metadataRecord } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
 import { BrokerWatch } from './broker-watch.ts'
 
 const PORT = 9092

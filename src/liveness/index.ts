@@ -1,0 +1,5 @@
+export { BrokerWatch } from './broker-watch.ts'
+export { FailureDetector } from './failure-detector.ts'
+export type { BrokerProcess, PeerState } from './failure-detector.ts'
+export { Probation } from './probation.ts'
+export { DETECTOR_KEYS, HEARTBEAT_MS, timingOf } from './timing.ts'

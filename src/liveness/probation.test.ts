@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest'
+import type { MetadataDelta } from '../metadata/index.ts'
+import { Probation } from './probation.ts'
+
+const EPOCH = 7
+
+function changeIsr(probation: Probation, from: number[], to: number[], nowMs: number): void {
+  const partitions = [{ partition: { replicas: [1, 2], isr: to }, before: { isr: from } }]
+  const delta = {
+    before: { cluster: { broker: () => ({ epoch: EPOCH }) } },
+    topics: { partitions },
+  }
+  probation.apply(delta as unknown as MetadataDelta, nowMs)
+}
+
+function leftAt(nowMs: number, probation = new Probation()): Probation {
+  changeIsr(probation, [1, 2], [2], nowMs)
+  return probation
+}
+
+/** Broker 1 fetches twice a second. Returns for how long it had to. */
+function serve(probation: Probation): number {
+  let servedMs = 0
+  for (; !probation.isOver(1, EPOCH); servedMs += 500) probation.fetched(1, 500)
+  return servedMs
+}
+
+test('it doubles with each relapse up to a minute, and is forgotten after five', () => {
+  const probation = new Probation()
+  const servedMs = [0, 100, 200, 300, 400, 500, 900].map((seconds) => {
+    changeIsr(probation, [2], [1, 2], seconds * 1000)
+    leftAt(seconds * 1000, probation)
+    return serve(leftAt(seconds * 1000 + 1, probation))
+  })
+  expect(servedMs).toEqual([5_000, 10_000, 20_000, 40_000, 60_000, 60_000, 5_000])
+})
+
+test('it begins again when the broker falls silent, unless it is over', () => {
+  const probation = leftAt(0)
+  probation.fetched(1, 2_000)
+  probation.fetched(1, null)
+  expect(serve(probation)).toBe(5_000)
+  probation.fetched(1, null)
+  expect(serve(probation)).toBe(0)
+})
+
+test('it does not hold for a new process', () => {
+  expect([EPOCH, EPOCH + 1].map((epoch) => leftAt(0).isOver(1, epoch))).toEqual([false, true])
+})

@@ -1,0 +1,58 @@
+/**
+ * Damps flapping: a broker that has left an in-sync set must fetch steadily for a while before it
+ * joins one again, and each relapse doubles that time. Pure.
+ */
+import type { MetadataDelta } from '../metadata/index.ts'
+
+const PROBATION_MS = 5_000
+const PROBATION_MS_MAX = 60_000
+/** A broker that has stayed for this long starts with the shortest probation again. */
+const FORGIVEN_MS = 300_000
+
+interface Term {
+  /** The broker epoch. A new process is not suspected of what the old one did. */
+  readonly epoch: number
+  readonly lengthMs: number
+  readonly leftMs: number
+  /** For how long the broker has fetched without falling silent. */
+  servedMs: number
+  hasRejoined: boolean
+}
+
+export class Probation {
+  readonly #terms = new Map<number, Term>()
+
+  /** @param steadyMs the time since the broker's previous fetch; null if it fell silent in between */
+  fetched(brokerId: number, steadyMs: number | null): void {
+    const term = this.#terms.get(brokerId)
+    if (term === undefined || term.servedMs >= term.lengthMs) return
+    term.servedMs = steadyMs === null ? 0 : term.servedMs + steadyMs
+  }
+
+  /** Follows the replicas that leave and join in-sync sets. */
+  apply({ before: { cluster }, topics }: MetadataDelta, nowMs: number): void {
+    for (const { partition, before } of topics.partitions) {
+      if (before === undefined) continue
+      for (const id of partition.replicas) {
+        const [was, is] = [before.isr.includes(id), partition.isr.includes(id)]
+        const term = this.#terms.get(id)
+        if (is && !was && term !== undefined) term.hasRejoined = true
+        if (was && !is) this.#begin(id, cluster.broker(id)?.epoch ?? -1, nowMs)
+      }
+    }
+  }
+
+  isOver(brokerId: number, epoch: number): boolean {
+    const term = this.#terms.get(brokerId)
+    return term?.epoch !== epoch || term.servedMs >= term.lengthMs
+  }
+
+  /** One fault takes a broker out of many in-sync sets, and that is no relapse. */
+  #begin(brokerId: number, epoch: number, nowMs: number): void {
+    const last = this.#terms.get(brokerId)
+    const isKnown = last?.epoch === epoch && nowMs - last.leftMs < FORGIVEN_MS
+    const wantedMs = isKnown ? last.lengthMs * (last.hasRejoined ? 2 : 1) : PROBATION_MS
+    const lengthMs = Math.min(wantedMs, PROBATION_MS_MAX)
+    this.#terms.set(brokerId, { epoch, lengthMs, leftMs: nowMs, servedMs: 0, hasRejoined: false })
+  }
+}
