@@ -1,6 +1,7 @@
 /** All profiles of the simulator. Each loads on demand, because some need only a part of a node. */
 import type { BackupProfile } from './backup/profile.ts'
 import type { ClusterProfile } from './cluster/profile.ts'
+import type { SlowProfile } from './cluster/slow.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
 import type { GroupsProfile } from './groups/profile.ts'
@@ -18,7 +19,7 @@ export interface Profiles {
   transactions: ClusterProfile
   disks: ClusterProfile
   groups: GroupsProfile
-  slow: ClusterProfile
+  slow: SlowProfile
   overload: OverloadProfile
   outage: ClusterProfile
   security: SecurityProfile

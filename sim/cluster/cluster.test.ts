@@ -6,10 +6,10 @@ import { changing } from '../changing.ts'
 import { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { drawCluster, LOG_DIR } from './profile.ts'
-import type { ClusterProfile } from './profile.ts'
 import { runCluster } from './run.ts'
 import type { ClusterRun } from './run.ts'
 import { slow } from './slow.ts'
+import type { SlowProfile } from './slow.ts'
 
 test.each([
   [218, 28, 19, "an in-sync set that changes while the leader's disk fails"],
@@ -126,8 +126,9 @@ describe('a sabotaged run fails with', { tags: 'ci' }, () => {
 
 describe('the slow profile', () => {
   const drawn = slow.draw(1, { operationsMax: 60 })
-  const pauses: ClusterProfile = {
+  const pauses: SlowProfile = {
     ...drawn,
+    story: 'faults',
     network: {},
     faultKinds: ['shortPause'],
     faults: 3,

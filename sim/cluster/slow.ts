@@ -8,7 +8,10 @@
  *
  * What must hold then: all that the cluster profile asks for. Besides, no broker is fenced, no replica
  * leaves an in-sync set, no partition changes its leader, and no node ends. The quorum may elect anew.
+ *
+ * Two seeds of five play a story of `stalls.ts` instead, with stalls that outlast the timeouts.
  */
+import { failureOf } from '../../src/world/index.ts'
 import { World } from '../index.ts'
 import type { Trace } from '../index.ts'
 import { outcomeOf } from '../seeds.ts'
@@ -20,6 +23,8 @@ import { operations } from './operations/index.ts'
 import { describeCluster, drawCluster, SLOW_FAULT_KINDS, withDefaultTimeouts } from './profile.ts'
 import type { ClusterProfile } from './profile.ts'
 import { ClusterRun } from './run.ts'
+import { playPauses, playSlowTurns } from './stalls.ts'
+import { Scene } from './transactions/scene.ts'
 
 /** Leaves out the operations that change leaders on purpose. */
 const OPERATIONS = operations.filter((one) => one !== electLeaders && one !== reassign)
@@ -28,21 +33,28 @@ const FAULT_GAP_MS = [3_500, 6_000] as const
 /** Check often, because a process keeps only its last log lines. */
 const CHECK_MS = 1_000
 
-export const slow: Simulation<ClusterProfile> = {
-  name: 'slow',
-  draw: drawSlow,
-  describe: describeCluster,
-  run: runSlow,
+export interface SlowProfile extends ClusterProfile {
+  /** A story other than `faults` takes only the seed and the number of faults from the profile. */
+  readonly story: 'faults' | 'pauses' | 'slow turns'
 }
 
-function drawSlow(seed: number, bounds: ProfileBounds): ClusterProfile {
+export const slow: Simulation<SlowProfile> = {
+  name: 'slow',
+  draw: drawSlow,
+  describe: (it) => (it.story === 'faults' ? describeCluster(it) : `story=${it.story}`),
+  run: (it, options) => (it.story === 'faults' ? runSlow(it, options) : runStory(it, options)),
+}
+
+function drawSlow(seed: number, bounds: ProfileBounds): SlowProfile {
   const prng = new World({ seed }).prng('slow profile')
   const cluster = drawReplicated(seed)
-  const isLossy = prng.chance(1 / 3)
+  const story = prng.pick(['faults', 'faults', 'faults', 'pauses', 'slow turns'] as const)
+  const isLossy = story === 'faults' && prng.chance(1 / 3)
   const faults = prng.int(4, 10)
   return {
     ...cluster,
     seed,
+    story,
     nodes: withDefaultTimeouts(cluster.nodes),
     network: { splitChance: cluster.network.splitChance ?? 0, lossChance: isLossy ? 0.05 : 0 },
     // Spread the operations over the whole time of the faults.
@@ -73,6 +85,14 @@ async function runSlow(profile: ClusterProfile, { trace }: { trace: Trace }): Pr
   run.beforeComparison = check
   const failure = await run.toEnd()
   return outcomeOf(world, cluster.starts, failure)
+}
+
+async function runStory(profile: SlowProfile, { trace }: { trace: Trace }): Promise<Outcome> {
+  const { seed, story, faults } = profile
+  const scene = new Scene({ nodes: 3, hasDefaultTimeouts: true, seed, trace })
+  const script = () => (story === 'pauses' ? playPauses(scene, faults) : playSlowTurns(scene))
+  const failure = await failureOf(() => scene.play(script))
+  return outcomeOf(scene.world, scene.cluster.starts, failure)
 }
 
 export function checkNobodyIsRemoved({ nodes }: Cluster): void {

@@ -6,8 +6,9 @@
  */
 import { afterAll, test } from 'vitest'
 
-import { seeds } from '../harness/depth.ts'
+import { firstSeed, seeds } from '../harness/depth.ts'
 import { CASES } from '../harness/silent-node/cases.ts'
+import { pauseFollowers } from './paused-followers.ts'
 import { Stages } from './silent-node.ts'
 
 const stages = new Stages()
@@ -20,3 +21,6 @@ for (const scene of CASES) {
     }
   })
 }
+
+test('twenty pauses of 4 s make librdkafka repeat no record', ({ annotate }) =>
+  pauseFollowers({ rounds: 20, rate: 50, seed: firstSeed }, annotate))

@@ -2,7 +2,8 @@
 import { present } from '../../../src/base/index.ts'
 import type { TopicPartition } from '../../../src/base/index.ts'
 import type { Message } from '../../../src/wire/index.ts'
-import { World } from '../../index.ts'
+import { Trace, World } from '../../index.ts'
+import type { Machine } from '../../index.ts'
 import { Cluster } from '../cluster.ts'
 import type { ClusterNode } from '../cluster.ts'
 import { calmCluster, withDefaultTimeouts } from '../profile.ts'
@@ -16,6 +17,9 @@ import { Router } from './router.ts'
 export interface SceneOptions {
   /** Default 1. */
   readonly nodes?: number
+  /** Default 1. */
+  readonly seed?: number
+  readonly trace?: Trace
   readonly properties?: Readonly<Record<string, string>>
   /** No timeout is set, not even by `properties`. Default: false. */
   readonly hasDefaultTimeouts?: boolean
@@ -27,28 +31,38 @@ export function play(
   options: SceneOptions,
   script: (scene: Scene) => Promise<void>,
 ): Promise<void> {
-  const scene = new Scene(options)
-  const whole = async (): Promise<void> => {
-    for (const node of scene.cluster.nodes) await node.format()
-    for (const node of scene.cluster.nodes) node.start()
-    while (!scene.cluster.nodes.every(({ isUp }) => isUp)) await scene.sleep(100)
-    await createTopic(scene.router, TOPIC, PARTITIONS.length, options.topicConfigs ?? {})
-    await script(scene)
-  }
-  return scene.world.settle(whole(), { forMs: 20 * 60_000 })
+  return new Scene(options).play(script)
 }
 
 export class Scene {
-  readonly world = new World({ seed: 1 })
+  readonly world: World
   readonly cluster: Cluster
   readonly router: Router
-  readonly #machine = this.world.machine('clients')
+  readonly #machine: Machine
+  readonly #options: SceneOptions
 
-  constructor({ nodes = 1, properties = {}, hasDefaultTimeouts = false }: SceneOptions) {
+  constructor(options: SceneOptions) {
+    const { nodes = 1, seed = 1, trace = Trace.none, properties = {}, hasDefaultTimeouts } = options
+    this.#options = options
+    this.world = new World({ seed, trace })
+    this.#machine = this.world.machine('clients')
     const plan = calmCluster(nodes, properties)
-    const planned = hasDefaultTimeouts ? withDefaultTimeouts(plan.nodes) : plan.nodes
+    const planned = hasDefaultTimeouts === true ? withDefaultTimeouts(plan.nodes) : plan.nodes
     this.cluster = new Cluster(this.world, { ...plan, nodes: planned })
     this.router = this.newRouter()
+  }
+
+  /** See {@link play}. */
+  play(script: (scene: Scene) => Promise<void>): Promise<void> {
+    const { nodes } = this.cluster
+    const whole = async (): Promise<void> => {
+      for (const node of nodes) await node.format()
+      for (const node of nodes) node.start()
+      while (!nodes.every(({ isUp }) => isUp)) await this.sleep(100)
+      await createTopic(this.router, TOPIC, PARTITIONS.length, this.#options.topicConfigs ?? {})
+      await script(this)
+    }
+    return this.world.settle(whole(), { forMs: 20 * 60_000 })
   }
 
   /** A client with its own connections. */

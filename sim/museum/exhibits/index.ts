@@ -92,6 +92,8 @@ import { noSecondLook } from './no-second-look.ts'
 import { offsetsReadLast } from './offsets-read-last.ts'
 import { archiveContinuedByAny } from './archive-continued-by-any.ts'
 import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
+import { doubtFailsAppendedRecords } from './doubt-fails-appended-records.ts'
+import { electionTimeoutNeverGrows } from './election-timeout-never-grows.ts'
 import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
 import { cleaningIgnoresHolds } from './cleaning-ignores-holds.ts'
@@ -196,4 +198,6 @@ export const exhibits: readonly Exhibit[] = [
   cleaningIgnoresHolds,
   producerIdsGivenAgain,
   stringOutgrowsItsField,
+  doubtFailsAppendedRecords,
+  electionTimeoutNeverGrows,
 ]

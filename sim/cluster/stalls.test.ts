@@ -1,0 +1,14 @@
+import { test } from 'vitest'
+import { byDepth, seeds } from '../../test/harness/depth.ts'
+import { playPauses, playSlowTurns } from './stalls.ts'
+import { play } from './transactions/scene.ts'
+
+const THREE = { nodes: 3, hasDefaultTimeouts: true }
+
+test.for(seeds(1, 1, 10))('pauses of 4 s repeat no record: seed %i', (seed) =>
+  play({ ...THREE, seed }, (scene) => playPauses(scene, byDepth(3, 20, 20))),
+)
+
+test.for(seeds(1, 3, 30))('nodes with turns of 300 ms elect a controller: seed %i', (seed) =>
+  play({ ...THREE, seed }, playSlowTurns),
+)

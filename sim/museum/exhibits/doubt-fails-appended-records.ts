@@ -1,0 +1,19 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const doubtFailsAppendedRecords: Exhibit = {
+  name: 'doubt-fails-appended-records',
+  title: 'A leader that only suspects that it was replaced fails records which it then commits',
+  source: 'Highwater at 9c565f0',
+  profile: 'slow',
+  needs: ({ story }) => story === 'pauses',
+  complaint: /^repeated:/,
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/replication/leader/leader.ts',
+      find: '    this.#propose(state.withoutDead(',
+      replace: `    if (lease.isInDoubt) replica.failWaiters('leadershipLost')
+    this.#propose(state.withoutDead(`,
+    },
+  ],
+}

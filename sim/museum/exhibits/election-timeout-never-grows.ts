@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const electionTimeoutNeverGrows: Exhibit = {
+  name: 'election-timeout-never-grows',
+  title: 'Busy voters give up each election before they have stored their votes',
+  source: 'Highwater at 9c565f0',
+  profile: 'slow',
+  needs: ({ story }) => story === 'slow turns',
+  complaint: /^no controller:/,
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/quorum/core/timeouts.ts',
+      find: 'return Math.max(slowdown, Math.min(2 ** (unledEpochs - 1), GROWTH_MAX))',
+      replace: 'return 1',
+    },
+  ],
+}
