@@ -20,7 +20,9 @@ function watch<T extends object>(items: readonly T[], keys: (keyof T)[], visited
           visited.add(item)
           return value
         },
-        set: (next: T[keyof T]) => void (value = next),
+        set: (next: T[keyof T]) => {
+          value = next
+        },
       })
     }
   }

@@ -19,7 +19,7 @@ import {
 
 const LENGTH_SIZE = 4
 /** Limit on all array elements of one request: several times the partitions that a node holds. */
-export const REQUEST_ELEMENTS_MAX = 50_000
+const REQUEST_ELEMENTS_MAX = 50_000
 
 /** What the header of a request says, whatever the version of the header. */
 export interface RequestFrameHeader {

@@ -7,7 +7,6 @@ export {
   encodeResponse,
   encodeResponseInSteps,
   openResponse,
-  REQUEST_ELEMENTS_MAX,
 } from './frame.ts'
 export type {
   OutgoingRequest,

@@ -16,15 +16,17 @@ import { WAIT_MS } from '../harness/test-cluster.ts'
 import { ca, server } from '../security/tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
 
-/** A node reads these only for backups, groups, transactions and moves between log dirs, or when it talks to other nodes. */
+/** A node reads these only for backups, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
+  'http.metrics.max.series',
   'backup.archive.begun',
   'backup.archive.stamps',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
+  'max.broker.share.groups',
   'errors.deadletterqueue.topic.name.prefix',
   'errors.deadletterqueue.auto.create.topics.enable',
   'transaction.partition.verification.enable',

@@ -1,5 +1,5 @@
 /** Decides, frame by frame, when a connection gets the memory for its next request. */
-import { ProduceRequest, REQUEST_ELEMENTS_MAX } from '../../protocol/index.ts'
+import { ProduceRequest } from '../../protocol/index.ts'
 import type { Lease, MemoryBudget, MemoryPool, PoolName } from './memory-budget.ts'
 
 /** A request that takes no more needs no lease, so heartbeats and commits never wait behind records. */
@@ -8,6 +8,8 @@ export const FREE_REQUEST_BYTES = 16 * 1024
 export const ELEMENT_BYTES = 200
 /** The bytes of one partition in a Fetch, which is the usual element of a long request. */
 const ENCODED_ELEMENT_BYTES = 16
+/** What the decoder's limit of 50,000 elements comes to. */
+const DECODED_BYTES_MAX = 10_000_000
 
 /** The request that a connection will start next. Its frame may still be arriving. */
 export interface NextRequest {
@@ -94,5 +96,5 @@ export class RequestMemory {
 /** An estimate for a frame that is not decoded yet. */
 function decodedBytesOf(frameBytes: number): number {
   const elementCount = Math.floor(frameBytes / ENCODED_ELEMENT_BYTES)
-  return Math.min(elementCount, REQUEST_ELEMENTS_MAX) * ELEMENT_BYTES
+  return Math.min(elementCount * ELEMENT_BYTES, DECODED_BYTES_MAX)
 }

@@ -18,7 +18,7 @@ function setUp(ranks: Map<string, number>) {
     namesOf: (name) => name,
     rankOf: (name) => [ranks.get(name) ?? 0, 0],
   })
-  const steps = () => [...list.flatMap((name) => [name])]
+  const steps = () => Array.from(list.flatMap((name) => [name]))
   const listed = () =>
     steps()
       .filter((name) => name !== null)

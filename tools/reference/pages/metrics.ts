@@ -111,6 +111,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/backup-metrics.ts', 'backup/service/metrics.ts'],
   },
   {
+    title: 'Overload',
+    text: 'On every node. [Overload](../operations/overload.md#what-is-short) explains the resources.',
+    files: ['server/metrics/admission-metrics.ts'],
+  },
+  {
     title: 'Quotas',
     text: 'On every node. The metrics of a [quota](../operations/security/quotas.md) have samples for the clients that it applies to.',
     files: ['server/metrics/quota-metrics.ts'],
