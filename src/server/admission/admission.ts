@@ -12,6 +12,15 @@ import { Saturation } from './saturation.ts'
  */
 export type TrafficClass = 'cluster' | 'replication' | 'light' | 'heavy'
 
+/**
+ * Who has sent a request.
+ *
+ * - `node`: says that it is a node, and has CLUSTER_ACTION if there is an authorizer. Without one,
+ *   anybody can say so. It is exempt from quotas, as in Kafka, but waits like a client.
+ * - `follower`: a node that also names the epoch of its registration. No client is told that.
+ */
+export type Caller = 'client' | 'node' | 'follower'
+
 export class Admission {
   readonly budget: MemoryBudget
   readonly saturation: Saturation

@@ -4,17 +4,11 @@ import type { Decoded } from '../../wire/index.ts'
 import { fetchingReplica } from '../fetch-reading.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
+import type { Caller } from './admission.ts'
 
 /** Repair fetches and automatic topic creation look like a client's, except for the client id. */
 const BROKER_CLIENT_ID =
   /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/
-
-/**
- * - `node`: says that it is a node, and has CLUSTER_ACTION if there is an authorizer. Without one,
- *   anybody can say so. It is exempt from quotas, as in Kafka, but waits like a client.
- * - `follower`: a node that also names the epoch of its registration. No client is told that.
- */
-export type Caller = 'client' | 'node' | 'follower'
 
 export function callerOf(
   services: NodeServices,

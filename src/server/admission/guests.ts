@@ -4,7 +4,7 @@
  * unless a node speaks on it.
  */
 import { WireError } from '../../wire/index.ts'
-import type { Caller } from './caller.ts'
+import type { Caller } from './admission.ts'
 
 export const GUESTS_MAX = 32
 
