@@ -2,7 +2,7 @@
  * Feeds events to the core and performs its effects. All effects of one event finish, including
  * disk waits, before the next event is taken. So a vote is on disk before its response is sent, and
  * nothing is appended during a truncation. Only the leader's own appends, which are synchronous,
- * bypass the queue, and a follower notes its leader on disk in the background.
+ * bypass the queue, and the leader's id is written in the background.
  *
  * If a full disk blocks the election state or an epoch's first record, the queue stalls and the
  * other nodes continue without this one.
@@ -303,8 +303,8 @@ export class Replica {
   }
 
   /**
-   * A follower that has only learned who leads its epoch does not wait for the write. If it forgets
-   * that in a crash, it still has its vote, and the new leader needs its fetches to commit anything.
+   * Nothing waits for a write that only adds the leader to a stored epoch and vote. A replica that
+   * forgets its leader in a crash still cannot vote twice, and stands only in a later epoch.
    */
   #persist(election: Election): Promise<void> | null {
     const { kraftVersion, voters, role } = this.#state
@@ -312,7 +312,8 @@ export class Replica {
       writeElection(this.#deps.disk, this.#log.dir, election, kraftVersion, voters)
     const written = this.#persisting.then(() => this.#room.until(write))
     this.#persisting = written.catch((error: unknown) => this.#events.onFailure(error))
-    const mayGoOn = role.name === 'follower' && election.epoch === this.#persistedEpoch
+    const knowsLeader = role.name === 'follower' || role.name === 'leader'
+    const mayGoOn = knowsLeader && election.epoch === this.#persistedEpoch
     this.#persistedEpoch = election.epoch
     return mayGoOn ? null : written
   }

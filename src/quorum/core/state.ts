@@ -394,7 +394,7 @@ export type Reply =
   | ({ readonly kind: 'fetch' } & FetchReply)
 
 export type QuorumEffect =
-  /** Write and fsync quorum-state. A new epoch, vote or own leadership precedes the next effect. */
+  /** Write and fsync quorum-state. A new epoch or vote is on disk before the next effect. */
   | { readonly kind: 'persistElection'; readonly election: Election }
   /**
    * Append the epoch's first batch: LeaderChange, then, if `voters` is set, KRaftVersion and
