@@ -11,12 +11,13 @@ import type { LoadPartition, LoadTopic } from './topic.ts'
 const SMALL_REQUEST_BYTES = 16 * KIB
 /** The longest that the small client may wait for an answer. */
 const SMALL_CLIENT_MS_MAX = 3_000
-/** The part of one node's speed that must reach honest clients. */
+/** The part of one node's speed that must reach clients. */
 const GOODPUT_SHARE_MIN = 1 / 3
 /** The longest time in which a steady load may get nothing. */
 const STANDSTILL_MS_MAX = 4_000
 /** The loads that ask for at least all that a node can do, from start to end. */
 const STEADY_LOADS: readonly LoadKind[] = ['producers', 'leaderAckProducers', 'consumers']
+const FETCHING_LOADS: readonly LoadKind[] = ['consumers', 'largeReaders', 'impostors']
 
 /** Twice the budget, and one largest batch, which a node must take or send whatever its size. */
 export function checkMemory(profile: OverloadProfile, nodeId: number, meter: MemoryMeter): void {
@@ -58,7 +59,7 @@ export function checkSmallClient(request: string, waitedMs: number): void {
   throw new Violation('small client', `its ${request} has waited for ${Math.round(waitedMs)} ms`)
 }
 
-/** What honest clients get done while the load lasts. */
+/** What clients get done while the load lasts. */
 export class Goodput {
   readonly #profile: OverloadProfile
   readonly #lastServedMs: Map<LoadKind, number>
@@ -77,7 +78,7 @@ export class Goodput {
   }
 
   served(kind: LoadKind, sizeBytes: number, nowMs: number): void {
-    const isFetched = kind === 'consumers' || kind === 'largeReaders'
+    const isFetched = FETCHING_LOADS.includes(kind)
     this.#workBytes += sizeBytes * (isFetched ? FETCH_COST : PRODUCE_COST)
     if (sizeBytes > 0 && this.#lastServedMs.has(kind)) this.#lastServedMs.set(kind, nowMs)
   }

@@ -146,10 +146,12 @@ async function impostors(stage: Stage, seat: Seat): Promise<Work> {
   const process = processOf(stage, seat, 256 * KIB)
   const connection = await connect(process, backlog.leaderId, 'broker-2-fetcher')
   const draft = { ...fetchOf(backlog, 0, budgetBytes), replicaId: seat.index % 2 === 0 ? 2 : -1 }
+  const api = [kafka.FetchRequest, kafka.FetchResponse] as const
   return () =>
     unlessClosed(async () => {
       while (stage.isLoading) {
-        await connection.send(kafka.FetchRequest, kafka.FetchResponse, draft, { version: VERSION })
+        const { responses } = await connection.send(...api, draft, { version: VERSION })
+        stage.served(seat.kind, responses[0]?.partitions[0]?.records?.length ?? 0)
         await sleep(process.io.clock, 1_000)
       }
     })
