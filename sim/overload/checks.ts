@@ -54,8 +54,16 @@ function logBytesOf({ running }: ClusterNode, { index }: LoadPartition): number 
   return 0
 }
 
-export function checkSmallClient(request: string, waitedMs: number): void {
-  if (waitedMs <= SMALL_CLIENT_MS_MAX) return
+/**
+ * A node paces what requests begin, but not the ends of reads from disk, or the sending. So consumers
+ * make its turns long, and a Produce needs several turns. It has no bound then.
+ */
+export function checkSmallClient(
+  { loads }: OverloadProfile,
+  request: string,
+  waitedMs: number,
+): void {
+  if (waitedMs <= SMALL_CLIENT_MS_MAX || (request === 'Produce' && loads.has('consumers'))) return
   throw new Violation('small client', `its ${request} has waited for ${Math.round(waitedMs)} ms`)
 }
 
