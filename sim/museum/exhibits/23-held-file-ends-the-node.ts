@@ -6,7 +6,7 @@ export const heldFileEndsTheNode: Exhibit = {
   source: 'KAFKA-1194',
   profile: 'storage',
   needs: (run) => run.disk.holdsFiles !== undefined,
-  complaint: /^needless end: .*Cannot rename/,
+  complaint: /Cannot rename .*somebody holds a file open/,
   seeds: 20,
   patches: [
     {
