@@ -6,7 +6,7 @@ export const sameIdAnotherDisk: Exhibit = {
   source: 'KIP-853, KAFKA-14139',
   profile: 'quorum',
   needs: (run) => run.wipes,
-  complaint: /^leader completeness:/,
+  complaint: /^(leader completeness:|committed: \d+ is on \d+ of \d+ disks)/,
   seeds: 200,
   patches: [
     {
