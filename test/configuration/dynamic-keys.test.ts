@@ -18,10 +18,10 @@ import { storeFiles } from '../harness/tls/pki.ts'
 
 /** A node reads these only for backups, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
+  'http.metrics.max.series',
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
-  'http.metrics.max.series',
   'backup.archive.begun',
   'backup.archive.stamps',
   'group.consumer.assignment.interval.ms',
