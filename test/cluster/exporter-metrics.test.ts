@@ -331,6 +331,7 @@ test('members are counted, and the name of a group stays text', () =>
     const join = {
       groupId: 'g',
       sessionTimeoutMs: 30_000,
+      rebalanceTimeoutMs: 30_000,
       memberId: '',
       protocolType: 'p',
       protocols,
