@@ -11,6 +11,8 @@ import type { LoadPartition, LoadTopic } from './topic.ts'
 const SMALL_REQUEST_BYTES = 16 * KIB
 /** The longest that the small client may wait for an answer. */
 const SMALL_CLIENT_MS_MAX = 3_000
+/** With acks=all it also waits for three fetches of each follower, which are full of others' records. */
+const SMALL_PRODUCE_MS_MAX = 5_000
 /** The part of one node's speed that must reach clients. */
 const GOODPUT_SHARE_MIN = 1 / 3
 /** The longest time in which a steady load may get nothing. */
@@ -54,16 +56,8 @@ function logBytesOf({ running }: ClusterNode, { index }: LoadPartition): number 
   return 0
 }
 
-/**
- * A node paces what requests begin, but not the ends of reads from disk, or the sending. So consumers
- * make its turns long, and a Produce needs several turns. It has no bound then.
- */
-export function checkSmallClient(
-  { loads }: OverloadProfile,
-  request: string,
-  waitedMs: number,
-): void {
-  if (waitedMs <= SMALL_CLIENT_MS_MAX || (request === 'Produce' && loads.has('consumers'))) return
+export function checkSmallClient(request: string, waitedMs: number): void {
+  if (waitedMs <= (request === 'Produce' ? SMALL_PRODUCE_MS_MAX : SMALL_CLIENT_MS_MAX)) return
   throw new Violation('small client', `its ${request} has waited for ${Math.round(waitedMs)} ms`)
 }
 

@@ -164,7 +164,7 @@ export class OverloadRun implements Stage {
         await send()
         const waitedMs = this.world.nowMs - startMs
         this.worst.smallClientMs = Math.max(this.worst.smallClientMs, waitedMs)
-        this.#check(() => checkSmallClient(this.profile, name, waitedMs))
+        this.#check(() => checkSmallClient(name, waitedMs))
         await client.sleep(SMALL_PAUSE_MS)
       }
     }

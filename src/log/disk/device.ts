@@ -36,6 +36,11 @@ export class Device {
   // Each waiting call holds a pool thread. These limits leave threads for the other devices.
   readonly reads = new Semaphore(4)
   readonly changes = new Semaphore(2)
+  /**
+   * Consumers get half of {@link reads}, so that a follower never queues behind them. This also
+   * bounds how much one turn of the loop has to check and send for them.
+   */
+  readonly consumers = new Semaphore(2)
   readonly #syncs = new Semaphore(4)
   readonly #clock: Clock
   /** Oldest first. */

@@ -7,6 +7,7 @@ import type { BufferPool } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
+import type { Semaphore } from '../tasks/semaphore.ts'
 
 /** A file that a {@link ReadStep} can read. */
 export type ReadableFile = Pick<DiskFile, 'read' | 'readLater'>
@@ -36,12 +37,15 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
 
 /**
  * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
- * remaining reads off the loop and returns a promise.
+ * remaining reads off the loop, when `queue` lets it, and returns a promise.
  */
-export function run<T>(steps: Steps<T>): T | Promise<T> {
+export function run<T>(steps: Steps<T>, queue?: Semaphore): T | Promise<T> {
   let turn = steps.next()
   while (turn.done !== true) {
-    if (!turn.value.hot) return continueLater(steps, turn)
+    const next = turn
+    if (!next.value.hot) {
+      return queue?.run(() => continueLater(steps, next)) ?? continueLater(steps, next)
+    }
     turn = readNow(steps, turn.value)
   }
   return turn.value

@@ -98,3 +98,18 @@ test('a process with too little memory does not read ahead', async () => {
   const { offsetsRead } = await afterFirstRead({}, 64 * 255 * KIB)
   expect(offsetsRead()).toEqual([0])
 })
+
+test("a follower's read from the disk does not queue behind those of consumers", async () => {
+  const lives = new Lives(1, { segmentBytes: 1024 * KIB })
+  const log = await lives.open()
+  append(log, 1)
+  await lives.rest()
+  const ended: boolean[] = []
+  const read = async (isConsumer: boolean): Promise<void> => {
+    await log.read(0, { maxBytes: KIB, offsetEndMax: LOG_END, minOneBatch: true, isConsumer })
+    ended.push(isConsumer)
+  }
+  const reads = [...Array.from({ length: 40 }, () => read(true)), read(false)]
+  await lives.world.settle(Promise.all(reads))
+  expect(ended.indexOf(false)).toBeLessThan(20)
+})

@@ -59,6 +59,7 @@ export function readReplica(
       minOneBatch: spec.minOneBatch,
       firstBatchBytesMax: spec.firstBatchBytesMax,
       abortedTransactions: isConsumer && spec.readCommitted,
+      isConsumer,
       buffers: spec.buffers,
     }
     const result =
