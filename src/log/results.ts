@@ -31,13 +31,15 @@ export interface RefusedAppend {
 
 /**
  * Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
- * TRANSACTION_COORDINATOR_FENCED.
+ * TRANSACTION_COORDINATOR_FENCED. After `searchingProducer` the same batch may come again: the log
+ * has to find the producer's earlier batches first.
  */
 export type AppendRefusal =
   | 'outOfOrderSequence'
   | 'invalidProducerEpoch'
   | 'invalidTxnState'
   | 'transactionCoordinatorFenced'
+  | 'searchingProducer'
 
 export type FollowerAppendResult =
   | { readonly kind: 'appended'; readonly baseOffset: number; readonly lastOffset: number }

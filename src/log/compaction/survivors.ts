@@ -39,10 +39,12 @@ export class Survivors {
   /** Producer id -> epoch, for producers whose epoch only a marker tells. */
   readonly #markerEpochs = new Map<number, number>()
   readonly #epochStarts: ReadonlySet<number>
+  readonly #producers: LogState['producers']
 
   constructor(log: LogState, reader: SegmentReader, known: Knowledge) {
     this.#reader = reader
     this.#known = known
+    this.#producers = log.producers
     this.#newHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
     const starts = log.epochs.entries.map(({ startOffset }) => startOffset)
     this.#epochStarts = new Set(starts.filter((offset) => offset > log.ends.logStart))
@@ -74,10 +76,14 @@ export class Survivors {
    *
    * - the last one of a segment tells recovery which old segments a `.swap` file replaces;
    * - the first one of a leader epoch tells a new follower where that epoch begins;
-   * - the last one of a producer tells a new follower its epoch and sequence number.
+   * - the last one of a producer tells a new follower its epoch and sequence number;
+   * - those of a forgotten producer tell this log, when it searches for them.
    */
   #needsHeader(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#epochStarts.has(header.baseOffset)) return true
+    const range = this.#producers.forgotten?.rangeOf(header.producerId)
+    if (range && range.offset <= header.baseOffset && header.baseOffset < range.offsetEnd)
+      return true
     if (isControl(header)) return this.#markerEpochs.get(header.producerId) === header.producerEpoch
     return this.#lastBatches.has(lastOffsetOf(header))
   }

@@ -4,8 +4,8 @@
  * A replica that copies or replays old batches cannot tell when they were written. A recent
  * timestamp shows that a batch is recent, but an old one shows nothing, because producers choose
  * their timestamps. So a producer that looks expired is only a *bygone*: it may be long gone, or it
- * may be about to send its last batch again. If it is, that batch lies near the log's end. So the
- * log keeps the last bygones, and forgets the others.
+ * may be about to send its last batch again. If it is, that batch is likely near the log's end. So
+ * the log keeps the last bygones. It forgets the others, but notes where they are (forgotten.ts).
  */
 
 /** A log keeps at least this many bygones, and fewer than twice as many. */
@@ -28,7 +28,7 @@ export function earliestWriteMs(timestampMs: number, now: ProducerTime): number 
 }
 
 export class Bygones {
-  /** Producer id -> the offset of its last batch. */
+  /** Producer id -> the last offset of its last batch. */
   readonly #offsets = new Map<number, number>()
 
   get size(): number {
@@ -36,13 +36,17 @@ export class Bygones {
   }
 
   /** Adds a producer, in any order. Calls `forget` for each one that no longer has room. */
-  add(producerId: number, offset: number, forget: (producerId: number) => void): void {
+  add(
+    producerId: number,
+    offset: number,
+    forget: (producerId: number, offset: number) => void,
+  ): void {
     this.#offsets.set(producerId, offset)
     if (this.#offsets.size < 2 * BYGONES_KEPT) return
     const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)
-    for (const [oldId] of oldestFirst.slice(0, -BYGONES_KEPT)) {
+    for (const [oldId, oldOffset] of oldestFirst.slice(0, -BYGONES_KEPT)) {
       this.#offsets.delete(oldId)
-      forget(oldId)
+      forget(oldId, oldOffset)
     }
   }
 

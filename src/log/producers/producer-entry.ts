@@ -206,6 +206,18 @@ export function recallBatch(entry: ProducerEntry, header: BatchHeader): void {
   if (batches.length > BATCHES_REMEMBERED) batches.shift()
 }
 
+/** Adds what `older` knows of the producer from the time before the log forgot it. */
+export function completeEntry(entry: ProducerEntry, older: ProducerEntry): void {
+  const { batches } = entry
+  // A late marker of an old epoch gets in while the producer is forgotten.
+  if (batches.length === 0) entry.epoch = Math.max(entry.epoch, older.epoch)
+  entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, older.coordinatorEpoch)
+  if (entry.epoch !== older.epoch) return
+  const firstKnown = batches[0]?.lastOffset ?? Infinity
+  batches.unshift(...older.batches.filter((mark) => mark.lastOffset < firstKnown))
+  batches.splice(0, batches.length - BATCHES_REMEMBERED)
+}
+
 function markOf(header: BatchHeader, baseOffset: number): BatchMark {
   return {
     lastSequence: lastSequenceOf(header),

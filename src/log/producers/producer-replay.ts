@@ -8,10 +8,12 @@ import { locate } from '../read/locate.ts'
 import { mayHaveGapsIn, offsetEndOfSegment, producerTimeOf, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { Steps } from '../disk/steps.ts'
-import type { Producers } from './producers.ts'
+import type { Damage } from '../results.ts'
+import type { OffsetRange, Producers } from './producers.ts'
 
 /**
  * How many bytes before a snapshot are read again. The snapshot holds only each producer's last
@@ -43,19 +45,31 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
     if (segment.baseOffset >= offsetEnd) continue
     // The snapshot covers this segment. Searching it would cost a read for each one in the log.
     if (offsetEndOfSegment(log, segment) <= from) continue
-    const range = {
-      file: segment.log,
-      from: yield* positionIn(log, segment, from),
-      end: segment.sizeBytes,
-      baseOffset: segment.baseOffset,
-      offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
-      mayHaveGaps: mayHaveGapsIn(log),
-    }
-    const { damage } = yield* readFlushed(range, (header, _position, buffer) => {
-      if (header.baseOffset >= from) replay(header, buffer)
-    })
-    for (const lost of damage) if (lost.offsetEnd > from) log.producers.markMissing(lost)
+    const visit: VisitAll = (header, _position, buffer) => void replay(header, buffer)
+    const damage = yield* readBetween(log, segment, { offset: from, offsetEnd }, visit)
+    for (const lost of damage) log.producers.markMissing(lost)
   }
+}
+
+/** Visits the segment's sound batches that begin in the range, and returns the damage there. */
+export function* readBetween(
+  log: LogState,
+  segment: Segment,
+  { offset, offsetEnd }: OffsetRange,
+  visit: VisitAll,
+): Steps<Damage[]> {
+  const range = {
+    file: segment.log,
+    from: yield* positionIn(log, segment, offset),
+    end: segment.sizeBytes,
+    baseOffset: segment.baseOffset,
+    offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
+    mayHaveGaps: mayHaveGapsIn(log),
+  }
+  const { damage } = yield* readFlushed(range, (header, position, buffer) => {
+    if (header.baseOffset >= offset) visit(header, position, buffer)
+  })
+  return damage.filter((lost) => lost.offsetEnd > offset)
 }
 
 /**
@@ -71,17 +85,10 @@ export function* loadSnapshot(
 ): Steps<number> {
   const now = producerTimeOf(log)
   const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
-  producers.load(snapshot?.producers ?? [], now)
+  producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
   // Include batches below the log start while their segment exists, as the live state did.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart
-  if (!producers.isEmpty) {
-    try {
-      yield* recall(log, producers, snapshot.offset)
-    } catch (error) {
-      // Those batches were removed meanwhile, or cannot be read. The snapshot alone will do.
-      if (!(error instanceof LogError)) throw error
-    }
-  }
+  if (!producers.isEmpty) yield* recall(log, producers, snapshot.offset)
   // If the first segment's snapshot is damaged or lost, an older one was loaded. The batches
   // between the two are deleted, so mark them as missing.
   const first = log.segments[0]?.baseOffset ?? log.ends.logStart
@@ -95,14 +102,19 @@ export function* loadSnapshot(
  * Reads the batches just before a snapshot. If they are damaged, only the snapshot's one batch per
  * producer is known, as in Kafka.
  */
-function* recall(log: LogState, producers: Producers, offset: number): Steps<void> {
+export function* recall(log: LogState, producers: Producers, offset: number): Steps<void> {
   let segment = segmentAt(log, offset)
   let bytesLeft = RECALL_BYTES
-  for (let count = 0; segment !== null && bytesLeft > 0 && count < RECALL_SEGMENTS_MAX; count++) {
-    const end = count === 0 ? yield* positionIn(log, segment, offset) : segment.sizeBytes
-    yield* recallFrom(producers, segment, end - bytesLeft, end)
-    bytesLeft -= end
-    segment = segmentAt(log, segment.baseOffset - 1)
+  try {
+    for (let count = 0; segment !== null && bytesLeft > 0 && count < RECALL_SEGMENTS_MAX; count++) {
+      const end = count === 0 ? yield* positionIn(log, segment, offset) : segment.sizeBytes
+      yield* recallFrom(producers, segment, end - bytesLeft, end)
+      bytesLeft -= end
+      segment = segmentAt(log, segment.baseOffset - 1)
+    }
+  } catch (error) {
+    // Those batches were removed meanwhile, or cannot be read. The snapshot alone will do.
+    if (!(error instanceof LogError)) throw error
   }
 }
 

@@ -6,8 +6,12 @@
  * An entry has only the timestamp that its producer chose. So a node appends, for each entry, the
  * wall time at which it last saw the producer (int64). Apache Kafka and earlier versions of
  * Highwater compute the CRC up to the end of the file, and ignore what follows the entries.
+ *
+ * The ranges of forgotten producers come last, if there are any: lowest id, highest id, offset, end
+ * offset and wall time (int64 each). A version that does not know them ignores the times too.
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
+import type { ForgottenRange } from './forgotten.ts'
 import { newProducerEntry } from './producer-entry.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 
@@ -16,6 +20,7 @@ const HEAD_BYTES = 10
 const CRC_START = 6
 const ENTRY_BYTES = 46
 const TIME_BYTES = 8
+const RANGE_BYTES = 40
 
 export interface StoredProducer {
   readonly entry: ProducerEntry
@@ -23,13 +28,19 @@ export interface StoredProducer {
   readonly seenAtMs: number | null
 }
 
-/** @param wallOffsetMs the wall time minus the monotonic time; without it, no times are written */
-export function encodeSnapshot(entries: readonly ProducerEntry[], wallOffsetMs?: number): Buffer {
-  const timesMs =
-    wallOffsetMs === undefined ? [] : entries.map(({ seenMs }) => Math.ceil(seenMs + wallOffsetMs))
-  const bytes = Buffer.alloc(
-    HEAD_BYTES + entries.length * ENTRY_BYTES + timesMs.length * TIME_BYTES,
-  )
+export interface StoredRange extends Omit<ForgottenRange, 'seenMs'> {
+  /** Wall time. */
+  readonly seenAtMs: number
+}
+
+/** @param wallOffsetMs the wall time minus the monotonic time; without it, only entries are written */
+export function encodeSnapshot(
+  entries: readonly ProducerEntry[],
+  wallOffsetMs?: number,
+  forgotten: readonly ForgottenRange[] = [],
+): Buffer {
+  const trailer = wallOffsetMs === undefined ? [] : trailerOf(entries, forgotten, wallOffsetMs)
+  const bytes = Buffer.alloc(HEAD_BYTES + entries.length * ENTRY_BYTES + trailer.length * 8)
   bytes.writeInt16BE(VERSION, 0)
   bytes.writeInt32BE(entries.length, 6)
   let at = HEAD_BYTES
@@ -45,9 +56,44 @@ export function encodeSnapshot(entries: readonly ProducerEntry[], wallOffsetMs?:
     writeInt64(bytes, entry.txnFirstOffset, at + 38)
     at += ENTRY_BYTES
   }
-  timesMs.forEach((timeMs, index) => writeInt64(bytes, timeMs, at + index * TIME_BYTES))
+  trailer.forEach((value, index) => writeInt64(bytes, value, at + index * 8))
   bytes.writeUInt32BE(crc32c(bytes, CRC_START), 2)
   return bytes
+}
+
+/** The numbers that follow the entries. */
+function trailerOf(
+  entries: readonly ProducerEntry[],
+  forgotten: readonly ForgottenRange[],
+  wallOffsetMs: number,
+): number[] {
+  const numbers = entries.map(({ seenMs }) => Math.ceil(seenMs + wallOffsetMs))
+  for (const { idMin, idMax, offset, offsetEnd, seenMs } of forgotten) {
+    numbers.push(idMin, idMax, offset, offsetEnd, Math.ceil(seenMs + wallOffsetMs))
+  }
+  return numbers
+}
+
+/** Where the ranges begin; null if the entries are followed by nothing, or by something unknown. */
+function rangesPosition(bytes: Buffer): number | null {
+  const position = HEAD_BYTES + bytes.readInt32BE(6) * (ENTRY_BYTES + TIME_BYTES)
+  return position <= bytes.length && (bytes.length - position) % RANGE_BYTES === 0 ? position : null
+}
+
+/** The ranges of forgotten producers in a snapshot that {@link readSnapshot} accepts. */
+export function readForgotten(bytes: Buffer): StoredRange[] {
+  const ranges: StoredRange[] = []
+  for (let at = rangesPosition(bytes) ?? bytes.length; at < bytes.length; at += RANGE_BYTES) {
+    const range = {
+      idMin: readInt64(bytes, at),
+      idMax: readInt64(bytes, at + 8),
+      offset: readInt64(bytes, at + 16),
+      offsetEnd: readInt64(bytes, at + 24),
+      seenAtMs: readInt64(bytes, at + 32),
+    }
+    if (range.idMin >= 0 && range.idMin <= range.idMax) ranges.push(range)
+  }
+  return ranges
 }
 
 /** Decodes one producer at a time. Null when the snapshot is damaged or of another version. */
@@ -74,7 +120,7 @@ export function decodeSnapshot(
 
 function* storedProducers(bytes: Buffer, count: number, seenMs: number): Generator<StoredProducer> {
   const timesAt = HEAD_BYTES + count * ENTRY_BYTES
-  const hasTimes = bytes.length === timesAt + count * TIME_BYTES
+  const hasTimes = rangesPosition(bytes) !== null
   for (let index = 0; index < count; index++) {
     const entry = decodeEntry(bytes, HEAD_BYTES + index * ENTRY_BYTES, seenMs)
     yield { entry, seenAtMs: hasTimes ? readInt64(bytes, timesAt + index * TIME_BYTES) : null }

@@ -17,9 +17,12 @@ import {
 import type { BatchHeader } from '../../records/index.ts'
 import { Bygones, earliestWriteMs } from './bygones.ts'
 import type { ProducerTime } from './bygones.ts'
+import { Forgotten } from './forgotten.ts'
+import type { ForgottenRange } from './forgotten.ts'
 import {
   checkBatch,
   checkMarker,
+  completeEntry,
   enterBatch,
   enterMarker,
   findDuplicate,
@@ -28,7 +31,7 @@ import {
   recallBatch,
 } from './producer-entry.ts'
 import type { BatchMark, ProducerEntry } from './producer-entry.ts'
-import type { StoredProducer } from './producer-snapshot.ts'
+import type { StoredProducer, StoredRange } from './producer-snapshot.ts'
 import type { RefusedAppend } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
@@ -80,6 +83,9 @@ export class Producers {
   /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
   #missing = NO_RANGES
   #bygones: Bygones | null = null
+  #forgotten: Forgotten | null = null
+  /** The offset of the snapshot that was loaded. */
+  #loadedEnd = 0
   /** The next batch was written at this wall time or later, as the timestamps before it show. */
   #writtenMs = -1
   /** {@link expire} does nothing until its argument reaches this time. */
@@ -92,6 +98,11 @@ export class Producers {
   /** See {@link markMissing}. */
   get missing(): readonly OffsetRange[] {
     return this.#missing
+  }
+
+  /** Null unless producers were forgotten that may not have expired. */
+  get forgotten(): Forgotten | null {
+    return this.#forgotten
   }
 
   find(producerId: number): ProducerEntry | undefined {
@@ -179,7 +190,8 @@ export class Producers {
     const { producerId, baseOffset, maxTimestamp } = header
     const aborted = this.enter(header, baseOffset, buffer, now.monotonicMs)
     this.#writtenMs = Math.max(this.#writtenMs, earliestWriteMs(maxTimestamp, now))
-    if (this.#entries.has(producerId)) this.#judgeAge(producerId, baseOffset, this.#writtenMs, now)
+    const offset = baseOffset + header.lastOffsetDelta
+    if (this.#entries.has(producerId)) this.#judgeAge(producerId, offset, this.#writtenMs, now)
     return aborted
   }
 
@@ -187,10 +199,41 @@ export class Producers {
   #judgeAge(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
     if (now.wallMs - writtenMs <= now.expirationMs) return
     this.#bygones ??= new Bygones()
-    this.#bygones.add(producerId, offset, (oldId) => {
-      // The marker of an open transaction makes its producer a bygone again.
-      if (this.#entries.get(oldId)?.txnFirstOffset === -1) this.#entries.delete(oldId)
+    this.#bygones.add(producerId, offset, (oldId, oldOffset) => this.#forget(oldId, oldOffset))
+  }
+
+  /** @param offsetLast of the producer's last batch or marker, as far as it is known; or -1 */
+  #forget(producerId: number, offsetLast: number): void {
+    const entry = this.#entries.get(producerId)
+    // The marker of an open transaction makes its producer a bygone again.
+    if (entry?.txnFirstOffset !== -1) return
+    this.#entries.delete(producerId)
+    const first = entry.batches[0]
+    const hasMarker = first === undefined || entry.coordinatorEpoch !== -1
+    this.#noteForgotten({
+      idMin: producerId,
+      idMax: producerId,
+      offset: first === undefined ? Math.max(offsetLast, 0) : first.lastOffset - first.offsetDelta,
+      // A snapshot does not say where a producer's last marker lies.
+      offsetEnd: Math.max(offsetLast + 1, hasMarker ? this.#loadedEnd : 0),
+      seenMs: entry.seenMs,
     })
+  }
+
+  #noteForgotten(range: ForgottenRange): void {
+    this.#forgotten ??= new Forgotten()
+    this.#forgotten.add(range)
+  }
+
+  /** Takes what a search of `range` has found of a producer, unless the range has changed since. */
+  regain(producerId: number, range: ForgottenRange, found: ProducerEntry | undefined): void {
+    if (this.#forgotten?.rangeOf(producerId) !== range) return
+    this.#forgotten.noteSearched(range, producerId)
+    if (found === undefined) return
+    const entry = this.#entries.get(producerId)
+    // A producer with an open transaction is never forgotten.
+    if (entry === undefined) this.#add({ ...found, txnFirstOffset: -1 })
+    else completeEntry(entry, found)
   }
 
   /** The transaction is decided; it stays unstable until the high watermark passes its marker. */
@@ -221,6 +264,10 @@ export class Producers {
     for (const entry of this.#entries.values()) entry.txnFirstOffset = -1
     this.#entries = new Map([...this.#entries, ...replayed.#entries])
     this.#missing = replayed.#missing
+    // Adding a range again discards its searches, which may have missed what is readable now.
+    for (const { forgotten } of [this, replayed]) {
+      for (const range of forgotten?.ranges() ?? []) this.#noteForgotten(range)
+    }
     this.#unreplicatedTxns = replayed.#unreplicatedTxns
     this.#indexOpenTxns()
     this.onHighWatermark(highWatermark)
@@ -267,8 +314,17 @@ export class Producers {
   }
 
   /** Replaces the whole state with that of a snapshot. Its entries must be seen `now`. */
-  load(stored: Iterable<StoredProducer>, now: ProducerTime): void {
+  load(
+    stored: Iterable<StoredProducer>,
+    now: ProducerTime,
+    snapshot?: { readonly offset: number; readonly forgotten: readonly StoredRange[] },
+  ): void {
     this.clear()
+    this.#loadedEnd = snapshot?.offset ?? 0
+    for (const { seenAtMs, ...range } of snapshot?.forgotten ?? []) {
+      const seenMs = now.monotonicMs - Math.max(0, now.wallMs - seenAtMs)
+      this.#noteForgotten({ ...range, seenMs })
+    }
     for (const { entry, seenAtMs } of stored) {
       if (entry.producerId === MISSING_RANGE_ID) {
         this.#missing = [...this.#missing, ...rangesOf(entry)]
@@ -280,7 +336,7 @@ export class Producers {
       if (seenAtMs !== null) entry.seenMs -= Math.max(0, now.wallMs - seenAtMs)
       this.#judgeAge(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
     }
-    if (this.isEmpty) return
+    if (this.isEmpty && this.#forgotten === null) return
     this.#indexOpenTxns()
     const graceMs = Math.min(now.expirationMs / 10, GRACE_MS_MAX)
     this.#graceEndMs = now.monotonicMs - now.expirationMs + graceMs
@@ -309,6 +365,8 @@ export class Producers {
     this.#firstUnstable = null
     this.#missing = NO_RANGES
     this.#bygones = null
+    this.#forgotten = null
+    this.#loadedEnd = 0
     this.#writtenMs = -1
     this.#graceEndMs = null
   }
@@ -321,6 +379,8 @@ export class Producers {
       this.#entries.delete(entry.producerId)
       this.#bygones?.delete(entry.producerId)
     }
+    this.#forgotten?.expire(seenMsMin)
+    if (this.#forgotten?.isEmpty) this.#forgotten = null
     if (this.#bygones?.size === 0) this.#bygones = null
     if (this.#entries.size === 0) this.#entries = NO_ENTRIES
     if (this.#openTxns.size === 0) this.#openTxns = NO_TXNS

@@ -7,8 +7,8 @@ import { DiskError } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { ProducerEntry } from './producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot, readSnapshot } from './producer-snapshot.ts'
-import type { StoredProducer } from './producer-snapshot.ts'
+import { decodeSnapshot, encodeSnapshot, readForgotten, readSnapshot } from './producer-snapshot.ts'
+import type { StoredProducer, StoredRange } from './producer-snapshot.ts'
 import type { Producers } from './producers.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 
@@ -64,7 +64,12 @@ export class Snapshots {
   write(offset: number, producers: Producers): void {
     if (this.latest === offset) return
     const { clock } = this.#writer
-    const bytes = encodeSnapshot(producers.forSnapshot(), clock.wallMs() - clock.monotonicMs())
+    const wallOffsetMs = clock.wallMs() - clock.monotonicMs()
+    const bytes = encodeSnapshot(
+      producers.forSnapshot(),
+      wallOffsetMs,
+      producers.forgotten?.ranges(),
+    )
     this.#writer.writeFile(this.#path(offset), bytes)
     const file = { offset, isSynced: false, queuedBytes: this.#writer.queue.isEmpty ? null : bytes }
     this.#files = this.#files.concat(file).sort((a, b) => a.offset - b.offset)
@@ -84,13 +89,15 @@ export class Snapshots {
   read(
     offsetMax: number,
     seenMs: number,
-  ): { offset: number; producers: Iterable<StoredProducer> } | null {
+  ): { offset: number; producers: Iterable<StoredProducer>; forgotten: StoredRange[] } | null {
     for (const file of this.#files.toReversed()) {
       const { offset } = file
       if (offset > offsetMax) continue
       const bytes = this.#bytesOf(file)
       const producers = bytes === null ? null : readSnapshot(bytes, seenMs)
-      if (producers !== null) return { offset, producers }
+      if (bytes !== null && producers !== null) {
+        return { offset, producers, forgotten: readForgotten(bytes) }
+      }
       this.remove((other) => other === offset)
     }
     return null

@@ -9,6 +9,7 @@ import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import { activeSegment, producerTimeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerTime } from '../producers/bygones.ts'
+import { findForgotten } from '../producers/find-forgotten.ts'
 import { lastSequence } from '../producers/producer-entry.ts'
 import type {
   AppendResult,
@@ -72,10 +73,30 @@ function checkProducer(
 ): DuplicateAppend | RefusedAppend | null {
   const { header, buffer } = batch
   const mark = origin === 'client' ? log.producers.findDuplicate(header) : null
-  if (mark === null) return log.producers.check(header, buffer, origin)
+  if (mark === null) {
+    const refusal = log.producers.check(header, buffer, origin)
+    return origin === 'client' ? (checkForgotten(log, header, refusal) ?? refusal) : refusal
+  }
   const { lastOffset, offsetDelta, timestampMs } = mark
   const baseOffset = lastOffset - offsetDelta
   return { kind: 'duplicate', baseOffset, lastOffset, timestampMs }
+}
+
+/** If forgotten batches could change the verdict, starts a search for them and refuses for now. */
+function checkForgotten(
+  log: LogState,
+  { producerId }: BatchHeader,
+  refusal: RefusedAppend | null,
+): RefusedAppend | null {
+  const { forgotten } = log.producers
+  if (forgotten === null || forgotten.unsearchedRangeOf(producerId) === null) return null
+  // A known batch is newer than all forgotten ones. What may follow it is no retry of those.
+  const hasBatch = (log.producers.find(producerId)?.batches.length ?? 0) > 0
+  const isCertain = refusal === null ? hasBatch : refusal.reason !== 'outOfOrderSequence'
+  if (isCertain) return null
+  findForgotten(log, forgotten, producerId)
+  const message = `Cannot append to ${log.name} yet: it is being searched for earlier batches of producer ${producerId}`
+  return { kind: 'refused', reason: 'searchingProducer', message }
 }
 
 /** Checks the verdict once more, because a batch out of sequence cannot be taken back. */

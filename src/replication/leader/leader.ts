@@ -509,6 +509,8 @@ const errorOfRefusal = {
   invalidProducerEpoch: errorCodes.INVALID_PRODUCER_EPOCH,
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
   transactionCoordinatorFenced: errorCodes.TRANSACTION_COORDINATOR_FENCED,
+  // All clients retry this. `RefusedBatches` keeps their later batches from overtaking.
+  searchingProducer: errorCodes.NOT_ENOUGH_REPLICAS,
 } as const
 
 /** Stands between a replica and the fetch session in which it rests. Either side can end the rest. */
