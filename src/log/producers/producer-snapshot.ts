@@ -33,7 +33,7 @@ export interface StoredRange extends Omit<ForgottenRange, 'seenMs'> {
   readonly seenAtMs: number
 }
 
-/** @param wallOffsetMs the wall time minus the monotonic time; without it, only entries are written */
+/** @param wallOffsetMs the wall time minus the monotonic time; without it, no trailer follows */
 export function encodeSnapshot(
   entries: readonly ProducerEntry[],
   wallOffsetMs?: number,
