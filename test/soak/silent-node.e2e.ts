@@ -7,14 +7,14 @@
 import { afterAll, test } from 'vitest'
 
 import { firstSeed, seeds } from '../harness/depth.ts'
-import { CASES } from '../harness/silent-node/cases.ts'
+import { REAL_CASES } from '../harness/silent-node/cases.ts'
 import { pauseFollowers } from './paused-followers.ts'
 import { Stages } from './silent-node.ts'
 
 const stages = new Stages()
 afterAll(() => stages.close())
 
-for (const scene of CASES) {
+for (const scene of REAL_CASES) {
   test(`a silent node: ${scene.name}`, { concurrent: !scene.runsAlone }, async ({ annotate }) => {
     for (const { silentMs, records } of await stages.play(scene, seeds(1, 1, 1))) {
       await annotate(`${records} records, at most ${Math.round(silentMs)} ms between two of them`)

@@ -19,7 +19,7 @@ import { parseArgs } from 'node:util'
 import { median } from '../../bench/lib/figures.ts'
 import { packagedCommand } from '../harness/command.ts'
 import { describeError } from '../harness/eventually.ts'
-import { CASES } from '../harness/silent-node/cases.ts'
+import { REAL_CASES } from '../harness/silent-node/cases.ts'
 import type { Case } from '../harness/silent-node/cases.ts'
 import { RealStage } from '../harness/silent-node/real-stage.ts'
 import { playRound } from '../harness/silent-node/round.ts'
@@ -155,7 +155,7 @@ if (import.meta.main) {
       list: { type: 'boolean', default: false },
     },
   })
-  const cases = CASES.filter(({ name }) => new RegExp(values.only).test(name))
+  const cases = REAL_CASES.filter(({ name }) => new RegExp(values.only).test(name))
   if (cases.length === 0)
     throw new Error(`Cannot use --only ${values.only}: --list names no such case`)
   if (values.list) console.log(cases.map(({ name }) => name).join('\n'))

@@ -4,6 +4,7 @@ import { NODE_IDS } from './stage.ts'
 import type { Drop, Stage, Undo } from './stage.ts'
 
 const SILENT_MS_MAX = 3_000
+const SILENT_CONTROLLER_MS_MAX = 4_500
 /** Only the leader sees such a fault, and nobody confirms its suspicion. */
 const UNCONFIRMED_MS_MAX = 7_500
 const RESTART_MS_MAX = 2_000
@@ -186,3 +187,10 @@ export const CASES: readonly Case[] = [
     },
   },
 ]
+
+/** On real nodes, an election and the new controller's start take time that the simulator leaves out. */
+export const REAL_CASES: readonly Case[] = CASES.map((scene) =>
+  scene.isController && scene.limit?.silentMs === SILENT_MS_MAX
+    ? { ...scene, limit: { ...scene.limit, silentMs: SILENT_CONTROLLER_MS_MAX } }
+    : scene,
+)
