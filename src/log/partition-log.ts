@@ -244,8 +244,7 @@ export class PartitionLog {
     if (swap !== null && offset < swap.offsetEnd) {
       return swap.done.then(() => this.read(offset, options))
     }
-    const steps = restartAtTruncation(log, () => readBatches(log, offset, options))
-    const result = run(steps, options.isConsumer ? log.env.writer.device.consumers : undefined)
+    const result = run(restartAtTruncation(log, () => readBatches(log, offset, options)))
     if (!(result instanceof Promise)) return result
     // If a swap took segments away under the read, their records are in the new segment.
     const settle = (): ReadResult | Promise<ReadResult> =>

@@ -60,7 +60,7 @@ export interface ReadOptions {
   readonly firstBatchBytesMax?: number | undefined
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean
-  /** A read from the disk then waits in the consumers' queue, and holds up no other. */
+  /** A large read from the disk then waits in a queue of its own, and holds up no other. */
   readonly isConsumer?: boolean
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
   readonly buffers?: BufferPool | undefined

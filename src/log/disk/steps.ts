@@ -25,6 +25,8 @@ export interface ReadStep {
   readonly into?: Buffer
   /** The pool that supplies the buffer if `into` is absent. */
   readonly buffers?: BufferPool | undefined
+  /** Off the loop, the read first waits here. */
+  readonly queue?: Semaphore | undefined
 }
 
 /**
@@ -37,15 +39,12 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
 
 /**
  * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
- * remaining reads off the loop, when `queue` lets it, and returns a promise.
+ * remaining reads off the loop and returns a promise.
  */
-export function run<T>(steps: Steps<T>, queue?: Semaphore): T | Promise<T> {
+export function run<T>(steps: Steps<T>): T | Promise<T> {
   let turn = steps.next()
   while (turn.done !== true) {
-    const next = turn
-    if (!next.value.hot) {
-      return queue?.run(() => continueLater(steps, next)) ?? continueLater(steps, next)
-    }
+    if (!turn.value.hot) return continueLater(steps, turn)
     turn = readNow(steps, turn.value)
   }
   return turn.value
@@ -130,7 +129,11 @@ function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
 
 type Answer = { readonly bytes: Buffer } | { readonly error: unknown }
 
-async function readLater(step: ReadStep): Promise<Answer> {
+function readLater(step: ReadStep): Promise<Answer> {
+  return step.queue?.run(() => readOffLoop(step)) ?? readOffLoop(step)
+}
+
+async function readOffLoop(step: ReadStep): Promise<Answer> {
   const target = targetOf(step)
   try {
     const count = await step.file.readLater(target, step.position)

@@ -99,17 +99,21 @@ test('a process with too little memory does not read ahead', async () => {
   expect(offsetsRead()).toEqual([0])
 })
 
-test("a follower's read from the disk does not queue behind those of consumers", async () => {
+test.each([
+  ["a follower's", { maxBytes: 100 * KIB }],
+  ['a small', { maxBytes: KIB, isConsumer: true }],
+])('%s read from the disk does not queue behind the large ones of consumers', async (_, other) => {
   const lives = new Lives(1, { segmentBytes: 1024 * KIB })
   const log = await lives.open()
+  log.append(batch({ valueBytes: 100, mark: 1 }), EPOCH)
   append(log, 1)
   await lives.rest()
-  const ended: boolean[] = []
-  const read = async (isConsumer: boolean): Promise<void> => {
-    await log.read(0, { maxBytes: KIB, offsetEndMax: LOG_END, minOneBatch: true, isConsumer })
-    ended.push(isConsumer)
+  const ended: object[] = []
+  const read = async (options: Pick<ReadOptions, 'maxBytes' | 'isConsumer'>): Promise<void> => {
+    await log.read(0, { offsetEndMax: LOG_END, minOneBatch: true, ...options })
+    ended.push(options)
   }
-  const reads = [...Array.from({ length: 40 }, () => read(true)), read(false)]
-  await lives.world.settle(Promise.all(reads))
-  expect(ended.indexOf(false)).toBeLessThan(20)
+  const large = Array.from({ length: 40 }, () => read({ maxBytes: 100 * KIB, isConsumer: true }))
+  await lives.world.settle(Promise.all([...large, read(other)]))
+  expect(ended.indexOf(other)).toBeLessThan(20)
 })

@@ -24,9 +24,11 @@ import { ReadHints } from './read-hints.ts'
 import type { ReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadStep, Steps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
+/** A consumer that reads no more than this does not queue behind those with a backlog. */
+const SMALL_READ_BYTES = 16 * 1024
 
 /**
  * Reads as the options say; `outOfRange` and `corrupt` are values. The caller must read again if
@@ -198,7 +200,12 @@ function* readAt(
   if (minOneBatch) wanted = Math.max(wanted, place.sizeBytes, BATCH_HEADER_SIZE)
   if (wanted < BATCH_HEADER_SIZE) return nothingFits
 
-  let bytes = yield { file, position, sizeBytes: Math.min(wanted, available), hot, buffers }
+  const stepOf = (sizeBytes: number): ReadStep => {
+    const isBulk = options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
+    const queue = isBulk ? log.env.writer.device.bulkReads : undefined
+    return { file, position, sizeBytes, hot, buffers, queue }
+  }
+  let bytes = yield stepOf(Math.min(wanted, available))
   const firstBytes = sizeOfFirst(bytes)
   if (firstBytes > available) {
     const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
@@ -207,7 +214,7 @@ function* readAt(
   if (firstBytes > bytes.length) {
     if (!minOneBatch) return nothingFits
     if (firstBytes > firstBatchBytesMax) return { ...nothingFits, neededBytes: firstBytes }
-    bytes = yield { file, position, sizeBytes: firstBytes, hot, buffers }
+    bytes = yield stepOf(firstBytes)
   }
   const run = trim(bytes, segment, offset, offsetEndMax)
   const { sizeBytes, offsetEnd } = run
