@@ -74,10 +74,11 @@ export class Operator {
     ]) {
       const original = this.#original.of(resource.type, resource.name)
       if (original === image.configs.of(resource.type, resource.name)) continue
-      await this.#alter(
-        resource,
-        Array.from(values.keys(), (key) => [key, original.get(key) ?? null]),
-      )
+      const settings = Array.from(values.keys(), (key) => [key, original.get(key) ?? null] as const)
+      // With eligible leader replicas, this one cannot be deleted. That would refuse the others too.
+      const minIsr = settings.filter(([key]) => key === 'min.insync.replicas')
+      const others = settings.filter((setting) => !minIsr.includes(setting))
+      for (const some of [others, minIsr]) if (some.length > 0) await this.#alter(resource, some)
     }
     for (const brokerId of image.cluster.brokers.keys()) {
       if (nodeIds.includes(brokerId)) continue
