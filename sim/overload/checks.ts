@@ -11,8 +11,11 @@ import type { LoadPartition, LoadTopic } from './topic.ts'
 const SMALL_REQUEST_BYTES = 16 * KIB
 /** The longest that the small client may wait for an answer. */
 const SMALL_CLIENT_MS_MAX = 3_000
-/** With acks=all it also waits for three fetches of each follower, which are full of others' records. */
-const SMALL_PRODUCE_MS_MAX = 5_000
+/**
+ * With acks=all it also waits for two fetches of each follower. They are full of others' records,
+ * and take two turns for each partition that they read from the disk.
+ */
+const SMALL_PRODUCE_MS_MAX = 8_000
 /** The part of one node's speed that must reach clients. */
 const GOODPUT_SHARE_MIN = 1 / 3
 /** The longest time in which a steady load may get nothing. */
