@@ -17,6 +17,7 @@ import type {
   PartitionImage,
   TopicImage,
 } from '../metadata/index.ts'
+import { isAlone } from './brokers/leaderships.ts'
 import { PRODUCER_ID_BLOCK_SIZE } from './cluster/producer-ids.ts'
 import { isReassigning } from './partitions/reassignment-progress.ts'
 
@@ -71,11 +72,12 @@ function changeProblem(
 }
 
 /** Asserts that all partitions are sound. It holds if only this code has written the metadata. */
-export function checkImage({ topics, cluster }: MetadataImage): void {
+export function checkImage(image: MetadataImage): void {
+  const { topics, cluster } = image
   for (const topic of topics) {
     for (const partition of topic.partitions) {
       // The only broker of a cluster keeps its leaderships while it is down.
-      const mayBeDown = partition.replicas.length === 1
+      const mayBeDown = partition.replicas.length === 1 || isAlone(image, partition.leader)
       const problem =
         assignmentProblem(partition) ?? (mayBeDown ? null : presenceProblem(cluster, partition))
       if (problem !== null) throw broken(topic, partition, problem)
