@@ -53,7 +53,7 @@ export async function replaceAtomically(
   content: Uint8Array,
 ): Promise<void> {
   await writeWholeFile(disk, `${path}.tmp`, content, { sync: true })
-  await disk.renameLater(`${path}.tmp`, path)
+  await disk.renameLater(`${path}.tmp`, path, 'file')
 }
 
 /** {@link replaceAtomically}, and the new content survives a power cut when this resolves. */

@@ -37,8 +37,8 @@ export interface Disk {
   makeDirectoryLater(path: string): Promise<void>
   /** Replaces `to` if it exists (files). Directories: `to` must not exist. */
   rename(from: string, to: string): void
-  /** {@link rename} off the event loop. */
-  renameLater(from: string, to: string): Promise<void>
+  /** {@link rename} off the event loop. To say that `from` is a file saves a turn of the loop. */
+  renameLater(from: string, to: string, kind?: 'file'): Promise<void>
   /** Removes a file. Missing is not an error. */
   removeFile(path: string): void
   /** Removes a directory with all that is in it. Missing is not an error. */

@@ -46,7 +46,7 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
   return {
     holdsFiles: true,
     rename: (from, to) => now(() => disk.rename(from, to)),
-    renameLater: (from, to) => later(() => disk.renameLater(from, to)),
+    renameLater: (from, to, kind) => later(() => disk.renameLater(from, to, kind)),
     removeFile: (path) => now(() => disk.removeFile(path)),
     removeTree: (path) => now(() => disk.removeTree(path)),
     removeLater: (path) => later(() => disk.removeLater(path)),

@@ -49,7 +49,7 @@ export function drawingDisk(disk: Disk, reserve: Reserve): Disk {
     makeDirectory: (path) => now(() => disk.makeDirectory(path)),
     makeDirectoryLater: (path) => later(() => disk.makeDirectoryLater(path)),
     rename: (from, to) => now(() => disk.rename(from, to)),
-    renameLater: (from, to) => later(() => disk.renameLater(from, to)),
+    renameLater: (from, to, kind) => later(() => disk.renameLater(from, to, kind)),
     readFile: (path) => disk.readFile(path),
     exists: (path) => disk.exists(path),
     stat: (path) => disk.stat(path),

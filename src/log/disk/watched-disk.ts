@@ -24,7 +24,7 @@ export function watchedDisk(disk: Disk, device: Device): AwaitedDisk {
     open: (path, mode) => watched(disk.open(path, mode)),
     openLater: async (path, mode) => watched(await changes.run(() => disk.openLater(path, mode))),
     makeDirectoryLater: (path) => changes.run(() => disk.makeDirectoryLater(path)),
-    renameLater: (from, to) => changeName(() => disk.renameLater(from, to)),
+    renameLater: (from, to, kind) => changeName(() => disk.renameLater(from, to, kind)),
     removeLater: (path) => changeName(() => disk.removeLater(path)),
     syncDirectory: (path) => device.sync(() => disk.syncDirectory(path)),
   }

@@ -42,7 +42,7 @@ export async function replaceFile(
     throw error
   }
   file.close()
-  await disk.renameLater(temporary, `${dir}/${name}`)
+  await disk.renameLater(temporary, `${dir}/${name}`, 'file')
   await disk.syncDirectory(dir)
   return sizeBytes
 }

@@ -61,8 +61,8 @@ const plainDisk: Disk = {
   },
   makeDirectoryLater: (path) => makeDirectoriesLater(path),
   rename: (from, to) => attempt('rename', from, () => renameChecked(from, to)),
-  renameLater: async (from, to) => {
-    const isDirectory = (await statLater(from, 'rename'))?.kind === 'directory'
+  renameLater: async (from, to, kind) => {
+    const isDirectory = kind !== 'file' && (await statLater(from, 'rename'))?.kind === 'directory'
     if (isDirectory && (await existsLater(to))) throw targetExists(from, to)
     await later('rename', from, (done) => rename(from, to, (error) => done(error, undefined)))
   },

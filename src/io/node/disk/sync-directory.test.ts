@@ -17,7 +17,7 @@ async function story(platform: NodeJS.Platform, codes: Record<string, string>): 
     open: (_path: string, flags: number, done: Done) =>
       answer(flags === constants.O_RDWR ? 'write' : 'read', done),
     fsync: (_fd: number, done: Done) => answer('fsync', done),
-    close: (_fd: number, done: Done) => answer('close', done),
+    closeSync: () => made.push('close'),
   }
   const end = await syncDirectory('/d', platform, calls as never).then(
     () => 'ok',

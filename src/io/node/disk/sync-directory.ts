@@ -1,5 +1,5 @@
 /** Makes the names in a directory survive a power cut, where the file system offers that. */
-import { close, constants, fsync, open } from 'node:fs'
+import { closeSync, constants, fsync, open } from 'node:fs'
 import { diskError } from '../errors.ts'
 
 interface Rules {
@@ -27,7 +27,7 @@ const WINDOWS: Rules = {
 export function syncDirectory(
   path: string,
   platform = process.platform,
-  calls = { open, fsync, close },
+  calls = { open, fsync, closeSync },
 ): Promise<void> {
   const { flags, cannotOpen, cannotSync } = platform === 'win32' ? WINDOWS : POSIX
   return new Promise((resolve, reject) => {
@@ -36,8 +36,16 @@ export function syncDirectory(
       else reject(diskError('sync directory', path, error))
     }
     calls.open(path, flags, (openError, fd) => {
-      if (openError) end(openError, cannotOpen)
-      else calls.fsync(fd, (syncError) => calls.close(fd, () => end(syncError, cannotSync)))
+      if (openError) return end(openError, cannotOpen)
+      calls.fsync(fd, (syncError) => {
+        try {
+          // On the loop: nothing was written through this descriptor, and a vote waits for each turn.
+          calls.closeSync(fd)
+        } catch {
+          // The descriptor is gone all the same, and the sync has told what matters.
+        }
+        end(syncError, cannotSync)
+      })
     })
   })
 }
