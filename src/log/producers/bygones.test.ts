@@ -106,9 +106,10 @@ test('a large snapshot that has no times of its own loads in part', async () => 
   expect(next.activeProducers().length).toBeLessThanOrEqual(BOUND)
   expect(isRetry(next, 99 + MANY)).toBe(true)
   // The log has to search for the others.
-  expect(next.append(numbered(100, 0, OLD), EPOCH).kind).toBe('refused')
+  const forgottenId = 100 + MANY - BOUND
+  expect(next.append(numbered(forgottenId, 0, OLD), EPOCH).kind).toBe('refused')
   await lives.rest()
-  expect(isRetry(next, 100)).toBe(true)
+  expect(isRetry(next, forgottenId)).toBe(true)
 })
 
 test('producers expire although the node restarts more often than that', async () => {
