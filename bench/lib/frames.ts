@@ -27,10 +27,16 @@ export function makeBatch({ recordBytes, batchBytes }: Load): {
   return { batch: buildBatch(records, {}), recordCount }
 }
 
-/** A Produce request (version 9, acks=all) with the batch once for each partition in turn. */
-export function produceFrame(topic: string, partition: number, batch: Buffer, acks = -1): Buffer {
+/** A Produce request (version 9, acks=all) with the batch for one partition, or for each of several. */
+export function produceFrame(
+  topic: string,
+  partitions: number | readonly number[],
+  batch: Buffer,
+  acks = -1,
+): Buffer {
   const header = { correlationId: 0, clientId: 'bench' }
-  const topicData = [{ name: topic, partitionData: [{ index: partition, records: batch }] }]
+  const partitionData = [partitions].flat().map((index) => ({ index, records: batch }))
+  const topicData = [{ name: topic, partitionData }]
   return Buffer.concat(
     encodeRequest(ProduceRequest, 9, header, { acks, timeoutMs: 30_000, topicData }),
   )
@@ -44,8 +50,7 @@ export const FETCH_WAIT_MS = 500
 /** A consumer that reads one partition from its beginning to its end, over and over, by sessionless Fetch requests (version 11). */
 export class Sequential {
   records = 0
-  readonly #frame: Buffer
-  readonly #offsetPosition: number
+  readonly #frameAt: (offset: number) => Buffer
   readonly #batchBytes: number
   readonly #batchRecords: number
   readonly #logEnd: number
@@ -60,16 +65,14 @@ export class Sequential {
     logEnd: number
   }) {
     const { topic, partition, batch, recordCount, logEnd } = options
-    this.#frame = fetchFrame(topic, partition, MARK)
-    this.#offsetPosition = this.#frame.indexOf(markBytes())
+    this.#frameAt = fetchFrames(topic, partition)
     this.#batchBytes = batch.length
     this.#batchRecords = recordCount
     this.#logEnd = logEnd
   }
 
   next(): Buffer {
-    this.#frame.writeBigInt64BE(BigInt(this.#offset), this.#offsetPosition)
-    return this.#frame
+    return this.#frameAt(this.#offset)
   }
 
   /** Takes a response: what is not whole batches in it is less than one. */
@@ -85,10 +88,21 @@ export class Sequential {
 /** An offset that stands for another one in a frame. */
 const MARK = 0x0001_2345_6789_abcd
 
-function markBytes(): Buffer {
-  const bytes = Buffer.alloc(8)
-  bytes.writeBigInt64BE(BigInt(MARK))
-  return bytes
+/** Gives the {@link fetchFrame} for an offset. It is the same buffer each time. */
+export function fetchFrames(
+  topic: string,
+  partition: number,
+  maxWaitMs = FETCH_WAIT_MS,
+): (offset: number) => Buffer {
+  const mark = Buffer.alloc(8)
+  mark.writeBigInt64BE(BigInt(MARK))
+  const frame = fetchFrame(topic, partition, MARK, maxWaitMs)
+  const position = frame.indexOf(mark)
+  frame.writeUInt16BE(0, position)
+  return (offset) => {
+    frame.writeUIntBE(offset, position + 2, 6)
+    return frame
+  }
 }
 
 /** A Fetch request for one partition, without a session. */
@@ -105,9 +119,14 @@ export function fetchRequest(topic: string, partition: number, fetchOffset: numb
 }
 
 /** {@link fetchRequest} in version 11. */
-export function fetchFrame(topic: string, partition: number, fetchOffset: number): Buffer {
+export function fetchFrame(
+  topic: string,
+  partition: number,
+  fetchOffset: number,
+  maxWaitMs = FETCH_WAIT_MS,
+): Buffer {
   const header = { correlationId: 0, clientId: 'bench' }
-  const request = fetchRequest(topic, partition, fetchOffset)
+  const request = { ...fetchRequest(topic, partition, fetchOffset), maxWaitMs }
   return Buffer.concat(encodeRequest(FetchRequest, 11, header, request))
 }
 

@@ -8,16 +8,18 @@ import { connect as connectTls } from 'node:tls'
 import type { ConnectionOptions } from 'node:tls'
 import { ResponseSampler } from './responses.ts'
 
-const RECEIVE_BUFFER_BYTES = 256 * 1024
+/** All connections read into it: each read is dealt with before the next, and one buffer stays in the processor's cache. */
+const RECEIVED = Buffer.allocUnsafeSlow(512 * 1024)
 
 export interface PumpOptions {
-  readonly port: number
+  /** Or the port of each connection. */
+  readonly port: number | readonly number[]
   readonly tls?: ConnectionOptions | undefined
   readonly connections: number
   readonly inFlight: number
   readonly durationMs: number
-  /** The next request for a connection; the same buffer may be given again. */
-  next(connection: number): Buffer
+  /** The next request for a connection; the same buffer may be given again. Null ends its requests early. */
+  next(connection: number): Buffer | null
   /**
    * Sees the beginning of each response, without the length prefix, and the size of all of it; throws when it is an error. The bytes are overwritten
    * after the call.
@@ -36,14 +38,21 @@ export interface PumpResult {
 
 export async function pump(options: PumpOptions): Promise<PumpResult> {
   const lanes = Array.from({ length: options.connections }, (_, index) => new Lane(options, index))
-  await Promise.all(lanes.map((lane) => lane.opened))
+  try {
+    await Promise.all(lanes.map((lane) => lane.opened))
+    return await runLanes(lanes, options.durationMs)
+  } finally {
+    for (const lane of lanes) lane.close()
+  }
+}
+
+async function runLanes(lanes: readonly Lane[], durationMs: number): Promise<PumpResult> {
   const startedMs = performance.now()
-  const endMs = startedMs + options.durationMs
+  const endMs = startedMs + durationMs
   await Promise.all(lanes.map((lane) => lane.run(endMs)))
   const seconds = (performance.now() - startedMs) / 1000
   const sum = (of: (lane: Lane) => number): number =>
     lanes.reduce((total, lane) => total + of(lane), 0)
-  for (const lane of lanes) lane.close()
   return {
     requests: sum((lane) => lane.requests),
     requestsOf: lanes.map((lane) => lane.requests),
@@ -74,10 +83,10 @@ class Lane {
   constructor(options: PumpOptions, index: number) {
     this.#options = options
     this.#index = index
-    const buffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES)
-    const callback = (sizeBytes: number): boolean => this.#onBytes(buffer.subarray(0, sizeBytes))
-    const { port, tls } = options
-    const to = { host: '127.0.0.1', port, onread: { buffer, callback } }
+    const callback = (sizeBytes: number): boolean => this.#onBytes(sizeBytes)
+    const { tls } = options
+    const port = typeof options.port === 'number' ? options.port : (options.port[index] as number)
+    const to = { host: '127.0.0.1', port, onread: { buffer: RECEIVED, callback } }
     this.#socket = (tls ? connectTls({ ...to, ...tls }) : connect(to)).setNoDelay(true)
     this.opened = new Promise((resolve, reject) => {
       this.#failed = reject
@@ -102,22 +111,24 @@ class Lane {
   }
 
   #fill(): void {
-    this.#socket.cork()
-    while (this.#inFlight < this.#options.inFlight && performance.now() < this.#endMs) {
+    const room = performance.now() < this.#endMs ? this.#options.inFlight - this.#inFlight : 0
+    if (room > 1) this.#socket.cork()
+    for (let sent = 0; sent < room; sent++) {
       const frame = this.#options.next(this.#index)
+      if (frame === null) break
       this.#socket.write(frame)
       this.#inFlight += 1
       this.bytesSent += frame.length
     }
-    this.#socket.uncork()
+    if (room > 1) this.#socket.uncork()
     if (this.#inFlight === 0) this.#done()
   }
 
-  #onBytes(bytes: Buffer): boolean {
-    this.bytesReceived += bytes.length
+  #onBytes(sizeBytes: number): boolean {
+    this.bytesReceived += sizeBytes
     const before = this.requests
     try {
-      this.#responses.push(bytes)
+      this.#responses.push(RECEIVED, sizeBytes)
     } catch (error) {
       this.#failed(error)
       return false

@@ -1,0 +1,215 @@
+/** The loads under which the server is the limit. bench/README.md describes them. */
+import type { Codec } from '../../src/records/index.ts'
+import { MIB } from '../lib/figures.ts'
+import { produceFrame } from '../lib/frames.ts'
+import { pump } from '../lib/pump.ts'
+import { eventBatch } from './events.ts'
+import { checkAcknowledged, Consumer } from './replay.ts'
+import type { Partition, Stage } from './stage.ts'
+
+/** Puts a load on its server for a while. Counts the records that were acknowledged, or read. */
+export type Drive = (durationMs: number) => Promise<{ records: number; seconds: number }>
+
+export interface Load {
+  /** What `--loads` is matched with. */
+  readonly name: string
+  readonly title: string
+  /** Makes the topic and the requests, and writes what is to be read. */
+  readonly prepare: (stage: Stage, backlogBytes: number) => Promise<Drive>
+}
+
+const BATCH_RECORDS = 75
+const PRODUCERS = 6
+const IN_FLIGHT = 5
+const READERS = 8
+const FOLLOWERS = 50
+const FOLLOWED_BATCH_RECORDS = 10
+/** A processor learns the branches of one batch that it decompresses over and over. */
+const DIFFERENT_BATCHES = 8
+
+const LOADS: readonly Load[] = [
+  { name: 'plain', title: 'batches of 75 records', prepare: batches('uncompressed') },
+  { name: 'lz4', title: 'the same with lz4', prepare: batches('lz4') },
+  { name: 'snappy', title: 'the same with snappy', prepare: batches('snappy') },
+  { name: 'gzip', title: 'the same with gzip', prepare: batches('gzip') },
+  { name: 'zstd', title: 'the same with zstd', prepare: batches('zstd') },
+  { name: 'zstd-large', title: 'zstd, batches of 2,000', prepare: batches('zstd', 2000) },
+  { name: 'single', title: '200 connections, one record at a time', prepare: singleRecords },
+  { name: 'wide', title: '32 partitions in a request, 2 records each', prepare: wideRequests },
+  { name: 'follow', title: '50 consumers follow one partition', prepare: followers },
+  { name: 'backlog', title: '8 consumers at different places of a backlog', prepare: backlog },
+  { name: 'recent', title: '8 consumers read the same recent MiB', prepare: recent(BATCH_RECORDS) },
+  { name: 'recent-single', title: 'the same, one record in each batch', prepare: recent(1) },
+]
+
+/** The loads whose whole name matches the regular expression. */
+export function loadsMatching(pattern: string): Load[] {
+  const loads = LOADS.filter(({ name }) => new RegExp(`^(?:${pattern})$`).test(name))
+  if (loads.length > 0) return loads
+  const names = LOADS.map(({ name }) => name).join(', ')
+  throw new Error(`--loads ${pattern}: matches no load, there are ${names}`)
+}
+
+/** Retention leaves little more than the active segment, so a run of any length needs the same disk. */
+function bounded(segmentBytes: number) {
+  return {
+    'segment.bytes': String(segmentBytes),
+    'retention.bytes': String(16 * MIB),
+    'file.delete.delay.ms': '0',
+  }
+}
+
+function writtenTopic(stage: Stage): Promise<Partition[]> {
+  return stage.topic('limit-written', PRODUCERS, bounded(128 * MIB))
+}
+
+/** Each connection writes to a partition of its own. */
+function batches(codec: Codec, count = BATCH_RECORDS): Load['prepare'] {
+  return async (stage) => {
+    const all = await Promise.all(
+      Array.from({ length: DIFFERENT_BATCHES }, (_, index) =>
+        eventBatch(count, codec, index * count),
+      ),
+    )
+    const targets = (await writtenTopic(stage)).map((partition) => [partition])
+    return producers(targets, all, count, IN_FLIGHT)
+  }
+}
+
+async function singleRecords(stage: Stage): Promise<Drive> {
+  const partitions = await writtenTopic(stage)
+  const targets = Array.from({ length: 200 }, (_, index) => [
+    partitions[index % PRODUCERS] as Partition,
+  ])
+  return producers(targets, [await eventBatch(1)], 1, 1)
+}
+
+/** Each connection writes to all partitions that its node leads. */
+async function wideRequests(stage: Stage): Promise<Drive> {
+  const partitions = await stage.topic('limit-wide', 32 * stage.nodes, bounded(32 * MIB))
+  const led = [...Map.groupBy(partitions, ({ port }) => port).values()]
+  const targets = Array.from(
+    { length: PRODUCERS },
+    (_, index) => led[index % led.length] as Partition[],
+  )
+  return producers(targets, [await eventBatch(2)], 2, IN_FLIGHT)
+}
+
+/**
+ * @param targets the partitions that each connection writes to, which have one leader
+ * @param goesOn is asked before each request
+ */
+function producers(
+  targets: readonly (readonly Partition[])[],
+  all: readonly Buffer[],
+  batchRecords: number,
+  inFlight: number,
+  goesOn = () => true,
+): Drive {
+  const lanes = targets.map((partitions) => {
+    const { topic, port } = partitions[0] as Partition
+    const indexes = partitions.map(({ index }) => index)
+    const frames = all.map((batch) => produceFrame(topic, indexes, batch))
+    return { topic, port, frames, width: indexes.length, sent: 0 }
+  })
+  type Lane = (typeof lanes)[number]
+  return async (durationMs) => {
+    let records = 0
+    const { seconds } = await pump({
+      port: lanes.map(({ port }) => port),
+      connections: lanes.length,
+      inFlight,
+      durationMs,
+      next(connection) {
+        const lane = lanes[connection] as Lane
+        return goesOn() ? (lane.frames[lane.sent++ % all.length] as Buffer) : null
+      },
+      check(sample, _sizeBytes, connection) {
+        const { topic, width } = lanes[connection] as Lane
+        checkAcknowledged(sample, topic, width)
+        records += width * batchRecords
+      },
+    })
+    return { records, seconds }
+  }
+}
+
+/** @param after gives a consumer's next offset from the one behind the records that it has got */
+function consumers(
+  port: number,
+  all: readonly Consumer[],
+  after: (offset: number) => number,
+): Drive {
+  return async (durationMs) => {
+    let records = 0
+    const { seconds } = await pump({
+      port,
+      connections: all.length,
+      inFlight: 1,
+      durationMs,
+      next: (connection) => (all[connection] as Consumer).request(),
+      check(sample, _sizeBytes, connection) {
+        const consumer = all[connection] as Consumer
+        const count = consumer.recordsIn(sample)
+        consumer.offset = after(consumer.offset + count)
+        records += count
+      },
+    })
+    return { records, seconds }
+  }
+}
+
+/** One producer writes a batch at a time, until the last consumer has had its last answer. */
+async function followers(stage: Stage): Promise<Drive> {
+  const [partition] = (await stage.topic('limit-followed', 1, bounded(128 * MIB))) as [Partition]
+  const batch = await eventBatch(FOLLOWED_BATCH_RECORDS)
+  const all = Array.from(
+    { length: FOLLOWERS },
+    () => new Consumer(partition, batch.length, FOLLOWED_BATCH_RECORDS),
+  )
+  const read = consumers(partition.port, all, (offset) => offset)
+  return async (durationMs) => {
+    const logEnd = await partition.logEnd()
+    for (const consumer of all) consumer.offset = logEnd
+    let isRead = true
+    const write = producers([[partition]], [batch], FOLLOWED_BATCH_RECORDS, 1, () => isRead)
+    const reading = read(durationMs).finally(() => (isRead = false))
+    return (await Promise.all([reading, write(Infinity)]))[0]
+  }
+}
+
+/** A partition of at least `sizeBytes`, and its readers. What an earlier run has written is used again. */
+async function filled(stage: Stage, topic: string, batchRecords: number, sizeBytes: number) {
+  const [partition] = (await stage.topic(topic, 1, { 'retention.bytes': '-1' })) as [Partition]
+  const batch = await eventBatch(batchRecords)
+  const count = Math.ceil(sizeBytes / batch.length)
+  let missing = count - (await partition.logEnd()) / batchRecords
+  const targets = Array.from({ length: PRODUCERS }, () => [partition])
+  await producers(targets, [batch], batchRecords, IN_FLIGHT, () => missing-- > 0)(Infinity)
+  const readers = Array.from(
+    { length: READERS },
+    () => new Consumer(partition, batch.length, batchRecords),
+  )
+  return { port: partition.port, readers, count }
+}
+
+/** The consumers begin at even distances, and go back to the start when they reach the end. */
+async function backlog(stage: Stage, sizeBytes: number): Promise<Drive> {
+  const { port, readers, count } = await filled(stage, 'limit-backlog', BATCH_RECORDS, sizeBytes)
+  let turns = 0
+  const read = consumers(port, readers, (offset) => (offset < count * BATCH_RECORDS ? offset : 0))
+  return (durationMs) => {
+    // They are spread anew for each turn: consumers that have caught up with each other share their reads.
+    const shift = (turns++ * 0.382) % 1
+    for (const [index, reader] of readers.entries())
+      reader.offset = Math.floor(((index + shift) / READERS) * count) * BATCH_RECORDS
+    return read(durationMs)
+  }
+}
+
+function recent(batchRecords: number): Load['prepare'] {
+  return async (stage) => {
+    const { port, readers } = await filled(stage, `limit-recent-${batchRecords}`, batchRecords, MIB)
+    return consumers(port, readers, () => 0)
+  }
+}

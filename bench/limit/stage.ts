@@ -1,0 +1,80 @@
+/** Where a load is put on: what it needs to know of a node, a cluster or a floor. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import {
+  ListOffsetsRequest,
+  ListOffsetsResponse,
+  MetadataRequest,
+  MetadataResponse,
+} from '../../src/protocol/index.ts'
+import { connectTo, createTopic } from '../lib/servers.ts'
+import type { Settings } from '../lib/servers.ts'
+
+export interface Partition {
+  readonly topic: string
+  readonly index: number
+  /** Of its leader. */
+  readonly port: number
+  logEnd(): Promise<number>
+}
+
+export interface Stage {
+  readonly nodes: number
+  /** Makes the topic, with a replica on each node, unless it is there. Waits until it is served. */
+  topic(name: string, partitions: number, configs: Settings): Promise<Partition[]>
+}
+
+const ATTEMPTS = 600
+const PAUSE_MS = 50
+
+/** The node on this port, and the others of its cluster. */
+export async function stageAt(port: number): Promise<Stage> {
+  const nodes = (await metadataOf(port, [])).brokers.length
+  return {
+    nodes,
+    async topic(name, count, configs) {
+      const [known] = (await metadataOf(port, [name])).topics
+      if (known?.errorCode !== 0) await createTopic(port, name, count, configs, nodes)
+      for (let attempt = 1; ; attempt++) {
+        try {
+          return await servedPartitions(port, name)
+        } catch (error) {
+          if (attempt === ATTEMPTS) throw error
+          await sleep(PAUSE_MS)
+        }
+      }
+    },
+  }
+}
+
+async function servedPartitions(port: number, topic: string): Promise<Partition[]> {
+  const { brokers, topics } = await metadataOf(port, [topic])
+  const partitions = (topics[0]?.partitions ?? []).map(({ partitionIndex: index, leaderId }) => {
+    const leader = brokers.find(({ nodeId }) => nodeId === leaderId)
+    if (leader === undefined) throw new Error(`${topic}-${index} has no leader`)
+    return { topic, index, port: leader.port, logEnd: () => logEndOf(leader.port, topic, index) }
+  })
+  if (partitions.length === 0) throw new Error(`The node on port ${port} does not know ${topic}`)
+  await Promise.all(partitions.map((partition) => partition.logEnd()))
+  return partitions.sort((a, b) => a.index - b.index)
+}
+
+async function metadataOf(port: number, names: readonly string[]) {
+  const node = await connectTo(port)
+  const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false }
+  return node.send(MetadataRequest, MetadataResponse, request).finally(() => node.close())
+}
+
+async function logEndOf(port: number, name: string, partitionIndex: number): Promise<number> {
+  const node = await connectTo(port)
+  const request = {
+    replicaId: -1,
+    topics: [{ name, partitions: [{ partitionIndex, timestamp: -1 }] }],
+  }
+  const { topics } = await node
+    .send(ListOffsetsRequest, ListOffsetsResponse, request)
+    .finally(() => node.close())
+  const answer = topics[0]?.partitions[0]
+  if (answer?.errorCode !== 0)
+    throw new Error(`Cannot find the end of ${name}-${partitionIndex}: error ${answer?.errorCode}`)
+  return answer.offset
+}
