@@ -13,6 +13,11 @@ import type { Clock } from './clock.ts'
 const LIMITS = {
   /** All requests of a node together. */
   requests: { ms: 8, steps: Infinity },
+  /**
+   * Work that gets cheaper by waiting: the later a consumer is answered, the more records one answer
+   * carries. It gets half as much time as all else has just taken, so it never makes turns long.
+   */
+  tailing: { ms: 8, msMin: 0.2, steps: Infinity },
   /** Work that requests wait for, such as queued writes or the loading of a coordinator. */
   urgent: { ms: 5, steps: Infinity },
   /** Compaction, checkpoints, periodic checks, reports. */
@@ -49,7 +54,10 @@ export class Budget {
 
   /** For a caller that has yielded in another way, such as by waiting for the disk. */
   renew(): void {
-    this.#endMs = this.#clock.monotonicMs() + this.#limits.ms
+    const limits = this.#limits
+    const nowMs = this.#clock.monotonicMs()
+    const ms = 'msMin' in limits ? Math.max(limits.msMin, (nowMs - this.#endMs) / 2) : Infinity
+    this.#endMs = nowMs + Math.min(ms, limits.ms)
     this.#stepCount = 0
   }
 }

@@ -171,3 +171,29 @@ test('a follower gets in while clients hold all connections, and a client in its
     expect(report).toMatchObject({ saturation: [{ resource: 'connections' }] })
   })
 })
+
+test('a producer does not wait until all consumers at the end of the log have had its last record', async () => {
+  const [CONSUMERS, RECORDS] = [40, 30]
+  const scene = new Scene(2 * MIB, { 'log.flush.before.ack': 'false' })
+  await scene.run(async () => {
+    const topic = await scene.open([1])
+    const producer = await scene.connectTo(1)
+    const follow = async (): Promise<number> => {
+      const node = await scene.connectTo(1)
+      let fetches = 0
+      for (let fetchOffset = 0; fetchOffset < RECORDS; fetches++) {
+        const topics = [{ topicId: topic.topicId, partitions: [{ ...FIRST, fetchOffset }] }]
+        const request = { maxWaitMs: 10_000, minBytes: 1, topics }
+        const { responses } = await node.send(FetchRequest, FetchResponse, request)
+        fetchOffset = present(responses[0]?.partitions[0], 'It is answered').highWatermark
+      }
+      return fetches
+    }
+    const counts = Promise.all(Array.from({ length: CONSUMERS }, follow))
+    await scene.sleep(1_000)
+    scene.node(1).process.machine.costs = { callMs: 0.1, callbackMs: 0.02 }
+    for (let count = 0; count < RECORDS; count++)
+      expect(await produce(producer, topic, 'x')).toBe(0)
+    expect(Math.max(...(await counts))).toBeLessThan(RECORDS / 3)
+  })
+})

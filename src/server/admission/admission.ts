@@ -8,9 +8,10 @@ import { Saturation } from './saturation.ts'
  * - `cluster`: connections to a controller's listener, with votes and heartbeats
  * - `replication`: followers, whose fetches free the memory of Produce requests
  * - `light`: clients that have one small request at a time
+ * - `tailing`: the same if that is a Fetch, as from consumers that follow the end of a log
  * - `heavy`: all other clients
  */
-export type TrafficClass = 'cluster' | 'replication' | 'light' | 'heavy'
+export type TrafficClass = 'cluster' | 'replication' | 'light' | 'tailing' | 'heavy'
 
 /**
  * Who has sent a request.
@@ -31,6 +32,7 @@ export class Admission {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new Saturation(clock, this.budget)
     const turns = (): Turns => new Turns(clock, 'requests')
-    this.turns = { cluster: turns(), replication: turns(), light: turns(), heavy: turns() }
+    const tailing = new Turns(clock, 'tailing')
+    this.turns = { cluster: turns(), replication: turns(), light: turns(), tailing, heavy: turns() }
   }
 }

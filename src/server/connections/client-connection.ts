@@ -13,7 +13,7 @@ import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
-import { Throttle } from '../quotas/throttle.ts'
+import { isFetch, Throttle } from '../quotas/throttle.ts'
 import type { Admission, Caller, TrafficClass } from '../admission/admission.ts'
 import { AnswerMemory, FREE_RESPONSE_BYTES } from '../admission/answer-memory.ts'
 import type { AnswerOwner } from '../admission/answer-memory.ts'
@@ -106,6 +106,7 @@ export class ClientConnection implements AnswerOwner {
   #isFollower = false
   /** The last request or its response was large, or another request was queued behind it. */
   #wasHeavy = false
+  #wasFetch = false
   #isPaused = false
   #pausedMs = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
@@ -271,7 +272,7 @@ export class ClientConnection implements AnswerOwner {
     if (this.#awaitsTurn || this.#unsentBytes > FREE_RESPONSE_BYTES) return false
     const last = this.#slots.at(-1)
     if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
-    const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1
+    const apiKey = apiKeyOf(frame)
     if (this.throttle.holds(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
     if (!this.#memory.admits(next)) return false
@@ -300,7 +301,8 @@ export class ClientConnection implements AnswerOwner {
     if (this.#options.isToController) return 'cluster'
     if (this.#isFollower) return 'replication'
     const isPipelining = this.#slots.length > 0 || this.#queue.length > 1
-    return this.#wasHeavy || isPipelining || this.#isGrowing ? 'heavy' : 'light'
+    if (this.#wasHeavy || isPipelining || this.#isGrowing) return 'heavy'
+    return this.#wasFetch ? 'tailing' : 'light'
   }
 
   /** Pumps again in a later turn of the event loop. */
@@ -316,6 +318,7 @@ export class ClientConnection implements AnswerOwner {
   #start(frame: Buffer): void {
     const isHeavy = frame.length > FREE_REQUEST_BYTES || this.#queue.length > 0
     this.#wasHeavy ||= isHeavy
+    this.#wasFetch = isFetch(apiKeyOf(frame))
     const lease = this.#memory.start()
     const memory = new AnswerMemory(this)
     let exchange: Exchange
@@ -424,6 +427,10 @@ export class ClientConnection implements AnswerOwner {
 function release({ lease, memory }: Pick<Slot, 'lease' | 'memory'>): void {
   lease?.release()
   memory.close()
+}
+
+function apiKeyOf(frame: Buffer): number {
+  return frame.length >= 2 ? frame.readInt16BE(0) : -1
 }
 
 function sizeOf(buffers: readonly Buffer[]): number {

@@ -222,7 +222,11 @@ class Fetching {
       onceGone,
       isReadCommitted,
     )
-    return isWanted ? this.#readAgain() : { sessionId: this.#plan.sessionId, responses: [] }
+    if (!isWanted) return { sessionId: this.#plan.sessionId, responses: [] }
+    // One append wakes all who wait. They take turns, so that the next append need not wait for all.
+    const { turns } = this.#context
+    if (turns.mayGoOn()) return this.#readAgain()
+    return new Promise((resolve) => turns.wait(() => resolve(this.#readAgain())))
   }
 
   async #readAgain(): Promise<Response> {
