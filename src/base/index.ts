@@ -40,3 +40,4 @@ export {
 } from './uuid.ts'
 export type { Uuid } from './uuid.ts'
 export * as varint from './varint.ts'
+export * as wasm from './wasm.ts'

@@ -1,14 +1,17 @@
 /** Compresses and decompresses the records of one batch. */
 import type { Codec } from './codec.ts'
 import { tooLarge } from './damage.ts'
-import { compressLz4, decompressLz4 } from './lz4.ts'
-import { compressSnappy, decompressSnappy } from './snappy.ts'
+import { KEPT_BYTES } from './kept.ts'
+import { compressLz4, decompressLz4, tryLz4 } from './lz4.ts'
+import { compressSnappy, decompressSnappy, trySnappy } from './snappy.ts'
 import {
   compressGzip,
   compressOffLoop,
   compressZstd,
   decompressGzip,
   decompressZstd,
+  tryGzip,
+  tryZstd,
 } from './zlib.ts'
 
 /** gzip needs a few milliseconds for this much. zstd is about ten times as fast. */
@@ -17,14 +20,19 @@ const ON_LOOP_BYTES_MAX = { gzip: 64 * 1024, zstd: 512 * 1024 }
 interface Implementation {
   compress(bytes: Buffer, level?: number): Buffer
   decompress(bytes: Buffer, limitBytes: number): Buffer
+  /**
+   * Decodes the usual, sound input into kept memory. Whatever it returns or throws, `decompress`
+   * would too. Null leaves the input to `decompress`.
+   */
+  tryKept(bytes: Buffer, limitBytes: number): Buffer | null
 }
 
 const implementations: Readonly<Record<Codec, Implementation>> = {
-  uncompressed: { compress: (bytes) => bytes, decompress: (bytes) => bytes },
-  gzip: { compress: compressGzip, decompress: decompressGzip },
-  snappy: { compress: compressSnappy, decompress: decompressSnappy },
-  lz4: { compress: compressLz4, decompress: decompressLz4 },
-  zstd: { compress: compressZstd, decompress: decompressZstd },
+  uncompressed: { compress: (bytes) => bytes, decompress: (bytes) => bytes, tryKept: () => null },
+  gzip: { compress: compressGzip, decompress: decompressGzip, tryKept: tryGzip },
+  snappy: { compress: compressSnappy, decompress: decompressSnappy, tryKept: trySnappy },
+  lz4: { compress: compressLz4, decompress: decompressLz4, tryKept: tryLz4 },
+  zstd: { compress: compressZstd, decompress: decompressZstd, tryKept: tryZstd },
 }
 
 /**
@@ -54,4 +62,17 @@ export function decompress(codec: Codec, bytes: Buffer, limitBytes: number): Buf
   const output = implementations[codec].decompress(bytes, limitBytes)
   if (output.length > limitBytes) throw tooLarge(codec, limitBytes)
   return output
+}
+
+/**
+ * Like {@link decompress}, but the next call may overwrite the result. In return it usually needs
+ * no new decoder and no new memory.
+ */
+export function decompressBriefly(codec: Codec, bytes: Buffer, limitBytes: number): Buffer {
+  return tryKept(codec, bytes, limitBytes) ?? decompress(codec, bytes, limitBytes)
+}
+
+/** The part of {@link decompressBriefly} that allocates nothing. Null if that does not suffice. */
+export function tryKept(codec: Codec, bytes: Buffer, limitBytes: number): Buffer | null {
+  return implementations[codec].tryKept(bytes, Math.min(limitBytes, KEPT_BYTES))
 }

@@ -3,6 +3,8 @@
  * truncated frame or trailing data. So we check the block headers before we call it.
  */
 import { damaged, tooLarge } from './damage.ts'
+import { KEPT_BYTES } from './kept.ts'
+import { blockDecoders } from './lz-blocks.ts'
 import { lazyNative } from './native.ts'
 
 interface Lz4 {
@@ -25,6 +27,14 @@ const HEADER_SIZE_MIN = 7
 /** One input byte adds at most 255 output bytes, the largest value of a length code. */
 const EXPANSION_MAX = 255
 
+/**
+ * The three bytes after the magic, for each block size, if a frame has no checksums and does not
+ * declare its size. Java and librdkafka write such frames.
+ */
+const PLAIN_DESCRIPTORS: ReadonlySet<number> = new Set([
+  0x60_40_82, 0x60_50_fb, 0x60_60_51, 0x60_70_73,
+])
+
 /** The native encoder has only one level, so `compression.lz4.level` has no effect. */
 export function compressLz4(bytes: Buffer): Buffer {
   return lz4().compressFrameSync(bytes)
@@ -39,6 +49,29 @@ export function decompressLz4(bytes: Buffer, limitBytes: number): Buffer {
     return addon.decompressFrameSync(bytes)
   } catch (error) {
     throw damaged('lz4', 'a block is broken', error)
+  }
+}
+
+/** Decodes a plain frame into kept memory. Returns null for all others. */
+export function tryLz4(frame: Buffer, limitBytes: number): Buffer | null {
+  if (frame.length > KEPT_BYTES || knownSizeOf(frame) > limitBytes) return null
+  const decoders = PLAIN_DESCRIPTORS.has(frame.readUIntBE(4, 3)) ? blockDecoders() : null
+  if (decoders === null) return null
+  const { input, output } = decoders
+  const blockSizeMax = blockSizeMaxOf(frame.readUInt8(5))
+  input.set(frame)
+  let size = 0
+  for (let position = HEADER_SIZE_MIN; ;) {
+    const header = frame.readUInt32LE(position)
+    if (header === 0) return output.subarray(0, size)
+    const start = position + 4
+    position = start + (header & ~UNCOMPRESSED_BLOCK)
+    const sizeMax = Math.min(size + blockSizeMax, limitBytes)
+    const sizeBefore = size
+    if (header < UNCOMPRESSED_BLOCK) size = decoders.lz4(start, position, size, sizeMax)
+    else if (size + position - start <= sizeMax) size += frame.copy(output, size, start, position)
+    // The block is malformed, too large or empty.
+    if (size <= sizeBefore) return null
   }
 }
 

@@ -4,6 +4,8 @@
  */
 import { varint } from '../../base/index.ts'
 import { damaged, tooLarge } from './damage.ts'
+import { KEPT_BYTES } from './kept.ts'
+import { blockDecoders } from './lz-blocks.ts'
 import { lazyNative } from './native.ts'
 
 interface Snappy {
@@ -42,15 +44,9 @@ export function compressSnappy(bytes: Buffer): Buffer {
 
 /** Reads both forms. Checks the declared lengths before it allocates the output. */
 export function decompressSnappy(bytes: Buffer, limitBytes: number): Buffer {
-  if (!isXerial(bytes)) {
-    if (declaredLength(bytes) > limitBytes) throw tooLarge('snappy', limitBytes)
-    return decompressBlock(bytes)
-  }
-  const blocks = xerialBlocks(bytes)
-  let size = 0
-  for (const block of blocks) size += declaredLength(block)
+  const { blocks, size } = blocksOf(bytes)
   if (size > limitBytes) throw tooLarge('snappy', limitBytes)
-  if (blocks.length > XERIAL_BLOCKS_ALWAYS + size / XERIAL_BLOCK_SIZE_MEAN_MIN) {
+  if (areTiny(blocks, size)) {
     throw damaged('snappy', `${blocks.length} blocks hold only ${size} bytes`)
   }
   const [first] = blocks
@@ -58,10 +54,39 @@ export function decompressSnappy(bytes: Buffer, limitBytes: number): Buffer {
   return Buffer.concat(blocks.map(decompressBlock), size)
 }
 
+/** Decodes both forms into kept memory, or returns null. */
+export function trySnappy(bytes: Buffer, limitBytes: number): Buffer | null {
+  const { blocks, size } = blocksOf(bytes)
+  if (bytes.length > KEPT_BYTES || size > limitBytes || areTiny(blocks, size)) return null
+  const decoders = blockDecoders()
+  if (decoders === null) return null
+  let position = 0
+  for (const block of blocks) {
+    const end = position + varint.readUvarint32(block, 0, block.length)
+    decoders.input.set(block)
+    if (decoders.snappy(varint.next, block.length, position, end) !== end) return null
+    position = end
+  }
+  return decoders.output.subarray(0, size)
+}
+
+/** The raw blocks, and the uncompressed size that they declare. */
+function blocksOf(bytes: Buffer): { blocks: Buffer[]; size: number } {
+  const blocks = isXerial(bytes) ? xerialBlocks(bytes) : [bytes]
+  let size = 0
+  for (const block of blocks) size += declaredLength(block)
+  return { blocks, size }
+}
+
+function areTiny(blocks: readonly Buffer[], size: number): boolean {
+  return blocks.length > XERIAL_BLOCKS_ALWAYS + size / XERIAL_BLOCK_SIZE_MEAN_MIN
+}
+
 /** Detects the snappy-java form. Its magic bytes are never a valid start of a raw block. */
 function isXerial(bytes: Buffer): boolean {
   return (
     bytes.length >= XERIAL_MAGIC_SIZE &&
+    bytes[0] === XERIAL_HEADER[0] &&
     bytes.compare(XERIAL_HEADER, 0, XERIAL_MAGIC_SIZE, 0, XERIAL_MAGIC_SIZE) === 0
   )
 }

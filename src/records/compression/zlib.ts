@@ -2,6 +2,7 @@
 import type Zlib from 'node:zlib'
 import { RecordsError } from '../error.ts'
 import { damaged, tooLarge } from './damage.ts'
+import { KeptInflater } from './kept-inflater.ts'
 import { zstdFrames } from './zstd-frames.ts'
 
 /** Output of unknown size is collected in chunks of at most this size; small batches take a smaller one. */
@@ -76,6 +77,30 @@ export function decompressZstd(bytes: Buffer, limitBytes: number): Buffer {
     sizeBytes += part.length
   }
   return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts, sizeBytes)
+}
+
+const keptGzip = new KeptInflater(() => [zlib().createGunzip(), zlib().constants.Z_FINISH])
+const keptZstd = new KeptInflater(() => [
+  zstd().createZstdDecompress(),
+  zstd().constants.ZSTD_e_end,
+])
+
+/** Decodes into kept memory, or returns null. */
+export function tryGzip(bytes: Buffer, limitBytes: number): Buffer | null {
+  return keptGzip.inflate(bytes, limitBytes)
+}
+
+/** Decodes a single frame into kept memory, or returns null. */
+export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
+  zstd()
+  const frames = zstdFrames(bytes)
+  const [frame] = frames
+  if (frame === undefined || frames.length > 1) return null
+  // With room for all that a frame declares, libzstd does not check its window. `inflate` gives
+  // such a frame less room, and must stay the judge of it.
+  if (frame.declaredBytes > Math.min(DECLARED_RATIO_MAX * frame.bytes.length, limitBytes))
+    return null
+  return keptZstd.inflate(frame.bytes, limitBytes)
 }
 
 /** Returns null if the output would exceed `limitBytes`. */

@@ -7,7 +7,7 @@ import { checkFrame, checkHeader, checkSize } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
 import type { Checked, ProduceRules, Refusal } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
-import { compress, decompress } from '../compression/compress.ts'
+import { compress, decompressBriefly } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
 import { RecordsError } from '../error.ts'
 import type { RecordsErrorCode } from '../error.ts'
@@ -72,11 +72,11 @@ function refused(refusal: Refusal, decompressedBytes = 0): Checked {
   return { ok: false, refusal, decompressedBytes }
 }
 
-/** Returns the uncompressed records without the batch header. Does not copy uncompressed input. */
+/** Returns the uncompressed records without the batch header, valid until the next check. */
 function uncompressed(records: Buffer, codec: Codec, rules: ProduceRules): Buffer | Refusal {
   try {
     const limitBytes = producedLimitBytes(records.length, rules.maxMessageBytes)
-    return decompress(codec, records.subarray(BATCH_HEADER_SIZE), limitBytes)
+    return decompressBriefly(codec, records.subarray(BATCH_HEADER_SIZE), limitBytes)
   } catch (error) {
     return refusalOf(error)
   }
