@@ -16,22 +16,37 @@ let isPoisoning = false
 export function poisonReturnedMemory(): void {
   if (isPoisoning) return
   isPoisoning = true
-  const lent = new WeakMap<BufferPool, WeakSet<ArrayBufferLike>>()
+  /** The number of users of each block. */
+  const lent = new WeakMap<BufferPool, WeakMap<ArrayBufferLike, number>>()
   const take: Take = Reflect.get(BufferPool.prototype, 'take')
+  const share: Give = Reflect.get(BufferPool.prototype, 'share')
   const give: Give = Reflect.get(BufferPool.prototype, 'give')
   function takePoisoned(this: BufferPool, sizeBytes: number): Buffer {
     const buffer = take.call(this, sizeBytes)
     // Smaller buffers share their memory with others: see buffer-pool.ts.
     if (sizeBytes >= POOLED_BYTES_MIN) {
-      const memories = lent.get(this) ?? new WeakSet()
-      lent.set(this, memories.add(buffer.buffer))
+      const memories = lent.get(this) ?? new WeakMap()
+      lent.set(this, memories.set(buffer.buffer, 1))
     }
     return buffer
   }
+  /** Returns how many users the block had before. */
+  function addUsers(pool: BufferPool, { buffer: memory }: Buffer, count: number): number {
+    const users = lent.get(pool)?.get(memory) ?? 0
+    if (users > 0) lent.get(pool)?.set(memory, users + count)
+    return users
+  }
+  function sharePoisoned(this: BufferPool, buffer: Buffer): void {
+    addUsers(this, buffer, 1)
+    share.call(this, buffer)
+  }
   function givePoisoned(this: BufferPool, buffer: Buffer): void {
-    const isLent = lent.get(this)?.delete(buffer.buffer) === true
-    if (isLent) new Uint8Array(buffer.buffer).fill(POISON)
+    if (addUsers(this, buffer, -1) === 1) new Uint8Array(buffer.buffer).fill(POISON)
     give.call(this, buffer)
   }
-  Object.assign(BufferPool.prototype, { take: takePoisoned, give: givePoisoned })
+  Object.assign(BufferPool.prototype, {
+    take: takePoisoned,
+    share: sharePoisoned,
+    give: givePoisoned,
+  })
 }

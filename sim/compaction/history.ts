@@ -6,7 +6,7 @@
  * - Every transaction that has a batch has its marker, unless it is still open.
  * - A new follower would learn each leader epoch's start and each producer's last sequence number.
  */
-import type { PartitionLog } from '../../src/log/index.ts'
+import type { PartitionLog, SharedReads } from '../../src/log/index.ts'
 import {
   ABORT,
   isControl,
@@ -90,9 +90,9 @@ function factsOf(batches: readonly Batch[], stableEnd: number): Map<string, unkn
 }
 
 /** Reads the committed batches, and marks the aborted ones as a consumer does. Throws Violation. */
-export async function consume(log: PartitionLog, maxBytes = 700): Promise<Batch[]> {
+export async function consume(log: PartitionLog, shared?: SharedReads): Promise<Batch[]> {
   const batches: Batch[] = []
-  const options = { maxBytes, offsetEndMax: log.highWatermark, minOneBatch: true }
+  const options = { maxBytes: 700, offsetEndMax: log.highWatermark, minOneBatch: true, shared }
   for (let offset = log.logStart; offset < options.offsetEndMax;) {
     const result = await log.read(offset, { ...options, abortedTransactions: true })
     if (result.kind !== 'batches' || result.offsetEnd === offset) {

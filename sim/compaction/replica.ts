@@ -1,6 +1,6 @@
-import { present } from '../../src/base/index.ts'
+import { BufferPool, present } from '../../src/base/index.ts'
 import type { Disk } from '../../src/io/index.ts'
-import { LogManager } from '../../src/log/index.ts'
+import { LogManager, SharedReads } from '../../src/log/index.ts'
 import type { FetchBatches, PartitionLog } from '../../src/log/index.ts'
 import { readBatchHeader } from '../../src/records/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
@@ -8,6 +8,9 @@ import type { CompactionProfile } from './profile.ts'
 
 export const LOG_DIR = '/data'
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
+
+/** Room for a few pieces, so that they also push each other out. */
+const SHARED_MEMORY = { sizeBytesMax: 1024 * 1024, resize: () => true }
 
 export type ReplicaSettings = Pick<CompactionProfile, 'config' | 'cleaner' | 'journalBytes'>
 
@@ -20,7 +23,7 @@ export class Replica {
   mayHaveStrays = false
   settings: ReplicaSettings
   #process: SimProcess | undefined
-  #opened: { manager: LogManager; log: PartitionLog } | undefined
+  #opened: { manager: LogManager; log: PartitionLog; shared: SharedReads } | undefined
 
   constructor(machine: Machine, settings: ReplicaSettings) {
     this.machine = machine
@@ -37,6 +40,11 @@ export class Replica {
 
   get manager(): LogManager {
     return present(this.#opened, 'the replica was started').manager
+  }
+
+  /** What the readers of this process share. */
+  get shared(): SharedReads {
+    return present(this.#opened, 'the replica was started').shared
   }
 
   /** Resolves when the log is open, or the process has died. */
@@ -61,7 +69,9 @@ export class Replica {
           },
         })
         process.afterStep = () => manager.checkInvariants()
-        this.#opened = { manager, log: await manager.openOrCreate('t', 0, TOPIC_ID, config) }
+        const log = await manager.openOrCreate('t', 0, TOPIC_ID, config)
+        const shared = new SharedReads(io.clock, new BufferPool(0), SHARED_MEMORY)
+        this.#opened = { manager, log, shared }
         resolve()
       })
       this.#process.own({ die: () => resolve() })
@@ -81,11 +91,12 @@ export class Replica {
 
   /** Serves committed batches to another replica. */
   readonly fetch: FetchBatches = async (offset, maxBytes) => {
-    const { log } = this
+    const { log, shared } = this
     const result = await log.read(offset, {
       maxBytes,
       offsetEndMax: log.highWatermark,
       minOneBatch: true,
+      shared,
     })
     return result.kind === 'batches' ? result.buffer : { problem: JSON.stringify(result) }
   }

@@ -158,12 +158,16 @@ class CompactionRun {
     volume.capacityBytes = Infinity
   }
 
-  /** Records that are flushed but never committed must not replace older values. */
+  /** Records that are flushed but never committed must not replace older values, nor be read later. */
   async #appendAndTruncate(replica: Replica): Promise<void> {
     replica.append([this.#writers.plain(10)], this.#epoch)
     replica.log.roll()
     await this.#sleep(this.#prng.int(200, 1_200))
-    await replica.log.truncateTo(this.#committedEnd)
+    // A follower reads them, but the answer is lost.
+    const { log, shared } = replica
+    const options = { maxBytes: 10_000, offsetEndMax: log.logEnd, minOneBatch: true, shared }
+    await log.read(this.#committedEnd, options)
+    await log.truncateTo(this.#committedEnd)
   }
 
   /** Flips a bit under the CRC of a segment's last batch, and repairs it from the other replica. */
@@ -196,10 +200,10 @@ class CompactionRun {
    * A reader that takes longer than `delete.retention.ms` may miss a tombstone, and that time can
    * be 0 here. So a read that overlaps a swap must succeed, but only an undisturbed one is judged.
    */
-  async #check({ log }: Replica): Promise<void> {
+  async #check({ log, shared }: Replica): Promise<void> {
     for (;;) {
       const { sizeBytes } = log
-      const batches = await consume(log)
+      const batches = await consume(log, shared)
       if (log.sizeBytes === sizeBytes) return this.#history.check(log, batches)
     }
   }

@@ -27,8 +27,8 @@ export class BufferPool {
     { length: Math.log2(POOLED_BYTES_MAX) + 1 },
     () => ({ blocks: [], idleCount: 0 }),
   )
-  /** Blocks in use. The pool takes back only these, and each only once. */
-  readonly #lent = new WeakSet<ArrayBufferLike>()
+  /** Blocks in use, with the number of their users. The pool takes back only these. */
+  readonly #lent = new WeakMap<ArrayBufferLike, number>()
 
   /**
    * @param heldBytesMax maximum free memory that the pool keeps
@@ -54,15 +54,23 @@ export class BufferPool {
     const log2 = 32 - Math.clz32(sizeBytes - 1)
     const memory =
       this.#pop(this.#shelves[log2] as Shelf) ?? Buffer.allocUnsafeSlow(1 << log2).buffer
-    this.#lent.add(memory)
+    this.#lent.set(memory, 1)
     return Buffer.from(memory, 0, sizeBytes)
   }
 
+  /** Adds a user to a buffer from {@link take}. Each user may {@link give} it back only once. */
+  share({ buffer: memory }: Buffer): void {
+    const users = this.#lent.get(memory)
+    if (users !== undefined) this.#lent.set(memory, users + 1)
+  }
+
   /**
-   * Takes back a buffer from {@link take}, given the buffer or a slice of it. Ignores other
-   * buffers.
+   * Takes back a buffer from {@link take}, given the buffer or a slice of it, if the caller was its
+   * last user. Ignores other buffers.
    */
   give({ buffer: memory }: Buffer): void {
+    const users = this.#lent.get(memory) ?? 0
+    if (users > 1) return void this.#lent.set(memory, users - 1)
     if (!(memory instanceof ArrayBuffer) || !this.#lent.delete(memory)) return
     const shelf = this.#shelves[31 - Math.clz32(memory.byteLength)] as Shelf
     if (!this.#makeRoom(memory.byteLength, shelf)) return

@@ -17,7 +17,8 @@ import type { Pause } from './moves/pause.ts'
 import { relocate } from './moves/relocate.ts'
 import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
 import { describeProducer } from './producers/producer-entry.ts'
-import { readBatches } from './read/read.ts'
+import { isBulk, readBatches } from './read/read.ts'
+import type { SharingOptions } from './read/read.ts'
 import { repairDamage } from './damage/repair.ts'
 import type { FetchBatches } from './damage/replacement.ts'
 import type { RepairOutcome } from './damage/repair.ts'
@@ -28,7 +29,6 @@ import type {
   EpochEnd,
   FollowerAppendResult,
   LogDamage,
-  ReadOptions,
   ReadResult,
   RecoveryOutcome,
   TimestampedOffset,
@@ -234,21 +234,33 @@ export class PartitionLog {
   }
 
   /**
-   * Reads whole batches from the one that holds `offset`. Synchronous for fresh records, and when
-   * there is nothing to read.
+   * Reads whole batches from the one that holds `offset`. Synchronous for fresh or shared records,
+   * and when there is nothing to read.
    */
-  read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
+  read(offset: number, options: SharingOptions): ReadResult | Promise<ReadResult> {
+    const { shared } = options
+    if (shared === undefined || offset >= options.offsetEndMax) return this.#read(offset, options)
     const log = this.#log
-    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.read(offset, options))
+    // Wait only once: if that read leaves nothing to share, all who have waited read side by side.
+    const earlier = shared.readingAt(log, offset, isBulk(options))
+    if (earlier !== null) return earlier.then(() => this.#read(offset, options))
+    const result = this.#read(offset, options)
+    if (result instanceof Promise) shared.noteReading(log, offset, isBulk(options), result)
+    return result
+  }
+
+  #read(offset: number, options: SharingOptions): ReadResult | Promise<ReadResult> {
+    const log = this.#log
+    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.#read(offset, options))
     const { swap, swaps } = log.compaction
     if (swap !== null && offset < swap.offsetEnd) {
-      return swap.done.then(() => this.read(offset, options))
+      return swap.done.then(() => this.#read(offset, options))
     }
     const result = run(restartAtTruncation(log, () => readBatches(log, offset, options)))
     if (!(result instanceof Promise)) return result
     // If a swap took segments away under the read, their records are in the new segment.
     const settle = (): ReadResult | Promise<ReadResult> =>
-      log.compaction.swaps === swaps ? result : this.read(offset, options)
+      log.compaction.swaps === swaps ? result : this.#read(offset, options)
     return result.then(settle, settle)
   }
 

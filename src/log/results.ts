@@ -79,6 +79,8 @@ export interface ReadBatches {
   readonly buffer: Buffer
   /** Offset after the last batch of `buffer`; the offset asked for when it is empty. */
   readonly offsetEnd: number
+  /** True if it is known that no batch belongs to a transaction. */
+  readonly isPlain?: boolean | undefined
   /** Null unless asked for. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null
 }

@@ -17,6 +17,7 @@ import {
   Verifier,
 } from '../leading/index.ts'
 import type { LeadingNode } from '../leading/index.ts'
+import { SharedReads } from '../log/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
@@ -27,6 +28,7 @@ import {
   registerBrokerMetrics,
   registerExporterMetrics,
   startHistorySoon,
+  sharedMemoryOf,
 } from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
 import { startBackup } from './backup.ts'
@@ -217,6 +219,12 @@ function makeBroker(
   const shares = new ShareLeader(node, shareStates, post, buffers)
   core.teardown.push(() => post.close())
   core.teardown.push(() => shares.close())
+  const sharedReads = new SharedReads(
+    io.clock,
+    buffers,
+    sharedMemoryOf(core.server.admission.budget),
+  )
+  core.teardown.push(() => sharedReads.clear())
   const { tls, sasl } = core.security
   return {
     io,
@@ -239,6 +247,7 @@ function makeBroker(
         : null,
     cordon,
     logs,
+    sharedReads,
     partitions,
     fetchSessions: new FetchSessions(
       config.settings.get('max.incremental.fetch.session.cache.slots'),

@@ -51,5 +51,5 @@ export { BatchFilter, buildEmptyBatch, emptiedBatch } from './encoding/filter.ts
 export { findRecord, readRecords } from './encoding/read.ts'
 export type { RecordView } from './encoding/read.ts'
 export { shiftTimestamps, stampBatch } from './batch/stamp.ts'
-export { baseOffsetAt, BatchWalker } from './batch/walker.ts'
+export { baseOffsetAt, batchSizeAt, offsetEndAt, BatchWalker } from './batch/walker.ts'
 export type { KnownEpochs, WalkContext } from './batch/walker.ts'

@@ -329,6 +329,7 @@ export class Reading {
       currentLeaderEpoch: target.currentLeaderEpoch,
       lastFetchedEpoch: target.lastFetchedEpoch,
       buffers: this.#broker.buffers,
+      shared: this.#broker.sharedReads,
       readAhead: this.#broker.logs.readAhead,
     }
     if (this.#replica === null) return partition.fetch(spec)

@@ -1,7 +1,8 @@
 import type { Segment } from '../segments/segment.ts'
 
-/** This many consumers of one partition can continue without an index lookup. */
-const HINTS_MAX = 8
+/** This many consumers of one partition can continue without an index lookup: at first, and at most. */
+const HINTS_MIN = 8
+const HINTS_MAX = 64
 
 export interface ReadHint {
   readonly offset: number
@@ -14,6 +15,7 @@ export interface ReadHint {
 export class ReadHints {
   #hints: ReadHint[] = []
   #next = 0
+  #countMax = HINTS_MIN
 
   find(offset: number): ReadHint | null {
     for (const hint of this.#hints) {
@@ -22,9 +24,17 @@ export class ReadHints {
     return null
   }
 
+  /** Makes room for one more hint, because a reader has found none. */
+  widen(): void {
+    if (this.#hints.length === this.#countMax)
+      this.#countMax = Math.min(HINTS_MAX, this.#countMax + 1)
+  }
+
   note(hint: ReadHint): void {
+    // Many readers of the same records must not push out the hints of the others.
+    if (this.find(hint.offset)?.segment === hint.segment) return
     if (this.#next < this.#hints.length) this.#hints[this.#next] = hint
     else this.#hints = this.#hints.concat(hint)
-    this.#next = (this.#next + 1) % HINTS_MAX
+    this.#next = (this.#next + 1) % this.#countMax
   }
 }

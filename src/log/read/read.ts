@@ -2,7 +2,7 @@
 import {
   baseOffsetAt,
   BATCH_HEADER_SIZE,
-  BATCH_PREFIX_SIZE,
+  batchSizeAt,
   BatchWalker,
   wholeBatches,
 } from '../../records/index.ts'
@@ -20,15 +20,27 @@ import {
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
+import type { ReadExtent } from './piece.ts'
 import { ReadHints } from './read-hints.ts'
 import type { ReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
+import type { SharedReads } from './shared-reads.ts'
 import type { ReadStep, Steps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 /** A consumer that reads no more than this does not queue behind those with a backlog. */
 const SMALL_READ_BYTES = 16 * 1024
+
+export interface SharingOptions extends ReadOptions {
+  /** Other readers may then get the same buffer, so the caller must not write to it. */
+  readonly shared?: SharedReads | undefined
+}
+
+/** True if a read of this size waits in the queue for large reads of consumers. */
+export function isBulk(options: ReadOptions, sizeBytes = options.maxBytes): boolean {
+  return options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
+}
 
 /**
  * Reads as the options say; `outOfRange` and `corrupt` are values. The caller must read again if
@@ -38,7 +50,7 @@ const SMALL_READ_BYTES = 16 * 1024
 export function* readBatches(
   log: LogState,
   offset: number,
-  options: ReadOptions,
+  options: SharingOptions,
 ): Steps<ReadResult> {
   const { logStart, logEnd } = log.ends
   if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
@@ -48,17 +60,18 @@ export function* readBatches(
     return nothing(offset, options)
   }
   const hot = isHot(log, offset)
+  const bounded = offsetEndMax === options.offsetEndMax ? options : { ...options, offsetEndMax }
   try {
-    const found = yield* readPastEmpty(log, offset, { ...options, offsetEndMax }, hot)
+    const found = yield* readPastEmpty(log, offset, bounded, hot)
     if (found === null)
       return { kind: 'outOfRange', logStart: log.ends.logStart, logEnd: log.ends.logEnd }
-    const { buffer, offsetEnd, neededBytes } = found
+    const { buffer, offsetEnd, neededBytes, isPlain } = found
     if (neededBytes !== undefined) return { ...nothing(offset, options), neededBytes }
     if (options.abortedTransactions !== true) {
       return { kind: 'batches', buffer, offsetEnd, abortedTransactions: null }
     }
     const abortedTransactions = yield* readAborted(log, offset, offsetEnd, hot)
-    return { kind: 'batches', buffer, offsetEnd, abortedTransactions }
+    return { kind: 'batches', buffer, offsetEnd, isPlain, abortedTransactions }
   } catch (error) {
     return asResult(log, offset, error)
   }
@@ -75,6 +88,12 @@ interface Run {
   readonly buffer: Buffer
   readonly offsetEnd: number
   readonly neededBytes?: number
+  readonly isPlain?: boolean
+}
+
+/** What one read of a segment's file has found. */
+interface FileRun extends Run, Pick<ReadExtent, 'readBytes' | 'reachBytes'> {
+  readonly problem: string | null
 }
 
 /**
@@ -85,7 +104,7 @@ interface Run {
 function* readPastEmpty(
   log: LogState,
   offset: number,
-  options: ReadOptions,
+  options: SharingOptions,
   hot: boolean,
 ): Steps<Run | null> {
   let run = yield* readRun(log, offset, options, hot)
@@ -114,9 +133,15 @@ function hasOnlyEmptyBatches(batches: Buffer): boolean {
 function* readRun(
   log: LogState,
   offset: number,
-  options: ReadOptions,
+  options: SharingOptions,
   hot: boolean,
 ): Steps<Run | null> {
+  const kept = options.shared?.find(log, offset, options) ?? null
+  if (kept !== null) {
+    const { segment, position, buffer, offsetEnd } = kept
+    noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
+    return kept
+  }
   for (let isSecond = false; ; isSecond = true) {
     const place = yield* placeOf(log, offset, hot)
     if (place === null) return { buffer: NO_BYTES, offsetEnd: offset }
@@ -125,7 +150,7 @@ function* readRun(
 
     const run = yield* readAt(log, place, offset, options, hot)
     if (segment.retired) return null
-    const { buffer, offsetEnd, problem } = run
+    const { buffer, offsetEnd, problem, readBytes, reachBytes } = run
     if (problem !== null && !isSecond) {
       // Examine the segment once, so that all readers know its damaged ranges.
       yield* examine(log, segment)
@@ -135,6 +160,8 @@ function* readRun(
     // After an empty read, `offsetEnd` may lie inside the batch at this position.
     if (buffer.length > 0) {
       noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
+      const extent = { segment, position, buffer, offsetEnd, readBytes, reachBytes }
+      options.shared?.keep(log, offset, extent)
     }
     return run
   }
@@ -158,6 +185,7 @@ function* placeOf(log: LogState, offset: number, hot: boolean): Steps<Place | nu
       return { segment: hint.segment, position: hint.position, previousEnd: offset, sizeBytes: 0 }
     }
   }
+  if (hint === null && !hot) log.hints?.widen()
   for (;;) {
     const first = segmentAt(log, offset)
     let segment = first
@@ -186,13 +214,19 @@ function* readAt(
   offset: number,
   options: ReadOptions,
   hot: boolean,
-): Steps<Run & { readonly problem: string | null }> {
+): Steps<FileRun> {
   const { segment, position } = place
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const damage = damageFrom(segment, position)
   const available = (damage?.position ?? segment.sizeBytes) - position
-  const nothingFits = { buffer: NO_BYTES, offsetEnd: offset, problem: null }
+  const nothingFits = {
+    buffer: NO_BYTES,
+    offsetEnd: offset,
+    problem: null,
+    readBytes: 0,
+    reachBytes: 0,
+  }
   if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
     return { ...nothingFits, neededBytes: place.sizeBytes }
   }
@@ -201,8 +235,7 @@ function* readAt(
   if (wanted < BATCH_HEADER_SIZE) return nothingFits
 
   const stepOf = (sizeBytes: number): ReadStep => {
-    const isBulk = options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
-    const queue = isBulk ? log.env.writer.device.bulkReads : undefined
+    const queue = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReads : undefined
     return { file, position, sizeBytes, hot, buffers, queue }
   }
   let bytes = yield stepOf(Math.min(wanted, available))
@@ -218,7 +251,13 @@ function* readAt(
   }
   const run = trim(bytes, segment, offset, offsetEndMax)
   const { sizeBytes, offsetEnd } = run
-  const found = { buffer: bytes.subarray(0, sizeBytes), offsetEnd, problem: run.problem }
+  const found = {
+    buffer: bytes.subarray(0, sizeBytes),
+    offsetEnd,
+    problem: run.problem,
+    readBytes: bytes.length,
+    reachBytes: run.isAtBound ? sizeBytes : bytes.length,
+  }
   // Recent appends were checked on their way in and are still in the page cache.
   if (hot || (sizeBytes === 0 && run.problem !== null)) return found
   // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
@@ -270,12 +309,14 @@ function* nextOffsetOf(
 
 function sizeOfFirst(bytes: Buffer): number {
   if (bytes.length < BATCH_HEADER_SIZE) return 0
-  return bytes.readInt32BE(8) + BATCH_PREFIX_SIZE
+  return batchSizeAt(bytes, 0)
 }
 
 interface Trimmed {
   readonly sizeBytes: number
   readonly offsetEnd: number
+  /** The next batch is whole, but ends after `offsetEndMax`. */
+  readonly isAtBound?: boolean
   /** Set when the next batch cannot be right. */
   readonly problem: string | null
 }
@@ -296,7 +337,8 @@ function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: num
     if (walker.offsetEnd <= offset) {
       return { sizeBytes, offsetEnd, problem: `the batch here ends before offset ${offset}` }
     }
-    if (walker.offsetEnd > offsetEndMax) break
+    if (walker.offsetEnd > offsetEndMax)
+      return { sizeBytes, offsetEnd, isAtBound: true, problem: null }
     sizeBytes = walker.sizeBytes
     offsetEnd = walker.offsetEnd
   }

@@ -83,7 +83,7 @@ export class BatchWalker {
     if (bytes.length - at < BATCH_HEADER_SIZE) {
       return problem('partial', `only ${bytes.length - at} bytes of a header`)
     }
-    const sizeBytes = int32At(bytes, at + AT.batchLength) + BATCH_PREFIX_SIZE
+    const sizeBytes = batchSizeAt(bytes, at)
     const magic = bytes[at + AT.magic]
     if (magic === 0 && sizeBytes === BATCH_PREFIX_SIZE) {
       return problem('length', 'zeros, as in space that was never written')
@@ -178,6 +178,16 @@ export class BatchWalker {
 /** The base offset in the header at `bytes[at]`; -1 if those bytes do not look like a header. */
 export function baseOffsetAt(bytes: Buffer, at: number): number {
   return bytes[at + AT.magic] === MAGIC ? int64At(bytes, at) : -1
+}
+
+/** The size of the batch whose header is at `bytes[at]`. */
+export function batchSizeAt(bytes: Buffer, at: number): number {
+  return int32At(bytes, at + AT.batchLength) + BATCH_PREFIX_SIZE
+}
+
+/** The offset after the batch whose header is at `bytes[at]`. */
+export function offsetEndAt(bytes: Buffer, at: number): number {
+  return int64At(bytes, at) + int32At(bytes, at + AT.lastOffsetDelta) + 1
 }
 
 function cutShort(sizeBytes: number, available: number): BatchProblem {

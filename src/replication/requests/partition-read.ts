@@ -1,7 +1,7 @@
 /** Reads a replica's log for a fetch, and detects where the fetcher's log diverges from it. */
 import type { BufferPool } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { LogManager, PartitionLog, ReadResult } from '../../log/index.ts'
+import type { LogManager, PartitionLog, ReadResult, SharedReads } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import { arrangeAborted } from './aborted-list.ts'
@@ -19,6 +19,8 @@ export interface FetchSpec {
   readonly lastFetchedEpoch: number
   /** Where the memory for the records comes from. */
   readonly buffers?: BufferPool
+  /** With it, the records must not be written to. */
+  readonly shared?: SharedReads
   /** Used only for a consumer. */
   readonly readAhead?: LogManager['readAhead']
 }
@@ -61,6 +63,7 @@ export function readReplica(
       abortedTransactions: isConsumer && spec.readCommitted,
       isConsumer,
       buffers: spec.buffers,
+      shared: spec.shared,
     }
     const result =
       isConsumer && spec.readAhead !== undefined
@@ -122,8 +125,9 @@ function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number
   switch (result.kind) {
     case 'batches': {
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
+      const listed = result.abortedTransactions
       const aborted =
-        result.abortedTransactions && arrangeAborted(result.abortedTransactions, result.buffer)
+        listed === null || result.isPlain === true ? listed : arrangeAborted(listed, result.buffer)
       return {
         ...outcomeOf(replica, result.buffer, aborted, null),
         hasMore,

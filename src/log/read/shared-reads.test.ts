@@ -1,0 +1,229 @@
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
+import { BufferPool } from '../../base/index.ts'
+import { Rig } from '../compaction/cleaned-log.fixture.ts'
+import { LogFile } from '../disk/log-file.ts'
+import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
+import { batch, EPOCH, marker, numbered, BY_COORDINATOR } from '../logs.fixture.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
+import { SharedReads } from './shared-reads.ts'
+
+const KIB = 1024
+
+function append(log: PartitionLog, count: number, valueBytes: number, mark = 1): void {
+  for (let left = count; left > 0; left--) log.append(batch({ valueBytes, mark }), EPOCH)
+}
+
+function textOf(result: ReadResult): unknown {
+  if (result.kind !== 'batches') return result
+  const { buffer, offsetEnd, neededBytes } = result
+  return { bytes: buffer.toString('latin1'), offsetEnd, neededBytes }
+}
+
+/** Readers of a log whose records have long left the range that is read without a check. */
+async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
+  const lives = new Lives(seed, { segmentBytes: 8192 * KIB })
+  const { world } = lives
+  const log = await lives.open()
+  fill(log)
+  await lives.rest()
+  const buffers = new BufferPool(8192 * KIB)
+  const memory = {
+    sizeBytesMax: 1024 * KIB,
+    sizeBytes: 0,
+    isWanted: false,
+    resize(sizeBytes: number) {
+      if (this.isWanted && sizeBytes > this.sizeBytes) return false
+      this.sizeBytes = sizeBytes
+      return true
+    },
+  }
+  const shared = new SharedReads(lives.machine.process('reader').io.clock, buffers, memory)
+  const fileReads = vi.spyOn(LogFile.prototype, 'readLater')
+  onTestFinished(() => fileReads.mockRestore())
+  const optionsOf = (options: Partial<ReadOptions>): ReadOptions => ({
+    maxBytes: 128 * KIB,
+    offsetEndMax: log.logEnd,
+    minOneBatch: true,
+    ...options,
+  })
+  const begin = async (offset: number, options: Partial<ReadOptions> = {}) =>
+    log.read(offset, { ...optionsOf(options), buffers, shared })
+  const read = (offset: number, options: Partial<ReadOptions> = {}) =>
+    world.settle(begin(offset, options)) as Promise<ReadBatches>
+  const expectSameAsLog = async (offset: number, options: Partial<ReadOptions> = {}) => {
+    const found = await read(offset, options)
+    const wanted = await world.settle(Promise.resolve(log.read(offset, optionsOf(options))))
+    expect(textOf(found), JSON.stringify({ offset, ...options })).toEqual(textOf(wanted))
+    if (found.kind === 'batches') buffers.give(found.buffer)
+  }
+  /** How many reads of files the work makes. */
+  const countReads = async (work: () => Promise<unknown>): Promise<number> => {
+    fileReads.mockClear()
+    await work()
+    return fileReads.mock.calls.length
+  }
+  return { lives, world, log, buffers, memory, begin, read, expectSameAsLog, countReads }
+}
+
+const tenBatches = (log: PartitionLog): void => append(log, 10, 10 * KIB)
+
+test('later readers get the same memory without a read, also for a part', async () => {
+  const { read, countReads } = await readersOf(tenBatches)
+  const first = await read(0)
+  const count = await countReads(async () => {
+    for (const [offset, offsetEndMax] of [
+      [0, 10],
+      [3, 10],
+      [2, 8],
+    ] as const) {
+      const { buffer, offsetEnd } = await read(offset, { offsetEndMax })
+      expect([buffer.buffer === first.buffer.buffer, offsetEnd]).toEqual([true, offsetEndMax])
+    }
+  })
+  expect(count).toBe(0)
+})
+
+test('a small part is copied, so that its response does not keep the whole piece alive', async () => {
+  const { read, countReads } = await readersOf(tenBatches)
+  await read(0)
+  const readLast = async () => expect((await read(9)).buffer.buffer.byteLength).toBe(16 * KIB)
+  expect(await countReads(readLast)).toBe(0)
+})
+
+test('readers that ask at the same moment share one read', async () => {
+  const [one, many] = [await readersOf(tenBatches), await readersOf(tenBatches)]
+  const together = () => Promise.all(Array.from({ length: 20 }, () => many.begin(0)))
+  const wanted = await one.countReads(() => one.read(0))
+  expect(await many.countReads(() => many.world.settle(together()))).toBe(wanted)
+})
+
+test('a follower does not wait for the read of a consumer that stands in a queue', async () => {
+  const { world, begin } = await readersOf((log) => append(log, 40, 20 * KIB))
+  const ended: string[] = []
+  const read = (offset: number, isConsumer: boolean) =>
+    begin(offset, { isConsumer, maxBytes: 30 * KIB }).then(() => ended.push(`${isConsumer}`))
+  const consumers = Array.from({ length: 40 }, (_, offset) => read(offset, true))
+  await world.settle(Promise.all([...consumers, read(39, false)]))
+  expect(ended.indexOf('false')).toBeLessThan(30)
+})
+
+test.each(seeds(2, 10, 200))('readers get what the log itself gives (seed %i)', async (seed) => {
+  const { world, log, expectSameAsLog } = await readersOf(() => {}, seed)
+  const prng = world.prng('test')
+  for (let step = 0; step < 300; step++) {
+    if (log.logEnd < 10 || prng.chance(0.1)) {
+      const draft = { records: prng.int(1, 3), valueBytes: prng.int(0, 1000), mark: step }
+      log.append(batch(draft), EPOCH)
+    } else if (prng.chance(0.02)) await world.settle(log.truncateTo(log.logEnd - prng.int(1, 9)))
+    else if (prng.chance(0.01)) await world.run({ forMs: 3000 })
+    const maxBytes = prng.pick([0, 100, 2000, prng.int(0, 9000), 30 * KIB])
+    await expectSameAsLog(prng.int(0, log.logEnd), {
+      maxBytes,
+      offsetEndMax: prng.pick([Infinity, prng.int(0, log.logEnd)]),
+      minOneBatch: prng.chance(0.5),
+      firstBatchBytesMax: prng.pick([undefined, maxBytes + prng.int(0, 2000)]),
+    })
+  }
+})
+
+test('a consumer takes a long rest of a piece and falls in step; a follower gets all', async () => {
+  const { read } = await readersOf((log) => append(log, 30, 10 * KIB))
+  const { offsetEnd } = await read(0)
+  expect(await read(2, { isConsumer: true })).toMatchObject({ offsetEnd })
+  expect(await read(2)).toMatchObject({ offsetEnd: offsetEnd + 2 })
+})
+
+test('records that were truncated are not served', async () => {
+  const { world, log, read, expectSameAsLog } = await readersOf(tenBatches)
+  await read(0)
+  await world.settle(log.truncateTo(5))
+  append(log, 5, 10 * KIB, 2)
+  await expectSameAsLog(0)
+})
+
+test('records that were deleted are not served', async () => {
+  const { world, log, read } = await readersOf(tenBatches)
+  await read(0)
+  log.highWatermark = log.logEnd
+  await world.settle(log.deleteRecordsBefore(3))
+  expect(await read(2)).toMatchObject({ kind: 'outOfRange' })
+})
+
+test('records that compaction has removed are not served', async () => {
+  const world = new World({ seed: 1 })
+  const rig = new Rig(world, 'a')
+  const scenario = async (): Promise<void> => {
+    await rig.start()
+    rig.segment('a=1', 'a=2')
+    const read = () =>
+      rig.log.read(0, { maxBytes: KIB, offsetEndMax: 2, minOneBatch: true, shared })
+    const clock = { ...rig.machine.process('reader').io.clock, after: () => ({ cancel() {} }) }
+    const memory = { sizeBytesMax: Infinity, resize: () => true }
+    const shared = new SharedReads(clock, new BufferPool(0), memory)
+    const before = textOf(await read())
+    await rig.sleep()
+    expect(await rig.text()).toBe('1:a=2')
+    expect(textOf(await read())).not.toEqual(before)
+  }
+  await world.settle(scenario())
+})
+
+test('damage is found within a second, however much its bytes are read', async () => {
+  const { lives, world, log, read } = await readersOf(tenBatches)
+  const sound = textOf(await read(0))
+  lives.machine.volume.flipBit(`${FIRST_SEGMENT}.log`, 500, 1)
+  for (let count = 0; count < 3; count++) {
+    expect(textOf(await read(0))).toEqual(sound)
+    await world.run({ forMs: 340 })
+  }
+  expect(await read(0)).toMatchObject({ kind: 'corrupt' })
+  expect(await read(0)).toMatchObject({ kind: 'corrupt' })
+  expect(log.damage).toHaveLength(1)
+})
+
+test('only a piece without transactions spares its readers the search for them', async () => {
+  const { read } = await readersOf((log) => {
+    log.append(numbered(7, 0, { transactional: true }), EPOCH)
+    log.append(marker(7, false), BY_COORDINATOR)
+    append(log, 1, 10)
+  })
+  const readTwice = async (offset: number) => {
+    await read(offset)
+    return read(offset, { abortedTransactions: true })
+  }
+  expect(await readTwice(2)).toMatchObject({ isPlain: true })
+  const abortedTransactions = [{ producerId: 7, firstOffset: 0 }]
+  expect(await readTwice(0)).toMatchObject({ isPlain: false, abortedTransactions })
+})
+
+test('a buffer returns to the pool after its last user, and an idle node holds none', async () => {
+  const { world, buffers, memory, read } = await readersOf(tenBatches)
+  const [first, second] = [await read(0), await read(0)]
+  buffers.give(first.buffer)
+  expect([memory.sizeBytes, buffers.heldBytes]).toEqual([128 * KIB, 0])
+  await world.run({ forMs: 1100 })
+  expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 0])
+  buffers.give(second.buffer)
+  expect(buffers.heldBytes).toBe(128 * KIB)
+})
+
+test('a scan stays within the memory, and leaves the pieces that others share', async () => {
+  const { log, memory, read, countReads } = await readersOf((one) => append(one, 30, 100 * KIB))
+  await read(29)
+  await read(29)
+  for (let offset = 0; offset < log.logEnd - 1; offset++) {
+    await read(offset)
+    expect(memory.sizeBytes).toBeLessThanOrEqual(memory.sizeBytesMax)
+  }
+  expect(await countReads(() => read(29))).toBe(0)
+})
+
+test('nothing is kept while responses need the memory', async () => {
+  const { buffers, memory, read } = await readersOf(tenBatches)
+  memory.isWanted = true
+  buffers.give((await read(0)).buffer)
+  expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 128 * KIB])
+})
