@@ -15,8 +15,9 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { mebibytes, peakBytesOf, resetPeakOf, residentBytesOf } from './lib/figures.ts'
-import { loadsMatching } from './limit/loads.ts'
+import { mebibytes, residentBytesOf } from './lib/figures.ts'
+import { chosen } from './lib/options.ts'
+import { LOADS } from './limit/loads.ts'
 import { stageAt } from './limit/stage.ts'
 import { takeTurn } from './limit/turn.ts'
 
@@ -34,23 +35,21 @@ if (values.port === undefined || values.pid === undefined)
   throw new Error('Cannot drive a node without its --port and its --pid')
 const port = Number(values.port)
 const pids = values.pid.map(Number)
-const loads = loadsMatching(values.loads)
+const loads = chosen(LOADS, values.loads)
 
 await whenOpen()
-const stage = await stageAt(port)
+const stage = stageAt(port, pids.length)
 for (const load of loads) {
   const drive = await load.prepare(stage, Number(values['backlog-mb']) * 1e6)
   await drive(Number(values.warm) * 1000)
-  for (const pid of pids) resetPeakOf(pid)
   const turn = await takeTurn(drive, pids, Number(values.seconds) * 1000)
-  const peakBytes = pids.reduce((sum, pid) => sum + peakBytesOf(pid), 0)
   const figures = [
     load.name.padEnd(13),
     `${turn.recordsPerSecond.toFixed(0).padStart(9)} records/s`,
     `${turn.cpuMicros.toFixed(3).padStart(7)} µs CPU/record`,
     `server ${turn.serverCores.toFixed(2)} cores`,
     `client ${turn.clientCores.toFixed(2)}`,
-    `${mebibytes(residentBytesOf(pids))} MiB (peak ${mebibytes(peakBytes)})`,
+    `${mebibytes(residentBytesOf(pids))} MiB (peak ${mebibytes(turn.peakBytes)})`,
   ]
   console.log(figures.join('  '))
 }

@@ -1,8 +1,8 @@
 /**
- * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
+ * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--loads REGEX] [--nodes 1,3] [--warm-seconds N] [--backlog-mb N] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold.
- * docs/benchmarks.md explains the options and the rows.
+ * bench/README.md explains the options and the rows.
  */
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,6 +13,7 @@ import { backupRestoreCase } from './cases/backup-restore.ts'
 import { backupCase } from './cases/backup.ts'
 import { burstCase } from './cases/burst.ts'
 import { cleaningCase } from './cases/cleaning.ts'
+import { clientsCase } from './cases/clients.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
 import { coordinatorCase } from './cases/coordinator.ts'
@@ -21,6 +22,7 @@ import { fetchCase } from './cases/fetch.ts'
 import { idleCase } from './cases/idle.ts'
 import { javaCase } from './cases/java.ts'
 import { joinCase } from './cases/join.ts'
+import { limitCase } from './cases/limit.ts'
 import { membersCase } from './cases/members.ts'
 import { memoryCase, partitionsCase } from './cases/memory.ts'
 import { neighboursCase } from './cases/neighbours.ts'
@@ -46,6 +48,8 @@ function withApache(run: Case): Case {
 }
 
 const CASES: Readonly<Record<string, Case>> = {
+  limit: limitCase,
+  clients: clientsCase,
   start: startCase,
   memory: memoryCase,
   partitions: partitionsCase,
@@ -77,8 +81,12 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst` needs kcat, so it runs only when it is named. */
-const DEFAULT_CASES = Object.keys(CASES).filter((name) => name !== 'burst')
+/** `burst` and `clients` need kcat, so they run only when they are named. */
+const DEFAULT_CASES = Object.keys(CASES).filter((name) => name !== 'burst' && name !== 'clients')
+
+/** Without `--seconds` and `--rounds`. `limit` has many loads, so its turns are short. */
+const defaultsOf = (name: string) =>
+  name === 'limit' ? { seconds: 1.5, rounds: 4 } : { seconds: 4, rounds: 3 }
 
 const { values } = parseArgs({
   options: {
@@ -89,22 +97,34 @@ const { values } = parseArgs({
     'no-build': { type: 'boolean', default: false },
     against: { type: 'string', multiple: true, default: [] },
     only: { type: 'string', default: DEFAULT_CASES.join(',') },
-    seconds: { type: 'string', default: '4' },
-    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string' },
+    rounds: { type: 'string' },
+    loads: { type: 'string', default: '.*' },
+    nodes: { type: 'string', default: '1' },
+    'warm-seconds': { type: 'string', default: '180' },
+    'backlog-mb': { type: 'string', default: '500' },
     'idle-partitions': { type: 'string', default: '10000' },
     'busy-loops': { type: 'string', default: '0' },
   },
 })
-const options: BenchOptions = {
+const options: Omit<BenchOptions, 'rounds' | 'durationMs'> = {
   apache: values.apache,
   peers: values.peers,
   brief: values.brief,
   against: values.against.map((folder) => resolve(folder)),
   idlePartitions: Number(values['idle-partitions']),
   busyLoops: Number(values['busy-loops']),
-  rounds: Number(values.rounds),
-  durationMs: Number(values.seconds) * 1000,
+  loads: values.loads,
+  nodes: values.nodes.split(',').map(Number),
+  warmUpMsMax: Number(values['warm-seconds']) * 1000,
+  backlogBytes: Number(values['backlog-mb']) * 1e6,
 }
+if (options.nodes.some((count) => count !== 1 && count !== 3))
+  throw new Error(`--nodes ${values.nodes}: allowed are 1, 3 and 1,3`)
+if (!(options.warmUpMsMax >= 0))
+  throw new Error(`--warm-seconds ${values['warm-seconds']}: need a number from 0 on`)
+if (!(options.backlogBytes > 0))
+  throw new Error(`--backlog-mb ${values['backlog-mb']}: need a number above 0`)
 if (!Number.isInteger(options.idlePartitions) || options.idlePartitions < 1)
   throw new Error(`--idle-partitions ${values['idle-partitions']}: need a whole number from 1 on`)
 if (!Number.isInteger(options.busyLoops) || options.busyLoops < 0)
@@ -119,7 +139,8 @@ try {
     const run = CASES[name]
     if (run === undefined)
       throw new Error(`--only ${name}: no such case, allowed are ${Object.keys(CASES).join(', ')}`)
-    await run(table, options)
+    const { seconds, rounds } = { ...defaultsOf(name), ...values }
+    await run(table, { ...options, rounds: Number(rounds), durationMs: Number(seconds) * 1000 })
   }
 } finally {
   await endAllChildren()

@@ -1,7 +1,7 @@
 /** The clients that people use: Apache Kafka's own performance tools against both brokers, each run in a JVM of its own. */
-import { javaLoadOk } from '../../test/harness/apache.ts'
 import { makeCa } from '../../test/harness/tls/pki.ts'
-import { asArgs, asProperties, produceAtFullSpeed } from '../lib/java-producer.ts'
+import { runConsumer } from '../lib/java-consumer.ts'
+import { produceAtFullSpeed } from '../lib/java-producer.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { compare } from '../lib/rounds.ts'
 import type { Contender, Run } from '../lib/rounds.ts'
@@ -102,34 +102,13 @@ async function compareConsumers(
     ['Java consumer', plain],
     ['Java consumer over TLS', secured],
   ] as const) {
-    for (const target of servers) await consume(target, WARM_UP_RUNS * records)
+    for (const target of servers) await runConsumer(target, WARM_UP_RUNS * records, RECORD_BYTES)
     const name = `${client}, ${batchKib} KiB batches`
-    const run = (target: Target): Promise<Run> => consume(target, records)
+    const run = (target: Target): Promise<Run> => runConsumer(target, records, RECORD_BYTES)
     await compare(table, { name, servers, rounds: options.rounds, run })
   }
 }
 
 function recordsOfRun({ durationMs }: BenchOptions): number {
   return Math.ceil((RECORDS_PER_SECOND * durationMs) / 1000)
-}
-
-/** Reads from the start of the topic, in a new group. The time to join the group does not count. */
-async function consume({ port, topic, properties = {} }: Target, records: number): Promise<Run> {
-  const options = {
-    '--bootstrap-server': `127.0.0.1:${port}`,
-    '--topic': topic,
-    '--group': crypto.randomUUID(),
-    '--num-records': records,
-    '--timeout': 60_000,
-  }
-  const { stdout } = await javaLoadOk(
-    'org.apache.kafka.tools.ConsumerPerformance',
-    [...asArgs(options), ...asProperties(properties).flatMap((it) => ['--command-property', it])],
-    { timeoutMs: 300_000 },
-  )
-  // Start and end; MB, MB/s, records, records/s; rebalance ms, fetch ms, MB/s and records/s while fetching.
-  const columns = stdout.trimEnd().split('\n').at(-1)?.split(', ') ?? []
-  const [read, fetchMs] = [Number(columns[4]), Number(columns[7])]
-  if (!(read >= records)) throw new Error(`ConsumerPerformance said: ${stdout}`)
-  return { records: read, bytes: read * RECORD_BYTES, seconds: fetchMs / 1000 }
 }

@@ -31,18 +31,19 @@ export interface Cluster extends Contender {
   discard(): Promise<void>
 }
 
-/** The built package. */
+/** The built package; `checkout`: of another copy of the sources, which then is the cluster's name. */
 export async function startHighwaterCluster(
   settings: Settings,
   settingsOf = (_nodeId: number): Settings => ({}),
+  checkout?: string,
 ): Promise<Cluster> {
-  const program = join(projectRoot, 'bin', 'highwater.cjs')
+  const program = join(checkout ?? projectRoot, 'bin', 'highwater.cjs')
   const cluster = await HighwaterCluster.create({ settings, settingsOf, program })
   await cluster.start()
   const { nodes, bootstrap } = cluster
   const [first] = nodes
   return {
-    name: 'Highwater',
+    name: checkout ?? 'Highwater',
     nodes,
     logLines: {
       fenced: /"event":"broker\.fenced".*?"broker":(\d+)/g,

@@ -15,6 +15,8 @@ export interface ProducerLoad {
   readonly topic: string
   readonly records: number
   readonly recordBytes: number
+  /** Its lines are the values. Default: noise. */
+  readonly payloadFile?: string
   /** Of the client; over `acks=all`. */
   readonly properties: Readonly<Record<string, string | number>>
   /** Records that come first and are in no figure. */
@@ -36,7 +38,7 @@ export async function runProducer(load: ProducerLoad): Promise<ProducerFigures> 
     '--topic': load.topic,
     '--num-records': load.records + warmUpRecords,
     // Else the tool draws each byte of each record by chance, and measures that.
-    '--payload-file': payloadFile(load.recordBytes),
+    '--payload-file': load.payloadFile ?? payloadFile(load.recordBytes),
     '--throughput': load.recordsPerSecond ?? -1,
     ...(warmUpRecords > 0 ? { '--warmup-records': warmUpRecords } : {}),
   }

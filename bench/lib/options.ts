@@ -3,7 +3,7 @@ export interface BenchOptions {
   readonly apache: boolean
   /** The libraries that the embedded log is compared with are installed and run beside. */
   readonly peers: boolean
-  /** Leaves out the loads and servers that docs/benchmarks.md does not show. */
+  /** Leaves out most floors, and the lesser loads of a case. */
   readonly brief: boolean
   /** Folders of other, built checkouts to compare with. Their rows have the folder as a name. */
   readonly against: readonly string[]
@@ -11,7 +11,25 @@ export interface BenchOptions {
   readonly idlePartitions: number
   /** How many processes spin beside the loads of the cases `overload` and `burst`. */
   readonly busyLoops: number
+  /** For the cases `limit` and `clients`: a regular expression for the whole name of a load. */
+  readonly loads: string
+  /** For the case `limit`: the sizes of its clusters. */
+  readonly nodes: readonly number[]
+  /** For the case `limit`: the longest warm-up of a server. */
+  readonly warmUpMsMax: number
+  readonly backlogBytes: number
   readonly rounds: number
   /** Of one run of one load. Java's tools get a number of records in proportion to it. */
   readonly durationMs: number
+}
+
+/** The loads that `--loads` chooses: those whose whole name matches the regular expression. */
+export function chosen<L extends { readonly name: string }>(
+  all: readonly L[],
+  pattern: string,
+): L[] {
+  const loads = all.filter(({ name }) => new RegExp(`^(?:${pattern})$`).test(name))
+  if (loads.length > 0) return loads
+  const names = all.map(({ name }) => name).join(', ')
+  throw new Error(`--loads ${pattern}: matches no load, there are ${names}`)
 }

@@ -121,17 +121,18 @@ function highwaterArgs(port: number, logDir: string, settings: Settings): string
 
 /** One of the floors of `floor-server.ts`. */
 export function startFloor(mode: 'write' | 'sync' | 'echo' | 'send'): Promise<Server> {
-  return startFloorProgram('floor-server.ts', mode, FLOOR_NAMES[mode])
+  return startFloorProgram('lib/floor-server.ts', mode, FLOOR_NAMES[mode])
 }
 
 /** One of the floors of `kafka-floor.ts`, which Apache Kafka's producer takes for a broker. */
 export function startKafkaFloor(mode: 'answer' | 'write'): Promise<Server> {
-  return startFloorProgram('kafka-floor.ts', mode, KAFKA_FLOOR_NAMES[mode])
+  return startFloorProgram('lib/kafka-floor.ts', mode, KAFKA_FLOOR_NAMES[mode])
 }
 
-async function startFloorProgram(file: string, mode: string, name: string): Promise<Server> {
+/** @param file within bench/ */
+export async function startFloorProgram(file: string, mode: string, name: string): Promise<Server> {
   const folder = temporaryFolder('floor')
-  const program = join(projectRoot, 'bench', 'lib', file)
+  const program = join(projectRoot, 'bench', file)
   const child = new Child(process.execPath, [program, mode, folder])
   await child.waitForOutput(/port \d+/, 30_000)
   return {

@@ -50,8 +50,10 @@ export async function eventBatch(
   return codec === 'zstd' ? withStreamedZstd(buildBatch(records)) : buildBatch(records, { codec })
 }
 
-const AT = { batchLength: 8, crc: 17, attributes: 21 }
-const ZSTD_ATTRIBUTE = 4
+/** Positions in a batch. */
+export const AT = { batchLength: 8, crc: 17, attributes: 21, recordCount: 57 }
+/** By their number in a batch's attributes. */
+export const CODECS: readonly Codec[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
 
 /** Java's producer compresses into a stream, so its frames do not tell the size of their content. */
 async function withStreamedZstd(plain: Buffer): Promise<Buffer> {
@@ -60,7 +62,7 @@ async function withStreamedZstd(plain: Buffer): Promise<Buffer> {
   stream.flush(() => stream.end())
   const batch = Buffer.concat([plain.subarray(0, BATCH_HEADER_SIZE), await buffer(stream)])
   batch.writeInt32BE(batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
-  batch.writeInt16BE(ZSTD_ATTRIBUTE, AT.attributes)
+  batch.writeInt16BE(CODECS.indexOf('zstd'), AT.attributes)
   batch.writeUInt32BE(crc32c(batch.subarray(AT.attributes)), AT.crc)
   return batch
 }

@@ -27,7 +27,7 @@ const FOLLOWED_BATCH_RECORDS = 10
 /** A processor learns the branches of one batch that it decompresses over and over. */
 const DIFFERENT_BATCHES = 8
 
-const LOADS: readonly Load[] = [
+export const LOADS: readonly Load[] = [
   { name: 'plain', title: 'batches of 75 records', prepare: batches('uncompressed') },
   { name: 'lz4', title: 'the same with lz4', prepare: batches('lz4') },
   { name: 'snappy', title: 'the same with snappy', prepare: batches('snappy') },
@@ -42,16 +42,8 @@ const LOADS: readonly Load[] = [
   { name: 'recent-single', title: 'the same, one record in each batch', prepare: recent(1) },
 ]
 
-/** The loads whose whole name matches the regular expression. */
-export function loadsMatching(pattern: string): Load[] {
-  const loads = LOADS.filter(({ name }) => new RegExp(`^(?:${pattern})$`).test(name))
-  if (loads.length > 0) return loads
-  const names = LOADS.map(({ name }) => name).join(', ')
-  throw new Error(`--loads ${pattern}: matches no load, there are ${names}`)
-}
-
 /** Retention leaves little more than the active segment, so a run of any length needs the same disk. */
-function bounded(segmentBytes: number) {
+export function bounded(segmentBytes: number) {
   return {
     'segment.bytes': String(segmentBytes),
     'retention.bytes': String(16 * MIB),

@@ -3,12 +3,23 @@ import { fetchErrorCode, fetchFrames } from '../lib/frames.ts'
 import type { Partition } from './stage.ts'
 
 /** What Produce version 9 says of a partition without an error. */
-const PARTITION_ANSWER_BYTES = 33
+export const PARTITION_ANSWER_BYTES = 33
+
+/** Where a Produce response has the error of its first partition. */
+export function producedErrorAt(topic: string): number {
+  // Correlation id, tags, one topic, its name, the count of partitions, the index of the first.
+  return 4 + 1 + 1 + 1 + topic.length + 1 + 4
+}
+
+/** Where a Fetch response has the size of its records. */
+export function fetchedSizeAt(topic: string): number {
+  // Behind the partition's index: its error, three offsets, no aborted transactions, the preferred replica.
+  return 28 + topic.length + 2 + 24 + 4 + 4
+}
 
 /** Throws unless the response acknowledges `count` partitions of the topic. */
 export function checkAcknowledged(response: Buffer, topic: string, count: number): void {
-  // Correlation id, tags, one topic, its name, the count of partitions, the index of the first.
-  const firstErrorAt = 4 + 1 + 1 + 1 + topic.length + 1 + 4
+  const firstErrorAt = producedErrorAt(topic)
   for (let index = 0; index < count; index++) {
     const errorCode = response.readInt16BE(firstErrorAt + index * PARTITION_ANSWER_BYTES)
     if (errorCode !== 0) throw new Error(`A produce request for ${topic} got error ${errorCode}`)
@@ -42,8 +53,7 @@ export class Consumer {
     const topic = this.#topic
     const errorCode = fetchErrorCode(sample, topic)
     if (errorCode !== 0) throw new Error(`A fetch from ${topic} got error ${errorCode}`)
-    // Behind the partition's error: three offsets, no aborted transactions, the preferred replica.
-    const sizeAt = 28 + topic.length + 2 + 24 + 4 + 4
+    const sizeAt = fetchedSizeAt(topic)
     const batches = Math.floor(sample.readInt32BE(sizeAt) / this.#batchBytes)
     if (batches < 1) throw new Error(`A fetch from ${topic} at ${this.offset} came back empty`)
     const baseOffset = sample.readUIntBE(sizeAt + 4 + 2, 6)

@@ -26,18 +26,18 @@ export interface Stage {
 const ATTEMPTS = 600
 const PAUSE_MS = 50
 
-/** The node on this port, and the others of its cluster. */
-export async function stageAt(port: number): Promise<Stage> {
-  const nodes = (await metadataOf(port, [])).brokers.length
+/** The node on this port, and the others of its cluster: `nodes` in all. */
+export function stageAt(port: number, nodes: number): Stage {
   return {
     nodes,
     async topic(name, count, configs) {
-      const [known] = (await metadataOf(port, [name])).topics
-      if (known?.errorCode !== 0) await createTopic(port, name, count, configs, nodes)
       for (let attempt = 1; ; attempt++) {
         try {
+          const [known] = (await metadataOf(port, [name])).topics
+          if (known?.errorCode !== 0) await createTopic(port, name, count, configs, nodes)
           return await servedPartitions(port, name)
         } catch (error) {
+          // A broker is not registered yet, or a leader is named before it is ready.
           if (attempt === ATTEMPTS) throw error
           await sleep(PAUSE_MS)
         }

@@ -1,5 +1,5 @@
 /** One turn of one load on one server, and what it has cost the server and the client. */
-import { cpuSecondsOf } from '../lib/figures.ts'
+import { cpuSecondsOf, peakBytesOf, resetPeakOf } from '../lib/figures.ts'
 import type { Drive } from './loads.ts'
 
 export interface Turn {
@@ -8,6 +8,8 @@ export interface Turn {
   readonly cpuMicros: number
   readonly serverCores: number
   readonly clientCores: number
+  /** The sum of the largest resident sets of the server's processes. */
+  readonly peakBytes: number
 }
 
 export async function takeTurn(
@@ -15,6 +17,7 @@ export async function takeTurn(
   pids: readonly number[],
   durationMs: number,
 ): Promise<Turn> {
+  for (const pid of pids) resetPeakOf(pid)
   const serverBefore = cpuSecondsOf(pids)
   const clientBefore = process.cpuUsage()
   const { records, seconds } = await drive(durationMs)
@@ -25,5 +28,6 @@ export async function takeTurn(
     cpuMicros: (serverSeconds * 1e6) / records,
     serverCores: serverSeconds / seconds,
     clientCores: (user + system) / 1e6 / seconds,
+    peakBytes: pids.reduce((sum, pid) => sum + peakBytesOf(pid), 0),
   }
 }

@@ -1,0 +1,182 @@
+/** The server as the limit: twelve loads from a client that only replays prepared requests, on warm servers in turns. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { runOk } from '../../test/harness/processes.ts'
+import { geometricMean, median, quantile, residentBytesOf } from '../lib/figures.ts'
+import { chosen } from '../lib/options.ts'
+import type { BenchOptions } from '../lib/options.ts'
+import { inTurns } from '../lib/rounds.ts'
+import type { Table } from '../lib/table.ts'
+import { startEntrants } from '../limit/entrants.ts'
+import type { Entrant } from '../limit/entrants.ts'
+import { LOADS } from '../limit/loads.ts'
+import type { Drive, Load } from '../limit/loads.ts'
+import { SmallProducer } from '../limit/small-producer.ts'
+import type { Partition } from '../limit/stage.ts'
+import { takeTurn } from '../limit/turn.ts'
+import type { Turn } from '../limit/turn.ts'
+import { warmUp } from '../limit/warm-up.ts'
+import type { WarmUp } from '../limit/warm-up.ts'
+
+/** Between the last start and the reading of idle memory. */
+const REST_MS = 3000
+/** The share of a turn's length that the load runs before it, unmeasured. */
+const LEAD_IN = 0.1
+/** The length of a turn in the warm-up, as a share of one that counts. */
+const WARM_UP_TURN = 0.5
+
+interface TimedTurn extends Turn {
+  /** Of the small producer's records. */
+  readonly timesMs: readonly number[]
+}
+
+export async function limitCase(table: Table, options: BenchOptions): Promise<void> {
+  const loads = chosen(LOADS, options.loads)
+  for (const nodes of options.nodes) {
+    const small = new SmallProducer()
+    const entrants = await startEntrants(nodes, options)
+    try {
+      await sleep(REST_MS)
+      const runners = entrants.map((entrant) => new Runner(entrant, small, table, options))
+      for (const runner of runners) await runner.warmUp(loads)
+      for (const load of loads) {
+        await inTurns(runners, options.rounds, (runner) => runner.measure(load))
+        for (const runner of runners)
+          table.row({ nodes, ...loadRow(load, runner, runners[0] as Runner) })
+      }
+      for (const runner of runners)
+        table.row({ nodes, ...summaryRow(loads, runner, runners[0] as Runner) })
+    } finally {
+      await small.stop()
+      for (const entrant of entrants) await entrant.discard()
+    }
+  }
+}
+
+/** Puts the loads on one entrant, and keeps what it has measured. */
+class Runner {
+  readonly name: string
+  readonly idleBytes: number
+  warmedUp: WarmUp = { seconds: 0, isSteady: false }
+  readonly #entrant: Entrant
+  readonly #small: SmallProducer
+  readonly #table: Table
+  readonly #options: BenchOptions
+  readonly #drives = new Map<Load, Drive>()
+  readonly #turns = new Map<Load, TimedTurn[]>()
+  #smallPartitions: readonly Partition[] = []
+
+  constructor(entrant: Entrant, small: SmallProducer, table: Table, options: BenchOptions) {
+    this.name = entrant.name
+    this.idleBytes = residentBytesOf(entrant.pids)
+    this.#entrant = entrant
+    this.#small = small
+    this.#table = table
+    this.#options = options
+  }
+
+  async warmUp(loads: readonly Load[]): Promise<void> {
+    const { durationMs, warmUpMsMax } = this.#options
+    await this.#prepare(loads)
+    const pass = async (): Promise<Turn[]> => {
+      const turns = []
+      for (const load of loads) turns.push(await this.#turn(load, 0, WARM_UP_TURN * durationMs))
+      const rate = geometricMean(turns.map(({ recordsPerSecond }) => recordsPerSecond))
+      console.error(`warming up ${this.name}: ${Math.round(rate)} records/s`)
+      return turns
+    }
+    this.warmedUp = await warmUp(pass, this.#entrant.warmUpMsMin, warmUpMsMax)
+  }
+
+  async measure(load: Load): Promise<void> {
+    const { durationMs } = this.#options
+    // What the last turn left in the page cache is not to be written to the device during this one.
+    await runOk('sync', [])
+    const turn = await this.#turn(load, LEAD_IN * durationMs, durationMs)
+    this.#turns.set(load, [...this.turnsOf(load), turn])
+  }
+
+  turnsOf(load: Load): readonly TimedTurn[] {
+    return this.#turns.get(load) ?? []
+  }
+
+  medianOf(load: Load, key: keyof Turn): number {
+    return median(this.turnsOf(load).map((turn) => turn[key]))
+  }
+
+  async #prepare(loads: readonly Load[]): Promise<void> {
+    const { stage } = this.#entrant
+    this.#smallPartitions = await stage.topic('limit-small', stage.nodes, {})
+    for (const load of loads)
+      this.#drives.set(load, await load.prepare(stage, this.#options.backlogBytes))
+  }
+
+  /** A turn that fails is reported and taken once more, as a client would after a change of leader. */
+  async #turn(load: Load, leadInMs: number, durationMs: number): Promise<TimedTurn> {
+    const attempt = async (): Promise<TimedTurn> => {
+      const drive = this.#drives.get(load) as Drive
+      if (leadInMs > 0) await drive(leadInMs)
+      const [turn, timesMs] = await this.#small.beside(this.#smallPartitions, () =>
+        takeTurn(drive, this.#entrant.pids, durationMs),
+      )
+      return { ...turn, timesMs }
+    }
+    try {
+      return await attempt()
+    } catch (error) {
+      this.#table.note(`${this.name} repeats a turn of ${load.name}: ${String(error)}`)
+      await this.#prepare([load])
+      return attempt()
+    }
+  }
+}
+
+/** Highwater's median divided by the other's. */
+function ratioOf(load: Load, key: keyof Turn, runner: Runner, ours: Runner): number {
+  return ours.medianOf(load, key) / runner.medianOf(load, key)
+}
+
+function loadRow(load: Load, runner: Runner, ours: Runner) {
+  const turns = runner.turnsOf(load)
+  const timesMs = turns.flatMap((turn) => turn.timesMs)
+  const ratios = ours
+    .turnsOf(load)
+    .map(
+      ({ recordsPerSecond }, round) => recordsPerSecond / (turns[round]?.recordsPerSecond ?? NaN),
+    )
+  return {
+    load: load.name,
+    server: runner.name,
+    'records/s': Math.round(runner.medianOf(load, 'recordsPerSecond')),
+    'CPU µs': runner.medianOf(load, 'cpuMicros').toPrecision(4),
+    'server cores': runner.medianOf(load, 'serverCores').toFixed(2),
+    'client cores': runner.medianOf(load, 'clientCores').toFixed(2),
+    'p99 ms': quantile(timesMs, 0.99).toFixed(1),
+    'peak MB': megabytes(peakBytesIn(turns)),
+    'ratio of rate': ratioOf(load, 'recordsPerSecond', runner, ours).toFixed(2),
+    'in the rounds': `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`,
+    'ratio of CPU': ratioOf(load, 'cpuMicros', runner, ours).toFixed(2),
+  }
+}
+
+function summaryRow(loads: readonly Load[], runner: Runner, ours: Runner) {
+  const meanRatio = (key: keyof Turn): string =>
+    geometricMean(loads.map((load) => ratioOf(load, key, runner, ours))).toFixed(2)
+  return {
+    load: 'all',
+    server: runner.name,
+    'mean ratio of rate': meanRatio('recordsPerSecond'),
+    'mean ratio of CPU': meanRatio('cpuMicros'),
+    'warm-up s': Math.round(runner.warmedUp.seconds),
+    'stopped rising': runner.warmedUp.isSteady ? 'yes' : 'no',
+    'idle MB': megabytes(runner.idleBytes),
+    'peak MB': megabytes(peakBytesIn(loads.flatMap((load) => runner.turnsOf(load)))),
+  }
+}
+
+function peakBytesIn(turns: readonly Turn[]): number {
+  return Math.max(...turns.map(({ peakBytes }) => peakBytes))
+}
+
+function megabytes(bytes: number): number {
+  return Math.round(bytes / 1e6)
+}

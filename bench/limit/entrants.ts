@@ -1,0 +1,86 @@
+/** Who takes part in the case `limit`: nodes or clusters of each product, and the floor. */
+import { startApacheCluster, startHighwaterCluster } from '../lib/clusters.ts'
+import type { Cluster } from '../lib/clusters.ts'
+import { produceFrame } from '../lib/frames.ts'
+import type { BenchOptions } from '../lib/options.ts'
+import { pump } from '../lib/pump.ts'
+import type { Contender } from '../lib/rounds.ts'
+import { startApache, startFloorProgram, startHighwater } from '../lib/servers.ts'
+import type { Node } from '../lib/servers.ts'
+import { producedErrorAt } from './replay.ts'
+import { stageAt } from './stage.ts'
+import type { Stage } from './stage.ts'
+
+export interface Entrant extends Contender {
+  readonly stage: Stage
+  /** Its warm-up lasts at least this long, however steady it looks. */
+  readonly warmUpMsMin: number
+  /** Ends it and forgets its data. */
+  discard(): Promise<void>
+}
+
+/** A JVM's rate rests between the tiers of its compiler. */
+const JVM_WARM_UP_MS_MIN = 90_000
+
+/** Highwater comes first. The floor does not replicate, so it stands only beside one node. */
+export async function startEntrants(nodes: number, options: BenchOptions): Promise<Entrant[]> {
+  const settings = {
+    'log.retention.check.interval.ms': '1000',
+    'min.insync.replicas': nodes === 1 ? '1' : '2',
+  }
+  const ours = { ...settings, 'log.flush.before.ack': 'false' }
+  const theirs = { ...settings, 'log.initial.task.delay.ms': '1000' }
+  const entrants: Entrant[] = []
+  for (const checkout of [undefined, ...options.against]) {
+    const server =
+      nodes === 1
+        ? startHighwater(ours, checkout, checkout)
+        : startHighwaterCluster(ours, undefined, checkout)
+    entrants.push(entrantOf(await server, nodes, 0))
+  }
+  if (options.apache) {
+    const server = nodes === 1 ? startApache(theirs) : startApacheCluster(theirs)
+    entrants.push(entrantOf(await server, nodes, JVM_WARM_UP_MS_MIN))
+  }
+  if (nodes === 1 && !options.brief) entrants.push(await startFloor())
+  return entrants
+}
+
+function entrantOf(server: Node | Cluster, nodes: number, warmUpMsMin: number): Entrant {
+  const { name, pids, port } = server
+  const discard = () => ('discard' in server ? server.discard() : server.stop())
+  return { name, pids, stage: stageAt(port, nodes), warmUpMsMin, discard }
+}
+
+async function startFloor(): Promise<Entrant> {
+  const floor = await startFloorProgram('limit/floor-program.ts', 'serve', 'bare Node')
+  const { name, pids, port } = floor
+  const partition = (topic: string, index: number) => ({
+    topic,
+    index,
+    port,
+    logEnd: () => floorLogEnd(port, topic, index),
+  })
+  const stage: Stage = {
+    nodes: 1,
+    topic: (topic, count) =>
+      Promise.resolve(Array.from({ length: count }, (_, index) => partition(topic, index))),
+  }
+  return { name, pids, stage, warmUpMsMin: 0, discard: () => floor.stop() }
+}
+
+async function floorLogEnd(port: number, topic: string, index: number): Promise<number> {
+  const requests = [produceFrame(topic, index, Buffer.alloc(0))]
+  let logEnd = 0
+  await pump({
+    port,
+    connections: 1,
+    inFlight: 1,
+    durationMs: Infinity,
+    next: () => requests.pop() ?? null,
+    check(sample) {
+      logEnd = Number(sample.readBigInt64BE(producedErrorAt(topic) + 2))
+    },
+  })
+  return logEnd
+}
