@@ -41,8 +41,12 @@ await whenOpen()
 const stage = stageAt(port, pids.length)
 for (const load of loads) {
   const drive = await load.prepare(stage, Number(values['backlog-mb']) * 1e6)
-  await drive(Number(values.warm) * 1000)
-  const turn = await takeTurn(drive, pids, Number(values.seconds) * 1000)
+  const turn = await takeTurn(
+    drive,
+    pids,
+    Number(values.warm) * 1000,
+    Number(values.seconds) * 1000,
+  )
   const figures = [
     load.name.padEnd(13),
     `${turn.recordsPerSecond.toFixed(0).padStart(9)} records/s`,

@@ -114,9 +114,8 @@ class Runner {
   async #turn(load: Load, leadInMs: number, durationMs: number): Promise<TimedTurn> {
     const attempt = async (): Promise<TimedTurn> => {
       const drive = this.#drives.get(load) as Drive
-      if (leadInMs > 0) await drive(leadInMs)
       const [turn, timesMs] = await this.#small.beside(this.#smallPartitions, () =>
-        takeTurn(drive, this.#entrant.pids, durationMs),
+        takeTurn(drive, this.#entrant.pids, leadInMs, durationMs),
       )
       return { ...turn, timesMs }
     }
@@ -148,6 +147,7 @@ function loadRow(load: Load, runner: Runner, ours: Runner) {
     server: runner.name,
     'records/s': Math.round(runner.medianOf(load, 'recordsPerSecond')),
     'CPU µs': runner.medianOf(load, 'cpuMicros').toPrecision(4),
+    'records an answer': Math.round(runner.medianOf(load, 'recordsPerAnswer')),
     'server cores': runner.medianOf(load, 'serverCores').toFixed(2),
     'client cores': runner.medianOf(load, 'clientCores').toFixed(2),
     'p99 ms': quantile(timesMs, 0.99).toFixed(1),
@@ -166,6 +166,9 @@ function summaryRow(loads: readonly Load[], runner: Runner, ours: Runner) {
     server: runner.name,
     'mean ratio of rate': meanRatio('recordsPerSecond'),
     'mean ratio of CPU': meanRatio('cpuMicros'),
+    'median ratio of rate': median(
+      loads.map((load) => ratioOf(load, 'recordsPerSecond', runner, ours)),
+    ).toFixed(2),
     'warm-up s': Math.round(runner.warmedUp.seconds),
     'stopped rising': runner.warmedUp.isSteady ? 'yes' : 'no',
     'idle MB': megabytes(runner.idleBytes),

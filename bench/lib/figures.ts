@@ -12,19 +12,21 @@ export interface ProcessFigures {
 }
 
 export function figuresOf(pid: number): ProcessFigures {
-  // Fields after the command name, which may hold spaces: utime and stime are the 14th and 15th of proc_pid_stat(5).
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
   const status = readFileSync(`/proc/${pid}/status`, 'utf8')
   const residentKib = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0)
   return {
-    cpuSeconds: (Number(stat[11]) + Number(stat[12])) / TICKS_PER_SECOND,
+    cpuSeconds: cpuSecondsOf([pid]),
     residentBytes: residentKib * 1024,
     openFiles: readdirSync(`/proc/${pid}/fd`).length,
   }
 }
 
 export function cpuSecondsOf(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => sum + figuresOf(pid).cpuSeconds, 0)
+  return pids.reduce((sum, pid) => {
+    // Fields after the command name, which may hold spaces: utime and stime are the 14th and 15th of proc_pid_stat(5).
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
+    return sum + (Number(stat[11]) + Number(stat[12])) / TICKS_PER_SECOND
+  }, 0)
 }
 
 /** Of all children of this process that have ended: cutime and cstime of proc_pid_stat(5). */

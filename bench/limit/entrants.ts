@@ -29,7 +29,12 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
     'min.insync.replicas': nodes === 1 ? '1' : '2',
   }
   const ours = { ...settings, 'log.flush.before.ack': 'false' }
-  const theirs = { ...settings, 'log.initial.task.delay.ms': '1000' }
+  // The backlog is Node's default. With Apache Kafka's own, some of 200 connections would wait a second.
+  const theirs = {
+    ...settings,
+    'log.initial.task.delay.ms': '1000',
+    'socket.listen.backlog.size': '511',
+  }
   const entrants: Entrant[] = []
   for (const checkout of [undefined, ...options.against]) {
     const server =

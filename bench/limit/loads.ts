@@ -7,8 +7,8 @@ import { eventBatch } from './events.ts'
 import { checkAcknowledged, Consumer } from './replay.ts'
 import type { Partition, Stage } from './stage.ts'
 
-/** Puts a load on its server for a while. Counts the records that were acknowledged, or read. */
-export type Drive = (durationMs: number) => Promise<{ records: number; seconds: number }>
+/** Puts a load on its server for a while. Tells `count` the records that each answer acknowledges or holds. */
+export type Drive = (durationMs: number, count: (records: number) => void) => Promise<unknown>
 
 export interface Load {
   /** What `--loads` is matched with. */
@@ -105,9 +105,8 @@ function producers(
     return { topic, port, frames, width: indexes.length, sent: 0 }
   })
   type Lane = (typeof lanes)[number]
-  return async (durationMs) => {
-    let records = 0
-    const { seconds } = await pump({
+  return (durationMs, count) =>
+    pump({
       port: lanes.map(({ port }) => port),
       connections: lanes.length,
       inFlight,
@@ -119,11 +118,9 @@ function producers(
       check(sample, _sizeBytes, connection) {
         const { topic, width } = lanes[connection] as Lane
         checkAcknowledged(sample, topic, width)
-        records += width * batchRecords
+        count(width * batchRecords)
       },
     })
-    return { records, seconds }
-  }
 }
 
 /** @param after gives a consumer's next offset from the one behind the records that it has got */
@@ -132,9 +129,8 @@ function consumers(
   all: readonly Consumer[],
   after: (offset: number) => number,
 ): Drive {
-  return async (durationMs) => {
-    let records = 0
-    const { seconds } = await pump({
+  return (durationMs, count) =>
+    pump({
       port,
       connections: all.length,
       inFlight: 1,
@@ -142,13 +138,11 @@ function consumers(
       next: (connection) => (all[connection] as Consumer).request(),
       check(sample, _sizeBytes, connection) {
         const consumer = all[connection] as Consumer
-        const count = consumer.recordsIn(sample)
-        consumer.offset = after(consumer.offset + count)
-        records += count
+        const records = consumer.recordsIn(sample)
+        consumer.offset = after(consumer.offset + records)
+        count(records)
       },
     })
-    return { records, seconds }
-  }
 }
 
 /** One producer writes a batch at a time, until the last consumer has had its last answer. */
@@ -160,13 +154,13 @@ async function followers(stage: Stage): Promise<Drive> {
     () => new Consumer(partition, batch.length, FOLLOWED_BATCH_RECORDS),
   )
   const read = consumers(partition.port, all, (offset) => offset)
-  return async (durationMs) => {
+  return async (durationMs, count) => {
     const logEnd = await partition.logEnd()
     for (const consumer of all) consumer.offset = logEnd
     let isRead = true
     const write = producers([[partition]], [batch], FOLLOWED_BATCH_RECORDS, 1, () => isRead)
-    const reading = read(durationMs).finally(() => (isRead = false))
-    return (await Promise.all([reading, write(Infinity)]))[0]
+    const reading = read(durationMs, count).finally(() => (isRead = false))
+    await Promise.all([reading, write(Infinity, () => {})])
   }
 }
 
@@ -177,7 +171,13 @@ async function filled(stage: Stage, topic: string, batchRecords: number, sizeByt
   const count = Math.ceil(sizeBytes / batch.length)
   let missing = count - (await partition.logEnd()) / batchRecords
   const targets = Array.from({ length: PRODUCERS }, () => [partition])
-  await producers(targets, [batch], batchRecords, IN_FLIGHT, () => missing-- > 0)(Infinity)
+  await producers(
+    targets,
+    [batch],
+    batchRecords,
+    IN_FLIGHT,
+    () => missing-- > 0,
+  )(Infinity, () => {})
   const readers = Array.from(
     { length: READERS },
     () => new Consumer(partition, batch.length, batchRecords),
@@ -190,12 +190,12 @@ async function backlog(stage: Stage, sizeBytes: number): Promise<Drive> {
   const { port, readers, count } = await filled(stage, 'limit-backlog', BATCH_RECORDS, sizeBytes)
   let turns = 0
   const read = consumers(port, readers, (offset) => (offset < count * BATCH_RECORDS ? offset : 0))
-  return (durationMs) => {
+  return (durationMs, onRecords) => {
     // They are spread anew for each turn: consumers that have caught up with each other share their reads.
     const shift = (turns++ * 0.382) % 1
     for (const [index, reader] of readers.entries())
       reader.offset = Math.floor(((index + shift) / READERS) * count) * BATCH_RECORDS
-    return read(durationMs)
+    return read(durationMs, onRecords)
   }
 }
 
