@@ -94,6 +94,8 @@ export async function consume(log: PartitionLog, shared?: SharedReads): Promise<
   const batches: Batch[] = []
   const options = { maxBytes: 700, offsetEndMax: log.highWatermark, minOneBatch: true, shared }
   for (let offset = log.logStart; offset < options.offsetEndMax;) {
+    // The log keeps bytes for sharing only once two readers have wanted the same.
+    if (shared !== undefined) await log.read(offset, options)
     const result = await log.read(offset, { ...options, abortedTransactions: true })
     if (result.kind !== 'batches' || result.offsetEnd === offset) {
       throw new Violation('read', `offset ${offset} gives ${JSON.stringify(result)}`)

@@ -160,13 +160,16 @@ class CompactionRun {
 
   /** Records that are flushed but never committed must not replace older values, nor be read later. */
   async #appendAndTruncate(replica: Replica): Promise<void> {
-    replica.append([this.#writers.plain(10)], this.#epoch)
+    replica.append(
+      Array.from({ length: 5 }, () => this.#writers.plain()),
+      this.#epoch,
+    )
     replica.log.roll()
     await this.#sleep(this.#prng.int(200, 1_200))
-    // A follower reads them, but the answer is lost.
+    // Two followers read them, but the answers are lost.
     const { log, shared } = replica
     const options = { maxBytes: 10_000, offsetEndMax: log.logEnd, minOneBatch: true, shared }
-    await log.read(this.#committedEnd, options)
+    for (let count = 0; count < 2; count++) await log.read(this.#committedEnd, options)
     await log.truncateTo(this.#committedEnd)
   }
 

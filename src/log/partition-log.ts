@@ -242,7 +242,7 @@ export class PartitionLog {
     if (shared === undefined || offset >= options.offsetEndMax) return this.#read(offset, options)
     const log = this.#log
     // Wait only once: if that read leaves nothing to share, all who have waited read side by side.
-    const earlier = shared.readingAt(log, offset, isBulk(options))
+    const earlier = shared.join(log, offset, isBulk(options))
     if (earlier !== null) return earlier.then(() => this.#read(offset, options))
     const result = this.#read(offset, options)
     if (result instanceof Promise) shared.noteReading(log, offset, isBulk(options), result)

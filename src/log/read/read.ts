@@ -159,9 +159,10 @@ function* readRun(
     if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
     // After an empty read, `offsetEnd` may lie inside the batch at this position.
     if (buffer.length > 0) {
+      const isRepeated = log.hints?.find(offsetEnd)?.segment === segment
       noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
       const extent = { segment, position, buffer, offsetEnd, readBytes, reachBytes }
-      options.shared?.keep(log, offset, extent)
+      options.shared?.offer(log, offset, extent, isRepeated)
     }
     return run
   }

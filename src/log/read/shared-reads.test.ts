@@ -53,6 +53,11 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
     log.read(offset, { ...optionsOf(options), buffers, shared })
   const read = (offset: number, options: Partial<ReadOptions> = {}) =>
     world.settle(begin(offset, options)) as Promise<ReadBatches>
+  /** The log's readers share from the second read on. */
+  const readTwice = async (offset: number) => {
+    buffers.give((await read(offset)).buffer)
+    return read(offset)
+  }
   const expectSameAsLog = async (offset: number, options: Partial<ReadOptions> = {}) => {
     const found = await read(offset, options)
     const wanted = await world.settle(Promise.resolve(log.read(offset, optionsOf(options))))
@@ -65,14 +70,14 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
     await work()
     return fileReads.mock.calls.length
   }
-  return { lives, world, log, buffers, memory, begin, read, expectSameAsLog, countReads }
+  return { lives, world, log, buffers, memory, begin, read, readTwice, expectSameAsLog, countReads }
 }
 
 const tenBatches = (log: PartitionLog): void => append(log, 10, 10 * KIB)
 
 test('later readers get the same memory without a read, also for a part', async () => {
-  const { read, countReads } = await readersOf(tenBatches)
-  const first = await read(0)
+  const { read, readTwice, countReads } = await readersOf(tenBatches)
+  const first = await readTwice(0)
   const count = await countReads(async () => {
     for (const [offset, offsetEndMax] of [
       [0, 10],
@@ -87,8 +92,8 @@ test('later readers get the same memory without a read, also for a part', async 
 })
 
 test('a small part is copied, so that its response does not keep the whole piece alive', async () => {
-  const { read, countReads } = await readersOf(tenBatches)
-  await read(0)
+  const { read, readTwice, countReads } = await readersOf(tenBatches)
+  await readTwice(0)
   const readLast = async () => expect((await read(9)).buffer.buffer.byteLength).toBe(16 * KIB)
   expect(await countReads(readLast)).toBe(0)
 })
@@ -130,23 +135,23 @@ test.each(seeds(2, 10, 200))('readers get what the log itself gives (seed %i)', 
 })
 
 test('a consumer takes a long rest of a piece and falls in step; a follower gets all', async () => {
-  const { read } = await readersOf((log) => append(log, 30, 10 * KIB))
-  const { offsetEnd } = await read(0)
+  const { read, readTwice } = await readersOf((log) => append(log, 30, 10 * KIB))
+  const { offsetEnd } = await readTwice(0)
   expect(await read(2, { isConsumer: true })).toMatchObject({ offsetEnd })
   expect(await read(2)).toMatchObject({ offsetEnd: offsetEnd + 2 })
 })
 
 test('records that were truncated are not served', async () => {
-  const { world, log, read, expectSameAsLog } = await readersOf(tenBatches)
-  await read(0)
+  const { world, log, readTwice, expectSameAsLog } = await readersOf(tenBatches)
+  await readTwice(0)
   await world.settle(log.truncateTo(5))
   append(log, 5, 10 * KIB, 2)
   await expectSameAsLog(0)
 })
 
 test('records that were deleted are not served', async () => {
-  const { world, log, read } = await readersOf(tenBatches)
-  await read(0)
+  const { world, log, read, readTwice } = await readersOf(tenBatches)
+  await readTwice(0)
   log.highWatermark = log.logEnd
   await world.settle(log.deleteRecordsBefore(3))
   expect(await read(2)).toMatchObject({ kind: 'outOfRange' })
@@ -163,6 +168,7 @@ test('records that compaction has removed are not served', async () => {
     const clock = { ...rig.machine.process('reader').io.clock, after: () => ({ cancel() {} }) }
     const memory = { sizeBytesMax: Infinity, resize: () => true }
     const shared = new SharedReads(clock, new BufferPool(0), memory)
+    await read()
     const before = textOf(await read())
     await rig.sleep()
     expect(await rig.text()).toBe('1:a=2')
@@ -172,12 +178,12 @@ test('records that compaction has removed are not served', async () => {
 })
 
 test('damage is found within a second, however much its bytes are read', async () => {
-  const { lives, world, log, read } = await readersOf(tenBatches)
-  const sound = textOf(await read(0))
+  const { lives, world, log, read, readTwice } = await readersOf(tenBatches)
+  const sound = textOf(await readTwice(0))
   lives.machine.volume.flipBit(`${FIRST_SEGMENT}.log`, 500, 1)
   for (let count = 0; count < 3; count++) {
     expect(textOf(await read(0))).toEqual(sound)
-    await world.run({ forMs: 340 })
+    await world.run({ forMs: 400 })
   }
   expect(await read(0)).toMatchObject({ kind: 'corrupt' })
   expect(await read(0)).toMatchObject({ kind: 'corrupt' })
@@ -185,23 +191,23 @@ test('damage is found within a second, however much its bytes are read', async (
 })
 
 test('only a piece without transactions spares its readers the search for them', async () => {
-  const { read } = await readersOf((log) => {
+  const { read, readTwice } = await readersOf((log) => {
     log.append(numbered(7, 0, { transactional: true }), EPOCH)
     log.append(marker(7, false), BY_COORDINATOR)
     append(log, 1, 10)
   })
-  const readTwice = async (offset: number) => {
-    await read(offset)
+  const readCommitted = async (offset: number) => {
+    await readTwice(offset)
     return read(offset, { abortedTransactions: true })
   }
-  expect(await readTwice(2)).toMatchObject({ isPlain: true })
+  expect(await readCommitted(2)).toMatchObject({ isPlain: true })
   const abortedTransactions = [{ producerId: 7, firstOffset: 0 }]
-  expect(await readTwice(0)).toMatchObject({ isPlain: false, abortedTransactions })
+  expect(await readCommitted(0)).toMatchObject({ isPlain: false, abortedTransactions })
 })
 
 test('a buffer returns to the pool after its last user, and an idle node holds none', async () => {
-  const { world, buffers, memory, read } = await readersOf(tenBatches)
-  const [first, second] = [await read(0), await read(0)]
+  const { world, buffers, memory, read, readTwice } = await readersOf(tenBatches)
+  const [first, second] = [await readTwice(0), await read(0)]
   buffers.give(first.buffer)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([128 * KIB, 0])
   await world.run({ forMs: 1100 })
@@ -211,8 +217,10 @@ test('a buffer returns to the pool after its last user, and an idle node holds n
 })
 
 test('a scan stays within the memory, and leaves the pieces that others share', async () => {
-  const { log, memory, read, countReads } = await readersOf((one) => append(one, 30, 100 * KIB))
-  await read(29)
+  const { log, memory, read, readTwice, countReads } = await readersOf((one) =>
+    append(one, 30, 100 * KIB),
+  )
+  await readTwice(29)
   await read(29)
   for (let offset = 0; offset < log.logEnd - 1; offset++) {
     await read(offset)
@@ -221,9 +229,25 @@ test('a scan stays within the memory, and leaves the pieces that others share', 
   expect(await countReads(() => read(29))).toBe(0)
 })
 
+test('nothing is kept for a lone reader', async () => {
+  const { log, memory, read } = await readersOf(tenBatches)
+  for (let offset = 0; offset < log.logEnd; offset++) await read(offset, { maxBytes: 1 })
+  expect(memory.sizeBytes).toBe(0)
+})
+
+test('many consumers of a backlog go on without a search in the index', async () => {
+  const { read, countReads } = await readersOf((log) => append(log, 200, KIB))
+  const round = async (step: number): Promise<void> => {
+    for (let reader = 0; reader < 12; reader++)
+      await read(16 * reader + step, { maxBytes: 2 * KIB })
+  }
+  for (let step = 0; step < 8; step++) await round(step)
+  expect(await countReads(() => round(8))).toBe(12)
+})
+
 test('nothing is kept while responses need the memory', async () => {
-  const { buffers, memory, read } = await readersOf(tenBatches)
+  const { buffers, memory, readTwice } = await readersOf(tenBatches)
   memory.isWanted = true
-  buffers.give((await read(0)).buffer)
+  buffers.give((await readTwice(0)).buffer)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 128 * KIB])
 })

@@ -1,9 +1,9 @@
 /**
  * Lets the readers of a node share what one of them has read and checked.
  *
- * Followers, and consumers that keep up, all want the same bytes within moments of each other. So
- * each read stays in memory for a short while, as a {@link Piece}. Who asks for an offset of a piece
- * gets a view on its buffer, without a read, a walk over the batches or a CRC.
+ * Followers, and consumers that keep up, all want the same bytes within moments of each other. Once
+ * that shows in a log, its reads stay in memory for a short while, each as a {@link Piece}. Who asks
+ * for an offset of a piece gets a view on its buffer, without a read, a walk or a CRC.
  *
  * The piece and each response are users of that buffer, which returns to the pool after the last
  * of them. None may write to it.
@@ -35,6 +35,7 @@ export interface SharedMemory {
 interface Reading {
   readonly ended: Promise<unknown>
   readonly isBulk: boolean
+  isAwaited: boolean
 }
 
 export class SharedReads {
@@ -80,8 +81,15 @@ export class SharedReads {
     return { ...part, buffer: copy }
   }
 
-  /** Keeps what a read at `offset` has brought, if there is room. Call it in the turn of the check. */
-  keep(log: LogState, offset: number, extent: ReadExtent): void {
+  /**
+   * Keeps what a read at `offset` has just brought and checked, if the log's readers share. A lone
+   * reader is a sixth faster with the same few buffers, which stay in the processor's cache.
+   *
+   * @param isRepeated another read has lately ended at the same place
+   */
+  offer(log: LogState, offset: number, extent: ReadExtent, isRepeated: boolean): void {
+    const isAwaited = this.#readings.get(log)?.get(offset)?.isAwaited === true
+    if (!isRepeated && !isAwaited && !this.#byLog.has(log)) return
     const piece = new Piece(log, offset, extent)
     if (piece.blockBytes > this.#memory.sizeBytesMax / 2) return
     const replacesPopular = this.#dropWithin(piece)
@@ -99,12 +107,14 @@ export class SharedReads {
    * Resolves when the read that is under way at this offset has ended; null if there is none. Only
    * a bulk read waits for another one, which may stand in a long queue.
    */
-  readingAt(log: LogState, offset: number, isBulk: boolean): Promise<unknown> | null {
+  join(log: LogState, offset: number, isBulk: boolean): Promise<unknown> | null {
     const reading = this.#readings.get(log)?.get(offset)
-    return reading !== undefined && (isBulk || !reading.isBulk) ? reading.ended : null
+    if (reading === undefined || (reading.isBulk && !isBulk)) return null
+    reading.isAwaited = true
+    return reading.ended
   }
 
-  /** Notes a read that waits for the disk, for {@link readingAt}. */
+  /** Notes a read that waits for the disk, for {@link join}. */
   noteReading(log: LogState, offset: number, isBulk: boolean, result: Promise<unknown>): void {
     const readings = this.#readings.get(log) ?? new Map<number, Reading>()
     if (readings.has(offset)) return
@@ -112,7 +122,8 @@ export class SharedReads {
       readings.delete(offset)
       if (readings.size === 0) this.#readings.delete(log)
     }
-    this.#readings.set(log, readings.set(offset, { ended: result.then(forget, forget), isBulk }))
+    readings.set(offset, { ended: result.then(forget, forget), isBulk, isAwaited: false })
+    this.#readings.set(log, readings)
   }
 
   /** Drops all pieces. */
