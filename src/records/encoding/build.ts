@@ -136,7 +136,7 @@ function encodeRecords(
     position = writeBytes(bytes, record.value, position)
     position = writeHeaders(bytes, record.headers ?? NO_HEADERS, position)
   })
-  assert(position === size, `Cannot encode records: wrote ${position} bytes of ${size}`)
+  assert(position === size, 'the records fill their batch exactly')
   return bytes
 }
 
