@@ -2,7 +2,7 @@
  * What a Node program can take to make records durable: the embedded log, what any program must do at least, and the libraries it is compared with. Each is
  * set so that a record that was acknowledged survives a power cut, and otherwise as its makers set it.
  */
-import { closeSync, fdatasync, openSync, writevSync } from 'node:fs'
+import { closeSync, fdatasync, fdatasyncSync, openSync, writevSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -51,6 +51,32 @@ async function rawFile(folder: string): Promise<Store> {
   )
 }
 
+const PAGE_BYTES = 4096
+const RING_BYTES = 4 * 1024 * 1024
+const FILL_STEP_BYTES = 32 * 1024
+
+/** The least that a blocking commit can cost: it overwrites a file that was written in advance, and keeps no second copy. */
+async function rawRing(folder: string): Promise<Store> {
+  const file = openSync(join(folder, 'floor'), 'w')
+  const zeros = Buffer.alloc(FILL_STEP_BYTES)
+  for (let at = 0; at < RING_BYTES; at += zeros.length) writevSync(file, [zeros], at)
+  fdatasyncSync(file)
+  let position = 0
+  let waiting: Buffer[] = []
+  return gathered(
+    (records) => void waiting.push(...records),
+    async () => {
+      const sizeBytes = waiting.reduce((sum, { length }) => sum + length, 0)
+      if (position + sizeBytes > RING_BYTES) position = 0
+      writevSync(file, waiting, position)
+      waiting = []
+      position += Math.ceil(sizeBytes / PAGE_BYTES) * PAGE_BYTES
+      fdatasyncSync(file)
+    },
+    () => closeSync(file),
+  )
+}
+
 /** A store whose appends are collected while its last commit runs; `write` is called with each append, `commit` for all that were written. */
 function gathered(
   write: (records: readonly Buffer[]) => void,
@@ -80,28 +106,30 @@ interface Sqlite {
   pragma(text: string): unknown
   exec(text: string): unknown
   prepare(text: string): { run(...values: unknown[]): unknown }
+  transaction<T>(work: (argument: T) => void): (argument: T) => void
   close(): void
 }
 
-function openSqlite(folder: string): Sqlite {
+function openSqlite(folder: string): { commit(records: readonly Buffer[]): void; close(): void } {
   const Database = requirePeer('better-sqlite3') as new (path: string) => Sqlite
   const database = new Database(join(folder, 'log.db'))
   database.pragma('journal_mode = WAL')
   database.pragma('synchronous = FULL')
+  // On macOS only this empties the drive's cache, as Node's fdatasync does.
+  database.pragma('fullfsync = ON')
   database.exec('CREATE TABLE log (id INTEGER PRIMARY KEY, value BLOB NOT NULL)')
-  return database
+  const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
+  const commit = database.transaction((records: readonly Buffer[]) => {
+    for (const record of records) insert.run(record)
+  })
+  return { commit, close: () => database.close() }
 }
 
 /** Each append is a transaction. */
 async function sqlite(folder: string): Promise<Store> {
   const database = openSqlite(folder)
-  const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
   return {
-    async append(records) {
-      database.exec('BEGIN')
-      for (const record of records) insert.run(record)
-      database.exec('COMMIT')
-    },
+    append: async (records) => database.commit(records),
     close: async () => database.close(),
   }
 }
@@ -109,17 +137,10 @@ async function sqlite(folder: string): Promise<Store> {
 /** What is appended in one turn of the loop is one transaction, as a careful program would do it. */
 async function sqliteGathered(folder: string): Promise<Store> {
   const database = openSqlite(folder)
-  const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
-  let waiting: Buffer[] = []
+  const waiting: Buffer[] = []
   return gathered(
     (records) => void waiting.push(...records),
-    async () => {
-      const all = waiting
-      waiting = []
-      database.exec('BEGIN')
-      for (const record of all) insert.run(record)
-      database.exec('COMMIT')
-    },
+    async () => database.commit(waiting.splice(0)),
     () => database.close(),
   )
 }
@@ -212,6 +233,7 @@ export const ownStores: Readonly<Record<string, (folder: string) => Promise<Stor
   'highwater/log': highwater,
   [BLOCKING_STORE]: (folder) => highwater(folder, { blockingFlush: true }),
   'floor: write, fdatasync': rawFile,
+  'floor: overwrite, blocking fdatasync': rawRing,
 }
 
 export const peerStores: Readonly<Record<string, (folder: string) => Promise<Store>>> = {
