@@ -103,6 +103,8 @@ export interface LogEnv {
 export interface CommitJournal {
   /** True while the journal takes commits. */
   readonly isReady: boolean
+  /** True if it waits one turn before a flush, for the commits of other logs. */
+  readonly isShared: boolean
   /** True if commits should try {@link commitNow} first. */
   readonly isBlocking: boolean
   /** True if the journal would take a commit of the log now, provided that it has room. */

@@ -4,6 +4,8 @@ import type { PartitionLog } from '../partition-log.ts'
 
 /** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
 const BYTES_MAX = 256 * 1024
+/** A smaller group of commits is not worth a second write. */
+const HALVED_GROUP_MIN = 16
 const PASSING: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
 interface Commit {
@@ -26,6 +28,9 @@ interface CommitsHost {
  * Collects commits until the pending microtasks have run, so that they share one write as well as
  * one flush. The delay is safe because a commit promises nothing until it resolves. For a small
  * record, the write costs more than all other work.
+ *
+ * When the callers of a large group commit again, the first half is written early. Its flush can
+ * then run while the second half is encoded; `GroupCommit` decides whether that pays.
  */
 export class Commits {
   readonly #partition: PartitionLog
@@ -34,6 +39,10 @@ export class Commits {
   #waiting: Commit[] = []
   /** Written, and not yet answered. Ascending by offset. */
   readonly #written: Commit[] = []
+  /** How many commits were unanswered after the last write. */
+  #groupSize = 0
+  /** So many waiting commits are written at once. */
+  #earlyCount = Infinity
 
   constructor(partition: PartitionLog, host: CommitsHost) {
     this.#partition = partition
@@ -49,14 +58,20 @@ export class Commits {
     if (this.#waiting.length === 0) void Promise.resolve().then(() => this.write())
     return new Promise((resolve, reject) => {
       this.#waiting.push({ batch, records, offset: -1, resolve, reject })
+      if (this.#waiting.length >= this.#earlyCount) this.#write('early')
     })
   }
 
   /** Writes the waiting commits in order. Call it before any other operation on the log. */
   write(): void {
+    this.#write('final')
+  }
+
+  #write(attempt: 'early' | 'final'): void {
     let rest = this.#waiting
     if (rest.length === 0) return
     this.#waiting = []
+    this.#earlyCount = Infinity
     try {
       while (rest.length > 0) {
         const start = this.#partition.logEnd
@@ -67,11 +82,15 @@ export class Commits {
           end += commit.records
           this.#written.push(commit)
         }
+        this.#groupSize = this.#written.length
         this.#answerWhenDurable(start, end)
         rest = rest.slice(count)
       }
     } catch (error) {
-      for (const { reject } of rest) reject(error)
+      // Commits that are started together fail from one on. To refuse only the first half would let
+      // the second take its offsets, so the first waits, and is tried again with the second.
+      if (attempt === 'early' && isPassing(error)) this.#waiting = rest
+      else for (const { reject } of rest) reject(error)
     }
   }
 
@@ -80,12 +99,12 @@ export class Commits {
     const partition = this.#partition
     partition.whenDurable(end).then(
       () => {
+        if (this.#groupSize >= HALVED_GROUP_MIN) this.#earlyCount = Math.ceil(this.#groupSize / 2)
         for (const { resolve, offset } of this.#take(0, end)) resolve(offset)
       },
       (cause: unknown) => {
         // These codes would tell the caller to try again, although its records are in the log.
-        const isPassing = cause instanceof LogError && PASSING.has(cause.code)
-        const error = isPassing ? this.#host.fail(cause) : cause
+        const error = isPassing(cause) ? this.#host.fail(cause) : cause
         // A truncation may have left the first of them in the log.
         const isCut = error instanceof LogError && error.code === 'TRUNCATED' && partition.isUsable
         const keptEnd = isCut ? Math.max(start, Math.min(partition.logEnd, end)) : start
@@ -105,6 +124,10 @@ export class Commits {
     const first = countBelow(start)
     return written.splice(first, countBelow(end) - first)
   }
+}
+
+function isPassing(error: unknown): error is LogError {
+  return error instanceof LogError && PASSING.has(error.code)
 }
 
 /** The first batches, up to {@link BYTES_MAX} of them, but at least one. */

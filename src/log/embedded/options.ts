@@ -114,6 +114,8 @@ export function configOf(options: OpenLogOptions): LogConfig {
     retentionMs: unlimited(options, 'retentionMs'),
     retentionBytes: unlimited(options, 'retentionBytes'),
     fileDeleteDelayMs: 0,
+    // A segment then keeps a copy of small appends, which the journal would have to read back.
+    flushBeforeAck: true,
   }
 }
 

@@ -6,9 +6,9 @@ const WRITERS = 64
 
 /**
  * Returns the size of each commit when writers append again as soon as their last record is
- * durable. Time is simulated.
+ * durable. Time is simulated. From the 50th commit on, each takes `laterMs`.
  */
-async function groups(appendMs: number, commitMs: number): Promise<number[]> {
+async function groups(appendMs: number, commitMs: number, laterMs = commitMs): Promise<number[]> {
   let nowMs = 0
   const clock = new MovableClock()
   clock.monotonicMs = () => nowMs
@@ -20,7 +20,7 @@ async function groups(appendMs: number, commitMs: number): Promise<number[]> {
     commitNow: () => false,
     commit: async () => {
       const target = ends.logEnd
-      const doneMs = nowMs + commitMs
+      const doneMs = nowMs + (taken.length < 50 ? commitMs : laterMs)
       taken.push(target - ends.durableEnd)
       await new Promise<void>((resolve) => clock.soon(resolve))
       nowMs = Math.max(nowMs, doneMs)
@@ -46,4 +46,9 @@ test('a disk that is faster than the writers is given the one half while they ap
   const [first, ...others] = await groups(0.01, 0.3)
   expect(first).toBe(WRITERS)
   expect(others.every((count) => Math.abs(count - WRITERS / 2) <= 1)).toBe(true)
+})
+
+test('the halves join again when the disk gets slow', async () => {
+  const sizes = await groups(0.01, 0.3, 5)
+  expect([sizes[40], sizes[60], sizes[99]]).toEqual([WRITERS / 2, WRITERS, WRITERS])
 })

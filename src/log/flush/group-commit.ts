@@ -9,7 +9,11 @@ export interface Committer {
     readonly ends: { readonly logEnd: number; readonly durableEnd: number }
     readonly env: {
       readonly clock: Clock
-      readonly journal: { readonly isReady: boolean; readonly isBlocking: boolean } | null
+      readonly journal: {
+        readonly isReady: boolean
+        readonly isShared: boolean
+        readonly isBlocking: boolean
+      } | null
     }
   }
   /** Moves the durable end to where the log ends now. Rejects with LogError. */
@@ -29,7 +33,8 @@ interface Waiting {
  *
  * After a commit, its callers typically return one by one with their next records. Waiting for all
  * of them gives the largest group, but leaves the disk idle. So if gathering would take longer than
- * a commit, the commit starts with half of them, while the other half appends.
+ * a commit, the commit starts with half of them, while the other half appends. The halves
+ * join again as soon as that no longer holds, because each would wait for the other's commit.
  */
 export class GroupCommit {
   readonly #committer: Committer
@@ -39,9 +44,11 @@ export class GroupCommit {
   #lastGroupSize = 0
   /** How long the last commit took. */
   #commitMs = Infinity
-  /** When gathering began, and how many callers were waiting by then. */
+  /** When the last commit or pause ended, and how many callers have come since. */
   #sinceMs = 0
-  #before = 0
+  #arrivals = 0
+  /** The mean time between these callers. */
+  #callerMs = 0
 
   constructor(committer: Committer) {
     this.#committer = committer
@@ -50,12 +57,12 @@ export class GroupCommit {
   /** Resolves when all records below `offsetEnd` survive a power cut. */
   whenDurable(offsetEnd: number): Promise<void> {
     const { logEnd, durableEnd } = this.#committer.log().ends
-    assert(offsetEnd <= logEnd, `Cannot wait for ${offsetEnd}: the log ends at ${logEnd}`)
+    assert(offsetEnd <= logEnd, 'nobody waits for an offset beyond the log end')
     if (offsetEnd <= durableEnd) return Promise.resolve()
     return new Promise((resolve, reject) => {
       this.#waiting.push({ offsetEnd, resolve, reject })
-      if (this.#stage === 'idle') this.#gather()
-      else if (this.#stage === 'gathering' && this.#isEnough()) void this.#commit()
+      if (!this.#doesJournalGather()) this.#arrived()
+      else if (this.#stage === 'idle') void this.#commit()
     })
   }
 
@@ -65,24 +72,39 @@ export class GroupCommit {
     for (const { reject } of refused) reject(error)
   }
 
-  /**
-   * Lets the callers of this turn join the next commit. A journal does this for all its logs, unless
-   * it blocks.
-   */
-  #gather(): void {
-    const { clock, journal } = this.#committer.log().env
-    if (journal?.isReady === true && !journal.isBlocking) {
-      void this.#commit()
+  #arrived(): void {
+    const nowMs = this.#committer.log().env.clock.monotonicMs()
+    if (this.#stage === 'idle') {
+      this.#restartPace(nowMs)
+      this.#gather()
       return
     }
+    this.#arrivals += 1
+    this.#callerMs = (nowMs - this.#sinceMs) / this.#arrivals
+    if (this.#stage === 'gathering' && this.#isEnough()) void this.#commit()
+  }
+
+  /** Lets the callers of this turn join the next commit. */
+  #gather(): void {
     this.#stage = 'gathering'
-    this.#sinceMs = clock.monotonicMs()
-    this.#before = this.#waiting.length
-    clock.soon(() => {
+    this.#committer.log().env.clock.soon(() => {
       if (this.#stage !== 'gathering') return
       if (this.#waiting.length > 0) void this.#commit()
       else this.#stage = 'idle'
     })
+  }
+
+  /** A journal that several logs share gathers the callers of all of them. */
+  #doesJournalGather(): boolean {
+    const { journal } = this.#committer.log().env
+    return journal?.isShared === true && journal.isReady
+  }
+
+  /** Measures the callers' pace anew from now on. */
+  #restartPace(nowMs: number): void {
+    this.#sinceMs = nowMs
+    this.#arrivals = 0
+    this.#callerMs = 0
   }
 
   /**
@@ -90,13 +112,11 @@ export class GroupCommit {
    * would take longer than a commit.
    */
   #isEnough(): boolean {
-    const { clock, journal } = this.#committer.log().env
-    // Nobody can append during a blocking commit, so an early one gains nothing.
-    if (journal?.isBlocking === true) return false
     const { length } = this.#waiting
     if (length * 2 < this.#lastGroupSize || length >= this.#lastGroupSize) return false
-    const gatheredMs = clock.monotonicMs() - this.#sinceMs
-    return (gatheredMs / (length - this.#before)) * this.#lastGroupSize > this.#commitMs
+    // Nobody can append during a blocking commit, so an early one gains nothing.
+    if (this.#committer.log().env.journal?.isBlocking === true) return false
+    return this.#callerMs * this.#lastGroupSize > this.#commitMs
   }
 
   async #commit(): Promise<void> {
@@ -112,14 +132,24 @@ export class GroupCommit {
       this.refuseFrom(-1, error as LogError)
       return
     }
-    this.#commitMs = clock.monotonicMs() - startedMs
+    const nowMs = clock.monotonicMs()
+    this.#commitMs = nowMs - startedMs
     this.#lastGroupSize = this.#waiting.length
     const { durableEnd } = log.ends
     const served = this.#take(({ offsetEnd }) => offsetEnd <= durableEnd)
-    if (this.#waiting.length === 0) this.#stage = 'idle'
-    else if (this.#waiting.length < served.length || journal?.isBlocking === true) this.#gather()
-    else void this.#commit()
+    this.#goOn()
+    this.#restartPace(nowMs)
     for (const { resolve } of served) resolve()
+  }
+
+  /** Decides what follows a commit, before its callers run. */
+  #goOn(): void {
+    const hasCallers = this.#waiting.length > 0
+    const doesJournalGather = this.#doesJournalGather()
+    if (doesJournalGather ? hasCallers : this.#isEnough()) void this.#commit()
+    // The return of a group is timed from now on. A single caller cannot be halved.
+    else if (hasCallers || (!doesJournalGather && this.#lastGroupSize > 1)) this.#gather()
+    else this.#stage = 'idle'
   }
 
   /** Removes and returns the matching waiters. */

@@ -95,7 +95,10 @@ function filler(segment: Segment, from: number): WrittenDraft['fill'] {
   if (recent === null) return (into) => read(segment, from, into)
   return (into) => {
     let at = 0
-    for (const bytes of recent) at += bytes.copy(into, at)
+    for (const bytes of recent) {
+      into.set(bytes, at)
+      at += bytes.length
+    }
     assert(at === into.length, 'the copy of the latest appends fills its journal entry')
     return true
   }

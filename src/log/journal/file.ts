@@ -4,10 +4,22 @@ import { encodeHeader, PAGE_BYTES } from './format.ts'
 import type { JournalHeader } from './format.ts'
 import { JOURNAL } from '../names.ts'
 
-/** The size of one write to a new file. */
+/** The largest write to a new file. */
 export const STEP_BYTES = 1024 * 1024
 /** A new file is synced in pieces of this size, because commits wait while the device writes one. */
 const SYNC_BYTES = 4 * STEP_BYTES
+const FILL_STEPS = 128
+const FILL_STEP_BYTES_MIN = 32 * 1024
+
+/**
+ * Linux caches a file in pieces (folios) as large as the writes that filled it, and each later write
+ * and sync walks over all blocks of its piece. So a small ring is filled in small steps. A large
+ * ring takes large frames, which are faster in large pieces, and its steps must stay few.
+ */
+function fillStepBytes(ringBytes: number): number {
+  const stepBytes = 2 ** Math.ceil(Math.log2(ringBytes / FILL_STEPS))
+  return Math.min(STEP_BYTES, Math.max(FILL_STEP_BYTES_MIN, stepBytes))
+}
 
 export function journalPath(dirPath: string): string {
   return `${dirPath}/${JOURNAL}`
@@ -31,7 +43,7 @@ export async function writeEmptyJournal(
   const file = await disk.openLater(path, 'create')
   try {
     await file.writeLater([encodeHeader(header)], 0)
-    const zeros = Buffer.alloc(Math.min(STEP_BYTES, header.ringBytes))
+    const zeros = Buffer.alloc(fillStepBytes(header.ringBytes))
     for (let at = 0; at < header.ringBytes; at += zeros.length) {
       if (at > 0 && at % SYNC_BYTES === 0) await file.sync()
       await file.writeLater([zeros.subarray(0, header.ringBytes - at)], PAGE_BYTES + at)

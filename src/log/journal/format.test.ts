@@ -48,7 +48,7 @@ class Twin {
     const size = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
     const place = this.ring.place(size, oldest, false)
     if (place === null) return null
-    const frame = encodeFrame(id, place, entries) as Buffer
+    const frame = encodeFrame(uuidToBytes(id), place, entries) as Buffer
     frame.copy(this.file, positionOf(place.number, this.ring.ringBytes))
     this.ring.wrote(place, size)
     this.ring.committed(place)
@@ -149,7 +149,7 @@ describe('frames', () => {
 
   test('a frame that could not be filled is not made', () => {
     const entry = { ...written('a-0', Buffer.from('x')), fill: () => false }
-    expect(encodeFrame(id, { number: 0, previous: -1, oldest: 0 }, [entry])).toBeNull()
+    expect(encodeFrame(uuidToBytes(id), { number: 0, previous: -1, oldest: 0 }, [entry])).toBeNull()
   })
 })
 

@@ -167,7 +167,7 @@ export function entryBytes(entry: WrittenDraft | VoidEntry): number {
 
 /** The bytes of a frame; null when an entry could not be filled. */
 export function encodeFrame(
-  id: Uuid,
+  id: Buffer,
   place: FramePlace,
   entries: readonly (WrittenDraft | VoidEntry)[],
   allocate: (sizeBytes: number) => Buffer = (sizeBytes) => Buffer.allocUnsafe(sizeBytes),
@@ -182,7 +182,7 @@ export function encodeFrame(
     frame.writeUInt16BE(length, at + 1)
     at += KIND_AND_LENGTH_BYTES + length
     if (entry.kind === 'void') continue
-    entry.topicId.copy(frame, at)
+    frame.set(entry.topicId, at)
     writeInt64(frame, entry.segmentBaseOffset, at + 16)
     frame.writeUInt32BE(entry.position, at + 24)
     frame.writeUInt32BE(entry.sizeBytes, at + 28)
@@ -194,7 +194,7 @@ export function encodeFrame(
   assert(at === sizeBytes && at === frame.length, 'the entries fill their journal frame exactly')
   frame.writeUInt32BE(FRAME_MAGIC, 0)
   frame.writeUInt32BE(sizeBytes, SIZE_AT)
-  uuidToBytes(id).copy(frame, ID_AT)
+  frame.set(id, ID_AT)
   writeInt64(frame, place.number, NUMBER_AT)
   writeInt64(frame, place.previous, PREVIOUS_AT)
   writeInt64(frame, place.oldest, OLDEST_AT)

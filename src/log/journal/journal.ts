@@ -26,7 +26,7 @@
  * The file is long because commits, the growth (growth.ts) and the removal all take their turns in
  * one loop, `#run`, which is what keeps them apart.
  */
-import { assert, AssertionError, randomUuid } from '../../base/index.ts'
+import { assert, AssertionError, randomUuid, uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError, nextTurn } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -49,8 +49,11 @@ const COMMITS_BEFORE = 8
 /** Creating a journal needs this many times its size in free space. */
 const FREE_JOURNALS_MIN = 4
 const FLUSHED_AT_ONCE = 4
-/** With fewer frames than this per forced segment flush, the ring is too small. */
-const FRAMES_PER_FLUSH_MIN = 20
+/**
+ * With fewer frames than this per forced segment flush, the ring is too small. Such a flush delays
+ * the commits by as much as ten frames do.
+ */
+const FRAMES_PER_FLUSH_MIN = 200
 
 interface Request {
   readonly log: LogState
@@ -67,12 +70,15 @@ interface Release {
 interface Ready {
   file: LogFile
   readonly id: Uuid
+  /** The id as each frame repeats it. */
+  readonly idBytes: Buffer
   readonly ring: JournalRing
   /** A change to the file's name that may not be durable yet. The next round finishes it first. */
   unsynced: 'removal' | 'rename' | null
 }
 
 export class Journal implements CommitJournal {
+  readonly isShared: boolean
   readonly isBlocking: boolean
   readonly #host: LogEnv
   readonly #entryBytesMax: number
@@ -105,8 +111,9 @@ export class Journal implements CommitJournal {
   constructor(
     host: LogEnv,
     sizeBytesMax: number,
-    options: Pick<LogManagerOptions, 'journalEntryBytesMax' | 'blockingFlush'>,
+    options: Pick<LogManagerOptions, 'journalEntryBytesMax' | 'hasOneLog' | 'blockingFlush'>,
   ) {
+    this.isShared = options.hasOneLog !== true
     this.isBlocking = options.blockingFlush ?? false
     this.#host = host
     this.#entryBytesMax = options.journalEntryBytesMax ?? ENTRY_BYTES_MAX
@@ -239,8 +246,9 @@ export class Journal implements CommitJournal {
   }
 
   async #run(): Promise<void> {
-    // Wait one turn, so that the other commits of this turn share the first flush.
-    await nextTurn(this.#host.clock)
+    // Wait one turn, so that the other commits of this turn share the first flush. A single log has
+    // gathered its callers already, and wants the disk to work while the others run.
+    if (this.isShared) await nextTurn(this.#host.clock)
     while (this.#requests.length > 0 || this.#releases.length > 0 || this.#interlude !== null) {
       if (this.#interlude !== null) await this.#interlude()
       const requests = this.#requests.splice(0)
@@ -353,7 +361,7 @@ export class Journal implements CommitJournal {
    * filled. Throws DiskError, which leaves no valid frame.
    */
   #write(
-    { file, id, ring, unsynced }: Ready,
+    { file, idBytes, ring, unsynced }: Ready,
     entries: readonly (WrittenDraft | VoidEntry)[],
     members: readonly Member[],
   ): FramePlace | null {
@@ -366,7 +374,7 @@ export class Journal implements CommitJournal {
     assert(unsynced === null, 'no power cut can take the file that gets a journal frame')
     ring.assertFits(place, size)
     const { buffers } = this.#host.writer
-    const frame = encodeFrame(id, place, entries, (sizeBytes) => buffers.take(sizeBytes))
+    const frame = encodeFrame(idBytes, place, entries, (sizeBytes) => buffers.take(sizeBytes))
     if (frame === null) return null
     file.overwrite(frame, positionOf(place.number, ring.ringBytes))
     buffers.give(frame)
@@ -442,7 +450,8 @@ export class Journal implements CommitJournal {
       await writeEmptyJournal(this.#host.disk, journalPath(path), { id, ringBytes })
       await this.#host.disk.syncDirectory(path)
       const file = new LogFile(this.#host.writer, journalPath(path))
-      this.#ready = { file, id, ring: new JournalRing(ringBytes), unsynced: null }
+      const ring = new JournalRing(ringBytes)
+      this.#ready = { file, id, idBytes: uuidToBytes(id), ring, unsynced: null }
     } catch (error) {
       this.#isStopped = true
       const failure = this.#host.health.failed(error)

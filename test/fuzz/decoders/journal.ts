@@ -65,7 +65,10 @@ function journalOf(prng: Prng, pages: number, frames: number): Buffer {
     const sizeBytes = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
     const place = ring.place(sizeBytes, last, true)
     must(place !== null, 'the ring is full')
-    encodeFrame(id, place, entries)?.copy(file, positionOf(place.number, ring.ringBytes))
+    encodeFrame(uuidToBytes(id), place, entries)?.copy(
+      file,
+      positionOf(place.number, ring.ringBytes),
+    )
     ring.wrote(place, sizeBytes)
     ring.committed(place)
     last = place.number
@@ -117,7 +120,7 @@ function encodeAll(header: JournalHeader, frames: readonly Frame[], sizeBytes: n
   const file = Buffer.alloc(sizeBytes)
   encodeHeader(header).copy(file)
   for (const frame of frames) {
-    const bytes = encodeFrame(header.id, frame, drafts(frame.entries))
+    const bytes = encodeFrame(uuidToBytes(header.id), frame, drafts(frame.entries))
     bytes?.copy(file, positionOf(frame.number, header.ringBytes))
   }
   return file

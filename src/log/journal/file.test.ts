@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import { ZERO_UUID } from '../../base/index.ts'
+import type { AwaitedDisk, DiskFile } from '../../io/index.ts'
+import { writeEmptyJournal } from './file.ts'
+import { PAGE_BYTES } from './format.ts'
+
+const KIB = 1024
+
+test.each([
+  { ringKib: 20, stepKib: 20 },
+  { ringKib: 4096, stepKib: 32 },
+  { ringKib: 5000, stepKib: 64 },
+  { ringKib: 512 * 1024, stepKib: 1024 },
+])('a ring of $ringKib KiB is filled in steps of $stepKib KiB', async ({ ringKib, stepKib }) => {
+  let end = 0
+  let largestBytes = 0
+  const file: Partial<DiskFile> = {
+    writeLater: async ([bytes], position) => {
+      expect(position).toBe(end)
+      const sizeBytes = bytes?.length ?? 0
+      end += sizeBytes
+      largestBytes = Math.max(largestBytes, sizeBytes)
+      return sizeBytes
+    },
+    sync: async () => {},
+    close: () => {},
+  }
+  const disk: Partial<AwaitedDisk> = { openLater: async () => file as DiskFile }
+  const ringBytes = ringKib * KIB
+  await writeEmptyJournal(disk as AwaitedDisk, '/journal', { id: ZERO_UUID, ringBytes })
+  expect([end, largestBytes]).toEqual([PAGE_BYTES + ringBytes, stepKib * KIB])
+})
