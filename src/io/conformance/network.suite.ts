@@ -197,6 +197,24 @@ function streaming(make: MakeHarness): void {
     await finish(both)
   })
 
+  conforms(make, 'a small write that must wait is not changed by later ones', async (harness) => {
+    const [slow, other] = [await pair(harness), await pair(harness)]
+    const write = ({ client }: Pair, mark: number, onSent?: () => void): boolean =>
+      client.connection.write([Buffer.alloc(5_000, mark), Buffer.alloc(5_000, mark)], onSent)
+    slow.server.connection.pause()
+    let count = 0
+    // Each write follows the last, until the kernel has no room.
+    const writeOn = (): void => void (count < 1_000 && write(slow, count++ % 200, writeOn))
+    writeOn()
+    await sleep(harness.io.clock, 50)
+    write(other, 0xee)
+    await until(harness, () => other.server.sizeBytes === 10_000)
+    slow.server.connection.resume()
+    await until(harness, () => slow.server.sizeBytes === 1_000 * 10_000)
+    expect(Buffer.concat(slow.server.received).includes(0xee)).toBe(false)
+    await Promise.all([finish(slow), finish(other)])
+  })
+
   conforms(make, 'what was sent may change, what was not is not said to be', async (harness) => {
     const both = await pair(harness)
     const { client, server } = both

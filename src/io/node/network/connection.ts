@@ -21,6 +21,29 @@ export function remoteHostOf(socket: Socket): string {
   return (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
 }
 
+/** Free memory in which {@link writeJoined} makes its copies. */
+let scratch = Buffer.alloc(0)
+
+/**
+ * Writes a copy of the buffers. The kernel usually takes it at once, and the next copy then uses the
+ * same memory. With new memory for each, V8 would collect its whole heap several times a second.
+ */
+function writeJoined(
+  socket: Socket,
+  buffers: readonly Buffer[],
+  sizeBytes: number,
+  written: (error?: Error | null) => void,
+): void {
+  if (scratch.length < sizeBytes) scratch = Buffer.allocUnsafeSlow(4 * COPY_BYTES_MAX)
+  let at = 0
+  for (const buffer of buffers) {
+    scratch.set(buffer, at)
+    at += buffer.length
+  }
+  socket.write(scratch.subarray(0, sizeBytes), written)
+  if (socket.writableLength > 0) scratch = scratch.subarray(sizeBytes)
+}
+
 /** One TCP connection on a `net.Socket` that was made with `allowHalfOpen`. */
 export class NodeConnection implements Connection {
   readonly remoteHost: string
@@ -132,12 +155,8 @@ export class NodeConnection implements Connection {
       for (const sent of onSent) sent()
       this.#sendPiece()
     }
-    if (buffers.length === 1 || sizeBytes <= COPY_BYTES_MAX) {
-      const [first] = buffers
-      const whole = buffers.length === 1 && first ? first : Buffer.concat(buffers, sizeBytes)
-      this.#socket.write(whole, written)
-      return
-    }
+    if (buffers.length === 1) return void this.#socket.write(buffers[0] as Buffer, written)
+    if (sizeBytes <= COPY_BYTES_MAX) return writeJoined(this.#socket, buffers, sizeBytes, written)
     this.#socket.cork()
     const last = buffers.length - 1
     for (const [index, buffer] of buffers.entries()) {
