@@ -16,6 +16,9 @@ const SIZE_BYTES = 8 * 1024 * 1024
  * shrunk it in an idle moment. Within one long turn of the event loop it can double more often.
  */
 export function keepYoungGenerationSmall(): void {
+  // V8 sees that most objects of waiting requests survive a collection, and from then on makes them
+  // old at once. They and all that they refer to would then wait for a full collection.
+  setFlagsFromString('--no-allocation-site-pretenuring')
   let mayGrow = true
   new PerformanceObserver(() => {
     const isSmall = youngGenerationBytes() < SIZE_BYTES
