@@ -143,6 +143,16 @@ export class PartitionLog {
     return ackEndOf(this.#log)
   }
 
+  /**
+   * Resolves at the end of this turn of the loop, if the log has appends that are written only
+   * then. Otherwise null. See {@link AppendOptions.mayGather}.
+   */
+  get gathering(): Promise<void> | null {
+    const log = this.#state
+    const { gathering } = log.env.writer
+    return gathering !== null && activeSegment(log).log.hasQueuedChanges ? gathering : null
+  }
+
   /** Set by replication, at most to the log end. Starts as the checkpoint has it, clamped. */
   get highWatermark(): number {
     return this.#log.ends.highWatermark

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -100,6 +100,20 @@ describe('Partition', () => {
       isAcked: true,
     })
     expect(partition.highWatermark).toBe(1)
+  })
+
+  test('nobody sees gathered appends before the page cache has them', async () => {
+    const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
+    const { log } = partition
+    vi.spyOn(log.state.env.writer.budget, 'isCovered').mockReturnValue(true)
+    partition.append(batchOf('a'), 1)
+    await log.advanceAckEnd()
+    partition.append(batchOf('b'), 1)
+    expect(partition.append(batchOf('c'), 1)).toMatchObject({ ok: true, isAcked: false })
+    expect(partition.highWatermark).toBeLessThan(3)
+    const follower = { nodeId: 2, brokerEpoch: 7, fetchOffset: 0, logStart: 0, connection: {} }
+    const { records } = await partition.fetchForFollower(fromStart, follower, false)
+    expect([records.length, log.ackEnd]).toEqual([log.sizeBytes, 3])
   })
 
   test('asserts that nothing is appended, committed or acknowledged out of turn', async () => {

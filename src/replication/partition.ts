@@ -350,6 +350,10 @@ export class Partition {
       const errorCode = isLate ? 0 : leader.fetched(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (leader.mustHoldBack(follower.nodeId)) return emptyFetch(this.replica)
+      // The follower gets the appends of this turn together, and not before the page cache.
+      const { gathering } = this.log
+      if (gathering !== null)
+        return gathering.then(() => this.fetchForFollower(spec, follower, true))
       const outcome = readReplica(this.replica, spec, logEnd, false)
       if (!(outcome instanceof Promise)) {
         leader.noteSent(follower.nodeId, outcome.records.length)

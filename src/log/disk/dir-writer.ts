@@ -6,11 +6,14 @@
  * so do all changes after it. A killed process therefore leaves what it would have left a moment
  * earlier, except that an append may join an earlier queued write to its file.
  *
+ * A segment that gets several small appends in one turn of the loop uses the queue too, so that they
+ * share one write at the end of the turn. Only other segments' batches may pass such a write.
+ *
  * The file system does not show a queued change. Read segment files through `LogFile`, which
  * serves queued bytes from memory. Await {@link DirWriter.written} before you look at names.
  */
 import { BufferPool } from '../../base/index.ts'
-import { DiskError, writeWholeFile } from '../../io/index.ts'
+import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { Device } from './device.ts'
 import { FileCache } from './file-cache.ts'
@@ -40,6 +43,8 @@ export interface Change {
   readonly offLoop: () => Promise<unknown>
   /** Set when the change creates this path, so that the writer checks for room first. */
   readonly creates?: string
+  /** It is queued only so that the other appends of this turn can join it. */
+  readonly isGathered?: boolean
 }
 
 export class DirWriter {
@@ -51,6 +56,11 @@ export class DirWriter {
   readonly clock: Clock
   readonly #disk: Disk
   readonly #writesNow: boolean
+  /** How many of the queued changes are gathered appends. */
+  #gatheredCount = 0
+  #gathering: Promise<void> | null = null
+  #turn = 0
+  #isTurnCounted = false
 
   constructor(options: DirWriterOptions) {
     const { disk, clock } = options
@@ -69,15 +79,47 @@ export class DirWriter {
     return !this.#writesNow && (!this.queue.isEmpty || this.device.isBusy(nowMs))
   }
 
+  /** Like {@link mustQueue}, for the batches of a segment that has no queued change. */
+  mustQueueBatches(nowMs: number): boolean {
+    const { added, done } = this.queue
+    return !this.#writesNow && (added - done > this.#gatheredCount || this.device.isBusy(nowMs))
+  }
+
+  /** True if an append of this size may wait for the end of the turn. */
+  mayGather(sizeBytes: number): boolean {
+    return !this.#writesNow && this.budget.isCovered(sizeBytes)
+  }
+
+  /** A number that is the same for all calls in one turn of the loop, and for no others. */
+  currentTurn(): number {
+    if (this.#isTurnCounted) return this.#turn
+    this.#isTurnCounted = true
+    this.clock.soon(() => (this.#isTurnCounted = false))
+    return ++this.#turn
+  }
+
+  /**
+   * Resolves after the queue's next run, which writes the gathered appends unless the device is too
+   * slow for that. Null if this turn has gathered none.
+   */
+  get gathering(): Promise<void> | null {
+    return this.#gathering
+  }
+
   /** Queues a change. `onDone` runs after it has reached the page cache. Throws DiskError. */
-  enqueue({ onLoop, offLoop, creates }: Change, onDone?: () => void): void {
+  enqueue({ onLoop, offLoop, creates, isGathered = false }: Change, onDone?: () => void): void {
     const { queue, device, clock } = this
     if (creates !== undefined) this.budget.checkNewFile(creates, queue.added - queue.done)
-    queue.add(async () => {
-      // Back on the loop as soon as possible: under load, the slower thread pool never catches up.
-      if (device.isBusy(clock.monotonicMs())) await offLoop()
-      else onLoop()
+    // Back on the loop as soon as possible: under load, the slower thread pool never catches up.
+    const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? offLoop() : onLoop())
+    queue.add(run, () => {
+      if (isGathered) this.#gatheredCount -= 1
       onDone?.()
+    })
+    if (!isGathered) return
+    this.#gatheredCount += 1
+    this.#gathering ??= nextTurn(clock).then(() => {
+      this.#gathering = null
     })
   }
 

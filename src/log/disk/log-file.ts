@@ -5,15 +5,18 @@ import { LogError } from '../errors.ts'
 import type { SyncKind } from './device.ts'
 import type { Change, DirWriter } from './dir-writer.ts'
 import type { CachedFile } from './file-cache.ts'
+import { QueuedWrite } from './queued-write.ts'
 import { Tail } from './tail.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 
-interface QueuedWrite {
-  readonly buffers: Buffer[]
-  readonly needsSpace: boolean
-  end: number
-}
+/** A longer append gains less from sharing a write than its copy costs. */
+const GATHERED_BYTES_MAX = 32 * 1024
+/** Gathered appends are copied side by side, into blocks of at least this size. */
+const GATHERING_BLOCK_BYTES = 8 * 1024
+
+/** `repeated`: the file has these bytes already. `gathered`: it waits only for others to join it. */
+type WriteKind = 'fresh' | 'repeated' | 'gathered'
 
 /**
  * A file that an open log changes without waiting: a segment, an index, the journal. Changes go
@@ -38,6 +41,11 @@ export class LogFile {
     this.path = path
     this.#writer = writer
     this.#cached = { path, open: null, isRecent: false, pins: 0 }
+  }
+
+  /** False if the page cache has every change. */
+  get hasQueuedChanges(): boolean {
+    return this.#queuedChanges > 0
   }
 
   /** Null when the file does not exist. */
@@ -70,20 +78,38 @@ export class LogFile {
 
   /** Writes at `position`, where the content ends. The caller may reuse `bytes` afterwards. */
   append(bytes: Buffer, position: number): void {
-    if (this.#writeNow(bytes, position)) return
-    const copy = this.#enqueueWrite(bytes, position)
-    this.#tail ??= new Tail(position)
-    this.#tail.append(copy, position)
+    if (!this.#writeNow(bytes, position)) this.#enqueueAppend(bytes, position, false)
+  }
+
+  /**
+   * Like {@link append}, for a segment's batches. They depend on no other segment's, so they need
+   * not queue behind those.
+   *
+   * @param expectsMore more appends are likely in this turn of the loop, and may share the write
+   */
+  appendBatches(bytes: Buffer, position: number, expectsMore: boolean): void {
+    this.#beginChange(position)
+    const writer = this.#writer
+    const nowMs = writer.clock.monotonicMs()
+    if (writer.mustQueueBatches(nowMs)) return this.#enqueueAppend(bytes, position, false)
+    // Only a write at once can refuse its batch, so it is left to find a lack of descriptors or space.
+    const gathers =
+      expectsMore &&
+      bytes.length <= GATHERED_BYTES_MAX &&
+      this.#cached.open !== null &&
+      writer.mayGather(bytes.length)
+    if (gathers || this.hasQueuedChanges) this.#enqueueAppend(bytes, position, gathers)
+    else this.#writeOnLoop([bytes], position, nowMs)
   }
 
   /** Writes over older content. Reads may return the old bytes until the next {@link sync}. */
   overwrite(bytes: Buffer, position: number): void {
-    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position)
+    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, 'fresh')
   }
 
   /** Like {@link overwrite}, for bytes that the file has already. So a full disk has room for them. */
   rewrite(bytes: Buffer, position: number): void {
-    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, false)
+    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, 'repeated')
   }
 
   /** Fills `target` and returns the bytes read: fewer only at the end of the file. */
@@ -136,10 +162,14 @@ export class LogFile {
     return this.#writer.files.use(this.#cached)
   }
 
-  /** Returns false, without writing, when the write must be queued. */
-  #writeNow(bytes: Buffer, position: number): boolean {
+  #beginChange(position: number): void {
     this.#checkOpen()
     if (position < this.copiedBytes) this.copiedBytes = position
+  }
+
+  /** Returns false, without writing, when the write must be queued. */
+  #writeNow(bytes: Buffer, position: number): boolean {
+    this.#beginChange(position)
     const writer = this.#writer
     const nowMs = writer.clock.monotonicMs()
     if (writer.mustQueue(nowMs)) return false
@@ -152,30 +182,37 @@ export class LogFile {
     this.#writer.device.noteWrite(nowMs, sizeBytes)
   }
 
-  /** Queues a copy of `bytes` and returns it. */
-  #enqueueWrite(bytes: Buffer, position: number, needsSpace = true): Buffer {
-    this.#writer.budget.reserve(bytes.length, this.path, needsSpace)
-    const copy = this.#writer.buffers.take(bytes.length)
-    copy.set(bytes)
-    if (this.#joinable?.end !== position || this.#joinable.needsSpace !== needsSpace) {
-      this.#joinable = this.#newWrite(position, needsSpace)
-    }
-    this.#joinable.buffers.push(copy)
-    this.#joinable.end += copy.length
-    return copy
+  #enqueueAppend(bytes: Buffer, position: number, isGathered: boolean): void {
+    const block = this.#enqueueWrite(bytes, position, isGathered ? 'gathered' : 'fresh')
+    this.#tail ??= new Tail(position)
+    if (block !== null) this.#tail.append(block, position)
+    this.#tail.end = position + bytes.length
   }
 
-  #newWrite(position: number, needsSpace: boolean): QueuedWrite {
-    const write: QueuedWrite = { buffers: [], needsSpace, end: position }
+  /** Queues a copy of `bytes`. Returns the block that begins with it, or null if it joins one. */
+  #enqueueWrite(bytes: Buffer, position: number, kind: WriteKind): Buffer | null {
+    const { budget, buffers } = this.#writer
+    const needsSpace = kind !== 'repeated'
+    if (kind === 'gathered') budget.reserveCovered(bytes.length)
+    else budget.reserve(bytes.length, this.path, needsSpace)
+    if (this.#joinable?.end !== position || this.#joinable.needsSpace !== needsSpace) {
+      this.#joinable = this.#newWrite(position, kind)
+    }
+    return this.#joinable.add(bytes, buffers, kind === 'gathered' ? GATHERING_BLOCK_BYTES : 0)
+  }
+
+  #newWrite(position: number, kind: WriteKind): QueuedWrite {
+    const write = new QueuedWrite(position, kind !== 'repeated')
     const begin = (): Buffer[] => {
       if (this.#joinable === write) this.#joinable = null
-      return write.buffers
+      return write.content()
     }
     const change: Change = {
       onLoop: () => this.#writeOnLoop(begin(), position, this.#writer.clock.monotonicMs()),
       offLoop: () => this.#pinned((file) => file.writeLater(begin(), position)),
+      isGathered: kind === 'gathered',
     }
-    this.#enqueue(change, write.buffers, needsSpace)
+    this.#enqueue(change, write)
     return write
   }
 
@@ -188,27 +225,26 @@ export class LogFile {
 
   /** Makes a change after which the content ends at `end`. */
   #resize(end: number, change: Change): void {
-    this.#checkOpen()
-    if (end < this.copiedBytes) this.copiedBytes = end
+    this.#beginChange(end)
     if (!this.#writer.mustQueue()) {
       change.onLoop()
       return
     }
-    this.#enqueue(change, [])
+    this.#enqueue(change, null)
     this.#tail ??= new Tail(end)
     this.#tail.truncate(end)
   }
 
-  /** `copies` go back to the pool when the change is done. */
-  #enqueue(change: Change, copies: readonly Buffer[], needsSpace = true): void {
+  /** The memory of `write` is freed when the change is done. */
+  #enqueue(change: Change, write: QueuedWrite | null): void {
     const writer = this.#writer
     writer.enqueue(change, () => {
       this.#queuedChanges -= 1
       if (this.#queuedChanges === 0) this.#tail = null
-      this.#tail?.release(copies)
-      for (const copy of copies) {
-        writer.budget.release(copy.length, needsSpace)
-        writer.buffers.give(copy)
+      if (write !== null) {
+        this.#tail?.release(write.blocks)
+        writer.budget.release(write.end - write.position, write.needsSpace)
+        for (const block of write.blocks) writer.buffers.give(block)
       }
       this.#releaseIfClosed()
     })

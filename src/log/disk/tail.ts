@@ -17,7 +17,7 @@ export class Tail {
     this.end = end
   }
 
-  /** Holds on to `bytes` until {@link release}. */
+  /** Holds on to `bytes` until {@link release}. If they are not filled yet, set {@link end} too. */
   append(bytes: Buffer, position: number): void {
     this.truncate(position)
     this.#pieces.push({ position, bytes })

@@ -38,6 +38,15 @@ export class WriteBudget {
     this.#reserve?.checkRoom(this.#promisedBytes + sizeBytes, path)
   }
 
+  /**
+   * True if the reserve could take this write and all queued ones. They then succeed even if the
+   * disk turns out to be full.
+   */
+  isCovered(sizeBytes: number): boolean {
+    const coveredBytes = Math.min(this.#reserve?.heldBytes ?? 0, QUEUED_BYTES_MAX)
+    return this.#queuedBytes + sizeBytes <= coveredBytes
+  }
+
   /** Counts `sizeBytes` as queued, or throws DiskError NO_SPACE. */
   reserve(sizeBytes: number, path: string, needsSpace = true): void {
     if (this.#queuedBytes + sizeBytes > QUEUED_BYTES_MAX) {
@@ -54,6 +63,12 @@ export class WriteBudget {
       }
       this.#promisedBytes = neededBytes
     }
+    this.#queuedBytes += sizeBytes
+  }
+
+  /** Like {@link reserve}, for bytes of which {@link isCovered} is true. */
+  reserveCovered(sizeBytes: number): void {
+    this.#promisedBytes += sizeBytes
     this.#queuedBytes += sizeBytes
   }
 

@@ -7,9 +7,9 @@ const RETRY_MS = 50
 
 interface Job {
   readonly run: () => unknown
-  readonly promise: Promise<void>
-  readonly resolve: () => void
-  readonly reject: (error: DiskError) => void
+  readonly onDone: (() => void) | undefined
+  /** Null until somebody waits for the job. */
+  awaited: PromiseWithResolvers<void> | null
 }
 
 /**
@@ -35,12 +35,13 @@ export class WriteQueue {
     return this.done === this.added
   }
 
-  /** Throws the DiskError that stopped the queue, if one did. */
-  add(run: () => unknown): void {
+  /**
+   * `run` may return a promise. `onDone` is called in the step that counts the job as done. Throws
+   * the DiskError that stopped the queue, if one did.
+   */
+  add(run: () => unknown, onDone?: () => void): void {
     if (this.#failure !== null) throw this.#failure
-    const job = { run, ...Promise.withResolvers<void>() }
-    // Often nobody waits for a job. `onFailure` reports the error in any case.
-    job.promise.catch(() => undefined)
+    const job = { run, onDone, awaited: null }
     this.added += 1
     if (this.#jobs.push(job) === 1) this.#clock.soon(() => void this.#drain())
   }
@@ -48,7 +49,14 @@ export class WriteQueue {
   /** Resolves when the jobs added so far are finished. Rejects with DiskError. */
   drained(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
-    return this.#jobs.at(-1)?.promise ?? Promise.resolve()
+    const last = this.#jobs.at(-1)
+    if (last === undefined) return Promise.resolve()
+    if (last.awaited === null) {
+      last.awaited = Promise.withResolvers()
+      // The caller may lose interest. `onFailure` reports the error in any case.
+      last.awaited.promise.catch(() => undefined)
+    }
+    return last.awaited.promise
   }
 
   async #drain(): Promise<void> {
@@ -56,31 +64,37 @@ export class WriteQueue {
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
         if (budget.isSpent()) await budget.rest()
-        await this.#runPatiently(job)
+        const running = this.#runPatiently(job, this.#clock.monotonicMs() + PATIENCE_MS)
+        if (running !== null) await running
+        job.onDone?.()
         this.#jobs.shift()
         this.done += 1
-        job.resolve()
+        job.awaited?.resolve()
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#failure = error
-      for (const { reject } of this.#jobs.splice(0)) reject(error)
+      for (const { awaited } of this.#jobs.splice(0)) awaited?.reject(error)
       this.#onFailure(error)
     }
   }
 
-  async #runPatiently(job: Job): Promise<void> {
-    const deadlineMs = this.#clock.monotonicMs() + PATIENCE_MS
-    for (;;) {
-      try {
-        await job.run()
-        return
-      } catch (error) {
-        const code = error instanceof DiskError ? error.code : null
-        const mayPass = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
-        if (!mayPass || this.#clock.monotonicMs() > deadlineMs) throw error
-      }
-      await sleep(this.#clock, RETRY_MS)
+  /** Returns null if the job is done at once. */
+  #runPatiently(job: Job, deadlineMs: number): Promise<unknown> | null {
+    try {
+      const result = job.run()
+      if (!(result instanceof Promise)) return null
+      return result.catch((error: unknown) => this.#retry(job, deadlineMs, error))
+    } catch (error) {
+      return this.#retry(job, deadlineMs, error)
     }
+  }
+
+  async #retry(job: Job, deadlineMs: number, error: unknown): Promise<void> {
+    const code = error instanceof DiskError ? error.code : null
+    const mayPass = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
+    if (!mayPass || this.#clock.monotonicMs() > deadlineMs) throw error
+    await sleep(this.#clock, RETRY_MS)
+    await this.#runPatiently(job, deadlineMs)
   }
 }

@@ -22,7 +22,6 @@ export interface RollQuestion {
   readonly sizeBytes: number
   readonly maxTimestamp: number
   readonly lastOffset: number
-  readonly nowMs: number
 }
 
 export class Segment {
@@ -57,6 +56,9 @@ export class Segment {
   /** The max timestamp of the first batch, from which the segment ages; null while unknown. */
   #firstTimestamp: number | null = null
   #recent: RecentBytes | null = null
+  /** The last turn of the loop with an append that could be gathered, and whether it had several. */
+  #appendTurn = 0
+  #hadSeveral = false
 
   constructor(writer: DirWriter, dirPath: string, baseOffset: number) {
     this.baseOffset = baseOffset
@@ -111,9 +113,10 @@ export class Segment {
 
   /**
    * Writes batches; {@link note} makes them visible. `isForJournal` keeps a copy for the journal.
+   * With `mayGather`, the write may wait for the other appends of this turn of the loop.
    */
-  append(bytes: Buffer, isForJournal: boolean): void {
-    this.log.append(bytes, this.sizeBytes)
+  append(bytes: Buffer, isForJournal: boolean, mayGather = false): void {
+    this.log.appendBatches(bytes, this.sizeBytes, mayGather && this.#expectsMore())
     if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
   }
 
@@ -140,11 +143,14 @@ export class Segment {
 
   /** True when the batch must go into a new segment. */
   mustRoll(question: RollQuestion, config: LogConfig): boolean {
-    const { sizeBytes, maxTimestamp, lastOffset, nowMs } = question
+    const { sizeBytes, maxTimestamp, lastOffset } = question
     if (lastOffset - this.baseOffset > INT32_MAX) return true
     if (this.sizeBytes === 0) return false
     const first = this.#firstTimestamp
-    const ageMs = first !== null && first >= 0 ? maxTimestamp - first : nowMs - this.#createdMs
+    const ageMs =
+      first !== null && first >= 0
+        ? maxTimestamp - first
+        : this.#writer.clock.wallMs() - this.#createdMs
     return (
       this.sizeBytes + sizeBytes > config.segmentBytes ||
       ageMs > config.segmentMs - this.#jitterMs ||
@@ -277,6 +283,15 @@ export class Segment {
   retire(): void {
     this.retired = true
     this.close()
+  }
+
+  /** Counts an append. True if this turn has had one before, or the last turn with any had several. */
+  #expectsMore(): boolean {
+    const turn = this.#writer.currentTurn()
+    const hadSeveral = this.#hadSeveral
+    this.#hadSeveral = turn === this.#appendTurn
+    this.#appendTurn = turn
+    return this.#hadSeveral || hadSeveral
   }
 
   #pathOf(suffix: string): string {

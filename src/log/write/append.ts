@@ -29,6 +29,11 @@ export interface AppendOptions {
    * and markers. Default `client`.
    */
   readonly origin?: 'client' | 'coordinator'
+  /**
+   * The write may wait for the end of this turn of the loop, to be shared with other appends. The
+   * ack end then stays behind until it is done.
+   */
+  readonly mayGather?: boolean
 }
 
 /**
@@ -59,7 +64,7 @@ export function appendLeader(
     maxTimestamp: header.maxTimestamp,
     leaderEpoch: options.leaderEpoch,
   })
-  writeBatches(log, segment, buffer)
+  writeBatches(log, segment, buffer, options.mayGather)
   enterBatch(log, segment, header, baseOffset, buffer, null)
   noteDirty(log, baseOffset, buffer.length)
   return { kind: 'appended', baseOffset, lastOffset }
@@ -193,7 +198,6 @@ function appendRun(
     maxTimestamp: start.maxTimestamp,
     leaderEpoch: start.leaderEpoch,
   })
-  const nowMs = log.env.clock.wallMs()
   let next = first + 1
   let sizeBytes = start.sizeBytes
   for (; next < headers.length; next++) {
@@ -202,7 +206,6 @@ function appendRun(
       sizeBytes: sizeBytes + header.sizeBytes,
       maxTimestamp: header.maxTimestamp,
       lastOffset: header.baseOffset + header.lastOffsetDelta,
-      nowMs,
     }
     if (header.leaderEpoch !== start.leaderEpoch) break
     // `mustRoll` lets an empty segment take any size, so check the size of the run here.
@@ -247,8 +250,7 @@ function prepare(log: LogState, incoming: Incoming): Segment {
   checkRoom(log, incoming.sizeBytes)
   try {
     let segment = activeSegment(log)
-    const question = { ...incoming, nowMs: env.clock.wallMs() }
-    if (segment.mustRoll(question, config)) {
+    if (segment.mustRoll(incoming, config)) {
       // Start the new segment at the log end, so that a gap in the offsets lies inside it: recovery
       // could mistake a gap between two segments for a lost tail. Only if the batch's offsets would
       // not fit such a segment, start it at the batch.
@@ -275,10 +277,10 @@ function prepare(log: LogState, incoming: Incoming): Segment {
 /**
  * Writes all bytes at the end of the segment, or none: no partial batch may precede the next one.
  */
-function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
+function writeBatches(log: LogState, segment: Segment, bytes: Buffer, mayGather = false): void {
   const { env } = log
   try {
-    segment.append(bytes, log.config.flushBeforeAck && env.journal?.isReady === true)
+    segment.append(bytes, log.config.flushBeforeAck && env.journal?.isReady === true, mayGather)
   } catch (error) {
     const failure = env.health.failed(error)
     if (failure.code === 'NO_SPACE') {
@@ -325,7 +327,7 @@ function moveEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
     log.compaction.cleanEnd = 0
     log.backlog.hasUnsavedGap = true
   }
-  log.writtenEnd.appended(log.ends.logEnd)
+  if (activeSegment(log).log.hasQueuedChanges) log.writtenEnd.appended(log.ends.logEnd)
   log.ends.appended(offsetEnd)
 }
 

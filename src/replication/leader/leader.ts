@@ -187,7 +187,9 @@ export class Leader {
         const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
         return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
       }
-      result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin })
+      // A producer with acks=0 does not wait for the write, so nothing would hold it back.
+      const mayGather = origin === 'client' && acks !== 0
+      result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayGather })
     } catch (error) {
       return this.#failedAppend(error)
     }

@@ -19,11 +19,12 @@ export interface PendingAck {
  * requests wait in offset order.
  */
 export class PendingAcks {
-  readonly #open = new Map<PendingAck, CommitWaiter>()
-  #onSettled: () => void = () => {}
+  readonly #added: Array<{ readonly ack: PendingAck; readonly waiter: CommitWaiter }> = []
+  #openCount = 0
+  #onSettled: (() => void) | null = null
 
   get count(): number {
-    return this.#open.size
+    return this.#openCount
   }
 
   /** To be called in the same turn of the loop as the append. */
@@ -31,7 +32,8 @@ export class PendingAcks {
     const waiter = waitersOf(ack).add(ack.offsetEnd, (outcome) =>
       this.#settle(ack, errorOfOutcome(ack, outcome)),
     )
-    this.#open.set(ack, waiter)
+    this.#added.push({ ack, waiter })
+    this.#openCount += 1
   }
 
   /**
@@ -46,7 +48,7 @@ export class PendingAcks {
    * For the same reason, a leader that only suspects that it was replaced goes on waiting.
    */
   settled(clock: Clock, timeoutMs: number): Promise<void> {
-    if (this.#open.size === 0) return Promise.resolve()
+    if (this.#openCount === 0) return Promise.resolve()
     return new Promise((resolve) => {
       const timer = clock.after(Math.max(0, timeoutMs), () => this.#timeOut())
       this.#onSettled = () => {
@@ -58,23 +60,24 @@ export class PendingAcks {
 
   /** Stops waiting, because the client is gone. */
   giveUp(): void {
-    for (const [ack, waiter] of this.#open) this.#expire(ack, waiter)
+    for (const { ack, waiter } of this.#added) this.#expire(ack, waiter)
   }
 
   #timeOut(): void {
-    for (const [ack, waiter] of this.#open) if (ack.acks === -1) this.#expire(ack, waiter)
+    for (const { ack, waiter } of this.#added) if (ack.acks === -1) this.#expire(ack, waiter)
   }
 
   #expire(ack: PendingAck, waiter: CommitWaiter): void {
+    if (waiter.done === null) return
     // Otherwise the request would stay in memory for as long as the partition stands still.
     waitersOf(ack).remove(waiter)
     this.#settle(ack, errorCodes.REQUEST_TIMED_OUT)
   }
 
   #settle(ack: PendingAck, errorCode: number): void {
-    if (!this.#open.delete(ack)) return
+    this.#openCount -= 1
     ack.done(errorCode)
-    if (this.#open.size === 0) this.#onSettled()
+    if (this.#openCount === 0) this.#onSettled?.()
   }
 }
 

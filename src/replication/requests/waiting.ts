@@ -41,7 +41,8 @@ export class CommitWaiters {
     // Search from the end: only a resent batch belongs before other waiters.
     let at = this.#waiters.length
     while (at > 0 && (this.#waiters[at - 1]?.offsetEnd ?? 0) > offsetEnd) at -= 1
-    this.#waiters.splice(at, 0, waiter)
+    if (at === this.#waiters.length) this.#waiters.push(waiter)
+    else this.#waiters.splice(at, 0, waiter)
     return waiter
   }
 
@@ -56,6 +57,7 @@ export class CommitWaiters {
   }
 
   advance(end: number): void {
+    if (this.#waiters.length === 0) return
     const first = this.#waiters.findIndex(({ offsetEnd, done }) => done !== null && offsetEnd > end)
     const count = first === -1 ? this.#waiters.length : first
     if (count > 0) this.#wake(count, 'committed')
