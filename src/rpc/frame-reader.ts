@@ -104,7 +104,8 @@ export class FrameReader {
       }
       position = this.#takeBody(chunk, position)
       if (this.#frameBytes < this.#frameLength) return null
-      const frame = (this.#frame as Buffer).subarray(0, this.#frameLength)
+      // No buffer is longer than its frame.
+      const frame = this.#frame as Buffer
       this.#frame = null
       this.#headerBytes = this.#frameBytes = 0
       onFrame(frame)

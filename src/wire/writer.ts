@@ -126,8 +126,10 @@ export class Writer {
 
   /** All that was written, as buffers in order. The writer is done afterwards. */
   finish(): Buffer[] {
-    this.#seal()
-    return this.#sealed
+    const position = this.#position
+    if (position === 0) return this.#sealed
+    const last = this.#buffer.subarray(0, position)
+    return this.#sealed.length === 0 ? [last] : [...this.#sealed, last]
   }
 
   /** All that was written, as one buffer. */

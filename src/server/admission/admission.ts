@@ -2,6 +2,7 @@
 import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
+import { ReadAheadPermits } from './read-ahead.ts'
 import { Saturation } from './saturation.ts'
 
 /**
@@ -25,12 +26,14 @@ export type Caller = 'client' | 'node' | 'follower'
 export class Admission {
   readonly budget: MemoryBudget
   readonly saturation: Saturation
+  readonly readAhead: ReadAheadPermits
   /** Each class has its own time in every turn of the event loop, so none queues behind another. */
   readonly turns: Readonly<Record<TrafficClass, Turns>>
 
   constructor(clock: Clock, memoryBytesMax: number) {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new Saturation(clock, this.budget)
+    this.readAhead = new ReadAheadPermits(this.budget)
     const turns = (): Turns => new Turns(clock, 'requests')
     const tailing = new Turns(clock, 'tailing')
     this.turns = { cluster: turns(), replication: turns(), light: turns(), tailing, heavy: turns() }

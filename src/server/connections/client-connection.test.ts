@@ -332,6 +332,32 @@ describe('ClientConnection, when memory is short', () => {
     expect(budget.usedBytes).toBe(0)
   })
 
+  test('lets a few pipelining producers read far ahead, until they have caught up', () => {
+    // A budget of this size has one permit.
+    const admission = new Admission(clock, 10_000_000)
+    const [first, second] = [serve(admission).connection, serve(admission).connection]
+    const full = frames(...Array.from({ length: 4 }, () => 'p'.padEnd(4_091, 'a')))
+    const limits = (): number[] => [first.readBytesMax, second.readBytesMax]
+    first.data(full)
+    second.data(full)
+    expect(limits()).toEqual([262_144, 16_384])
+    first.data(frames('pb'))
+    second.data(full)
+    expect(limits()).toEqual([16_384, 262_144])
+
+    // What it has read ahead waits behind a request that does not overlap.
+    second.data(frames('wait', 'pc'))
+    first.data(full)
+    expect(limits()).toEqual([16_384, 16_384])
+    second.close()
+    first.data(full)
+    expect(first.readBytesMax).toBe(262_144)
+
+    admission.budget.pool('produce').take(1_200_000, () => {})
+    first.data(Buffer.concat(Array.from({ length: 16 }, () => full)))
+    expect(first.readBytesMax).toBe(16_384)
+  })
+
   test('stops reading from producers, and goes on in order when memory is free', () => {
     const { admission, free } = exhausted()
     const [a, b] = [serve(admission), serve(admission)]

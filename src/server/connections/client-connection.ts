@@ -18,11 +18,14 @@ import type { Admission, Caller, TrafficClass } from '../admission/admission.ts'
 import { AnswerMemory, FREE_RESPONSE_BYTES } from '../admission/answer-memory.ts'
 import type { AnswerOwner } from '../admission/answer-memory.ts'
 import type { Lease, MemoryBudget } from '../admission/memory-budget.ts'
+import { READ_AHEAD_BYTES, ReadAhead } from '../admission/read-ahead.ts'
 import { FREE_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
 import type { Resource } from '../admission/saturation.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const OVERLAPPING_MAX = 64
+/** Reading ahead into a longer frame would save few calls, and cost a second copy of its start. */
+const SHORT_FRAME_BYTES = 64 * 1024
 /** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
 const STRANGER_SPARE_BYTES = 32 * 1024
 const STRANGER_QUEUE_MAX = 16
@@ -91,11 +94,17 @@ export class ClientConnection implements AnswerOwner {
   readonly #reader: FrameReader
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
+  readonly #readAhead: ReadAhead
+  #readBytesMax = FREE_REQUEST_BYTES
   /** Requests under way, oldest first. */
   readonly #slots: Slot[] = []
   /** Whole frames that may not start yet. */
   readonly #queue: Buffer[] = []
-  readonly #closeHandlers = new Set<() => void>()
+  /**
+   * Not a Set: the tables that one outgrows keep their entries, and with them whole requests, until
+   * the next full garbage collection.
+   */
+  readonly #closeHandlers: Array<() => void> = []
   /** Why the connection will close, once the earlier requests are answered. */
   #problem: FrameProblem | Error | null = null
   /** The responses of which the kernel has not taken all, oldest first. */
@@ -118,6 +127,7 @@ export class ClientConnection implements AnswerOwner {
     this.#options = options
     this.#connection = options.connection
     this.#memory = new RequestMemory(options.admission.budget, () => this.#awaitTurn())
+    this.#readAhead = new ReadAhead(options.admission.readAhead)
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
@@ -205,8 +215,12 @@ export class ClientConnection implements AnswerOwner {
    */
   onceClosed(handler: () => void): () => void {
     if (this.#isOver) handler()
-    this.#closeHandlers.add(handler)
-    return () => this.#closeHandlers.delete(handler)
+    else this.#closeHandlers.push(handler)
+    return () => {
+      const index = this.#closeHandlers.indexOf(handler)
+      if (index === 0) this.#closeHandlers.shift()
+      else if (index > 0) this.#closeHandlers.splice(index, 1)
+    }
   }
 
   /** Applies the memory limits for a client that is logging in, or the usual ones for null. */
@@ -238,10 +252,21 @@ export class ClientConnection implements AnswerOwner {
       this.#queue.push(frame)
     }
     this.#problem = this.#reader.push(chunk, onFrame, framesMax)
-    // The rest of a large frame is read only once it has a lease. What follows it has none yet.
-    const restBytes = this.#isGrowing ? this.#reader.frameLength - this.#reader.frameBytes : 0
-    this.#connection.limitReads?.(restBytes + FREE_REQUEST_BYTES)
     this.#pump()
+    if (!this.#isOver) this.#limitNextRead(chunk.length)
+  }
+
+  #limitNextRead(lastBytes: number): void {
+    const reader = this.#reader
+    // A full read has probably left more behind.
+    const isPipelining =
+      lastBytes >= this.#readBytesMax && reader.frameLength <= SHORT_FRAME_BYTES && !this.isStranger
+    const isWide = this.#readAhead.widens(isPipelining && !this.#isPaused)
+    if (!this.#isPaused) this.#readAhead.caughtUp()
+    // The rest of a large frame is read only once it has a lease. What follows it has none yet.
+    const restBytes = this.#isGrowing ? reader.frameLength - reader.frameBytes : 0
+    this.#readBytesMax = isWide ? READ_AHEAD_BYTES : restBytes + FREE_REQUEST_BYTES
+    this.#connection.limitReads?.(this.#readBytesMax)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
@@ -263,6 +288,7 @@ export class ClientConnection implements AnswerOwner {
     } else {
       // Time spent paused does not count against the client's deadline for the frame.
       this.#frameStartedMs += nowMs - this.#pausedMs
+      this.#readAhead.caughtUp()
       this.#connection.resume()
     }
   }
@@ -368,7 +394,7 @@ export class ClientConnection implements AnswerOwner {
   #answer(answered: Slot, response: readonly Buffer[] | null): void {
     if (this.#isOver) return
     answered.response = response
-    answered.memory.countEncoded(sizeOf(response ?? []))
+    answered.memory.countEncoded(response === null ? 0 : sizeOf(response))
     for (let slot = this.#slots[0]; slot?.response !== undefined; slot = this.#slots[0]) {
       this.#slots.shift()
       slot.lease?.release()
@@ -410,9 +436,9 @@ export class ClientConnection implements AnswerOwner {
     this.#queue.length = 0
     this.throttle.close()
     this.#memory.close()
+    this.#readAhead.close()
     for (const slot of this.#slots.splice(0)) release(slot)
-    for (const handler of this.#closeHandlers) handler()
-    this.#closeHandlers.clear()
+    for (const handler of this.#closeHandlers.splice(0)) handler()
   }
 
   #onClose(): void {
@@ -434,7 +460,9 @@ function apiKeyOf(frame: Buffer): number {
 }
 
 function sizeOf(buffers: readonly Buffer[]): number {
-  return buffers.reduce((sum, { length }) => sum + length, 0)
+  let sizeBytes = 0
+  for (const { length } of buffers) sizeBytes += length
+  return sizeBytes
 }
 
 function asProblem(error: unknown): Error {

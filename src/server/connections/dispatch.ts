@@ -37,11 +37,16 @@ export interface Dispatch {
   start(frame: Buffer, origin: Origin): Exchange
 }
 
+/** What is the same for all requests of a dispatcher. */
+interface Shared<Services> {
+  readonly services: Services
+  readonly metrics: RequestMetrics
+  readonly quotas: QuotaLedger | undefined
+}
+
 export class Dispatcher<Services extends NodeServices> implements Dispatch {
   readonly #handlers: ReadonlyMap<number, Handler<Services>>
-  readonly #services: Services
-  readonly #metrics: RequestMetrics
-  readonly #quotas: QuotaLedger | undefined
+  readonly #shared: Shared<Services>
 
   constructor(
     services: Services,
@@ -49,10 +54,8 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     metrics: RequestMetrics,
     quotas?: QuotaLedger,
   ) {
-    this.#quotas = quotas
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
-    this.#services = services
-    this.#metrics = metrics
+    this.#shared = { services, metrics, quotas }
   }
 
   /**
@@ -62,50 +65,128 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
   start(frame: Buffer, origin: Origin): Exchange {
     const request = decodeRequest(frame)
     if (!request.ok) return refuse(request)
-    const { header, version, api } = request
+    const { header, api } = request
     const handler = this.#handlers.get(header.apiKey)
     if (handler === undefined)
       throw new UnsupportedRequest(header, `Cannot serve ${api.name}: it is not served here`)
-    const context: RequestContext = {
-      ...origin,
-      apiVersion: version,
-      clientId: header.clientId ?? '',
-    }
-    const { clock } = this.#services.io
-    const startedMs = clock.monotonicMs()
-    const meter =
-      this.#quotas?.hasQuotas && origin.throttle
-        ? new Meter(this.#quotas, clock, origin.throttle, api.key, context)
+    return new Call(this.#shared, handler, request, origin).start()
+  }
+}
+
+/** One request, from the decoding of its body to the encoding of its response. */
+class Call<Services extends NodeServices> {
+  readonly #shared: Shared<Services>
+  readonly #handler: Handler<Services>
+  readonly #request: RequestFrame
+  readonly #context: RequestContext
+  readonly #startedMs: number
+  readonly #meter: Meter | null
+  readonly #pace: Pace
+  #isLarge = false
+
+  constructor(
+    shared: Shared<Services>,
+    handler: Handler<Services>,
+    request: RequestFrame,
+    origin: Origin,
+  ) {
+    const { services, quotas } = shared
+    const { clock } = services.io
+    this.#shared = shared
+    this.#handler = handler
+    this.#request = request
+    this.#context = contextOf(origin, request)
+    this.#startedMs = clock.monotonicMs()
+    this.#meter =
+      quotas?.hasQuotas && origin.throttle
+        ? new Meter(quotas, clock, origin.throttle, request.api.key, this.#context)
         : null
-    const pace = new Pace(meter?.time ?? origin.turns)
-    const { message, elementCount, reader } = decodeBody(request, pace)
-    const isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
-    const serve = (decoded: unknown, within: RequestContext): Handled =>
-      refusalAtDoor(api, decoded, reader) ?? handler.handle(this.#services, decoded, within)
-    const handle = (decoded: unknown): Handled => {
-      const caller = callerOf(this.#services, api.key, decoded, context)
-      origin.identify(caller)
-      return meter === null || caller !== 'client'
-        ? serve(decoded, context)
-        : meter.run(frame.length, context, (metered) => serve(decoded, metered))
+    this.#pace = new Pace(this.#meter?.time ?? origin.turns)
+  }
+
+  start(): Exchange {
+    const { message, elementCount, reader } = decodeBody(this.#request, this.#pace)
+    const overlaps = this.#handler.overlaps === true
+    const decodedBytes = elementCount * ELEMENT_BYTES
+    this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
+    if (this.#isLarge) return { overlaps, decodedBytes, ...this.#inTurns(message, reader) }
+    const handled = this.#handle(message, reader)
+    if (!(handled instanceof Staged)) {
+      return { overlaps, decodedBytes, response: this.#answerOnceReady(handled) }
     }
-    const answer = (handled: unknown): Answer => {
-      const response = meter === null ? handled : meter.finish(handled)
-      this.#metrics.observe(api, version, response, clock.monotonicMs() - startedMs)
-      if (handler.keepsNoBytes === true) origin.memory.holdFrame(frame)
-      if (response === null) return null
-      const { correlationId } = header
-      const encoded =
-        isLarge || handler.answersAtLength === true
-          ? pace.finish(encodeResponseInSteps(api.response, version, correlationId, response))
-          : encodeResponse(api.response, version, correlationId, response)
-      return meter === null ? encoded : meter.chargeEncoding(encoded)
-    }
+    const { started, response } = handled
+    return { overlaps, decodedBytes, started, response: this.#answerOnceReady(response) }
+  }
+
+  /** Runs the handler in a later turn than the decoding, and encodes in a later turn again. */
+  #inTurns(message: unknown, reader: Reader): Pick<Exchange, 'started' | 'response'> {
+    const pace = this.#pace
+    const handled = Promise.resolve(message).then(async (decoded) => {
+      await pace.turn()
+      const response = this.#handle(decoded, reader)
+      return response instanceof Staged ? response : { started: undefined, response }
+    })
     return {
-      overlaps: handler.overlaps === true,
-      decodedBytes: elementCount * ELEMENT_BYTES,
-      ...(isLarge ? inTurns(pace, message, handle, answer) : atOnce(handle(message), answer)),
+      started: handled.then(({ started }) => started),
+      response: handled
+        .then(({ response }) => response)
+        .then((response) => pace.turn().then(() => this.#answer(response))),
     }
+  }
+
+  #handle(decoded: unknown, reader: Reader): Handled {
+    const context = this.#context
+    const { api, body } = this.#request
+    const caller = callerOf(this.#shared.services, api.key, decoded, context)
+    context.identify(caller)
+    if (this.#meter === null || caller !== 'client') return this.#serve(decoded, reader, context)
+    return this.#meter.run(body.buffer.length, context, (metered) =>
+      this.#serve(decoded, reader, metered),
+    )
+  }
+
+  #serve(decoded: unknown, reader: Reader, context: RequestContext): Handled {
+    const refusal = refusalAtDoor(this.#request.api, decoded, reader)
+    return refusal ?? this.#handler.handle(this.#shared.services, decoded, context)
+  }
+
+  #answerOnceReady(handled: unknown): Answer {
+    return handled instanceof Promise
+      ? handled.then((late) => this.#answer(late))
+      : this.#answer(handled)
+  }
+
+  #answer(handled: unknown): Answer {
+    const { services, metrics } = this.#shared
+    const { api, version, header, body } = this.#request
+    const meter = this.#meter
+    const response = meter === null ? handled : meter.finish(handled)
+    metrics.observe(api, version, response, services.io.clock.monotonicMs() - this.#startedMs)
+    if (this.#handler.keepsNoBytes === true) this.#context.memory.holdFrame(body.buffer)
+    if (response === null) return null
+    const { correlationId } = header
+    const encoded =
+      this.#isLarge || this.#handler.answersAtLength === true
+        ? this.#pace.finish(encodeResponseInSteps(api.response, version, correlationId, response))
+        : encodeResponse(api.response, version, correlationId, response)
+    return meter === null ? encoded : meter.chargeEncoding(encoded)
+  }
+}
+
+function contextOf(origin: Origin, { version, header }: RequestFrame): RequestContext {
+  // Field by field, because V8 is slow to add fields to a spread.
+  const { session, onceGone, identify, turns, memory, throttle, unsupported } = origin
+  const clientId = header.clientId ?? ''
+  return {
+    session,
+    onceGone,
+    identify,
+    turns,
+    memory,
+    throttle,
+    unsupported,
+    apiVersion: version,
+    clientId,
   }
 }
 
@@ -140,37 +221,6 @@ function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): Body {
 
 type Handled = ReturnType<Handler<never>['handle']>
 type Answer = Exchange['response']
-
-function atOnce(
-  response: Handled,
-  answer: (response: unknown) => Answer,
-): Pick<Exchange, 'started' | 'response'> {
-  if (response instanceof Staged) {
-    const { started } = response
-    return { started, response: response.response.then(answer) }
-  }
-  return { response: response instanceof Promise ? response.then(answer) : answer(response) }
-}
-
-/** Runs the handler in a later turn than the decoding, and encodes in a later turn again. */
-function inTurns(
-  pace: Pace,
-  message: unknown,
-  handle: (message: unknown) => Handled,
-  answer: (response: unknown) => Answer,
-): Pick<Exchange, 'started' | 'response'> {
-  const handled = Promise.resolve(message).then(async (decoded) => {
-    await pace.turn()
-    const response = handle(decoded)
-    return response instanceof Staged ? response : { started: undefined, response }
-  })
-  return {
-    started: handled.then(({ started }) => started),
-    response: handled
-      .then(({ response }) => response)
-      .then((response) => pace.turn().then(() => answer(response))),
-  }
-}
 
 /**
  * Handles an undecodable request by closing the connection, except for ApiVersions. A newer client

@@ -16,9 +16,9 @@ import {
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
-import type { Refusal } from '../../records/index.ts'
+import type { ProduceRules, Refusal } from '../../records/index.ts'
 import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
-import type { Acks } from '../../replication/index.ts'
+import type { Acks, Partition } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler, Staged } from '../handler.ts'
@@ -136,6 +136,8 @@ class Producing {
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
   #checkTransaction = withoutTransactionalId
+  /** The last partition's rules, with the wall clock of this turn. A topic's partitions share them. */
+  #rules: { readonly ofTopic: Partition['produceRules']; readonly all: ProduceRules } | null = null
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
@@ -152,16 +154,19 @@ class Producing {
   /** Appends what this turn allows; true when all is appended. */
   advance(): boolean {
     this.#turnBytes = 0
+    this.#rules = null
     for (; this.#topicIndex < this.#responses.length; this.#topicIndex++) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = this.#responses[this.#topicIndex]?.partitionResponses as PartitionResult[]
+      const ref = this.#refOf(topic)
       while (results.length < topic.partitionData.length) {
         if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
-          ? findWritable(this.#broker, this.#refOf(topic), data.index, this.#context.useGate)
+          ? findWritable(this.#broker, ref, data.index, this.#context.useGate)
           : errorCodes.INVALID_REQUIRED_ACKS
         if (found instanceof Promise) {
+          this.#rules = null
           this.#opening = found.then((opened) => results.push(this.#resultOf(topic, data, opened)))
           return false
         }
@@ -221,6 +226,15 @@ class Producing {
     return this.#context.apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name }
   }
 
+  #rulesOf({ produceRules }: Partition): ProduceRules {
+    if (this.#rules?.ofTopic !== produceRules) {
+      const nowMs = this.#broker.io.clock.wallMs()
+      const zstdAllowed = this.#context.apiVersion >= ZSTD_SINCE
+      this.#rules = { ofTopic: produceRules, all: { ...produceRules, nowMs, zstdAllowed } }
+    }
+    return this.#rules.all
+  }
+
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
     if (asksForLeader(errorCode)) this.#needsLeaderHints = true
     return refuse(result, errorCode, message ?? undefined)
@@ -272,11 +286,7 @@ class Producing {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
-    const checked = checkProduced(data.records, {
-      ...found.produceRules,
-      nowMs: this.#broker.io.clock.wallMs(),
-      zstdAllowed: this.#context.apiVersion >= ZSTD_SINCE,
-    })
+    const checked = checkProduced(data.records, this.#rulesOf(found))
     this.#turnBytes += checked.decompressedBytes
     if (!checked.ok) {
       const { kind, message, recordErrors } = checked.refusal
