@@ -21,12 +21,32 @@ export function figuresOf(pid: number): ProcessFigures {
   }
 }
 
+/**
+ * The kernel rounds the time of a process down to ticks. The times of its threads are exact, but leave
+ * out those that have ended. Neither is too large, so the larger one is nearer the truth.
+ */
 export function cpuSecondsOf(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => {
-    // Fields after the command name, which may hold spaces: utime and stime are the 14th and 15th of proc_pid_stat(5).
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-    return sum + (Number(stat[11]) + Number(stat[12])) / TICKS_PER_SECOND
-  }, 0)
+  return pids.reduce((sum, pid) => sum + Math.max(tickedSecondsOf(pid), threadSecondsOf(pid)), 0)
+}
+
+function tickedSecondsOf(pid: number): number {
+  // Fields after the command name, which may hold spaces: utime and stime are the 14th and 15th of proc_pid_stat(5).
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
+  return (Number(stat[11]) + Number(stat[12])) / TICKS_PER_SECOND
+}
+
+function threadSecondsOf(pid: number): number {
+  let nanos = 0
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      nanos += parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'))
+    } catch (error) {
+      // The thread has just ended, or the kernel keeps no such figures.
+      const { code } = error as NodeJS.ErrnoException
+      if (code !== 'ENOENT' && code !== 'ESRCH') throw error
+    }
+  }
+  return nanos / 1e9
 }
 
 /** Of all children of this process that have ended: cutime and cstime of proc_pid_stat(5). */

@@ -1,13 +1,14 @@
-/** The chart of docs/benchmarks.md: for each load, a bar for speed and one for CPU, as ratios to the reference. */
+/** The chart of docs/benchmarks.md: for each load, a bar for speed and one for CPU, as ratios to Apache Kafka. */
 import { ratioOf, ratioText } from './numbers.ts'
-import type { Pair, Throughput } from './selection.ts'
+import type { LimitLoad, Pair } from './selection.ts'
 
-export const CHART_TITLE = 'Bar chart of speed and CPU per GB: Highwater divided by the reference.'
+export const CHART_TITLE =
+  'Bar chart of rate and CPU for a record: Highwater divided by Apache Kafka.'
 
 const WIDTH = 820
 const MARGIN = 16
 const HEAD_HEIGHT = 56
-const ROW_HEIGHT = 36
+const ROW_HEIGHT = 28
 const BAR_HEIGHT = 16
 
 /** It has its own background, so it stays readable if the page's theme is not the system's. */
@@ -32,15 +33,15 @@ interface Panel {
   readonly x: number
   /** Of the longest bar. */
   readonly width: number
-  readonly pairOf: (load: Throughput) => Pair | undefined
+  readonly pairOf: (load: LimitLoad) => Pair
 }
 
 const PANELS: readonly Panel[] = [
-  { title: 'Speed', better: 'longer', x: 320, width: 220, pairOf: ({ speed }) => speed },
-  { title: 'CPU per GB', better: 'shorter', x: 610, width: 160, pairOf: ({ cpu }) => cpu },
+  { title: 'Records a second', better: 'longer', x: 340, width: 200, pairOf: ({ rate }) => rate },
+  { title: 'CPU for a record', better: 'shorter', x: 610, width: 160, pairOf: ({ cpu }) => cpu },
 ]
 
-export function chart(loads: readonly Throughput[]): string {
+export function chart(loads: readonly LimitLoad[]): string {
   const height = topOf(loads.length) + 2 * MARGIN
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
@@ -48,21 +49,15 @@ export function chart(loads: readonly Throughput[]): string {
     `<desc>${loads.map(inWords).join(' ')}</desc>`,
     `<style>${STYLE}</style>`,
     `<rect class="back" width="${WIDTH}" height="${height}" rx="6"/>`,
-    text('title', MARGIN, 26, 'Highwater divided by the reference'),
-    ...loads.flatMap(({ label, reference }, index) => [
-      text('label', MARGIN, topOf(index) + 12, label),
-      text('quiet', MARGIN, topOf(index) + 26, `reference: ${reference}`),
-    ]),
+    text('title', MARGIN, 26, 'One node: Highwater divided by Apache Kafka'),
+    ...loads.map(({ title }, index) => text('label', MARGIN, topOf(index) + 19, title)),
     ...PANELS.flatMap((it) => panel(it, loads)),
     '</svg>\n',
   ].join('\n')
 }
 
-function panel({ title, better, x, width, pairOf }: Panel, loads: readonly Throughput[]): string[] {
-  const bars = loads.flatMap((load, index) => {
-    const pair = pairOf(load)
-    return pair === undefined ? [] : [{ ratio: ratioOf(pair), y: topOf(index) + 6 }]
-  })
+function panel({ title, better, x, width, pairOf }: Panel, loads: readonly LimitLoad[]): string[] {
+  const bars = loads.map((load, index) => ({ ratio: ratioOf(pairOf(load)), y: topOf(index) + 6 }))
   const largest = Math.max(1, ...bars.map(({ ratio }) => ratio))
   const lengthOf = (ratio: number): number => Math.round((width * ratio) / largest)
   const [one, bottom] = [x + lengthOf(1), topOf(loads.length)]
@@ -89,7 +84,6 @@ function text(kind: string, x: number, y: number, content: string): string {
   return `<text class="${kind}" x="${x}" y="${y}">${content}</text>`
 }
 
-function inWords({ label, reference, speed, cpu }: Throughput): string {
-  const cost = cpu === undefined ? '' : `, at ${ratioText(ratioOf(cpu))} times its CPU`
-  return `${label}: ${ratioText(ratioOf(speed))} times the speed of ${reference}${cost}.`
+function inWords({ title, rate, cpu }: LimitLoad): string {
+  return `${title}: ${ratioText(ratioOf(rate))} times the rate, at ${ratioText(ratioOf(cpu))} times the CPU.`
 }

@@ -1,20 +1,23 @@
 /**
- * npm run bench:publish -- [--only CASE,...] [--draw] [--trial] [--seconds N] [--rounds N] [--idle-partitions N]
+ * npm run bench:publish -- [--only CASE,...] [--draw] [--trial] [--seconds N] [--rounds N] [--warm-seconds N] [--against FOLDER]...
  *
  * Measures the cases of {@link PLAN}, and writes their figures into docs/benchmarks.md, its chart and
- * the README. That page explains the options.
+ * the README. bench/README.md explains the options.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { kafkaJars } from '../../test/harness/apache.ts'
 import { onEnd, projectRoot, runOk } from '../../test/harness/processes.ts'
 import { installPeers } from '../lib/peers.ts'
-import { writePages } from './pages.ts'
+import { pagesOf } from './pages.ts'
 import { beginCase, forgetResults, Results } from './results.ts'
 
 interface Planned {
+  /** Of `npm run bench`, if it has another name there. */
+  readonly case?: string
   /** Of `npm run bench`. */
   readonly args: string
   /** What the case takes on two quiet cores. */
@@ -22,21 +25,23 @@ interface Planned {
 }
 
 const PLAN: Readonly<Record<string, Planned>> = {
+  limit: {
+    args: '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180',
+    budgetSeconds: 450,
+  },
+  'limit-3': {
+    case: 'limit',
+    args: '--nodes 3 --apache --seconds 1.5 --rounds 3 --warm-seconds 240',
+    budgetSeconds: 520,
+  },
   start: { args: '--apache', budgetSeconds: 35 },
   memory: { args: '--apache --seconds 0.5', budgetSeconds: 55 },
-  recovery: { args: '--apache --seconds 0.75 --rounds 1', budgetSeconds: 45 },
-  testing: { args: '', budgetSeconds: 20 },
   embedded: { args: '--peers --seconds 1 --rounds 3', budgetSeconds: 75 },
-  commit: { args: '--apache --seconds 0.75 --rounds 3', budgetSeconds: 45 },
-  fetch: { args: '--apache --seconds 1.5 --rounds 3', budgetSeconds: 35 },
-  java: { args: '--apache --seconds 4 --rounds 3', budgetSeconds: 370 },
-  cluster: { args: '--apache --seconds 4 --rounds 3', budgetSeconds: 360 },
-  idle: { args: '--apache --seconds 2 --rounds 3', budgetSeconds: 1240 },
 }
 
 /** A case that takes this many times its budget is ended, so that the others still run. */
 const PATIENCE = 3
-const TRIAL_ARGS = '--seconds 0.2 --rounds 1 --idle-partitions 100'
+const TRIAL_ARGS = '--seconds 0.2 --rounds 1 --warm-seconds 0 --backlog-mb 20'
 
 const { values } = parseArgs({
   options: {
@@ -45,16 +50,23 @@ const { values } = parseArgs({
     trial: { type: 'boolean', default: false },
     seconds: { type: 'string' },
     rounds: { type: 'string' },
-    'idle-partitions': { type: 'string' },
+    'warm-seconds': { type: 'string' },
+    against: { type: 'string', multiple: true, default: [] },
   },
 })
-const { only, draw, trial, ...overrides } = values
+const { only, draw, trial, against, ...overrides } = values
 if (draw && process.argv.length > 3)
   throw new Error('--draw measures nothing, so it takes no other option')
 
 if (!draw) await measure(only?.split(',') ?? Object.keys(PLAN))
-writePages(Results.load(Object.keys(PLAN)))
-console.log('Wrote docs/benchmarks.md, docs/benchmarks.svg and README.md')
+const results = Results.load(Object.keys(PLAN))
+for (const [path, text] of Object.entries(pagesOf(results))) {
+  if (text === null) rmSync(join(projectRoot, path), { force: true })
+  else writeFileSync(join(projectRoot, path), text)
+  console.log(`${text === null ? 'Left out' : 'Wrote'} ${path}`)
+}
+if (results.unmeasured.length > 0)
+  console.log(`For the rest: npm run bench:publish -- --only ${results.unmeasured.join(',')}`)
 
 async function measure(names: readonly string[]): Promise<void> {
   const cases = names.map((name) => {
@@ -64,7 +76,7 @@ async function measure(names: readonly string[]): Promise<void> {
   })
   await runOk('npm', ['run', 'build'])
   await kafkaJars()
-  const problem = await installPeers()
+  const problem = names.includes('embedded') ? await installPeers() : null
   if (problem !== null) throw new Error(`Cannot install the libraries to compare with: ${problem}`)
   if (only === undefined) forgetResults()
   for (const planned of cases) await measureCase(planned)
@@ -76,16 +88,29 @@ async function measureCase(planned: Planned & { readonly name: string }): Promis
   const args = argsOf(planned)
   const { rowsFile, succeed } = await beginCase(name, args, trial)
   const program = join(projectRoot, 'bench', 'run.ts')
+  // Other checkouts are for the printed tables: the pages name neither them nor their figures.
+  const others = against.flatMap((folder) => ['--against', folder])
   const startMs = performance.now()
   const child = spawn(
     process.execPath,
-    [program, '--only', name, '--brief', '--no-build', '--json', rowsFile, ...args],
-    { stdio: ['ignore', 'ignore', 'inherit'], timeout: PATIENCE * budgetSeconds * 1000 },
+    [
+      program,
+      '--only',
+      planned.case ?? name,
+      '--brief',
+      '--no-build',
+      '--json',
+      rowsFile,
+      ...args,
+      ...others,
+    ],
+    { stdio: ['ignore', 'inherit', 'inherit'], timeout: PATIENCE * budgetSeconds * 1000 },
   )
   const forget = onEnd(() => child.kill())
   const [code] = (await once(child, 'exit')) as [number | null]
   forget()
   if (code === 0) succeed()
+  else process.exitCode = 1
   const seconds = Math.round((performance.now() - startMs) / 1000)
   console.log(`== ${name} ${code === 0 ? 'took' : 'FAILED after'} ${seconds} s of ${budgetSeconds}`)
 }

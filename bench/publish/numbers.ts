@@ -6,8 +6,8 @@ export function numberText(value: number): string {
   return value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
 }
 
-/** Highwater divided by the reference; NaN without one. */
-export function ratioOf({ ours, theirs = NaN }: Pair): number {
+/** Highwater divided by the reference. */
+export function ratioOf({ ours, theirs }: Pair): number {
   return ours / theirs
 }
 

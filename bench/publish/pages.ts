@@ -1,131 +1,168 @@
-/** Writes the figures between the markers of docs/benchmarks.md and README.md, and the chart beside them. */
-import { readFileSync, writeFileSync } from 'node:fs'
+/** The figures between the markers of docs/benchmarks.md and README.md, and the chart beside them. */
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectRoot } from '../../test/harness/processes.ts'
-import { table } from '../../tools/reference/markdown.ts'
+import { code, table } from '../../tools/reference/markdown.ts'
 import { chart, CHART_TITLE } from './chart.ts'
 import { numberText, ratioOf, ratioText } from './numbers.ts'
 import type { CaseRun, Results } from './results.ts'
-import { select } from './selection.ts'
-import type { Aim, Change, Cost, Pair, Selection, Throughput } from './selection.ts'
+import { KAFKA, select } from './selection.ts'
+import type { Labelled, Limit, LimitLoad, Pair, Selection } from './selection.ts'
 
 const BEGIN = '<!-- npm run bench:publish writes from here -->'
 const END = '<!-- to here -->'
 const TRIAL = '**These figures are from a trial run. They mean nothing, and must not be released.**'
 
-type Cells = readonly string[]
-
-/** Writes nothing if a figure or a marker is missing. */
-export function writePages(results: Results): void {
+/**
+ * The new text of each file, by its path in the project; null for one that is to be removed.
+ * Throws if a figure or a marker is missing.
+ */
+export function pagesOf(results: Results): Record<string, string | null> {
   const selection = select(results)
-  const { runs } = results
-  const warning = runs.some(({ trial }) => trial) ? [TRIAL] : []
+  const { oneNode, threeNodes } = selection
+  const warning = results.runs.some(({ trial }) => trial) ? [TRIAL] : []
+  const picture = `![${CHART_TITLE}](benchmarks.svg)`
   const page = [
     ...warning,
-    `![${CHART_TITLE} The table below has the same figures.](benchmarks.svg)`,
-    table(['', 'Highwater', 'reference', 'ratio', 'aim'], tableRows(selection)),
-    ...circumstances(runs),
+    ...section(
+      'One node',
+      oneNode &&
+        limitParagraphs(oneNode, ({ name, title }) => `${code(name)}: ${title}`).toSpliced(
+          1,
+          0,
+          picture,
+        ),
+    ),
+    ...section('Three nodes', threeNodes && limitParagraphs(threeNodes, ({ name }) => code(name))),
+    ...section('Start and memory', pairTable(costs(selection))),
+    ...section('The embedded log', embeddedParagraphs(selection)),
+    ...section('The run', circumstances(results)),
   ]
-  const files = [
-    withBlock(join(projectRoot, 'docs', 'benchmarks.md'), page),
-    withBlock(join(projectRoot, 'README.md'), [...warning, ...headlines(selection)]),
-    { path: join(projectRoot, 'docs', 'benchmarks.svg'), text: chart(hotPath(selection)) },
-  ]
-  for (const { path, text } of files) writeFileSync(path, text)
+  return {
+    'docs/benchmarks.md': withBlock('docs/benchmarks.md', page),
+    'README.md': withBlock('README.md', [...warning, ...headlines(selection)]),
+    'docs/benchmarks.svg': oneNode === undefined ? null : chart(oneNode.loads),
+  }
 }
 
-function withBlock(path: string, paragraphs: readonly string[]): { path: string; text: string } {
-  const text = readFileSync(path, 'utf8')
+function withBlock(path: string, paragraphs: readonly string[]): string {
+  const text = readFileSync(join(projectRoot, path), 'utf8')
   const begin = text.indexOf(BEGIN)
   const end = text.indexOf(END, begin)
   if (begin < 0 || end < 0) throw new Error(`${path} needs the lines ${BEGIN} and ${END}`)
-  return { path, text: [text.slice(0, begin) + BEGIN, ...paragraphs, text.slice(end)].join('\n\n') }
+  return [text.slice(0, begin) + BEGIN, ...paragraphs, text.slice(end)].join('\n\n')
 }
 
-function hotPath({ served, embedded }: Selection): Throughput[] {
-  return [...Object.values(served), ...embedded]
+function section(title: string, paragraphs: readonly string[] = []): string[] {
+  return [`## ${title}`, ...(paragraphs.length > 0 ? paragraphs : ['Not measured.'])]
 }
 
-function tableRows(selection: Selection): Cells[] {
-  const { durable, idle, node } = selection
-  const heading = (text: string): Cells => [`**${text}**`, '', '', '', '']
+function limitParagraphs(limit: Limit, labelOf: (load: LimitLoad) => string): string[] {
+  const { loads, warmUpSeconds, stillRising } = limit
+  const slashed = ({ ours, theirs }: Pair): string => `${numberText(ours)}/${numberText(theirs)}`
+  const rows = loads.map((load) => [
+    labelOf(load),
+    numberText(load.rate.ours),
+    numberText(load.rate.theirs),
+    ratioText(ratioOf(load.rate)),
+    ratioText(ratioOf(load.cpu)),
+    slashed(load.clientCores),
+    slashed(load.p99Ms),
+  ])
+  const rising =
+    stillRising.length === 0
+      ? 'Both had stopped getting faster.'
+      : `**${stillRising.join(' and ')} may not have been fully warm.**`
   return [
-    heading('Throughput'),
-    ...hotPath(selection).flatMap(throughputRows),
-    heading('One node that flushes before each acknowledgement'),
-    ...durable.flatMap(throughputRows),
-    heading(
-      `Three nodes: alone → beside ${idle.partitions.toLocaleString('en-US')} idle partitions`,
+    verdict(limit),
+    table(
+      ['load', 'Highwater, records/s', KAFKA, 'ratio', 'CPU ratio', "client's cores", 'p99, ms'],
+      rows,
     ),
-    ...[idle.produce, ...idle.changes].map(changeRow),
-    ...idle.costs.map(costRow),
-    heading('Beside those partitions → while 1,000 consumers wait on them'),
-    ...idle.withConsumers.map(changeRow),
-    heading('Start and memory'),
-    ...Object.values(node).map(costRow),
+    `The warm-up took ${warmUpSeconds.ours} s for Highwater and ${warmUpSeconds.theirs} s for ${KAFKA}. ${rising}`,
   ]
 }
 
-function throughputRows({ label, reference, speed, cpu, speedAim, cpuAim }: Throughput): Cells[] {
-  const rows = [[label, ...pairCells(speed, reference), aimCell(speedAim, ratioOf(speed))]]
-  if (cpu) rows.push(['&emsp;CPU', ...pairCells(cpu, reference), aimCell(cpuAim, ratioOf(cpu))])
-  return rows
-}
-
-function costRow(cost: Cost): Cells {
-  return [cost.label, ...pairCells(cost), aimCell(cost.aim, cost.ours, ` ${cost.unit}`)]
-}
-
-function changeRow({ label, before, after, aim }: Change): Cells {
-  const cell = (from = NaN, to = NaN): string =>
-    `${numberText(from)} → ${numberText(to)} ${after.unit} (${ratioText(to / from)}×)`
+function verdict(limit: Limit): string {
+  const slower = slowerLoads(limit).map(({ name }) => code(name))
   return [
+    `In the geometric mean, Highwater has **${ratioText(limit.meanRateRatio)} times** ${KAFKA}'s rate, at ${ratioText(limit.meanCpuRatio)} times its CPU for a record.`,
+    `The median of the ratios is ${ratioText(limit.medianRateRatio)}.`,
+    slower.length === 0
+      ? `${KAFKA} is faster in none of these loads.`
+      : `**${KAFKA} is faster** in ${new Intl.ListFormat('en-GB').format(slower)}.`,
+  ].join(' ')
+}
+
+function slowerLoads({ loads }: Limit): LimitLoad[] {
+  return loads.filter(({ rate }) => rate.ours < rate.theirs)
+}
+
+function costs({ start, idleMemory, oneNode }: Selection): Labelled[] {
+  const peak = oneNode && {
+    label: 'most memory of a node under load',
+    ...oneNode.peakMemory,
+    unit: 'MB',
+  }
+  return [start, idleMemory, peak].filter((cost) => cost !== undefined)
+}
+
+function pairTable(pairs: readonly Labelled[]): string[] {
+  const rows = pairs.map(({ label, ours, theirs, unit }) => [
     label,
-    cell(before.ours, after.ours),
-    cell(before.theirs, after.theirs),
-    ratioText(ratioOf(after)),
-    aimCell(aim, after.ours / before.ours, '×'),
-  ]
-}
-
-/** Names the reference unless it is Apache Kafka. */
-function pairCells(pair: Pair, reference = 'Apache Kafka'): Cells {
-  const { ours, theirs, unit } = pair
-  if (theirs === undefined) return [`${numberText(ours)} ${unit}`, '', '']
-  const name = reference === 'Apache Kafka' ? '' : ` (${reference})`
-  return [
     `${numberText(ours)} ${unit}`,
-    `${numberText(theirs)} ${unit}${name}`,
-    ratioText(ratioOf(pair)),
-  ]
+    `${numberText(theirs)} ${unit}`,
+  ])
+  return rows.length === 0 ? [] : [table(['', 'Highwater', KAFKA], rows)]
 }
 
-function aimCell(aim: Aim | undefined, value: number, unit = ''): string {
-  if (aim === undefined) return ''
-  const met = aim.bound === 'at least' ? value >= aim.limit : value <= aim.limit
-  return `${aim.bound} ${aim.limit}${unit}: ${met ? 'met' : '**missed**'}`
+function embeddedParagraphs({ embedded }: Selection): string[] {
+  if (embedded === undefined) return []
+  const cell = (pair: Pair): string => `${numberText(pair.ours)} (${ratioText(ratioOf(pair))}×)`
+  const rows = embedded.map(({ label, reference, byDefault, blocking }) => [
+    label,
+    cell(byDefault),
+    cell(blocking),
+    `${numberText(byDefault.theirs)} (${reference})`,
+  ])
+  return [
+    table(['durable records/s', '`highwater/log`', 'with `blockingFlush`', 'reference'], rows),
+  ]
 }
 
 /** If a case was repeated on another day, commit or machine, all of them are named. */
-function circumstances(runs: readonly CaseRun[]): string[] {
+function circumstances({ runs, unmeasured }: Results): string[] {
+  if (runs.length === 0) return []
   const all = (of: (run: CaseRun) => string): string => [...new Set(runs.map(of))].join('; ')
-  const options = runs.map(({ name, args }) => `\`${[name, ...args].join(' ')}\``)
+  const options = runs.map(({ name, args }) => code([name, ...args].join(' ')))
+  const missing =
+    unmeasured.length === 0 ? '' : ` Not measured: ${unmeasured.map(code).join(', ')}.`
   return [
-    `Hardware: ${all(({ hardware }) => hardware)}. Clients and servers share the cores.`,
-    `Measured on ${all(({ day, commit }) => `${day} at commit ${commit}`)} by \`npm run bench:publish\`. ` +
-      `It ran \`npm run bench -- --brief --only\` with each of ${options.join(', ')}.`,
+    `${all(({ hardware }) => hardware)}.`,
+    `Measured on ${all(({ day, commit }) => `${day} at commit ${commit}`)}: ${options.join(', ')}.${missing}`,
   ]
 }
 
-function headlines({ served, idle, node }: Selection): string[] {
-  const row = (label: string, pair: Pair): Cells => [label, ...pairCells(pair).slice(0, 2)]
-  const partitions = idle.partitions.toLocaleString('en-US')
-  const rows = [
-    row('start of a node', node.start),
-    row('restart after `kill -9` under load', node.restart),
-    row('memory of an idle node', node.idleMemory),
-    ...[served.producer, served.consumer, served.smallBatches].map((it) => row(it.label, it.speed)),
-    row(`three nodes with ${partitions} idle partitions, one record, p50`, idle.produce.after),
+function headlines(selection: Selection): string[] {
+  const rates = (nodes: string, limit: Limit | undefined, names: readonly string[]): Labelled[] =>
+    (limit?.loads ?? [])
+      .filter(({ name }) => names.includes(name))
+      .map(({ title, rate }) => ({ label: `${nodes}, ${title}`, ...rate, unit: 'records/s' }))
+  const mean = (nodes: string, limit: Limit | undefined): string[] => {
+    if (limit === undefined) return []
+    const faster = slowerLoads(limit).length
+    return [
+      `On ${nodes}, Highwater has ${ratioText(limit.meanRateRatio)} times the rate of a warm ${KAFKA} (the geometric mean of ${limit.loads.length} loads), and ${KAFKA} is faster in ${faster === 0 ? 'none' : faster} of them.`,
+    ]
+  }
+  const { oneNode, threeNodes } = selection
+  const means = [...mean('one node', oneNode), ...mean('three nodes', threeNodes)]
+  return [
+    ...pairTable([
+      ...costs(selection),
+      ...rates('one node', oneNode, ['plain', 'backlog']),
+      ...rates('three nodes', threeNodes, ['plain']),
+    ]),
+    ...(means.length === 0 ? [] : [means.join('\n')]),
   ]
-  return [table(['', 'Highwater', 'Apache Kafka'], rows)]
 }

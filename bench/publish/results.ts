@@ -64,24 +64,34 @@ export type Where = Readonly<Record<string, Pattern>>
 
 export class Results {
   readonly runs: readonly CaseRun[]
+  /** The cases that have no result. */
+  readonly unmeasured: readonly string[]
   readonly #rows: ReadonlyMap<string, readonly Row[]>
   readonly #missing = new Set<string>()
 
-  constructor(runs: readonly CaseRun[], rows: ReadonlyMap<string, readonly Row[]>) {
+  constructor(
+    runs: readonly CaseRun[],
+    rows: ReadonlyMap<string, readonly Row[]>,
+    unmeasured: readonly string[] = [],
+  ) {
     this.runs = runs
+    this.unmeasured = unmeasured
     this.#rows = rows
   }
 
-  /** Throws unless each of these cases has succeeded. */
-  static load(names: readonly string[]): Results {
-    const failed = names.filter((name) => !existsSync(runFileOf(name))).join(',')
-    if (failed !== '')
-      throw new Error(`No result of ${failed}. Run: npm run bench:publish -- --only ${failed}`)
+  /** Of those cases that have succeeded. */
+  static load(planned: readonly string[]): Results {
+    const names = planned.filter((name) => existsSync(runFileOf(name)))
     const read = (file: string): unknown => JSON.parse(readFileSync(file, 'utf8'))
     return new Results(
       names.map((name) => read(runFileOf(name)) as CaseRun),
       new Map(names.map((name) => [name, read(rowsFileOf(name)) as Row[]])),
+      planned.filter((name) => !names.includes(name)),
     )
+  }
+
+  has(name: string): boolean {
+    return this.#rows.has(name)
   }
 
   rows(name: string, where: Where): Row[] {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
+import type { Row } from '../../bench/lib/table.ts'
+import { LOADS } from '../../bench/limit/loads.ts'
+import { pagesOf } from '../../bench/publish/pages.ts'
 import { Results } from '../../bench/publish/results.ts'
-import { select } from '../../bench/publish/selection.ts'
 
 const rows = [
   { case: 'load', server: 'Highwater', 'records/s': 10, ratio: '1.50 [1.40, 1.60]' },
@@ -24,6 +26,74 @@ test.each([
   expect(() => results.check()).toThrow(message)
 })
 
-test('the page is refused with all the figures that it lacks', () => {
-  expect(() => select(resultsOf())).toThrow(/case embedded.*better-sqlite3.*case idle/s)
+/** Highwater has twice Apache Kafka's rate, but half of it in `backlog`. */
+function limitRows(server: string): Row[] {
+  const isOurs = server === 'Highwater'
+  const rateOf = (load: string): number => (isOurs === (load === 'backlog') ? 100_000 : 200_000)
+  const others = { server, 'CPU µs': '1.000', 'client cores': '0.25', 'p99 ms': '12.5' }
+  return [
+    ...LOADS.map(({ name }) => ({ load: name, 'records/s': rateOf(name), ...others })),
+    {
+      load: 'all',
+      server,
+      'peak MB': 150,
+      'warm-up s': 90,
+      'stopped rising': isOurs ? 'yes' : 'no',
+    },
+  ]
+}
+
+const SERVERS = ['Highwater', 'Apache Kafka']
+const STORES = ['highwater/log', 'highwater/log, blockingFlush', 'better-sqlite3, WAL, FULL']
+const ROWS: Record<string, Row[]> = {
+  limit: SERVERS.flatMap(limitRows),
+  'limit-3': SERVERS.flatMap(limitRows),
+  start: [
+    { case: 'exec to first acknowledged produce', 'Highwater, ms': 1, 'Apache Kafka, ms': 2 },
+  ],
+  memory: SERVERS.map((server) => ({ case: 'memory, idle', server, MB: '70' })),
+  embedded: ['one durable record at a time', '64 durable records in flight'].flatMap((name) =>
+    STORES.map((store) => ({ case: name, store, 'records/s': 1000 })),
+  ),
+}
+
+function pageOf(rowsOfCases: Record<string, Row[]>): string {
+  const names = Object.keys(rowsOfCases)
+  const args = '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180'.split(' ')
+  const hardware = 'word '.repeat(30)
+  const runs = names.map((name) => ({
+    name,
+    args,
+    trial: false,
+    day: 'day',
+    commit: 'abc',
+    hardware,
+  }))
+  const unmeasured = Object.keys(ROWS).filter((name) => !names.includes(name))
+  return (
+    pagesOf(new Results(runs, new Map(Object.entries(rowsOfCases)), unmeasured))[
+      'docs/benchmarks.md'
+    ] ?? ''
+  )
+}
+
+test('the whole page has at most 1,500 words, and says where Apache Kafka is faster or was not warm', () => {
+  const page = pageOf(ROWS)
+  expect(page.split(/\s+/).length).toBeLessThanOrEqual(1500)
+  expect(page).toContain('**1.78 times**')
+  expect(page).toContain('**Apache Kafka is faster** in `backlog`.')
+  expect(page).toContain('**Apache Kafka may not have been fully warm.**')
+  expect(page).not.toContain('Not measured')
+})
+
+test('the page names the cases that have no result', () => {
+  const page = pageOf({ limit: SERVERS.flatMap(limitRows) })
+  expect(page).toContain('## Three nodes\n\nNot measured.')
+  expect(page).toContain('Not measured: `limit-3`, `start`, `memory`, `embedded`.')
+})
+
+test('a result that lacks figures is refused with all of them', () => {
+  expect(() => pageOf({ limit: limitRows('Highwater'), embedded: [] })).toThrow(
+    /case limit.*Apache Kafka.*case embedded.*better-sqlite3/s,
+  )
 })
