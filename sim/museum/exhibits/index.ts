@@ -88,6 +88,7 @@ import { offsetOutlivesItsRecords } from './offset-outlives-its-records.ts'
 import { pipeliningPassesTheBudget } from './pipelining-passes-the-budget.ts'
 import { slowReaderIsCut } from './slow-reader-is-cut.ts'
 import { anybodyIsAFollower } from './anybody-is-a-follower.ts'
+import { sharedBytesOutliveACut } from './shared-bytes-outlive-a-cut.ts'
 import { noSecondLook } from './no-second-look.ts'
 import { offsetsReadLast } from './offsets-read-last.ts'
 import { archiveContinuedByAny } from './archive-continued-by-any.ts'
@@ -152,6 +153,7 @@ export const exhibits: readonly Exhibit[] = [
   readFailsDuringSwap,
   uncommittedValueWins,
   lostTailTakenForAGap,
+  sharedBytesOutliveACut,
   lateEndEndsTheNext,
   lateBatchNotVerified,
   nextBatchJoinsTheLast,

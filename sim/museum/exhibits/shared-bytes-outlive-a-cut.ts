@@ -1,0 +1,26 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const sharedBytesOutliveACut: Exhibit = {
+  name: 'shared-bytes-outlive-a-cut',
+  title:
+    'Bytes that readers share outlive a truncation, and are served in place of the new records',
+  source: 'the design of shared reads',
+  profile: 'compaction',
+  needs: ({ config, faults }) => config.segmentBytes > 1_000 && faults >= 6,
+  // The old bytes also lead the next read to a position where no batch begins any more.
+  complaint: /^changed:|^read:|^Cannot follow/,
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/read/piece.ts',
+      find: 'this.#isUnchanged([segment])',
+      replace: "this.log.phase === 'open' && !segment.retired",
+    },
+    {
+      // A cut also gives the segment a new list of damage.
+      file: 'src/log/read/piece.ts',
+      find: 'segment.damage === this.#damage',
+      replace: 'segment.damage.length === this.#damage.length',
+    },
+  ],
+}
