@@ -151,8 +151,9 @@ function headlines(selection: Selection): string[] {
   const mean = (nodes: string, limit: Limit | undefined): string[] => {
     if (limit === undefined) return []
     const faster = slowerLoads(limit).length
+    const doubt = limit.stillRising.includes(KAFKA) ? ` ${KAFKA} may not have been fully warm.` : ''
     return [
-      `On ${nodes}, Highwater has ${ratioText(limit.meanRateRatio)} times the rate of a warm ${KAFKA} (the geometric mean of ${limit.loads.length} loads), and ${KAFKA} is faster in ${faster === 0 ? 'none' : faster} of them.`,
+      `On ${nodes}, Highwater has ${ratioText(limit.meanRateRatio)} times ${KAFKA}'s rate (the geometric mean of ${limit.loads.length} loads), and ${KAFKA} is faster in ${faster === 0 ? 'none' : faster} of them.${doubt}`,
     ]
   }
   const { oneNode, threeNodes } = selection
