@@ -67,10 +67,11 @@ const common = {
 const roomChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
   // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
+  // A thread for jobs loads only its part of `io/node/jobs`.
   // Only backups need `io/node/store`, which loads HTTP. `io/node/certificates` loads node-forge.
   {
     name: 'network',
-    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates)).*(?<!\.d)\.ts$/,
+    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates|jobs[\\/](index|job-ring|job-thread))).*(?<!\.d)\.ts$/,
   },
   { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
   { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
@@ -89,6 +90,7 @@ export default defineConfig([
       'cli/main': 'src/cli/main.ts',
       'console/worker': 'src/console/worker/main.ts',
       'backup/worker': 'src/backup/service/worker.ts',
+      'surveys/worker': 'src/server/surveys/worker.ts',
       testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },

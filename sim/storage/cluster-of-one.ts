@@ -2,6 +2,7 @@ import type { Telemetry } from '../../src/io/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { PropertySource, RunningNode } from '../../src/node/index.ts'
 import { checkInvariants, reportAssertions } from '../cluster/invariants.ts'
+import { simJobPools } from '../index.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Profile } from './profile.ts'
 
@@ -42,7 +43,8 @@ export class ClusterOfOne {
     this.starts += 1
     if (!this.machine.isOn) this.machine.powerOn()
     return new Promise((resolve) => {
-      const process = this.machine.start('highwater', async ({ io }) => {
+      const process = this.machine.start('highwater', async (started) => {
+        const io = { ...started.io, openJobPool: simJobPools(started) }
         try {
           const node = await startNode({ ...io, telemetry: this.#counting(io.telemetry) }, [
             this.#source,

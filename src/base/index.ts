@@ -3,6 +3,7 @@ export { compileAutomaton } from './automaton.ts'
 export type { Matcher } from './automaton.ts'
 export { retryDelayMs } from './backoff.ts'
 export { BufferPool, POOLED_BYTES_MIN } from './buffer-pool.ts'
+export { copyBytes } from './copy-bytes.ts'
 export { crc32c, joinCrc32c } from './crc32c.ts'
 export {
   INT16_MAX,

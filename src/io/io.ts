@@ -2,6 +2,7 @@ import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
 import type { Entropy } from './entropy.ts'
 import type { FetchText } from './fetch-text.ts'
+import type { JobPool, JobProgram } from './jobs.ts'
 import type { ListenOptions, Network } from './network.ts'
 import type { HttpHandler, HttpServer } from './node/network/http.ts'
 import type { OpenStore } from './object-store.ts'
@@ -27,6 +28,8 @@ export interface Io {
   ) => Promise<Buffer>
   /** Opens the store of a backup. Absent where a node can reach none. */
   readonly openStore?: OpenStore
+  /** Opens a pool for work on bytes. If absent, all such work stays on the event loop. */
+  readonly openJobPool?: (program: JobProgram) => JobPool
   /** True if work may move to a worker thread, which then takes its seams from `nodeIo`. */
   readonly hasThreads?: boolean
   /** Absent in the simulator. */

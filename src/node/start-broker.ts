@@ -24,6 +24,7 @@ import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
 import {
   handlers,
+  openSurveyPool,
   ProducerIds,
   registerBrokerMetrics,
   registerExporterMetrics,
@@ -225,6 +226,8 @@ function makeBroker(
     sharedMemoryOf(core.server.admission.budget),
   )
   core.teardown.push(() => sharedReads.clear())
+  const surveyPool = openSurveyPool(io)
+  core.teardown.push(() => surveyPool?.close())
   const { tls, sasl } = core.security
   return {
     io,
@@ -248,6 +251,7 @@ function makeBroker(
     cordon,
     logs,
     sharedReads,
+    surveyPool,
     partitions,
     fetchSessions: new FetchSessions(
       config.settings.get('max.incremental.fetch.session.cache.slots'),

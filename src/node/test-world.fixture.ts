@@ -76,6 +76,8 @@ export class SimulatedNode {
   log: string[] = []
   /** Gives the next start a store for its backup. */
   openStore: Io['openStore']
+  /** Gives the next start a pool for work on bytes. */
+  openJobPool: Io['openJobPool']
   readonly #worldLog: string[]
   #starts = 0
   #process: SimProcess | undefined
@@ -120,8 +122,14 @@ export class SimulatedNode {
       this.#http = () => (handler ??= load())
       return Promise.resolve({ host, port, close: () => Promise.resolve() })
     }
-    const { openStore } = this
-    const seams = { ...io, telemetry, serveHttp, ...(openStore && { openStore }) }
+    const { openStore, openJobPool } = this
+    const seams = {
+      ...io,
+      telemetry,
+      serveHttp,
+      ...(openStore && { openStore }),
+      ...(openJobPool && { openJobPool }),
+    }
     return (this.#running = await startNode(seams, [source], givenUp))
   }
 

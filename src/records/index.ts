@@ -8,8 +8,10 @@ export type {
   ProduceRules,
   RecordError,
   Refusal,
+  Survey,
   TimestampType,
 } from './gateway/check-rules.ts'
+export { isCompressedBatch, surveyProduced } from './gateway/survey.ts'
 export type { Codec } from './compression/codec.ts'
 export { compress, decompress } from './compression/compress.ts'
 export {

@@ -7,6 +7,7 @@ import type { Caller } from './admission/admission.ts'
 import type { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { Broker, NodeServices } from './services.ts'
 import type { Throttle } from './quotas/throttle.ts'
+import type { ProduceQueue } from './surveys/produce-queue.ts'
 import type { Rights, TopicGates } from './rights.ts'
 
 /** Where a request came from. */
@@ -24,6 +25,7 @@ export interface Origin {
   readonly throttle: Throttle | null
   /** Where to report a request that is refused because of its client's age. */
   readonly unsupported: UnsupportedLog
+  readonly produceQueue: ProduceQueue
 }
 
 /** What a handler may know of the request besides its body. */
@@ -33,6 +35,8 @@ export interface RequestContext extends Origin, TopicGates {
   readonly clientId: string
   /** The most bytes that a quota lets a Fetch read. 0: answer it without partitions. */
   readonly quotaBytesMax?: number
+  /** Where there are quotas: counts time that the request has used on another thread. */
+  readonly chargeTime?: (spentMs: number) => void
 }
 
 /**
@@ -69,7 +73,9 @@ type Answer<Services, Request, Response> = (
   services: Services,
   request: Request,
   context: RequestContext,
-) => Response | null | Promise<Response | null> | Staged<Response>
+) => Handled<Response>
+
+export type Handled<Response> = Response | null | Promise<Response | null> | Staged<Response>
 
 interface HandlerSpec<Services, Request, Response> extends HandlerTraits {
   /** Who may ask for what. `rights.ts` has the kinds of rules. */

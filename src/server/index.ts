@@ -20,3 +20,4 @@ export type {
   ServerSettings,
 } from './services.ts'
 export { isInternalTopic } from './topic-names.ts'
+export { openSurveyPool } from './surveys/surveyor.ts'

@@ -223,7 +223,7 @@ export class KafkaServer {
         return (frame, client, memory) => {
           const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
           const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
-          const { session, turns } = client
+          const { session, turns, produceQueue } = client
           // Otherwise all logins would share the quota of the user ANONYMOUS.
           const throttle = client.isStranger ? null : client.throttle
           return dispatch.start(frame, {
@@ -234,6 +234,7 @@ export class KafkaServer {
             memory,
             throttle,
             unsupported,
+            produceQueue,
           })
         }
       },

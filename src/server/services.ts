@@ -4,7 +4,7 @@ import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { ShareCoordinator, ShareStateCalls } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
-import type { Io } from '../io/index.ts'
+import type { Io, JobPool } from '../io/index.ts'
 import type { MarkerWriter, ShareLeader, Verifier } from '../leading/index.ts'
 import type { LogManager, SharedReads } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
@@ -113,6 +113,8 @@ export interface Broker extends NodeServices {
   readonly voters: QuorumAdmin
   readonly logs: LogManager
   readonly sharedReads: SharedReads
+  /** Decompresses and walks produced batches on other threads. */
+  readonly surveyPool: JobPool | null
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions
   readonly refusedBatches: RefusedBatches

@@ -2,6 +2,7 @@
 export type { DiskEffect, DiskFault, DiskOperation } from './disk/disk-faults.ts'
 export type { DiskSnapshot } from './disk/snapshot.ts'
 export type { SimNetworkOptions } from './network/medium.ts'
+export { simJobPools } from './core/jobs.ts'
 export { KilledError } from './core/killed-error.ts'
 export { Volume } from './disk/volume.ts'
 export type { VolumeOptions } from './disk/volume.ts'

@@ -249,6 +249,10 @@ describe('a node', () => {
   })
 })
 
+it('has the entry of the threads that check batches', () => {
+  expect(readdirSync(join(project, 'node_modules/highwater/dist/surveys'))).toContain('worker.js')
+})
+
 describe('the backup', () => {
   it('is in the package, with its worker thread', async () => {
     expect(readdirSync(join(project, 'node_modules/highwater/dist/backup'))).toContain('worker.js')

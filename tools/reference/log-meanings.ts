@@ -312,6 +312,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A bug failed work that no request waits for, and the node goes on. A coordinator loads that one partition again, and a leader that one share-partition. The controller leaves the decision out.',
     BUG,
   ],
+  'node.thread.failed': [
+    'A thread that decompresses produced batches could not start, or has ended. No request is lost: the event loop does its work, and the node tries again after a minute.',
+    'Check the limits on memory, threads and open files.',
+  ],
   'node.waiting': [
     'The node is not ready yet. Every ten seconds it says what it waits for.',
     'Start a majority of the controllers, and check the addresses in the message.',

@@ -8,6 +8,7 @@ import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
 import { nodeEntropy } from './entropy.ts'
 import { nodeFetchText } from './fetch-text.ts'
+import { ThreadPool } from './jobs/job-pool.ts'
 import { memoryBytesMax } from './process/limits.ts'
 import { nodeUsage } from './process/usage.ts'
 import { nodeNetwork } from './network/network.ts'
@@ -52,6 +53,8 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     usage: nodeUsage,
     pbkdf2: promisify(pbkdf2),
     openStore: nodeOpenStore,
+    openJobPool: ({ entry }) =>
+      new ThreadPool(entry, { clock: nodeClock, usage: nodeUsage, telemetry }),
     hasThreads: true,
     fetchText: nodeFetchText,
     environment: process.env,

@@ -2,6 +2,7 @@
  * The LZ4 frame format (KIP-57). The native decoder has no output limit, and silently accepts a
  * truncated frame or trailing data. So we check the block headers before we call it.
  */
+import { copyBytes } from '../../base/index.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { KEPT_BYTES } from './kept.ts'
 import { blockDecoders } from './lz-blocks.ts'
@@ -59,7 +60,7 @@ export function tryLz4(frame: Buffer, limitBytes: number): Buffer | null {
   if (decoders === null) return null
   const { input, output } = decoders
   const blockSizeMax = blockSizeMaxOf(frame.readUInt8(5))
-  input.set(frame)
+  copyBytes(frame, input)
   let size = 0
   for (let position = HEADER_SIZE_MIN; ;) {
     const header = frame.readUInt32LE(position)

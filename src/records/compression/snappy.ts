@@ -2,7 +2,7 @@
  * Snappy comes in two forms. librdkafka writes one raw block. Java writes a series of
  * length-prefixed blocks (org.xerial.snappy.SnappyOutputStream). Clients read both forms.
  */
-import { varint } from '../../base/index.ts'
+import { copyBytes, varint } from '../../base/index.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { KEPT_BYTES } from './kept.ts'
 import { blockDecoders } from './lz-blocks.ts'
@@ -63,7 +63,7 @@ export function trySnappy(bytes: Buffer, limitBytes: number): Buffer | null {
   let position = 0
   for (const block of blocks) {
     const end = position + varint.readUvarint32(block, 0, block.length)
-    decoders.input.set(block)
+    copyBytes(block, decoders.input)
     if (decoders.snappy(varint.next, block.length, position, end) !== end) return null
     position = end
   }

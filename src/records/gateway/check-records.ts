@@ -2,7 +2,7 @@
  * Checks each record of a produced batch (Kafka's DefaultRecord.readFrom and
  * LogValidator.validateRecord).
  */
-import type { ProduceRules, RecordError, Refusal } from './check-rules.ts'
+import type { ProduceRules, RecordError, Refusal, Survey } from './check-rules.ts'
 import { codecOf } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { RecordCursor } from '../encoding/record-cursor.ts'
@@ -24,6 +24,8 @@ export class RecordsCheck {
   maxTimestamp = NO_TIMESTAMP
   /** Whether the offsets count 0, 1, 2 … as the log needs them. */
   isInOrder = true
+  /** Set by a {@link run} that reaches the last record. */
+  survey: Survey | null = null
 
   readonly #header: BatchHeader
   readonly #rules: ProduceRules
@@ -47,6 +49,20 @@ export class RecordsCheck {
       codecOf(header) === 'uncompressed' ? Infinity : maxDecompressedMessageBytes
   }
 
+  /**
+   * Takes the place of {@link run}, if the survey shows that it would refuse nothing. Each rule
+   * that depends on the topic must be in both.
+   */
+  passes([minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]: Survey): boolean {
+    this.maxTimestamp = maxTimestamp
+    return (
+      minTimestamp >= this.#oldestMs &&
+      maxTimestamp <= this.#newestMs &&
+      largestRecordBytes <= this.#recordBytesMax &&
+      (keylessCount === 0 || !this.#rules.compacted)
+    )
+  }
+
   /** Walks over all of `bytes`: the uncompressed records. */
   run(bytes: Buffer): Refusal | null {
     const { recordCount, baseTimestamp } = this.#header
@@ -55,7 +71,10 @@ export class RecordsCheck {
     const oldestMs = this.#oldestMs
     const recordBytesMax = this.#recordBytesMax
     const cursor = new RecordCursor(bytes)
+    let minTimestamp = Infinity
     let maxTimestamp = NO_TIMESTAMP
+    let largestRecordBytes = 0
+    let keylessCount = 0
     for (let index = 0; index < recordCount; index++) {
       if (!cursor.next()) {
         return refuse('invalidRecord', `Cannot append: in record ${index} ${cursor.problem}`)
@@ -72,12 +91,16 @@ export class RecordsCheck {
       }
       const timestamp = baseTimestamp + cursor.timestampDelta
       if (timestamp > maxTimestamp) maxTimestamp = timestamp
+      if (timestamp < minTimestamp && timestamp !== NO_TIMESTAMP) minTimestamp = timestamp
+      if (sizeBytes > largestRecordBytes) largestRecordBytes = sizeBytes
+      if (cursor.keyLength < 0) keylessCount += 1
       if (compacted && cursor.keyLength < 0) this.#refuseKey(index)
       else if (timestamp > newestMs || timestamp < oldestMs) {
         this.#refuseTimestamp(index, timestamp)
       }
     }
     this.maxTimestamp = maxTimestamp
+    this.survey = [minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]
     if (cursor.remaining > 0) {
       const message = `Cannot append: found ${cursor.remaining} bytes behind the last record`
       return refuse('invalidRecord', message)

@@ -76,3 +76,14 @@ export interface CheckedBatch {
 export type Checked =
   | { readonly ok: true; readonly batch: CheckedBatch; readonly decompressedBytes: number }
   | { readonly ok: false; readonly refusal: Refusal; readonly decompressedBytes: number }
+
+/**
+ * What a topic's rules need to know of records that are sound and in order. It holds only numbers,
+ * so that it can pass from one thread to another.
+ */
+export type Survey = readonly [
+  minTimestamp: number,
+  maxTimestamp: number,
+  largestRecordBytes: number,
+  keylessCount: number,
+]

@@ -5,7 +5,7 @@
 import { readInt64 } from '../../base/index.ts'
 import { checkFrame, checkHeader, checkSize } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
-import type { Checked, ProduceRules, Refusal } from './check-rules.ts'
+import type { Checked, ProduceRules, Refusal, Survey } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress, decompressBriefly } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
@@ -37,8 +37,14 @@ const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
  *
  * Bad input gives a refusal, never an exception. The result's `decompressedBytes` is memory that
  * may stay allocated until the next turn of the event loop.
+ *
+ * @param survey what `surveyProduced` has returned for these very bytes. It changes no result.
  */
-export function checkProduced(records: Buffer | null, rules: ProduceRules): Checked {
+export function checkProduced(
+  records: Buffer | null,
+  rules: ProduceRules,
+  survey?: Survey,
+): Checked {
   if (records === null) return refused(refuse('invalidRecord', 'Cannot append: found no records'))
   const damage = checkFrame(records, rules)
   if (damage !== null) return refused(damage)
@@ -47,10 +53,14 @@ export function checkProduced(records: Buffer | null, rules: ProduceRules): Chec
   const objection = checkHeader(header, rules)
   if (objection !== null) return refused(objection)
 
+  const check = new RecordsCheck(header, rules)
+  if (survey !== undefined && codecWanted(codec, rules) === codec && check.passes(survey)) {
+    return accepted(correctInPlace(records, check, rules), 0)
+  }
+
   const plain = uncompressed(records, codec, rules)
   if (!Buffer.isBuffer(plain)) return refused(plain)
   const decompressedBytes = codec === 'uncompressed' ? 0 : plain.length
-  const check = new RecordsCheck(header, rules)
   const fault = check.run(plain)
   if (fault !== null) return refused(fault, decompressedBytes)
 
@@ -61,11 +71,11 @@ export function checkProduced(records: Buffer | null, rules: ProduceRules): Chec
 
   const batch = correct(records, plain, codec, check, rules)
   if (!Buffer.isBuffer(batch)) return refused(batch, decompressedBytes)
-  return {
-    ok: true,
-    batch: { buffer: batch, header: readBatchHeader(batch, 0) },
-    decompressedBytes,
-  }
+  return accepted(batch, decompressedBytes)
+}
+
+function accepted(buffer: Buffer, decompressedBytes: number): Checked {
+  return { ok: true, batch: { buffer, header: readBatchHeader(buffer, 0) }, decompressedBytes }
 }
 
 function refused(refusal: Refusal, decompressedBytes = 0): Checked {
@@ -98,22 +108,32 @@ function correct(
   check: RecordsCheck,
   rules: ProduceRules,
 ): Buffer | Refusal {
-  const isLogAppendTime = rules.timestampType === 'LogAppendTime'
-  const maxTimestamp = isLogAppendTime ? rules.nowMs : check.maxTimestamp
-  const wanted = rules.compressionType === 'producer' ? codec : rules.compressionType
-  if (check.isInOrder && wanted === codec) {
-    const hasHorizon = (records.readInt16BE(AT.attributes) & DELETE_HORIZON_BIT) !== 0
-    // The LogAppendTime bit never needs clearing: checkHeader refuses batches that set it.
-    if (isLogAppendTime || hasHorizon || readInt64(records, AT.maxTimestamp) !== maxTimestamp) {
-      setTimestamps(records, isLogAppendTime, maxTimestamp)
-    }
-    return records
-  }
+  const wanted = codecWanted(codec, rules)
+  if (check.isInOrder && wanted === codec) return correctInPlace(records, check, rules)
   const ordered = check.isInOrder ? plain : renumberRecords(plain)
   const rebuilt = recompress(records, ordered, wanted, rules)
   if (!Buffer.isBuffer(rebuilt)) return rebuilt
-  setTimestamps(rebuilt, isLogAppendTime, maxTimestamp)
+  setTimestamps(rebuilt, rules.timestampType === 'LogAppendTime', maxTimestampOf(check, rules))
   return checkSize(rebuilt.length, rules) ?? rebuilt
+}
+
+function correctInPlace(records: Buffer, check: RecordsCheck, rules: ProduceRules): Buffer {
+  const isLogAppendTime = rules.timestampType === 'LogAppendTime'
+  const maxTimestamp = maxTimestampOf(check, rules)
+  const hasHorizon = (records.readInt16BE(AT.attributes) & DELETE_HORIZON_BIT) !== 0
+  // The LogAppendTime bit never needs clearing: checkHeader refuses batches that set it.
+  if (isLogAppendTime || hasHorizon || readInt64(records, AT.maxTimestamp) !== maxTimestamp) {
+    setTimestamps(records, isLogAppendTime, maxTimestamp)
+  }
+  return records
+}
+
+function codecWanted(codec: Codec, { compressionType }: ProduceRules): Codec {
+  return compressionType === 'producer' ? codec : compressionType
+}
+
+function maxTimestampOf(check: RecordsCheck, rules: ProduceRules): number {
+  return rules.timestampType === 'LogAppendTime' ? rules.nowMs : check.maxTimestamp
 }
 
 function recompress(

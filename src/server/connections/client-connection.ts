@@ -9,11 +9,13 @@
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection, Turns } from '../../io/index.ts'
+import { ProduceRequest } from '../../protocol/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
 import { isFetch, Throttle } from '../quotas/throttle.ts'
+import { ProduceQueue } from '../surveys/produce-queue.ts'
 import type { Admission, Caller, TrafficClass } from '../admission/admission.ts'
 import { AnswerMemory, FREE_RESPONSE_BYTES } from '../admission/answer-memory.ts'
 import type { AnswerOwner } from '../admission/answer-memory.ts'
@@ -86,6 +88,7 @@ export class ClientConnection implements AnswerOwner {
   readonly remoteHost: string
   readonly remotePort: number
   readonly throttle: Throttle
+  readonly produceQueue = new ProduceQueue()
   /** Monotonic time of the last byte in either direction. */
   lastActiveMs: number
   #frameStartedMs = 0
@@ -299,6 +302,7 @@ export class ClientConnection implements AnswerOwner {
     const last = this.#slots.at(-1)
     if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
     const apiKey = apiKeyOf(frame)
+    if (apiKey !== ProduceRequest.key && !this.produceQueue.isEmpty) return false
     if (this.throttle.holds(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
     if (!this.#memory.admits(next)) return false

@@ -175,7 +175,7 @@ class Call<Services extends NodeServices> {
 
 function contextOf(origin: Origin, { version, header }: RequestFrame): RequestContext {
   // Field by field, because V8 is slow to add fields to a spread.
-  const { session, onceGone, identify, turns, memory, throttle, unsupported } = origin
+  const { session, onceGone, identify, turns, memory, throttle, unsupported, produceQueue } = origin
   const clientId = header.clientId ?? ''
   return {
     session,
@@ -185,6 +185,7 @@ function contextOf(origin: Origin, { version, header }: RequestFrame): RequestCo
     memory,
     throttle,
     unsupported,
+    produceQueue,
     apiVersion: version,
     clientId,
   }

@@ -22,11 +22,13 @@ import type { Acks, Partition } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler, Staged } from '../handler.ts'
-import type { RequestContext } from '../handler.ts'
+import type { Handled, RequestContext } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
 import { appendForRestore } from '../restore-append.ts'
 import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
+import { afterSurveys } from '../surveys/surveyor.ts'
+import type { Surveys } from '../surveys/surveyor.ts'
 import { isInternalTopic } from '../topic-names.ts'
 import { verifyProduce, withoutTransactionalId } from '../produce-verification.ts'
 import type { TransactionCheck } from '../produce-verification.ts'
@@ -95,23 +97,30 @@ export const produce = defineHandler(ProduceApi, {
       useGate: errorCode === 0 ? topicGate(guard, 'WRITE') : () => errorCode,
     })
   },
-  handle(broker, request, context) {
-    if (request.acks === RESTORE_ACKS) return appendForRestore(broker, request, context)
-    const producing = new Producing(broker, request, context)
-    const { transactionalId, topicData } = request
-    if (transactionalId === null && producing.advance()) return producing.answer()
-    const started =
-      transactionalId === null
-        ? producing.finish()
-        : verifyProduce(broker, transactionalId, topicData, context, (check) =>
-            producing.appendInTransaction(check),
-          )
-    return new Staged(
-      started,
-      started.then(() => producing.answer()),
-    )
-  },
+  handle: (broker, request, context) => afterSurveys(broker, request, context, append),
 })
+
+function append(
+  broker: Broker,
+  request: Request,
+  context: RequestContext,
+  surveys: Surveys,
+): Handled<Response> {
+  if (request.acks === RESTORE_ACKS) return appendForRestore(broker, request, context)
+  const producing = new Producing(broker, request, context, surveys)
+  const { transactionalId, topicData } = request
+  if (transactionalId === null && producing.advance()) return producing.answer()
+  const started =
+    transactionalId === null
+      ? producing.finish()
+      : verifyProduce(broker, transactionalId, topicData, context, (check) =>
+          producing.appendInTransaction(check),
+        )
+  return new Staged(
+    started,
+    started.then(() => producing.answer()),
+  )
+}
 
 /**
  * One request under way: its partitions are appended in order, over several turns of the loop if
@@ -121,6 +130,7 @@ class Producing {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
+  readonly #surveys: Surveys
   readonly #pending = new PendingAcks()
   readonly #responses: Array<{
     name: string
@@ -139,8 +149,9 @@ class Producing {
   /** The last partition's rules, with the wall clock of this turn. A topic's partitions share them. */
   #rules: { readonly ofTopic: Partition['produceRules']; readonly all: ProduceRules } | null = null
 
-  constructor(broker: Broker, request: Request, context: RequestContext) {
+  constructor(broker: Broker, request: Request, context: RequestContext, surveys: Surveys) {
     this.#broker = broker
+    this.#surveys = surveys
     this.#request = request
     this.#context = context
     this.#pace = new Pace(context.turns)
@@ -286,7 +297,8 @@ class Producing {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
-    const checked = checkProduced(data.records, this.#rulesOf(found))
+    const survey = this.#surveys.get(data.records)
+    const checked = checkProduced(data.records, this.#rulesOf(found), survey)
     this.#turnBytes += checked.decompressedBytes
     if (!checked.ok) {
       const { kind, message, recordErrors } = checked.refusal

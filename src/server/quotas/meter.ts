@@ -45,7 +45,13 @@ export class Meter {
     // Produce requests overlap, so the next one must be stopped before this one is answered.
     if (this.#apiKey === ProduceRequest.key) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
-    const handled = handle({ ...context, turns: this.time, quotaBytesMax: this.#fetchBytesMax })
+    const chargeTime = (spentMs: number): void => this.time.add(spentMs)
+    const handled = handle({
+      ...context,
+      turns: this.time,
+      quotaBytesMax: this.#fetchBytesMax,
+      chargeTime,
+    })
     this.time.tick()
     return handled
   }

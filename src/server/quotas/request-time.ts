@@ -25,6 +25,12 @@ export class RequestTime implements TurnSource {
     this.#seenMs = nowMs
   }
 
+  /** Counts work that another thread has done for the request. */
+  add(spentMs: number): void {
+    this.tick()
+    this.spentMs += spentMs
+  }
+
   mayGoOn(): boolean {
     this.tick()
     return this.#turns.mayGoOn()

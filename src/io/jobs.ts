@@ -1,0 +1,32 @@
+/**
+ * Work on bytes that other threads may do while the event loop is the limit.
+ *
+ * A pool only helps: it may turn a job down, or end it without a result. The caller then does the
+ * work on the loop, as it does where there is no pool. A job sees a copy of its bytes and no state.
+ */
+
+/** The most numbers in the result of a job. */
+export const JOB_RESULT_LENGTH_MAX = 6
+
+/** A function of the bytes alone, which it must not keep. Null leaves the work to the caller. */
+export type Job = (bytes: Buffer) => readonly number[] | null
+
+export interface JobProgram {
+  readonly job: Job
+  /** A module that passes `job` to `serveJobs`. If the file is missing, no thread starts. */
+  readonly entry: URL
+}
+
+/** @param spentMs how long the job has occupied its thread */
+export type JobDone = (result: ReturnType<Job>, spentMs: number) => void
+
+export interface JobPool {
+  /**
+   * Returns false, and does nothing, if the loop should do the work: it has the time, the bytes are
+   * too few or too many, or the threads are busy. Otherwise `done` is called once, later, and must
+   * not throw. Jobs end in any order. The caller may change `bytes` at once.
+   */
+  offer(bytes: Buffer, done: JobDone): boolean
+  /** Ends the threads. Their jobs end without a result. */
+  close(): void
+}

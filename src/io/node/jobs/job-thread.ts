@@ -1,0 +1,101 @@
+/**
+ * One worker thread of a pool, from both sides. Jobs and results go through shared memory. The
+ * thread sends an empty message when it is ready, and when the loop has results to collect: at most
+ * one for each turn of the loop, however many jobs have ended.
+ */
+import type { Worker } from 'node:worker_threads'
+import type { Job, JobDone } from '../../jobs.ts'
+import { RingReader, RingWriter } from './job-ring.ts'
+
+/** Waking a thread costs as much as a small job. Fewer bytes wait for those of the same read. */
+const WAKE_BYTES = 32 * 1024
+/** The thread blocks its own event loop, and lets it turn this often to free what has piled up. */
+const TURN_MS = 200
+/** A thread that needs more heap ends with an error. */
+const HEAP_MB_MAX = 64
+
+export interface ThreadEvents {
+  /** Jobs have ended that took this long. */
+  onWork(spentMs: number): void
+  /** The thread has ended by itself. */
+  onFailure(reason: string): void
+}
+
+export class JobThread {
+  /** False while the thread loads its code, and after its end. */
+  isReady = false
+  readonly #ring = new RingWriter()
+  readonly #worker: Worker
+  #isEnded = false
+  #isWakeDue = false
+
+  /** Throws where the process may not start a thread. */
+  constructor(entry: URL, events: ThreadEvents) {
+    const { Worker } = process.getBuiltinModule('node:worker_threads')
+    this.#worker = new Worker(entry, {
+      workerData: this.#ring.memory,
+      // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
+      execArgv: [],
+      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
+    })
+    const fail = (reason: string): void => {
+      if (this.#isEnded) return
+      this.end()
+      events.onFailure(reason)
+    }
+    this.#worker.on('error', (error: unknown) => fail(String(error)))
+    this.#worker.on('exit', (code) => fail(`it ended with code ${code}`))
+    this.#worker.on('message', () => {
+      if (this.#isEnded) return
+      this.isReady = true
+      events.onWork(this.#ring.collect())
+    })
+  }
+
+  /** The bytes that wait behind the job under way, or -1 if there is none. */
+  get backlog(): number {
+    return this.#ring.isIdle ? -1 : this.#ring.waitingBytes
+  }
+
+  /** Returns false if there is no room. */
+  add(bytes: Buffer, done: JobDone): boolean {
+    if (!this.#ring.add(bytes, done)) return false
+    if (bytes.length >= WAKE_BYTES) this.#ring.wake()
+    else if (!this.#isWakeDue) {
+      this.#isWakeDue = true
+      queueMicrotask(this.#wake)
+    }
+    return true
+  }
+
+  /** The open jobs end without a result. */
+  end(): void {
+    this.#isEnded = true
+    this.isReady = false
+    void this.#worker.terminate()
+    this.#ring.abandon()
+  }
+
+  readonly #wake = (): void => {
+    this.#isWakeDue = false
+    this.#ring.wake()
+  }
+}
+
+/** The thread's side: does the jobs of its pool until that ends the thread. */
+export function serveJobs(job: Job): void {
+  const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads')
+  if (parentPort === null) throw new Error('Cannot serve jobs: this is no worker thread')
+  const ring = new RingReader(workerData as SharedArrayBuffer)
+  const tell = (): void => parentPort.postMessage(null, [])
+  const turn = (): void => {
+    const endMs = performance.now() + TURN_MS
+    while (ring.awaitJob(TURN_MS)) {
+      // A job that went wrong may have left something behind, such as a decoder with an error.
+      if (ring.work(job, tell) === null || performance.now() >= endMs) break
+    }
+    setImmediate(turn)
+  }
+  tell()
+  turn()
+}

@@ -1,0 +1,49 @@
+/**
+ * The costly part of the gateway's check, decompressing and walking, as a function of the batch
+ * alone. So another thread can do it, and the topic's rules are applied later, as they are then.
+ */
+import { AT, BATCH_HEADER_SIZE, CODEC_MASK, codecOf, readBatchHeader } from '../batch/header.ts'
+import { tryKept } from '../compression/compress.ts'
+import { RecordsError } from '../error.ts'
+import { producedLimitBytes } from '../limits.ts'
+import { RecordsCheck } from './check-records.ts'
+import type { ProduceRules, Survey } from './check-rules.ts'
+
+/** What every topic demands. */
+const LEAST_RULES: ProduceRules = {
+  maxMessageBytes: 0,
+  segmentBytes: Infinity,
+  timestampType: 'CreateTime',
+  timestampBeforeMaxMs: Infinity,
+  timestampAfterMaxMs: Infinity,
+  compacted: false,
+  compressionType: 'producer',
+  nowMs: 0,
+  zstdAllowed: true,
+}
+
+/** Looks only at the attributes. An uncompressed batch is not worth a survey. */
+export function isCompressedBatch(batch: Buffer): boolean {
+  return (
+    batch.length >= BATCH_HEADER_SIZE && ((batch[AT.attributes + 1] as number) & CODEC_MASK) !== 0
+  )
+}
+
+/**
+ * Surveys a compressed batch, which nobody needs to have checked. Returns null unless its records
+ * are sound, in order, and fit the memory that the decoders keep. So it takes no more than that.
+ */
+export function surveyProduced(batch: Buffer): Survey | null {
+  if (!isCompressedBatch(batch)) return null
+  const header = readBatchHeader(batch, 0)
+  const limitBytes = producedLimitBytes(batch.length, LEAST_RULES.maxMessageBytes)
+  try {
+    const codec = codecOf(header) ?? 'uncompressed'
+    const plain = tryKept(codec, batch.subarray(BATCH_HEADER_SIZE), limitBytes)
+    const check = new RecordsCheck(header, LEAST_RULES)
+    return plain !== null && check.run(plain) === null && check.isInOrder ? check.survey : null
+  } catch (error) {
+    if (error instanceof RecordsError) return null
+    throw error
+  }
+}
