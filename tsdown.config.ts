@@ -66,12 +66,16 @@ const common = {
  */
 const roomChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
+  // All that a thread for jobs loads of `io`.
+  {
+    name: 'jobs',
+    test: /src[\\/]io[\\/](jobs|node[\\/]jobs[\\/](index|job-ring|job-thread))\.ts$/,
+  },
   // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
-  // A thread for jobs loads only its part of `io/node/jobs`.
   // Only backups need `io/node/store`, which loads HTTP. `io/node/certificates` loads node-forge.
   {
     name: 'network',
-    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates|jobs[\\/](index|job-ring|job-thread))).*(?<!\.d)\.ts$/,
+    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates)).*(?<!\.d)\.ts$/,
   },
   { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
   { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
