@@ -3,7 +3,7 @@
  * no such instruction. This way the sources need no compiler and hold no binary file. The codes are
  * those of the WebAssembly Core Specification 2.0, "Binary Format".
  *
- * All values are integers of 32 bits, and comparisons take them as unsigned.
+ * All variables are integers of 32 bits, and comparisons take them as unsigned.
  */
 
 /** An expression or a statement. The machine has a stack: operands come before their operation. */
@@ -32,8 +32,9 @@ const EXPORT = { function: 0, memory: 2 }
 const TYPE = { none: 0x40, function: 0x60, i32: 0x7f }
 const CONTROL = { loop: 0x03, if: 0x04, else: 0x05, end: 0x0b, brIf: 0x0d, return: 0x0f }
 const OP = { get: 0x20, set: 0x21, const: 0x41 }
-/** Every access to the memory names an alignment and an offset. */
-const ANYWHERE = [0, 0]
+/** Every access to the memory names an alignment, and an offset that is added to its position. */
+const ANY_ALIGNMENT = 0
+const ANYWHERE = [ANY_ALIGNMENT, 0]
 
 /** An operation that takes its operands from the stack. */
 function operation(...code: Code): (...operands: Value[]) => Code {
@@ -54,10 +55,13 @@ export const shiftRight = operation(0x76)
 export const load8 = operation(0x2d, ...ANYWHERE)
 export const load16 = operation(0x2f, ...ANYWHERE)
 export const load32 = operation(0x28, ...ANYWHERE)
-export const loadVector = operation(0xfd, 0x00, ...ANYWHERE)
+export const loadVectorAt = (offset: number) =>
+  operation(0xfd, 0x00, ANY_ALIGNMENT, ...integer(offset))
 /** Stores take the position, then the value. */
 export const store8 = operation(0x3a, ...ANYWHERE)
-export const storeVector = operation(0xfd, 0x0b, ...ANYWHERE)
+export const storeVectorAt = (offset: number) =>
+  operation(0xfd, 0x0b, ANY_ALIGNMENT, ...integer(offset))
+export const xorVectors = operation(0xfd, 0x51)
 export const leaveWith = operation(CONTROL.return)
 
 /** Gives each name the next variable of a routine. */

@@ -44,7 +44,7 @@ export const blockDecoders = kept((): BlockDecoders | null => {
 })
 
 const { add, and, doWhile, eq, ge, gt, leaveWith, lt, or, set, shiftLeft, shiftRight, sub } = wasm
-const { load8, load16, load32, loadVector, store8, storeVector, when, VECTOR_BYTES } = wasm
+const { load8, load16, load32, loadVectorAt, store8, storeVectorAt, when, VECTOR_BYTES } = wasm
 type Code = wasm.Code
 
 const PARAMETERS = ['input', 'inputEnd', 'outputStart', 'outputEnd'] as const
@@ -139,7 +139,7 @@ function copyMatch(): Code[] {
 
 /** Copies `length` bytes to `output`, rounded up to whole steps. */
 function copy(source: Code, stepBytes: number): Code[] {
-  const [load, store] = stepBytes === 1 ? [load8, store8] : [loadVector, storeVector]
+  const [load, store] = stepBytes === 1 ? [load8, store8] : [loadVectorAt(0), storeVectorAt(0)]
   const step = store(add(output, at), load(add(source, at)))
   // Most copies end after their first step, and then never enter the loop.
   return [
