@@ -31,6 +31,8 @@ export interface ReadExtent extends Extent {
   readonly readBytes: number
   /** No further batch ends within this many bytes of `position`. */
   readonly reachBytes: number
+  /** The batches reach up to the end of what the reader could see. */
+  readonly isTail: boolean
 }
 
 export class Piece {
@@ -41,6 +43,7 @@ export class Piece {
   readonly buffer: Buffer
   /** The memory that the buffer keeps alive. Pooled blocks have sizes that are powers of two. */
   readonly blockBytes: number
+  readonly isTail: boolean
   readonly #extent: ReadExtent
   readonly #isUnchanged: IsUnchanged
   readonly #swaps: number
@@ -57,6 +60,7 @@ export class Piece {
     const { readBytes } = extent
     this.blockBytes =
       readBytes < POOLED_BYTES_MIN ? SLAB_BYTES : 2 ** (32 - Math.clz32(readBytes - 1))
+    this.isTail = extent.isTail
     this.#extent = extent
     this.#isUnchanged = watchChanges(log)
     this.#swaps = log.compaction.swaps

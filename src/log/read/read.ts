@@ -161,7 +161,8 @@ function* readRun(
     if (buffer.length > 0) {
       const isRepeated = log.hints?.find(offsetEnd)?.segment === segment
       noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
-      const extent = { segment, position, buffer, offsetEnd, readBytes, reachBytes }
+      const isTail = offsetEnd === options.offsetEndMax
+      const extent = { segment, position, buffer, offsetEnd, readBytes, reachBytes, isTail }
       options.shared?.offer(log, offset, extent, isRepeated)
     }
     return run

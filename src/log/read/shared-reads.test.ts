@@ -229,6 +229,16 @@ test('a scan stays within the memory, and leaves the pieces that others share', 
   expect(await countReads(() => read(29))).toBe(0)
 })
 
+test('readers that follow the end of a log at different distances leave one piece', async () => {
+  const { log, memory, read, readTwice } = await readersOf(tenBatches)
+  await readTwice(0)
+  for (let offset = 1; offset < 5; offset++) {
+    append(log, 1, 10 * KIB)
+    await read(offset)
+  }
+  expect(memory.sizeBytes).toBe(128 * KIB)
+})
+
 test('nothing is kept for a lone reader', async () => {
   const { log, memory, read } = await readersOf(tenBatches)
   for (let offset = 0; offset < log.logEnd; offset++) await read(offset, { maxBytes: 1 })

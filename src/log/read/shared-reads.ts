@@ -92,7 +92,7 @@ export class SharedReads {
     if (!isRepeated && !isAwaited && !this.#byLog.has(log)) return
     const piece = new Piece(log, offset, extent)
     if (piece.blockBytes > this.#memory.sizeBytesMax / 2) return
-    const replacesPopular = this.#dropWithin(piece)
+    const replacesPopular = this.#dropReplacedBy(piece)
     if (!this.#makeRoom(piece.blockBytes)) return
     const pieces = this.#byLog.get(log)
     if (pieces === undefined) this.#byLog.set(log, [piece])
@@ -146,10 +146,15 @@ export class SharedReads {
     this.#popular.add(piece)
   }
 
-  /** Drops the pieces whose offsets a new one has too. Returns whether one of them was popular. */
-  #dropWithin({ log, offset, offsetEnd }: Piece): boolean {
+  /**
+   * Drops the pieces whose offsets a new one has too, and a former tail of the log that it continues:
+   * that is now too short for its readers. Returns whether one of them was popular.
+   */
+  #dropReplacedBy({ log, offset, offsetEnd }: Piece): boolean {
     const pieces = this.#byLog.get(log) ?? []
-    const index = countBefore(pieces, offset)
+    let index = countBefore(pieces, offset)
+    const before = pieces[index - 1]
+    if (before?.isTail === true && before.offsetEnd > offset) index -= 1
     let wasPopular = false
     for (let old = pieces[index]; old && old.offsetEnd <= offsetEnd; old = pieces[index]) {
       wasPopular ||= this.#popular.has(old)
