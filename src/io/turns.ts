@@ -15,7 +15,7 @@ const LIMITS = {
   requests: { ms: 8, steps: Infinity },
   /**
    * Work that gets cheaper by waiting: the later a consumer is answered, the more records one answer
-   * carries. It gets half as much time as all else has just taken, so it never makes turns long.
+   * carries. It gets half as much time as it has just waited, so it never makes turns long.
    */
   tailing: { ms: 8, msMin: 0.2, steps: Infinity },
   /** Work that requests wait for, such as queued writes or the loading of a coordinator. */
@@ -52,11 +52,16 @@ export class Budget {
     this.renew()
   }
 
-  /** For a caller that has yielded in another way, such as by waiting for the disk. */
-  renew(): void {
+  /**
+   * For a caller that has yielded in another way, such as by waiting for the disk.
+   *
+   * @param hasWaited work was due ever since the last budget ended
+   */
+  renew(hasWaited = false): void {
     const limits = this.#limits
     const nowMs = this.#clock.monotonicMs()
-    const ms = 'msMin' in limits ? Math.max(limits.msMin, (nowMs - this.#endMs) / 2) : Infinity
+    const waitedMs = hasWaited ? nowMs - this.#endMs : 0
+    const ms = 'msMin' in limits ? Math.max(limits.msMin, waitedMs / 2) : Infinity
     this.#endMs = nowMs + Math.min(ms, limits.ms)
     this.#stepCount = 0
   }
@@ -111,7 +116,7 @@ export class Turns {
 
   #open(macrotasks: number): void {
     this.#isOpen = true
-    this.#budget.renew()
+    this.#budget.renew(this.#hasWaiters)
     this.#closeAfter(macrotasks)
   }
 
