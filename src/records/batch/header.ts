@@ -2,7 +2,7 @@
  * The 61-byte header of a record batch in format 2
  * (org.apache.kafka.common.record.DefaultRecordBatch).
  */
-import { INT32_MAX, readInt64 } from '../../base/index.ts'
+import { INT32_MAX } from '../../base/index.ts'
 import type { Codec } from '../compression/codec.ts'
 import { codecOfId } from '../compression/codec.ts'
 
@@ -63,27 +63,39 @@ export interface BatchHeader {
   readonly recordCount: number
 }
 
+/** V8 reads a DataView without a call, but making one for each header would cost more than a copy. */
+const headerCopy = new Uint8Array(BATCH_HEADER_SIZE)
+const fields = new DataView(headerCopy.buffer)
+
 /**
  * Reads the header that begins at `position`. The caller guarantees {@link BATCH_HEADER_SIZE} bytes
  * there; nothing in them is checked.
  */
 export function readBatchHeader(buffer: Buffer, position: number): BatchHeader {
+  if (!(position >= 0 && position + BATCH_HEADER_SIZE <= buffer.length)) {
+    throw new RangeError(`Cannot read a batch header at byte ${position} of ${buffer.length}`)
+  }
+  for (let i = 0; i < BATCH_HEADER_SIZE; i++) headerCopy[i] = buffer[position + i] as number
   return {
     position,
-    baseOffset: readInt64(buffer, position + AT.baseOffset),
-    sizeBytes: buffer.readInt32BE(position + AT.batchLength) + BATCH_PREFIX_SIZE,
-    leaderEpoch: buffer.readInt32BE(position + AT.leaderEpoch),
-    magic: buffer.readInt8(position + AT.magic),
-    crc: buffer.readUInt32BE(position + AT.crc),
-    attributes: buffer.readInt16BE(position + AT.attributes),
-    lastOffsetDelta: buffer.readInt32BE(position + AT.lastOffsetDelta),
-    baseTimestamp: readInt64(buffer, position + AT.baseTimestamp),
-    maxTimestamp: readInt64(buffer, position + AT.maxTimestamp),
-    producerId: readInt64(buffer, position + AT.producerId),
-    producerEpoch: buffer.readInt16BE(position + AT.producerEpoch),
-    baseSequence: buffer.readInt32BE(position + AT.baseSequence),
-    recordCount: buffer.readInt32BE(position + AT.recordCount),
+    baseOffset: int64Field(AT.baseOffset),
+    sizeBytes: fields.getInt32(AT.batchLength) + BATCH_PREFIX_SIZE,
+    leaderEpoch: fields.getInt32(AT.leaderEpoch),
+    magic: fields.getInt8(AT.magic),
+    crc: fields.getUint32(AT.crc),
+    attributes: fields.getInt16(AT.attributes),
+    lastOffsetDelta: fields.getInt32(AT.lastOffsetDelta),
+    baseTimestamp: int64Field(AT.baseTimestamp),
+    maxTimestamp: int64Field(AT.maxTimestamp),
+    producerId: int64Field(AT.producerId),
+    producerEpoch: fields.getInt16(AT.producerEpoch),
+    baseSequence: fields.getInt32(AT.baseSequence),
+    recordCount: fields.getInt32(AT.recordCount),
   }
+}
+
+function int64Field(at: number): number {
+  return fields.getInt32(at) * 0x1_0000_0000 + fields.getUint32(at + 4)
 }
 
 /** Offset of the last record that the batch had when it was written (inclusive). */
