@@ -23,11 +23,12 @@ export class SmallProducer {
       this.#child.ended.then(() => JSON.stringify(this.#child.lastWords())),
     ])
     this.#child.write(`${JSON.stringify(partitions)}\n`)
-    const result = await load().finally(() => {
-      this.#child.write('\n')
-      return answer
-    })
+    const loaded = load()
+    // The small producer stops also if the load fails.
+    await Promise.allSettled([loaded])
+    this.#child.write('\n')
     const timesMs = JSON.parse(await answer) as number[] | string
+    const result = await loaded
     if (typeof timesMs === 'string') throw new Error(`The small producer failed: ${timesMs}`)
     return [result, timesMs]
   }
