@@ -24,9 +24,11 @@ describe('mustCollect()', () => {
     expect(mustCollect({ ...IDLE, utilization: null }, -Infinity)).toBe(false)
   })
 
-  it('is true soon after a burst, even if the last collection was recent', () => {
+  it('is true soon after the start, but not in a short pause of a load', () => {
     expect(mustCollect({ ...IDLE, burstMs: 98_000 }, -Infinity)).toBe(false)
-    expect(mustCollect({ ...IDLE, burstMs: 94_000 }, 80_000)).toBe(true)
+    expect(mustCollect({ ...IDLE, burstMs: 94_000 }, -Infinity)).toBe(true)
+    expect(mustCollect({ ...IDLE, burstMs: 94_000 }, 0)).toBe(false)
+    expect(mustCollect({ ...IDLE, burstMs: 69_000 }, 0)).toBe(true)
   })
 
   it('is false for the heap of ten thousand replicas, which V8 shrinks by itself when idle', () => {

@@ -1,7 +1,7 @@
 /**
  * Returns memory to the system after a burst of work. V8 does that by itself only after a full
- * garbage collection, and up to 100 s later (src/heap/memory-reducer.cc). So at the first idle
- * moment after a burst, this file collects and compacts a small heap at once. For a large heap that
+ * garbage collection, and up to 100 s later (src/heap/memory-reducer.cc). So when a node is idle
+ * after a burst, this file collects and compacts a small heap at once. For a large heap that
  * would block the event loop, so it asks V8 not to put off its own collection, which goes in steps.
  */
 import { performance } from 'node:perf_hooks'
@@ -17,7 +17,10 @@ const IDLE_MAX = 0.05
  */
 const BURST_MIN = 0.25
 const AFTER_BURST_MS = 5_000
-/** Time between collections without a burst. Light use must not trigger one each time. */
+/**
+ * Time from a burst or a collection to the next one. It also drops compiled code, so a load that
+ * comes back after it is a fifth slower for some seconds.
+ */
 const PAUSE_MS = 30_000
 /** A collection pays off when the unused heap reaches this size and this share of the used heap. */
 const SLACK_BYTES_MIN = 6 * 1024 * 1024
@@ -46,13 +49,12 @@ export interface MemorySeen {
 /** Decides whether to collect now. `collectedMs` is the time of the last collection, or -Infinity. */
 export function mustCollect(seen: MemorySeen, collectedMs: number): boolean {
   const { nowMs, burstMs, utilization, heapTotal, heapUsed } = seen
-  const isDue =
-    burstMs === null ? nowMs - collectedMs >= PAUSE_MS : nowMs - burstMs >= AFTER_BURST_MS
+  // A start always leaves garbage, which counts as used.
+  const isFirst = collectedMs === -Infinity
+  const isDue = nowMs - (burstMs ?? collectedMs) >= (isFirst ? AFTER_BURST_MS : PAUSE_MS)
   if (utilization === null || utilization > IDLE_MAX || !isDue) return false
   const slackBytes = heapTotal - heapUsed
   const isLoose = slackBytes > SLACK_BYTES_MIN && slackBytes > SLACK_SHARE_MIN * heapUsed
-  // A start always leaves garbage, which counts as used.
-  const isFirst = collectedMs === -Infinity
   return (isFirst || isLoose) && heapUsed < USED_BYTES_MAX
 }
 
