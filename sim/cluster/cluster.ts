@@ -5,6 +5,7 @@ import type { MetadataRecord } from '../../src/metadata/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
 import { formatDirectories } from '../../src/quorum/index.ts'
+import { gatherOften } from '../gathering.ts'
 import { simJobPools } from '../index.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import { checkInvariants, reportAssertions } from './invariants.ts'
@@ -95,9 +96,9 @@ export class ClusterNode {
     const source = { origin: 'file' as const, properties: this.#plan.properties }
     this.#process = this.machine.start('highwater', async (process) => {
       try {
-        const node = await startNode({ ...this.ioOf(process), openJobPool: simJobPools(process) }, [
-          source,
-        ])
+        const io = { ...this.ioOf(process), openJobPool: simJobPools(process) }
+        gatherOften(process.world.seed, io.clock)
+        const node = await startNode(io, [source])
         this.#node = node
         process.afterStep = () => checkInvariants(node)
         this.onServing(node)

@@ -2,6 +2,7 @@ import type { Telemetry } from '../../src/io/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { PropertySource, RunningNode } from '../../src/node/index.ts'
 import { checkInvariants, reportAssertions } from '../cluster/invariants.ts'
+import { gatherOften } from '../gathering.ts'
 import { simJobPools } from '../index.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import type { Profile } from './profile.ts'
@@ -45,6 +46,7 @@ export class ClusterOfOne {
     return new Promise((resolve) => {
       const process = this.machine.start('highwater', async (started) => {
         const io = { ...started.io, openJobPool: simJobPools(started) }
+        gatherOften(started.world.seed, io.clock)
         try {
           const node = await startNode({ ...io, telemetry: this.#counting(io.telemetry) }, [
             this.#source,
