@@ -176,9 +176,11 @@ export class Catalog {
       // old directory name, and the log in it would lack some segments.
       await this.#release(home, name)
       // Until the lines are gone, the renamed directory shows that the partition was not lost.
-      await home.checkpoints
-        .remove(name)
-        .finally(() => home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs))
+      // A full disk needs the space all the same. A failed one leaves the rest to the next start.
+      await home.checkpoints.remove(name).finally(() => {
+        if (home.failure !== null) return
+        home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs)
+      })
       if (this.traces.has(name)) await this.traces.release(name, 'deleted')
     })
   }

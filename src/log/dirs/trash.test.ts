@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { writerOn } from '../logs.fixture.ts'
+import { LogManager } from '../log-manager.ts'
+import { batch, EPOCH, SMALL, writerOn } from '../logs.fixture.ts'
 import { Trash } from './trash.ts'
 
 test('removes each file after its own delay, whatever was deleted before it', async () => {
@@ -16,4 +17,23 @@ test('removes each file after its own delay, whatever was deleted before it', as
   expect(left()).toEqual(['/late', '/soon'])
   await world.run({ forMs: 60_000 })
   expect(left()).toEqual(['/late'])
+})
+
+test('a deleted partition does not pass for lost if the disk fails before its checkpoint lines go', async () => {
+  const world = new World({ seed: 1 })
+  const machine = world.machine('a')
+  const config = { ...SMALL, fileDeleteDelayMs: 0 }
+  const options = { dirs: ['/d'], clusterId: 'c', nodeId: 1, format: true, configOf: () => config }
+  const first = machine.process('first')
+  const manager = await world.settle(LogManager.open(first.io, options))
+  const log = await world.settle(manager.openOrCreate('t', 0, 'AAAAAAAAAAAAAAAAAAAAAg', config))
+  log.append(batch(), EPOCH)
+  await world.run({ forMs: 120_000 })
+  const effect = { kind: 'fail', code: 'IO' } as const
+  machine.volume.inject({ operations: ['write'], path: /recovery-point/, effect })
+  await expect(world.settle(manager.delete('t', 0))).rejects.toThrow('has failed')
+  await world.run({ forMs: 1_000 })
+  first.kill()
+  const next = await world.settle(LogManager.open(machine.process('next').io, options))
+  expect(next.missing()).toEqual([])
 })
