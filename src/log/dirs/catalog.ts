@@ -175,12 +175,9 @@ export class Catalog {
       // Make the rename durable before deleting any file. Otherwise a power cut could restore the
       // old directory name, and the log in it would lack some segments.
       await this.#release(home, name)
-      // Until the lines are gone, the renamed directory shows that the partition was not lost.
-      // A full disk needs the space all the same. A failed one leaves the rest to the next start.
-      await home.checkpoints.remove(name).finally(() => {
-        if (home.failure !== null) return
-        home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs)
-      })
+      await home.checkpoints
+        .remove(name)
+        .finally(() => discard(home, [moved], config.fileDeleteDelayMs))
       if (this.traces.has(name)) await this.traces.release(name, 'deleted')
     })
   }
@@ -295,8 +292,7 @@ export class Catalog {
     )
     // A full disk must not stop the start. The next write of the checkpoints drops the lines.
     await Promise.allSettled(names.map((name) => dir.checkpoints.remove(name)))
-    const paths = deleted.map((name) => `${dir.path}/${name}`)
-    dir.trash.add(paths, 0)
+    discard(dir, deleted, 0)
   }
 
   async #forgetMissing(name: string): Promise<void> {
@@ -484,4 +480,14 @@ function spellingOf({ disk, path }: LogDir, name: string): string {
   const names = disk.list(path).map((entry) => entry.name)
   if (names.includes(name)) return name
   return names.find((other) => other.toLowerCase() === name.toLowerCase()) ?? name
+}
+
+/**
+ * Removes `…-delete` directories, after the attempt to remove their checkpoint lines. While those
+ * last, only the directory shows that its partition was not lost. So a failed log dir keeps it for
+ * the next start. A full one needs the space.
+ */
+function discard(dir: LogDir, names: readonly string[], delayMs: number): void {
+  const paths = names.map((name) => `${dir.path}/${name}`)
+  if (dir.failure === null) dir.trash.add(paths, delayMs)
 }

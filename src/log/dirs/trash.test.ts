@@ -34,6 +34,12 @@ test('a deleted partition does not pass for lost if the disk fails before its ch
   await expect(world.settle(manager.delete('t', 0))).rejects.toThrow('has failed')
   await world.run({ forMs: 1_000 })
   first.kill()
+  // The next start fails at the same step.
+  machine.volume.inject({ operations: ['write'], path: /recovery-point/, effect })
+  const second = machine.process('second')
+  await world.settle(Promise.allSettled([LogManager.open(second.io, options)]))
+  await world.run({ forMs: 1_000 })
+  second.kill()
   const next = await world.settle(LogManager.open(machine.process('next').io, options))
   expect(next.missing()).toEqual([])
 })
