@@ -149,6 +149,23 @@ test('records that were truncated are not served', async () => {
   await expectSameAsLog(0)
 })
 
+test('records of a segment that was dropped whole are not served', async () => {
+  const { world, log, readTwice, expectSameAsLog } = await readersOf((it) => append(it, 10, 50))
+  await readTwice(0)
+  await world.settle(log.truncateFully(3))
+  append(log, 7, 50, 2)
+  await expectSameAsLog(3)
+})
+
+test('damage that one reader has found is damage for all at once', async () => {
+  const { lives, world, log, read, readTwice } = await readersOf(tenBatches)
+  await readTwice(0)
+  lives.machine.volume.flipBit(`${FIRST_SEGMENT}.log`, 500, 1)
+  const unshared = { maxBytes: KIB, offsetEndMax: log.logEnd, minOneBatch: true }
+  await world.settle(Promise.resolve(log.read(0, unshared)))
+  expect(await read(0)).toMatchObject({ kind: 'corrupt' })
+})
+
 test('records that were deleted are not served', async () => {
   const { world, log, read, readTwice } = await readersOf(tenBatches)
   await readTwice(0)

@@ -70,6 +70,13 @@ describe.each(codecs)('%s in kept memory', (codec) => {
     }
   })
 
+  it('agrees with the library on bytes that hide behind padding', () => {
+    const input = Buffer.concat([compress(codec, Buffer.from('records')), Buffer.of(0, 0, 1)])
+    expect(outcomeOf(() => decompressBriefly(codec, input, MIB))).toBe(
+      outcomeOf(() => decompress(codec, input, MIB)),
+    )
+  })
+
   it('leaves larger output to the library', { tags: 'ci' }, () => {
     for (const sizeBytes of [KEPT_BYTES, KEPT_BYTES + 1]) {
       const bytes = Buffer.alloc(sizeBytes, 'abc')
