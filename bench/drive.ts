@@ -1,14 +1,14 @@
 /**
  * node bench/drive.ts --port P --pid PID [--loads REGEX] [--seconds S] [--warm S] [--backlog-mb N]
  *
- * Puts loads of the case `limit` on a node that already runs on 127.0.0.1, as for a profile:
+ * Puts loads of the cases `limit` and `day` on a node that already runs on 127.0.0.1, as for a profile:
  *
  *   node src/cli/main.ts start --set listeners=PLAINTEXT://127.0.0.1:9092 --set log.dirs=data \
  *     --set http.listener= --set log.flush.before.ack=false --set log.retention.check.interval.ms=1000 &
  *   node bench/drive.ts --port 9092 --pid $! --loads 'zstd.*|follow' --seconds 3
  *
- * It waits for the port to open. REGEX must match the whole name: plain, lz4, snappy, gzip, zstd,
- * zstd-large, single, wide, follow, backlog, recent, recent-single. Each load runs for --warm seconds
+ * It waits for the port to open. REGEX must match the whole name of a load, which bench/README.md
+ * lists. Each load runs for --warm seconds
  * (1) unmeasured, and then for --seconds (3). For a cluster, give one port and --pid for each node.
  */
 import { once } from 'node:events'
@@ -17,7 +17,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { mebibytes, residentBytesOf } from './lib/figures.ts'
 import { chosen } from './lib/options.ts'
-import { LOADS } from './limit/loads.ts'
+import { dayLoads } from './limit/day.ts'
+import { DEFAULT_LOADS, LOADS } from './limit/loads.ts'
 import { stageAt } from './limit/stage.ts'
 import { takeTurn } from './limit/turn.ts'
 
@@ -35,7 +36,7 @@ if (values.port === undefined || values.pid === undefined)
   throw new Error('Cannot drive a node without its --port and its --pid')
 const port = Number(values.port)
 const pids = values.pid.map(Number)
-const loads = chosen(LOADS, values.loads)
+const loads = chosen([...LOADS, ...DEFAULT_LOADS, ...dayLoads()], values.loads)
 
 await whenOpen()
 const stage = stageAt(port, pids.length)

@@ -17,6 +17,7 @@ import { clientsCase } from './cases/clients.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
 import { coordinatorCase } from './cases/coordinator.ts'
+import { dayCase } from './cases/day.ts'
 import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
 import { idleCase } from './cases/idle.ts'
@@ -50,6 +51,7 @@ function withApache(run: Case): Case {
 }
 
 const CASES: Readonly<Record<string, Case>> = {
+  day: dayCase,
   limit: limitCase,
   clients: clientsCase,
   start: startCase,
@@ -85,11 +87,14 @@ const CASES: Readonly<Record<string, Case>> = {
   share: withApache(shareCase),
 }
 
-/** `burst` and `clients` need kcat, so they run only when they are named. */
-const DEFAULT_CASES = Object.keys(CASES).filter((name) => name !== 'burst' && name !== 'clients')
+/** `burst`, `clients` and `day` need librdkafka, so they run only when they are named. */
+const DEFAULT_CASES = Object.keys(CASES).filter(
+  (name) => !['burst', 'clients', 'day'].includes(name),
+)
 
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */
 const SHORT_TURNS: Readonly<Record<string, object>> = {
+  day: { seconds: 2, rounds: 6 },
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
   registry: { seconds: 1, rounds: 4 },

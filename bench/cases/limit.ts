@@ -1,4 +1,4 @@
-/** The server as the limit: twelve loads from a client that only replays prepared requests, on warm servers in turns. */
+/** The server as the limit: loads from a client that only replays prepared requests, on warm servers in turns. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runOk } from '../../test/harness/processes.ts'
 import { geometricMean, median, quantile, residentBytesOf } from '../lib/figures.ts'
@@ -8,7 +8,7 @@ import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { startEntrants } from '../limit/entrants.ts'
 import type { Entrant } from '../limit/entrants.ts'
-import { LOADS } from '../limit/loads.ts'
+import { DEFAULT_LOADS, LOADS } from '../limit/loads.ts'
 import type { Drive, Load } from '../limit/loads.ts'
 import { SmallProducer } from '../limit/small-producer.ts'
 import type { Partition } from '../limit/stage.ts'
@@ -30,8 +30,8 @@ interface TimedTurn extends Turn {
 }
 
 export async function limitCase(table: Table, options: BenchOptions): Promise<void> {
-  const loads = chosen(LOADS, options.loads)
   for (const nodes of options.nodes) {
+    const loads = chosen(nodes === 1 ? [...LOADS, ...DEFAULT_LOADS] : LOADS, options.loads)
     const small = new SmallProducer()
     const entrants = await startEntrants(nodes, options)
     try {

@@ -27,18 +27,19 @@ export function makeBatch({ recordBytes, batchBytes }: Load): {
   return { batch: buildBatch(records, {}), recordCount }
 }
 
-/** A Produce request (version 9, acks=all) with the batch for one partition, or for each of several. */
+/** A Produce request (by default version 9, with acks=all) with the batch for one partition, or for each of several. */
 export function produceFrame(
   topic: string,
   partitions: number | readonly number[],
   batch: Buffer,
   acks = -1,
+  version: 7 | 9 = 9,
 ): Buffer {
   const header = { correlationId: 0, clientId: 'bench' }
   const partitionData = [partitions].flat().map((index) => ({ index, records: batch }))
   const topicData = [{ name: topic, partitionData }]
   return Buffer.concat(
-    encodeRequest(ProduceRequest, 9, header, { acks, timeoutMs: 30_000, topicData }),
+    encodeRequest(ProduceRequest, version, header, { acks, timeoutMs: 30_000, topicData }),
   )
 }
 

@@ -11,11 +11,11 @@ export interface BenchOptions {
   readonly idlePartitions: number
   /** How many processes spin beside the loads of the cases `overload` and `burst`. */
   readonly busyLoops: number
-  /** For the cases `limit`, `clients`, `queue` and `registry`: a regular expression for the whole name of a load. */
+  /** For the cases `day`, `limit`, `clients`, `queue` and `registry`: a regular expression for the whole name of a load. */
   readonly loads: string
   /** For the case `limit`: the sizes of its clusters. */
   readonly nodes: readonly number[]
-  /** For the case `limit`: the longest warm-up of a server. */
+  /** For the cases `day` and `limit`: the longest warm-up of a server. */
   readonly warmUpMsMax: number
   readonly backlogBytes: number
   /** For the case `queue`: the backlog whose memory is measured. */

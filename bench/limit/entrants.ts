@@ -8,8 +8,8 @@ import type { Contender } from '../lib/rounds.ts'
 import { startApache, startFloorProgram, startHighwater } from '../lib/servers.ts'
 import type { Node } from '../lib/servers.ts'
 import { producedErrorAt } from './replay.ts'
-import { stageAt } from './stage.ts'
-import type { Stage } from './stage.ts'
+import { APACHE_FLUSHING, HIGHWATER_FLUSHING, stageAt } from './stage.ts'
+import type { Flushing, Stage } from './stage.ts'
 
 export interface Entrant extends Contender {
   readonly stage: Stage
@@ -43,20 +43,25 @@ export async function startEntrants(nodes: number, options: BenchOptions): Promi
       nodes === 1
         ? startHighwater(ours, checkout, checkout)
         : startHighwaterCluster(ours, undefined, checkout)
-    entrants.push(entrantOf(await server, nodes, NODE_WARM_UP_MS_MIN))
+    entrants.push(entrantOf(await server, nodes, HIGHWATER_FLUSHING, NODE_WARM_UP_MS_MIN))
   }
   if (options.apache) {
     const server = nodes === 1 ? startApache(theirs) : startApacheCluster(theirs)
-    entrants.push(entrantOf(await server, nodes, JVM_WARM_UP_MS_MIN))
+    entrants.push(entrantOf(await server, nodes, APACHE_FLUSHING, JVM_WARM_UP_MS_MIN))
   }
   if (nodes === 1 && !options.brief) entrants.push(await startFloor())
   return entrants
 }
 
-function entrantOf(server: Node | Cluster, nodes: number, warmUpMsMin: number): Entrant {
+function entrantOf(
+  server: Node | Cluster,
+  nodes: number,
+  flushing: Flushing,
+  warmUpMsMin: number,
+): Entrant {
   const { name, pids, port } = server
   const discard = () => ('discard' in server ? server.discard() : server.stop())
-  return { name, pids, stage: stageAt(port, nodes), warmUpMsMin, discard }
+  return { name, pids, stage: stageAt(port, nodes, flushing), warmUpMsMin, discard }
 }
 
 async function startFloor(): Promise<Entrant> {
@@ -70,6 +75,7 @@ async function startFloor(): Promise<Entrant> {
   })
   const stage: Stage = {
     nodes: 1,
+    flushing: { always: {}, never: {}, byDefault: {} },
     topic: (topic, count) =>
       Promise.resolve(Array.from({ length: count }, (_, index) => partition(topic, index))),
   }

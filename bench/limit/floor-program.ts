@@ -17,11 +17,15 @@ import { MIB } from '../lib/figures.ts'
 import { FETCH_BYTES } from '../lib/frames.ts'
 import { AT, CODECS } from './events.ts'
 import { fetchedSizeAt, PARTITION_ANSWER_BYTES, producedErrorAt } from './replay.ts'
+import type { ProduceVersion } from './replay.ts'
 
 /** Nobody reads these topics, so their files are emptied when they have the size of a segment. */
 const SEGMENT_BYTES: Readonly<Record<string, number>> = {
   'limit-written': 128 * MIB,
+  'limit-written-default': 128 * MIB,
   'limit-wide': 32 * MIB,
+  'limit-wide-default': 32 * MIB,
+  'limit-scattered': 32 * MIB,
 }
 const PRODUCE = 0
 /** Behind the API's key and version, the correlation id and the client id. */
@@ -93,30 +97,34 @@ function logOf(topic: string, index: number): Log {
   return (logs[index] ??= new Log(topic, index))
 }
 
-/** Version 9. A partition without records only learns its log end. */
+/** Version 7 or 9. A partition without records only learns its log end. */
 function produce(socket: Socket, request: Buffer): void {
+  const version = request.readInt16BE(2) as ProduceVersion
+  const tagBytes = version === 9 ? 1 : 0
   // Tags, no transactional id, acks, the timeout, one topic.
-  let position = HEADER_END + 1 + 1 + 2 + 4 + 1
-  const compactLength = (): number => {
+  let position = HEADER_END + (version === 9 ? 1 + 1 + 2 + 4 + 1 : 2 + 2 + 4 + 4)
+  const length = (sizeBytes: number): number => {
+    if (version === 7) return request.readIntBE((position += sizeBytes) - sizeBytes, sizeBytes)
     for (let value = 0, shift = 0; ; shift += 7) {
       const byte = request[position++] as number
       value |= (byte & 0x7f) << shift
       if (byte < 0x80) return value - 1
     }
   }
-  const nameBytes = compactLength()
+  const nameBytes = length(2)
   const topic = request.toString('latin1', position, (position += nameBytes))
-  const count = compactLength()
-  const firstErrorAt = 4 + producedErrorAt(topic)
-  const response = Buffer.allocUnsafe(firstErrorAt + count * PARTITION_ANSWER_BYTES).fill(0)
+  const count = length(4)
+  const firstErrorAt = 4 + producedErrorAt(topic, version)
+  const answerBytes = PARTITION_ANSWER_BYTES[version]
+  const response = Buffer.allocUnsafe(firstErrorAt + count * answerBytes).fill(0)
   response.writeInt32BE(response.length - 4, 0)
   for (let done = 0; done < count; done++) {
     const log = logOf(topic, request.readInt32BE(position))
     position += 4
-    const sizeBytes = compactLength()
-    response.writeUIntBE(log.end, firstErrorAt + done * PARTITION_ANSWER_BYTES + 2 + 2, 6)
+    const sizeBytes = length(4)
+    response.writeUIntBE(log.end, firstErrorAt + done * answerBytes + 2 + 2, 6)
     if (sizeBytes > 0) log.append(request.subarray(position, position + sizeBytes))
-    position += sizeBytes + 1
+    position += sizeBytes + tagBytes
   }
   socket.write(response)
 }

@@ -5,6 +5,7 @@ import { produceFrame } from '../lib/frames.ts'
 import { pump } from '../lib/pump.ts'
 import { eventBatch } from './events.ts'
 import { checkAcknowledged, Consumer } from './replay.ts'
+import type { ProduceVersion } from './replay.ts'
 import type { Partition, Stage } from './stage.ts'
 
 /** Puts a load on its server for a while. Tells `count` the records that each answer acknowledges or holds. */
@@ -21,6 +22,7 @@ export interface Load {
 const BATCH_RECORDS = 75
 const PRODUCERS = 6
 const IN_FLIGHT = 5
+const WIDTH = 32
 const READERS = 8
 const FOLLOWERS = 50
 const FOLLOWED_BATCH_RECORDS = 10
@@ -36,11 +38,32 @@ export const LOADS: readonly Load[] = [
   { name: 'zstd-large', title: 'zstd, batches of 2,000', prepare: batches('zstd', 2000) },
   { name: 'single', title: '200 connections, one record at a time', prepare: singleRecords },
   { name: 'wide', title: '32 partitions in a request, 2 records each', prepare: wideRequests },
+  { name: 'scattered', title: 'the same, 32 of 96, with Produce v7', prepare: scatteredRequests },
   { name: 'follow', title: '50 consumers follow one partition', prepare: followers },
   { name: 'backlog', title: '8 consumers at different places of a backlog', prepare: backlog },
   { name: 'recent', title: '8 consumers read the same recent MiB', prepare: recent(BATCH_RECORDS) },
   { name: 'recent-single', title: 'the same, one record in each batch', prepare: recent(1) },
 ]
+
+/**
+ * Loads of {@link LOADS} on the settings of a single node that nobody has changed. Highwater then
+ * flushes before it acknowledges, and Apache Kafka does not.
+ */
+export const DEFAULT_LOADS: readonly Load[] = LOADS.filter(({ name }) =>
+  ['plain', 'zstd', 'single', 'wide'].includes(name),
+).map(({ name, title, prepare }) => ({
+  name: `${name}-default`,
+  title,
+  prepare: (stage, backlogBytes) => prepare(withDefaultFlush(stage), backlogBytes),
+}))
+
+function withDefaultFlush(stage: Stage): Stage {
+  return {
+    ...stage,
+    topic: (name, partitions, configs) =>
+      stage.topic(`${name}-default`, partitions, { ...configs, ...stage.flushing.byDefault }),
+  }
+}
 
 /** Retention leaves little more than the active segment, so a run of any length needs the same disk. */
 export function bounded(segmentBytes: number) {
@@ -78,13 +101,49 @@ async function singleRecords(stage: Stage): Promise<Drive> {
 
 /** Each connection writes to all partitions that its node leads. */
 async function wideRequests(stage: Stage): Promise<Drive> {
-  const partitions = await stage.topic('limit-wide', 32 * stage.nodes, bounded(32 * MIB))
-  const led = [...Map.groupBy(partitions, ({ port }) => port).values()]
-  const targets = Array.from(
-    { length: PRODUCERS },
-    (_, index) => led[index % led.length] as Partition[],
+  const partitions = await stage.topic('limit-wide', WIDTH * stage.nodes, bounded(32 * MIB))
+  return producers(byLeader(partitions), [await eventBatch(2)], 2, IN_FLIGHT)
+}
+
+/** Each request has another third of the partitions that its node leads, as with keyed records. */
+async function scatteredRequests(stage: Stage): Promise<Drive> {
+  const partitions = await stage.topic(
+    'limit-scattered',
+    3 * WIDTH * stage.nodes,
+    bounded(32 * MIB),
   )
-  return producers(targets, [await eventBatch(2)], 2, IN_FLIGHT)
+  const batch = await eventBatch(2)
+  const lanes = byLeader(partitions).map((led, connection): Lane => {
+    const { topic, port } = led[0] as Partition
+    const frames = Array.from({ length: led.length }, (_, request) => {
+      // The step is a prime, so the partitions of a request all differ.
+      const first = 11 * (request + connection * IN_FLIGHT)
+      const indexes = Array.from(
+        { length: WIDTH },
+        (_, at) => (led[(first + 7 * at) % led.length] as Partition).index,
+      )
+      return produceFrame(topic, indexes, batch, -1, 7)
+    })
+    return { topic, port, frames, version: 7, width: WIDTH, sent: 0 }
+  })
+  return replay(lanes, 2, IN_FLIGHT)
+}
+
+/** For each producer, the partitions that one node leads. */
+function byLeader(partitions: readonly Partition[]): Partition[][] {
+  const led = [...Map.groupBy(partitions, ({ port }) => port).values()]
+  return Array.from({ length: PRODUCERS }, (_, index) => led[index % led.length] as Partition[])
+}
+
+/** A connection, and the Produce requests that it sends in turn. */
+interface Lane {
+  readonly topic: string
+  readonly port: number
+  readonly frames: readonly Buffer[]
+  readonly version: ProduceVersion
+  /** The partitions in each request. */
+  readonly width: number
+  sent: number
 }
 
 /**
@@ -96,15 +155,23 @@ function producers(
   all: readonly Buffer[],
   batchRecords: number,
   inFlight: number,
-  goesOn = () => true,
+  goesOn?: () => boolean,
 ): Drive {
-  const lanes = targets.map((partitions) => {
+  const lanes = targets.map((partitions): Lane => {
     const { topic, port } = partitions[0] as Partition
     const indexes = partitions.map(({ index }) => index)
     const frames = all.map((batch) => produceFrame(topic, indexes, batch))
-    return { topic, port, frames, width: indexes.length, sent: 0 }
+    return { topic, port, frames, version: 9, width: indexes.length, sent: 0 }
   })
-  type Lane = (typeof lanes)[number]
+  return replay(lanes, batchRecords, inFlight, goesOn)
+}
+
+function replay(
+  lanes: readonly Lane[],
+  batchRecords: number,
+  inFlight: number,
+  goesOn = () => true,
+): Drive {
   return (durationMs, count) =>
     pump({
       port: lanes.map(({ port }) => port),
@@ -113,11 +180,11 @@ function producers(
       durationMs,
       next(connection) {
         const lane = lanes[connection] as Lane
-        return goesOn() ? (lane.frames[lane.sent++ % all.length] as Buffer) : null
+        return goesOn() ? (lane.frames[lane.sent++ % lane.frames.length] as Buffer) : null
       },
       check(sample, _sizeBytes, connection) {
-        const { topic, width } = lanes[connection] as Lane
-        checkAcknowledged(sample, topic, width)
+        const { topic, width, version } = lanes[connection] as Lane
+        checkAcknowledged(sample, topic, width, version)
         count(width * batchRecords)
       },
     })

@@ -2,13 +2,16 @@
 import { fetchErrorCode, fetchFrames } from '../lib/frames.ts'
 import type { Partition } from './stage.ts'
 
-/** What Produce version 9 says of a partition without an error. */
-export const PARTITION_ANSWER_BYTES = 33
+/** Version 7 is what kafkajs sends. From 9 on, lengths are compact and structs have tags. */
+export type ProduceVersion = 7 | 9
+
+/** What each version of Produce says of a partition without an error. */
+export const PARTITION_ANSWER_BYTES = { 7: 30, 9: 33 }
 
 /** Where a Produce response has the error of its first partition. */
-export function producedErrorAt(topic: string): number {
-  // Correlation id, tags, one topic, its name, the count of partitions, the index of the first.
-  return 4 + 1 + 1 + 1 + topic.length + 1 + 4
+export function producedErrorAt(topic: string, version: ProduceVersion = 9): number {
+  // Correlation id, tags in version 9, one topic, its name, the count of partitions, the index of the first.
+  return 4 + (version === 9 ? 1 + 1 + 1 + topic.length + 1 : 4 + 2 + topic.length + 4) + 4
 }
 
 /** Where a Fetch response has the size of its records. */
@@ -18,10 +21,15 @@ export function fetchedSizeAt(topic: string): number {
 }
 
 /** Throws unless the response acknowledges `count` partitions of the topic. */
-export function checkAcknowledged(response: Buffer, topic: string, count: number): void {
-  const firstErrorAt = producedErrorAt(topic)
+export function checkAcknowledged(
+  response: Buffer,
+  topic: string,
+  count: number,
+  version: ProduceVersion = 9,
+): void {
+  const firstErrorAt = producedErrorAt(topic, version)
   for (let index = 0; index < count; index++) {
-    const errorCode = response.readInt16BE(firstErrorAt + index * PARTITION_ANSWER_BYTES)
+    const errorCode = response.readInt16BE(firstErrorAt + index * PARTITION_ANSWER_BYTES[version])
     if (errorCode !== 0) throw new Error(`A produce request for ${topic} got error ${errorCode}`)
   }
 }

@@ -17,8 +17,29 @@ export interface Partition {
   logEnd(): Promise<number>
 }
 
+/** A product's topic settings that decide whether it flushes before it acknowledges. */
+export interface Flushing {
+  readonly always: Settings
+  readonly never: Settings
+  /** As a single node does when nothing is set. */
+  readonly byDefault: Settings
+}
+
+export const HIGHWATER_FLUSHING: Flushing = {
+  always: { 'flush.before.ack': 'true' },
+  never: { 'flush.before.ack': 'false' },
+  byDefault: { 'flush.before.ack': 'true' },
+}
+
+export const APACHE_FLUSHING: Flushing = {
+  always: { 'flush.messages': '1' },
+  never: {},
+  byDefault: {},
+}
+
 export interface Stage {
   readonly nodes: number
+  readonly flushing: Flushing
   /** Makes the topic, with a replica on each node, unless it is there. Waits until it is served. */
   topic(name: string, partitions: number, configs: Settings): Promise<Partition[]>
 }
@@ -27,9 +48,10 @@ const ATTEMPTS = 600
 const PAUSE_MS = 50
 
 /** The node on this port, and the others of its cluster: `nodes` in all. */
-export function stageAt(port: number, nodes: number): Stage {
+export function stageAt(port: number, nodes: number, flushing = HIGHWATER_FLUSHING): Stage {
   return {
     nodes,
+    flushing,
     async topic(name, count, configs) {
       for (let attempt = 1; ; attempt++) {
         try {
