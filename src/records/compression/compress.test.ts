@@ -67,10 +67,10 @@ describe.each(codecs)('%s', (codec) => {
       ).toBe('RECORDS_DAMAGED')
     }
     for (const tail of ['00', '0102030405', compressed.toString('hex')]) {
-      // Zero padding (gzip) and a second member or frame (gzip, zstd) are valid: see below.
+      // Zero padding (gzip) and a second member, frame or stream (all but lz4) are valid.
       const extra = Buffer.concat([compressed, Buffer.from(tail, 'hex')])
       if (codec === 'gzip' && tail === '00') continue
-      if ((codec === 'gzip' || codec === 'zstd') && tail.length > 10) continue
+      if (codec !== 'lz4' && tail.length > 10) continue
       expect(
         codeOf(() => decompress(codec, extra, MIB)),
         `tail ${tail}`,

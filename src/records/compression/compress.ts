@@ -2,7 +2,7 @@
 import type { Codec } from './codec.ts'
 import { tooLarge } from './damage.ts'
 import { KEPT_BYTES } from './kept.ts'
-import { compressLz4, decompressLz4, tryLz4 } from './lz4.ts'
+import { checkLz4BlockEnds, compressLz4, decompressLz4, tryLz4 } from './lz4.ts'
 import { compressSnappy, decompressSnappy, trySnappy } from './snappy.ts'
 import {
   compressGzip,
@@ -13,6 +13,7 @@ import {
   tryGzip,
   tryZstd,
 } from './zlib.ts'
+import { checkZstdWindows } from './zstd-frames.ts'
 
 /** gzip needs a few milliseconds for this much. zstd is about ten times as fast. */
 const ON_LOOP_BYTES_MAX = { gzip: 64 * 1024, zstd: 512 * 1024 }
@@ -20,9 +21,11 @@ const ON_LOOP_BYTES_MAX = { gzip: 64 * 1024, zstd: 512 * 1024 }
 interface Implementation {
   compress(bytes: Buffer, level?: number): Buffer
   decompress(bytes: Buffer, limitBytes: number): Buffer
+  /** Throws for input that `decompress` has read, but the libraries of Kafka's clients cannot. */
+  checkPortable?(bytes: Buffer): void
   /**
-   * Decodes the usual, sound input into kept memory. Whatever it returns or throws, `decompress`
-   * would too. Null leaves the input to `decompress`.
+   * Decodes the usual, sound input into kept memory. Whatever it returns or throws,
+   * {@link decompressStrictly} would too. Null leaves the input to that.
    */
   tryKept(bytes: Buffer, limitBytes: number): Buffer | null
 }
@@ -31,8 +34,18 @@ const implementations: Readonly<Record<Codec, Implementation>> = {
   uncompressed: { compress: (bytes) => bytes, decompress: (bytes) => bytes, tryKept: () => null },
   gzip: { compress: compressGzip, decompress: decompressGzip, tryKept: tryGzip },
   snappy: { compress: compressSnappy, decompress: decompressSnappy, tryKept: trySnappy },
-  lz4: { compress: compressLz4, decompress: decompressLz4, tryKept: tryLz4 },
-  zstd: { compress: compressZstd, decompress: decompressZstd, tryKept: tryZstd },
+  lz4: {
+    compress: compressLz4,
+    decompress: decompressLz4,
+    checkPortable: checkLz4BlockEnds,
+    tryKept: tryLz4,
+  },
+  zstd: {
+    compress: compressZstd,
+    decompress: decompressZstd,
+    checkPortable: checkZstdWindows,
+    tryKept: tryZstd,
+  },
 }
 
 /**
@@ -65,11 +78,21 @@ export function decompress(codec: Codec, bytes: Buffer, limitBytes: number): Buf
 }
 
 /**
- * Like {@link decompress}, but the next call may overwrite the result. In return it usually needs
+ * Like {@link decompress}, but also refuses what consumers could not read. That is for new batches
+ * only: one that is stored already stays readable.
+ */
+export function decompressStrictly(codec: Codec, bytes: Buffer, limitBytes: number): Buffer {
+  const output = decompress(codec, bytes, limitBytes)
+  implementations[codec].checkPortable?.(bytes)
+  return output
+}
+
+/**
+ * Like {@link decompressStrictly}, but the next call may overwrite the result. In return it usually needs
  * no new decoder and no new memory.
  */
 export function decompressBriefly(codec: Codec, bytes: Buffer, limitBytes: number): Buffer {
-  return tryKept(codec, bytes, limitBytes) ?? decompress(codec, bytes, limitBytes)
+  return tryKept(codec, bytes, limitBytes) ?? decompressStrictly(codec, bytes, limitBytes)
 }
 
 /** The part of {@link decompressBriefly} that allocates nothing. Null if that does not suffice. */

@@ -5,7 +5,7 @@ import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
 import { Prng } from '../../base/index.ts'
 import { RecordsError } from '../error.ts'
 import type { Codec } from './codec.ts'
-import { compress, decompress, decompressBriefly } from './compress.ts'
+import { compress, decompressBriefly, decompressStrictly } from './compress.ts'
 import { withDecoderWork } from './decoder-work.fixture.ts'
 import { KEPT_BYTES } from './kept.ts'
 
@@ -66,14 +66,14 @@ describe.each(codecs)('%s in kept memory', (codec) => {
       expect(
         outcomeOf(() => decompressBriefly(codec, input, limitBytes)),
         input.toString('hex'),
-      ).toBe(outcomeOf(() => decompress(codec, input, limitBytes)))
+      ).toBe(outcomeOf(() => decompressStrictly(codec, input, limitBytes)))
     }
   })
 
   it('agrees with the library on bytes that hide behind padding', () => {
     const input = Buffer.concat([compress(codec, Buffer.from('records')), Buffer.of(0, 0, 1)])
     expect(outcomeOf(() => decompressBriefly(codec, input, MIB))).toBe(
-      outcomeOf(() => decompress(codec, input, MIB)),
+      outcomeOf(() => decompressStrictly(codec, input, MIB)),
     )
   })
 

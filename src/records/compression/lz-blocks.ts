@@ -25,6 +25,11 @@ interface BlockDecoders {
   readonly snappy: DecodeBlock
 }
 
+/** An lz4 block with a match ends in at least this many literal bytes. */
+export const LZ4_LAST_LITERAL_BYTES = 5
+/** No lz4 match begins closer than this to the end of the decoder's output buffer. */
+export const LZ4_MATCH_MARGIN_BYTES = 12
+
 /** Input and output are each followed by room for the last, whole step of a copy. */
 const OUTPUT_AT = KEPT_BYTES + wasm.VECTOR_BYTES
 let instantiate: (() => wasm.Instance<'lz4' | 'snappy'> | null) | undefined
@@ -79,7 +84,11 @@ function lz4(): Code[] {
     ...read(tag, 1),
     ...lengthFrom(shiftRight(tag, 4)),
     ...copyLiteral(),
-    when(eq(input, inputEnd), [leaveWith(sub(output, OUTPUT_AT))]),
+    when(eq(input, inputEnd), [
+      failIf(and(lt(length, LZ4_LAST_LITERAL_BYTES), gt(sub(output, length), outputStart))),
+      leaveWith(sub(output, OUTPUT_AT)),
+    ]),
+    failIf(gt(add(output, LZ4_MATCH_MARGIN_BYTES), outputEnd)),
     ...read(distance, 2),
     ...lengthFrom(and(tag, 15)),
     increase(length, 4),

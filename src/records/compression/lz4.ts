@@ -5,7 +5,7 @@
 import { copyBytes } from '../../base/index.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { KEPT_BYTES } from './kept.ts'
-import { blockDecoders } from './lz-blocks.ts'
+import { blockDecoders, LZ4_LAST_LITERAL_BYTES, LZ4_MATCH_MARGIN_BYTES } from './lz-blocks.ts'
 import { lazyNative } from './native.ts'
 
 interface Lz4 {
@@ -27,6 +27,8 @@ const UNCOMPRESSED_BLOCK = 0x8000_0000
 const HEADER_SIZE_MIN = 7
 /** One input byte adds at most 255 output bytes, the largest value of a length code. */
 const EXPANSION_MAX = 255
+const DISTANCE_SIZE = 2
+const MATCH_BYTES_MIN = 4
 
 /**
  * The three bytes after the magic, for each block size, if a frame has no checksums and does not
@@ -77,11 +79,58 @@ export function tryLz4(frame: Buffer, limitBytes: number): Buffer | null {
 }
 
 /**
+ * Refuses a frame whose blocks break the "End of block conditions" of lz4's doc/lz4_Block_format.md.
+ * Our addon ignores them, but liblz4, which Java and librdkafka use, fails.
+ *
+ * liblz4 measures the margin of the last match from the end of its buffer, which has the frame's
+ * block size. So do we: a shorter block that lacks the margin is readable.
+ */
+export function checkLz4BlockEnds(frame: Buffer): void {
+  knownSizeOf(frame, (block, blockSizeMax) => {
+    const { lastMatchStart, lastLiteralBytes } = endOf(block)
+    if (lastMatchStart === null) return
+    if (lastLiteralBytes < LZ4_LAST_LITERAL_BYTES) {
+      const wanted = `wanted at least ${LZ4_LAST_LITERAL_BYTES}`
+      throw damaged('lz4', `a block ends in ${lastLiteralBytes} literal bytes, ${wanted}`)
+    }
+    if (lastMatchStart > blockSizeMax - LZ4_MATCH_MARGIN_BYTES) {
+      throw damaged('lz4', `a match begins in the last ${LZ4_MATCH_MARGIN_BYTES} bytes of a block`)
+    }
+  })
+}
+
+/** Walks the sequences of a compressed block without decoding them. Positions are in its output. */
+function endOf(block: Buffer): { lastMatchStart: number | null; lastLiteralBytes: number } {
+  let position = 0
+  const lengthFrom = (fourBits: number): number => {
+    let length = fourBits
+    for (let hasMore = fourBits === 15; hasMore;) {
+      const byte = block[position++] ?? 0
+      length += byte
+      hasMore = byte === 255
+    }
+    return length
+  }
+  let lastMatchStart: number | null = null
+  for (let size = 0; ;) {
+    const tag = block[position++] ?? 0
+    const literalBytes = lengthFrom(tag >>> 4)
+    position += literalBytes
+    if (position >= block.length) return { lastMatchStart, lastLiteralBytes: literalBytes }
+    position += DISTANCE_SIZE
+    lastMatchStart = size + literalBytes
+    size = lastMatchStart + MATCH_BYTES_MIN + lengthFrom(tag & 15)
+  }
+}
+
+/**
  * Checks the frame's structure and estimates its decompressed size. The estimate assumes full
  * blocks and omits the last one, which may be partly filled. So the real size is at most one block
  * larger.
+ *
+ * @param visit gets each compressed block
  */
-function knownSizeOf(frame: Buffer): number {
+function knownSizeOf(frame: Buffer, visit?: (block: Buffer, sizeMax: number) => void): number {
   if (frame.length < HEADER_SIZE_MIN) throw damaged('lz4', 'the frame header is cut short')
   if (frame.readUInt32LE(0) !== MAGIC) throw damaged('lz4', 'it does not begin with a frame')
   const flags = frame.readUInt8(4)
@@ -109,6 +158,7 @@ function knownSizeOf(frame: Buffer): number {
     // The decoder stops at an empty block. A consumer that reads on would get unchecked records.
     if (wasEmpty && !isEmpty) throw damaged('lz4', 'data follows an empty block')
     wasEmpty = isEmpty
+    if (isCompressed) visit?.(frame.subarray(position, position + blockSize), blockSizeMax)
     size += lastSize
     lastSize = isCompressed ? Math.min(blockSizeMax, blockSize * EXPANSION_MAX) : blockSize
     position += blockSize + blockTrailer

@@ -82,20 +82,26 @@ function areTiny(blocks: readonly Buffer[], size: number): boolean {
   return blocks.length > XERIAL_BLOCKS_ALWAYS + size / XERIAL_BLOCK_SIZE_MEAN_MIN
 }
 
-/** Detects the snappy-java form. Its magic bytes are never a valid start of a raw block. */
-function isXerial(bytes: Buffer): boolean {
+/** Detects a header of snappy-java. Its magic bytes begin neither a raw block nor a valid length. */
+function isXerial(bytes: Buffer, position = 0): boolean {
+  const end = position + XERIAL_MAGIC_SIZE
   return (
-    bytes.length >= XERIAL_MAGIC_SIZE &&
-    bytes[0] === XERIAL_HEADER[0] &&
-    bytes.compare(XERIAL_HEADER, 0, XERIAL_MAGIC_SIZE, 0, XERIAL_MAGIC_SIZE) === 0
+    bytes.length >= end &&
+    bytes[position] === XERIAL_HEADER[0] &&
+    bytes.compare(XERIAL_HEADER, 0, XERIAL_MAGIC_SIZE, position, end) === 0
   )
 }
 
+/** As in SnappyInputStream, another stream with its own header may begin after any block. */
 function xerialBlocks(bytes: Buffer): Buffer[] {
-  if (bytes.length < XERIAL_HEADER.length) throw damaged('snappy', 'the header is cut short')
   const blocks: Buffer[] = []
-  let position = XERIAL_HEADER.length
+  let position = 0
   while (position < bytes.length) {
+    if (isXerial(bytes, position)) {
+      position += XERIAL_HEADER.length
+      if (position > bytes.length) throw damaged('snappy', 'the header is cut short')
+      continue
+    }
     const start = position + 4
     const length = start <= bytes.length ? bytes.readInt32BE(position) : -1
     if (length <= 0 || start + length > bytes.length) {

@@ -3,7 +3,7 @@ import type Zlib from 'node:zlib'
 import { RecordsError } from '../error.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { KeptInflater } from './kept-inflater.ts'
-import { zstdFrames } from './zstd-frames.ts'
+import { WINDOW_BYTES_MAX, zstdFrames } from './zstd-frames.ts'
 
 /** Output of unknown size is collected in chunks of at most this size; small batches take a smaller one. */
 const CHUNK_SIZE_MAX = 256 * 1024
@@ -65,7 +65,7 @@ export function decompressGzip(bytes: Buffer, limitBytes: number): Buffer {
   return output
 }
 
-/** Consecutive frames form one stream. libzstd itself refuses windows above 128 MiB. */
+/** Consecutive frames form one stream. */
 export function decompressZstd(bytes: Buffer, limitBytes: number): Buffer {
   const { zstdDecompressSync: decode } = zstd()
   const parts: Buffer[] = []
@@ -95,9 +95,9 @@ export function tryZstd(bytes: Buffer, limitBytes: number): Buffer | null {
   zstd()
   const frames = zstdFrames(bytes)
   const [frame] = frames
-  if (frame === undefined || frames.length > 1) return null
-  // With room for all that a frame declares, libzstd does not check its window. `inflate` gives
-  // such a frame less room, and must stay the judge of it.
+  if (frame === undefined || frames.length > 1 || frame.windowBytes > WINDOW_BYTES_MAX) return null
+  // libzstd makes fewer checks if it has room for all that a frame declares. `inflate` gives such
+  // a frame less room, and must stay the judge of it.
   if (frame.declaredBytes > Math.min(DECLARED_RATIO_MAX * frame.bytes.length, limitBytes))
     return null
   return keptZstd.inflate(frame.bytes, limitBytes)

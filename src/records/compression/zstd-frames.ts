@@ -15,6 +15,9 @@ const CHECKSUM_FLAG = 0x04
 const CHECKSUM_SIZE = 4
 const DICTIONARY_ID_SIZES = [0, 1, 2, 4] as const
 
+/** The most that libzstd's streaming decoder allows by default (ZSTD_WINDOWLOG_LIMIT_DEFAULT). */
+export const WINDOW_BYTES_MAX = 2 ** 27
+
 const BLOCK_HEADER_SIZE = 3
 /** A run-length block stores one byte; its size field says how often to repeat it. */
 const RLE_BLOCK = 1
@@ -23,6 +26,8 @@ interface ZstdFrame {
   readonly bytes: Buffer
   /** The content size in the header, as a hint. Streaming encoders omit it: then 0. */
   readonly declaredBytes: number
+  /** How much of its output a streaming decoder must keep. */
+  readonly windowBytes: number
 }
 
 /**
@@ -49,6 +54,17 @@ export function zstdFrames(bytes: Buffer): ZstdFrame[] {
   throw damaged('zstd', `found more than the limit of ${ZSTD_FRAMES_MAX} frames`)
 }
 
+/**
+ * Refuses frames whose window is too large for Java's decoder. libzstd skips that check if it has
+ * room for the whole output, as it has here.
+ */
+export function checkZstdWindows(bytes: Buffer): void {
+  for (const { windowBytes } of zstdFrames(bytes)) {
+    if (windowBytes <= WINDOW_BYTES_MAX) continue
+    throw damaged('zstd', `found a window of ${windowBytes} bytes, allowed are ${WINDOW_BYTES_MAX}`)
+  }
+}
+
 function firstFrame(bytes: Buffer): ZstdFrame {
   const descriptor = uintAt(bytes, 4, 1)
   const isSingleSegment = (descriptor & SINGLE_SEGMENT_FLAG) !== 0
@@ -69,7 +85,13 @@ function firstFrame(bytes: Buffer): ZstdFrame {
     position += BLOCK_HEADER_SIZE + (type === RLE_BLOCK ? 1 : header >>> 3)
   }
   if ((descriptor & CHECKSUM_FLAG) !== 0) position += CHECKSUM_SIZE
-  return { bytes: bytes.subarray(0, within(bytes, position)), declaredBytes }
+  const windowBytes = isSingleSegment ? declaredBytes : windowBytesOf(uintAt(bytes, 5, 1))
+  return { bytes: bytes.subarray(0, within(bytes, position)), declaredBytes, windowBytes }
+}
+
+/** Five bits of exponent, and three that count eighths. */
+function windowBytesOf(descriptor: number): number {
+  return 2 ** (10 + (descriptor >>> 3)) * (1 + (descriptor & 0x07) / 8)
 }
 
 function uintAt(bytes: Buffer, position: number, sizeBytes: number): number {
