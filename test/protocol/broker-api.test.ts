@@ -196,6 +196,17 @@ describe('Produce', () => {
     expect(await send(6)).toBe(OUT_OF_ORDER_SEQUENCE_NUMBER)
   })
 
+  test('a batch that is out of order holds up no later one, as in Apache Kafka', async () => {
+    await createTopic('out-of-order')
+    const errors = []
+    for (const baseSequence of [0, 1, 5, 6, 3]) {
+      const records = batchOf(['a', 'b', 'c'], { producerId: 10, producerEpoch: 0, baseSequence })
+      errors.push((await produce('out-of-order', { records }))?.errorCode)
+    }
+    const { OUT_OF_ORDER_SEQUENCE_NUMBER: outOfOrder } = errorCodes
+    expect(errors).toEqual([0, outOfOrder, outOfOrder, outOfOrder, 0])
+  })
+
   test('a topic id of zero names no topic', async () => {
     const { responses } = await client.send(
       ProduceRequest,

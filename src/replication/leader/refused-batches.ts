@@ -8,7 +8,7 @@
  * - It reports the gap to a producer that it knows. librdkafka then takes a new epoch, and sends
  *   what has timed out on other partitions again, where the log cannot recognize it as a duplicate.
  *
- * So the node remembers what it has just refused, for whatever reason.
+ * So the node remembers what it has just refused.
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -49,7 +49,9 @@ export class RefusedBatches {
    * The node has answered the batch with an error. `topic` is the name or the id, whichever the
    * request uses.
    */
-  remember(topic: string, index: number, batch: Batch): void {
+  remember(topic: string, index: number, batch: Batch, errorCode: number): void {
+    // The log does not wait for such a batch, and its producer has already been told of the gap.
+    if (errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) return
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
     const key = keyOf(topic, index, batch)

@@ -26,7 +26,7 @@ function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
 function send(baseSequence: number, producerId?: number): { offset: number } | { error: number } {
   const batch = numbered(baseSequence, producerId)
   const outcome = refused.appendInOrder(cluster.broker(1).partition(), batch, 1)
-  if (!outcome.ok) refused.remember('t', 0, batch.header)
+  if (!outcome.ok) refused.remember('t', 0, batch.header, outcome.errorCode)
   return outcome.ok ? { offset: outcome.baseOffset } : { error: outcome.errorCode }
 }
 
@@ -111,7 +111,7 @@ test('every idempotent producer waits for the repair, and other producers do not
 
 describe('a refused batch', () => {
   test('holds up later ones for ten seconds if it never comes again, and they keep their order', async () => {
-    refused.remember('t', 0, numbered(0, 5).header)
+    refused.remember('t', 0, numbered(0, 5).header, HELD)
     await pass(9_999)
     expect(send(1, 5)).toEqual({ error: HELD })
     await pass(2)
@@ -121,13 +121,14 @@ describe('a refused batch', () => {
   })
 
   test('holds up nothing once the log has it', () => {
-    refused.remember('t', 0, numbered(RECORDS - 1).header)
+    refused.remember('t', 0, numbered(RECORDS - 1).header, HELD)
     expect(send(RECORDS)).toEqual({ offset: RECORDS })
   })
 
   test('is forgotten when 10,000 other producers were refused after it', () => {
     const { header } = numbered(0)
-    for (let i = 0; i <= 10_000; i++) refused.remember('t', 0, { ...header, producerId: 100 + i })
+    for (let i = 0; i <= 10_000; i++)
+      refused.remember('t', 0, { ...header, producerId: 100 + i }, HELD)
     expect(send(1, 101)).toEqual({ error: HELD })
     expect(send(1, 100)).toEqual({ offset: RECORDS })
   })

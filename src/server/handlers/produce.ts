@@ -278,17 +278,21 @@ class Producing {
     unsupported.note(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
   }
 
-  #rememberRefused({ name, topicId }: TopicData, { index, records }: PartitionData): void {
+  #rememberRefused(
+    { name, topicId }: TopicData,
+    { index, records }: PartitionData,
+    errorCode: number,
+  ): void {
     if (records === null || records.length < BATCH_HEADER_SIZE) return
     // A remembered batch holds up its producer id, so only the topic's writers may leave one.
     if (askGate(this.#broker, this.#refOf({ name, topicId }), this.#context.useGate) !== 0) return
     const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
-    this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0))
+    this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0), errorCode)
   }
 
   #resultOf(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
     const result = this.#produceTo(topic, data, found)
-    if (result.errorCode !== 0) this.#rememberRefused(topic, data)
+    if (result.errorCode !== 0) this.#rememberRefused(topic, data, result.errorCode)
     if (typeof found !== 'number') {
       found.traffic.produces += 1
       if (result.errorCode !== 0 && !EXPECTED_ERRORS.has(result.errorCode))
@@ -363,7 +367,7 @@ class Producing {
       replica.abandoned.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
     }
     this.#refuse(result, errorCode)
-    this.#rememberRefused(topic, data)
+    this.#rememberRefused(topic, data, errorCode)
   }
 }
 
