@@ -265,6 +265,7 @@ export class LogManager {
     const options: LogDirOptions = {
       ...this.#options,
       openFilesMax: Math.max(FILES_PER_DIR_MIN, Math.floor(openFilesMax / paths.length)),
+      logCount: () => this.#catalog.size,
       onDamage: (name) => this.#onDamage(name),
       onFailure: (dir, error) => this.#onFailure(dir, error),
     }

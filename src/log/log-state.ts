@@ -85,6 +85,8 @@ export interface LogEnv {
   readonly reserve: Pick<Reserve, 'isDiskNearlyFull'> | null
   /** `producer.id.expiration.ms` */
   producerExpirationMs(): number
+  /** A log's share of the node's stale producers: see producers/stale-producers.ts. */
+  staleProducersKept(): number
   /** Asks the background flusher to settle the log in due time. Set `backlog.sinceMs` first. */
   wantsSettling(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
@@ -154,8 +156,12 @@ export function mayHaveGapsIn(log: LogState): boolean {
 
 export function producerTimeOf({ env }: LogState): ProducerTime {
   const { clock } = env
-  const expirationMs = env.producerExpirationMs()
-  return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs(), expirationMs }
+  return {
+    monotonicMs: clock.monotonicMs(),
+    wallMs: clock.wallMs(),
+    expirationMs: env.producerExpirationMs(),
+    staleKept: env.staleProducersKept(),
+  }
 }
 
 export function activeSegment(log: LogState): Segment {

@@ -407,7 +407,10 @@ export class PartitionLog {
 
   /** Forgets the producers that have been silent since `seenMsMin` (monotonic). */
   expireProducers(seenMsMin: number): void {
-    this.#state.producers.expire(seenMsMin)
+    const { producers, env } = this.#state
+    producers.expire(seenMsMin)
+    // The log's share shrinks when the node gets more logs.
+    producers.trim(env.staleProducersKept())
   }
 
   // Only this room calls the methods from here on.

@@ -1,11 +1,17 @@
 import type { BatchHeader } from '../../records/index.ts'
+import { STALE_PRODUCERS_KEPT } from '../producers/stale-producers.ts'
 import type { ProducerTime } from '../producers/stale-producers.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /** Only open transactions matter here, so all producers count as expired, and few are kept. */
-const END_OF_TIME: ProducerTime = { monotonicMs: 0, wallMs: Infinity, expirationMs: 0 }
+const END_OF_TIME: ProducerTime = {
+  monotonicMs: 0,
+  wallMs: Infinity,
+  expirationMs: 0,
+  staleKept: STALE_PRODUCERS_KEPT,
+}
 
 /**
  * Computes the expected transaction index of a segment, by replaying its batches on the producer

@@ -67,6 +67,10 @@ export class Catalog {
     return this.#logs.values()
   }
 
+  get size(): number {
+    return this.#logs.size
+  }
+
   strays(): Iterable<StoredLog> {
     return this.#strays.values()
   }

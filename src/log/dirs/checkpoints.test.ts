@@ -12,7 +12,11 @@ test('a long checkpoint is collected over several turns, and misses no change', 
   const { io } = world.machine('a').process('node')
   const manager = { dirs: ['/log'], clusterId: 'c', nodeId: 1, format: true }
   const hooks = { configOf: () => LOG_CONFIG_DEFAULTS, onDamage: () => {}, onFailure: () => {} }
-  const dir = new LogDir(io, { ...manager, ...hooks, openFilesMax: 10 }, '/log')
+  const dir = new LogDir(
+    io,
+    { ...manager, ...hooks, openFilesMax: 10, logCount: () => LOGS },
+    '/log',
+  )
   await world.settle(dir.open())
   const { checkpoints } = dir
   let visits = 0

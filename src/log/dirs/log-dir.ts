@@ -24,6 +24,7 @@ import type {
 } from '../manager-options.ts'
 import { LOCK, METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
 import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
+import { staleProducersKept } from '../producers/stale-producers.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 import { Checkpoints } from './checkpoints.ts'
@@ -50,6 +51,8 @@ const PARTITIONS_AT_ONCE = 8
 export interface LogDirOptions extends LogManagerOptions {
   /** This log dir's share of the open files. */
   readonly openFilesMax: number
+  /** How many logs the node has, in all log dirs. */
+  readonly logCount: () => number
   readonly onDamage: (name: string) => void
   readonly onFailure: (dir: LogDir, error: LogError) => void
 }
@@ -196,6 +199,10 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   producerExpirationMs(): number {
     return producerExpirationMsOf(this.#options)
+  }
+
+  staleProducersKept(): number {
+    return staleProducersKept(this.#options.logCount())
   }
 
   wantsSettling(log: LogState): void {

@@ -1,6 +1,7 @@
 /** For tests in which one simulated process after the other opens the same log. */
 import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'
+import { present } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogManager } from '../log-manager.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
@@ -28,6 +29,7 @@ export class Lives {
   readonly #isUnlisted: boolean
   readonly #journalBytes: number
   #end: { kill(): void; stop(): Promise<void> } | null = null
+  #manager: LogManager | null = null
   #count = 0
 
   constructor(seed: number, options: LivesOptions = {}) {
@@ -55,12 +57,22 @@ export class Lives {
         ...this.managerOptions,
       }),
     )
+    this.#manager = manager
     this.#end = { kill: () => process.kill(), stop: () => world.settle(manager.close()) }
     return world.settle(
       this.#isUnlisted
         ? manager.openUnlisted(LOG_DIR, '__cluster_metadata', 0, TOPIC_ID, config)
         : manager.openOrCreate('t', 0, TOPIC_ID, config),
     )
+  }
+
+  /** Gives the running process so many more partitions of the topic. */
+  addLogs(count: number): Promise<PartitionLog[]> {
+    const manager = present(this.#manager, 'a process runs')
+    const logs = Array.from({ length: count }, (_, index) =>
+      manager.openOrCreate('t', index + 1, TOPIC_ID, this.#config),
+    )
+    return this.world.settle(Promise.all(logs))
   }
 
   async reopenAfter(end: 'kill' | 'stop' | 'powerCut'): Promise<PartitionLog> {

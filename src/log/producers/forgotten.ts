@@ -66,7 +66,12 @@ export class ForgottenProducers {
   add(range: ForgottenRange): void {
     while (this.#keyOf(range.idMin) !== this.#keyOf(range.idMax)) this.#widen()
     this.#merge(range)
-    while (this.#ranges.size > RANGES_MAX) this.#widen()
+    this.trim(RANGES_MAX)
+  }
+
+  /** Joins neighbouring ranges until at most so many are left. A search then reads more. */
+  trim(rangesMax: number): void {
+    while (this.#ranges.size > rangesMax) this.#widen()
   }
 
   /** Drops the ranges whose producers have all been silent since `seenMsMin`. */

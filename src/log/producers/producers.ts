@@ -199,7 +199,14 @@ export class Producers {
   #judgeAge(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
     if (now.wallMs - writtenMs <= now.expirationMs) return
     this.#stale ??= new StaleProducers()
-    this.#stale.add(producerId, offset, (oldId, oldOffset) => this.#forget(oldId, oldOffset))
+    this.#stale.add(producerId, offset)
+    this.trim(now.staleKept)
+  }
+
+  /** Brings the stale producers, and the ranges of the forgotten ones, within the log's share. */
+  trim(staleKept: number): void {
+    this.#stale?.trim(staleKept, (producerId, offset) => this.#forget(producerId, offset))
+    this.#forgotten?.trim(staleKept)
   }
 
   /** @param offsetLast of the producer's last batch or marker, as far as it is known; or -1 */
@@ -337,6 +344,7 @@ export class Producers {
       this.#judgeAge(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
     }
     if (this.isEmpty && this.#forgotten === null) return
+    this.trim(now.staleKept)
     this.#indexOpenTxns()
     const graceMs = Math.min(now.expirationMs / 10, GRACE_MS_MAX)
     this.#graceEndMs = now.monotonicMs - now.expirationMs + graceMs

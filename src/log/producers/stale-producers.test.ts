@@ -7,7 +7,7 @@ import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
 import { EPOCH, numbered } from '../logs.fixture.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { STALE_PRODUCERS_KEPT } from './stale-producers.ts'
+import { STALE_PRODUCERS_KEPT, STALE_PRODUCERS_KEPT_BY_NODE } from './stale-producers.ts'
 import { newProducerEntry } from './producer-entry.ts'
 import { encodeSnapshot } from './producer-snapshot.ts'
 
@@ -67,6 +67,24 @@ test.each<[string, (log: PartitionLog, nowMs: number) => void]>([
   const lives = newLives()
   fill(await lives.open(), lives.machine.wallMs)
   expect(isRetry(await lives.reopenAfter('stop'), 100)).toBe(true)
+})
+
+test('the logs of a node share one limit, also those that were filled while it had few', async () => {
+  const lives = newLives()
+  const first = await lives.open()
+  copy(first, crowd(1500))
+  const [logCount, producerCount] = [250, 300]
+  const others = await lives.addLogs(logCount - 1)
+  for (const log of others.slice(0, 3)) copy(log, crowd(producerCount))
+  first.expireProducers(-Infinity)
+
+  for (const log of [first, ...others.slice(0, 3)]) {
+    expect(log.activeProducers().length * logCount).toBeLessThan(2 * STALE_PRODUCERS_KEPT_BY_NODE)
+    // The retry of a forgotten producer waits for a search, and is then recognized.
+    expect(log.append(numbered(100, 0, OLD), EPOCH).kind).toBe('refused')
+    await lives.rest()
+    expect(isRetry(log, 100)).toBe(true)
+  }
 })
 
 test('a replay of flushed batches makes no read for each producer, and finds damage', async () => {

@@ -6,21 +6,31 @@
  * their timestamps. So a producer that looks expired is only *stale*: it may be long gone, or it
  * may be about to send its last batch again. If it is, that batch is likely near the log's end. So
  * the log keeps the last stale producers. It forgets the others, but notes where they are
- * (forgotten.ts).
+ * (forgotten.ts). All logs of a node share one limit, so a log keeps fewer on a larger node.
  */
 
-/** A log keeps at least this many stale producers, and fewer than twice as many. */
+/** What a log keeps on a node with few logs. */
 export const STALE_PRODUCERS_KEPT = 1000
+/** What all logs of a node keep together. */
+export const STALE_PRODUCERS_KEPT_BY_NODE = 25_000
+
+/** On a node with so many logs, each keeps this many stale producers, and fewer than twice as many. */
+export function staleProducersKept(logCount: number): number {
+  const share = Math.floor(STALE_PRODUCERS_KEPT_BY_NODE / logCount)
+  return Math.max(1, Math.min(share, STALE_PRODUCERS_KEPT))
+}
 
 /** The default of `message.timestamp.after.max.ms`. A timestamp further ahead dates nothing. */
 const AHEAD_MS_MAX = 3_600_000
 
-/** The moment at which a log judges the age of its producers. */
+/** The moment at which a log judges the age of its producers, and the limits of that moment. */
 export interface ProducerTime {
   readonly monotonicMs: number
   readonly wallMs: number
   /** `producer.id.expiration.ms` */
   readonly expirationMs: number
+  /** See {@link staleProducersKept}. */
+  readonly staleKept: number
 }
 
 /** The wall time before which a batch with this timestamp was not written; -1 if unknown. */
@@ -36,16 +46,16 @@ export class StaleProducers {
     return this.#offsets.size
   }
 
-  /** Adds a producer, in any order. Calls `forget` for each one that no longer has room. */
-  add(
-    producerId: number,
-    offset: number,
-    forget: (producerId: number, offset: number) => void,
-  ): void {
+  /** Adds a producer, in any order. */
+  add(producerId: number, offset: number): void {
     this.#offsets.set(producerId, offset)
-    if (this.#offsets.size < 2 * STALE_PRODUCERS_KEPT) return
+  }
+
+  /** Once there are twice `kept`, keeps the newest and calls `forget` for each of the others. */
+  trim(kept: number, forget: (producerId: number, offset: number) => void): void {
+    if (this.#offsets.size < 2 * kept) return
     const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)
-    for (const [oldId, oldOffset] of oldestFirst.slice(0, -STALE_PRODUCERS_KEPT)) {
+    for (const [oldId, oldOffset] of oldestFirst.slice(0, -kept)) {
       this.#offsets.delete(oldId)
       forget(oldId, oldOffset)
     }
