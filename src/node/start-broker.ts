@@ -3,7 +3,7 @@
  * of the cluster.
  */
 import { randomUuid } from '../base/index.ts'
-import { controllerRequests } from '../controller/index.ts'
+import { controllerRequests, leadsAnything } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
 import {
   DeadLetterProducer,
@@ -31,7 +31,13 @@ import {
   startHistorySoon,
   sharedMemoryOf,
 } from '../server/index.ts'
-import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
+import type {
+  Broker,
+  ListenerAddress,
+  OpenEndpoint,
+  ProducerIdBlock,
+  QuorumAdmin,
+} from '../server/index.ts'
 import { startBackup } from './backup.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
@@ -108,7 +114,7 @@ export async function startBroker(
   if (core.authorizer !== null) await checkController(core, controller)
   refuseUnrestoredBroker(core)
   await lifecycle.register()
-  teardown.push(() => leave(core, lifecycle))
+  teardown.push(() => leave(core, lifecycle, endpoint))
   await declareLostReplicas(core, broker.partitions)
   removeDeletedTopics(core)
   metadata.follow(broker)
@@ -141,13 +147,23 @@ function reportUncleanStart({ io, logs, identity }: NodeCore): void {
   io.telemetry.log('info', 'broker.unclean', message)
 }
 
+/**
+ * Hands the leaderships over. A leader that resigns cannot confirm the batches that it has stored,
+ * and their producers would send them again. So it first lets them commit, and takes no new ones.
+ */
 async function leave(
-  { config, quorum, watch }: NodeCore,
+  { config, identity, metadata, quorum, watch }: NodeCore,
   lifecycle: BrokerLifecycle,
+  endpoint: OpenEndpoint,
 ): Promise<void> {
   const canAsk = quorum.failure === null && config.settings.get('controlled.shutdown.enable')
-  if (canAsk) await lifecycle.leave(() => watch.hasLivePeer)
-  else lifecycle.close()
+  if (!canAsk) return lifecycle.close()
+  await endpoint.holdAppends()
+  // The requests that were held are then refused, and their answers name the new leaders.
+  void metadata
+    .when((image) => !leadsAnything(image, identity.nodeId))
+    .then(() => endpoint.resumeAppends())
+  await lifecycle.leave(() => watch.hasLivePeer)
 }
 
 function makeBroker(

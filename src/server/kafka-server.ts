@@ -32,6 +32,10 @@ export interface OpenEndpoint {
   readonly ports: ReadonlyMap<string, number>
   /** Names of the listeners to which only this machine can connect. */
   readonly local: ReadonlySet<string>
+  /** Starts no more requests that bring records. Resolves when those under way are answered. */
+  holdAppends(): Promise<void>
+  resumeAppends(): void
+  /** A broker first answers the requests that have started. A controller hurries to resign. */
   close(): Promise<void>
 }
 
@@ -172,7 +176,8 @@ export class KafkaServer {
     )
     this.#listeners.push(...opened)
     const close = async (): Promise<void> => {
-      await Promise.all(opened.map((listener) => listener.close()))
+      const drains = this.#isServing && !isOfController
+      await Promise.all(opened.map((listener) => listener.close(drains)))
     }
     try {
       for (const listener of opened) await listener.open()
@@ -180,8 +185,15 @@ export class KafkaServer {
       await close()
       throw error
     }
-    const local = new Set(opened.filter(({ isLocal }) => isLocal).map(({ name }) => name))
-    return { ports: new Map(opened.map(({ name, port }) => [name, port])), local, close }
+    return {
+      ports: new Map(opened.map(({ name, port }) => [name, port])),
+      local: new Set(opened.filter(({ isLocal }) => isLocal).map(({ name }) => name)),
+      holdAppends: async () => {
+        if (this.#isServing) await Promise.all(opened.map((listener) => listener.holdAppends()))
+      },
+      resumeAppends: () => opened.forEach((listener) => listener.resumeAppends()),
+      close,
+    }
   }
 
   /** Starts handling requests, including those that have been waiting. */

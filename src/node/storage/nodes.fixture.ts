@@ -144,9 +144,13 @@ export class TestNode extends SimulatedNode {
     }
   }
 
+  connect(): Promise<NodeConnection> {
+    return this.#settle(this.#world.connectTo(this.id, { timeoutMs: 30_000 }))
+  }
+
   /** Sends over a connection of its own. */
   async ask<T>(send: (connection: NodeConnection) => Promise<T>): Promise<T> {
-    const connection = await this.#settle(this.#world.connectTo(this.id, { timeoutMs: 30_000 }))
+    const connection = await this.connect()
     const answer = await this.#settle(send(connection))
     connection.close()
     await this.pass(200)

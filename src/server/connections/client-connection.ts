@@ -9,12 +9,12 @@
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection, Turns } from '../../io/index.ts'
-import { ProduceRequest } from '../../protocol/index.ts'
+import { JoinGroupRequest, ProduceRequest, SyncGroupRequest } from '../../protocol/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
-import { isFetch, Throttle } from '../quotas/throttle.ts'
+import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
 import { ProduceQueue } from '../surveys/produce-queue.ts'
 import type { Admission, Caller, Resource, TrafficClass } from '../admission/admission.ts'
 import { ResponseMemory, FREE_RESPONSE_BYTES } from '../admission/response-memory.ts'
@@ -32,6 +32,8 @@ const LOGIN_SPARE_BYTES = 32 * 1024
 const LOGIN_QUEUE_MAX = 16
 /** Stands in for a problem when the authenticator ends the connection. */
 const FINISHED = new WireError('The login has failed or expired')
+/** The same when the node stops. */
+const STOPPED = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface Exchange {
@@ -74,6 +76,7 @@ export interface ClientConnectionOptions {
 }
 
 interface Slot {
+  readonly apiKey: number
   readonly overlaps: boolean
   /** For the frame and the decoded request. */
   readonly lease: Lease | null
@@ -124,6 +127,7 @@ export class ClientConnection implements ResponseOwner {
   #isOver = false
   #isClosed = false
   #awaitsTurn = false
+  #holdsAppends = false
 
   constructor(options: ClientConnectionOptions) {
     this.#options = options
@@ -237,6 +241,31 @@ export class ClientConnection implements ResponseOwner {
     this.#problem = FINISHED
   }
 
+  /** True while a request that brings records is unanswered. */
+  get isAppending(): boolean {
+    return this.#slots.some(({ apiKey }) => isAppend(apiKey))
+  }
+
+  /** True while any request is unanswered. */
+  get isBusy(): boolean {
+    return this.#slots.length > 0
+  }
+
+  /** While this is set, requests that bring records do not start, nor do those behind them. */
+  holdAppends(isHeld: boolean): void {
+    this.#holdsAppends = isHeld
+    this.#pump()
+  }
+
+  /** Starts no more requests, and closes after the pending responses. It gives up a long poll. */
+  stop(): void {
+    const last = this.#slots.at(-1)
+    if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, STOPPED)
+    this.#queue.length = 0
+    this.#problem ??= STOPPED
+    this.#pump()
+  }
+
   /** Ends the connection at once; nothing more is sent. */
   destroy(): void {
     this.#connection.destroy()
@@ -304,6 +333,7 @@ export class ClientConnection implements ResponseOwner {
     if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
     const apiKey = apiKeyOf(frame)
     if (apiKey !== ProduceRequest.key && !this.produceQueue.isEmpty) return false
+    if (this.#holdsAppends && isAppend(apiKey)) return false
     if (this.throttle.holds(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
     if (!this.#memory.admits(next)) return false
@@ -349,7 +379,8 @@ export class ClientConnection implements ResponseOwner {
   #start(frame: Buffer): void {
     const isHeavy = frame.length > FREE_REQUEST_BYTES || this.#queue.length > 0
     this.#wasHeavy ||= isHeavy
-    this.#wasFetch = isFetch(apiKeyOf(frame))
+    const apiKey = apiKeyOf(frame)
+    this.#wasFetch = isFetch(apiKey)
     const lease = this.#memory.start()
     const memory = new ResponseMemory(this)
     let exchange: Exchange
@@ -364,7 +395,7 @@ export class ClientConnection implements ResponseOwner {
     }
     const { overlaps, started, response, decodedBytes = 0 } = exchange
     const isOpen = overlaps && started === undefined
-    const slot: Slot = { overlaps, lease, isOpen, response: undefined, memory }
+    const slot: Slot = { apiKey, overlaps, lease, isOpen, response: undefined, memory }
     this.#wasHeavy = isHeavy
     this.#slots.push(slot)
     started?.then(
@@ -427,10 +458,13 @@ export class ClientConnection implements ResponseOwner {
   #close(problem: FrameProblem | Error): void {
     if (this.#isOver) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
-    if (this.isLoggingIn && !isBug) this.#authenticator?.report(problem.message)
-    else this.#options.onProblem(this, problem)
-    // A reset could discard the response that tells the client why its login failed.
-    if (problem !== FINISHED && this.#connection.bufferedBytes === 0) return this.destroy()
+    if (problem !== STOPPED) {
+      if (this.isLoggingIn && !isBug) this.#authenticator?.report(problem.message)
+      else this.#options.onProblem(this, problem)
+    }
+    // Closing a socket with unread input sends a reset, which can discard the last responses.
+    const isOrderly = problem === FINISHED || problem === STOPPED
+    if (!isOrderly && this.#connection.bufferedBytes === 0) return this.destroy()
     this.#end()
     this.#connection.end()
   }
@@ -458,6 +492,11 @@ export class ClientConnection implements ResponseOwner {
 function release({ lease, memory }: Pick<Slot, 'lease' | 'memory'>): void {
   lease?.release()
   memory.close()
+}
+
+/** These requests wait for other clients, for as long as their sender likes. */
+function isLongPoll(apiKey: number): boolean {
+  return isFetch(apiKey) || apiKey === JoinGroupRequest.key || apiKey === SyncGroupRequest.key
 }
 
 function apiKeyOf(frame: Buffer): number {

@@ -3,7 +3,7 @@
  * dispatcher, and closes those that are idle or too slow to finish a frame.
  */
 import type { BufferPool } from '../../base/index.ts'
-import { LogLimiter, tlsOf } from '../../io/index.ts'
+import { LogLimiter, sleep, tlsOf } from '../../io/index.ts'
 import type { Connection, Io, Listener as NetworkListener, Timer, TlsPeer } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { ListenerSecurity } from '../../security/index.ts'
@@ -37,6 +37,11 @@ const SWEEP_MS = 1_000
 /** A client that keeps memory from others is cut if it transfers less than this in so many sweeps. */
 const PROGRESS_BYTES = 16 * 1024
 const STALL_SWEEPS_MAX = 10
+/** How long a stopping node waits for its disk and its followers, to answer what it has started. */
+const ANSWER_MS_MAX = 5_000
+/** How long it then waits for its clients to read the answers and close their side. */
+const LINGER_MS_MAX = 1_000
+const STOP_POLL_MS = 2
 
 /** A client has kept memory from others since it had transferred `movedBytes`. */
 interface Stall {
@@ -86,6 +91,7 @@ export class Listener {
   readonly #waiting: WaitingConnections
   #network: NetworkListener | null = null
   #sweep: Timer | null = null
+  #holdsAppends = false
 
   constructor(options: ListenerOptions) {
     this.name = options.name
@@ -139,15 +145,57 @@ export class Listener {
     this.#scheduleSweep()
   }
 
-  /** Stops accepting and closes all connections. */
-  async close(): Promise<void> {
+  /** Starts no more requests that bring records. Resolves when those under way are answered. */
+  async holdAppends(): Promise<void> {
+    this.#setHoldsAppends(true)
+    await this.#waitWhile((client) => client.isAppending, ANSWER_MS_MAX)
+  }
+
+  resumeAppends(): void {
+    this.#setHoldsAppends(false)
+  }
+
+  #setHoldsAppends(isHeld: boolean): void {
+    this.#holdsAppends = isHeld
+    for (const client of this.#clients.keys()) client.holdAppends(isHeld)
+  }
+
+  /**
+   * Stops accepting and closes all connections.
+   *
+   * @param drains if true, clients first get the answers to the requests that have started
+   */
+  async close(drains: boolean): Promise<void> {
     this.#sweep?.cancel()
     this.#sweep = null
     const closed = this.#network?.close()
-    for (const client of this.#clients.keys()) client.destroy()
     this.#waiting.close()
     this.handshakes?.close()
+    if (drains) await this.#drain()
+    for (const client of this.#clients.keys()) client.destroy()
     await closed
+  }
+
+  async #drain(): Promise<void> {
+    const { clock } = this.#options.io
+    for (const client of this.#clients.keys()) client.stop()
+    await this.#waitWhile((client) => client.isBusy, ANSWER_MS_MAX)
+    await this.#waitWhile(
+      ({ lastActiveMs }) => clock.monotonicMs() - lastActiveMs < LINGER_MS_MAX,
+      LINGER_MS_MAX,
+    )
+  }
+
+  /** Resolves when `isWaitedFor` holds for no client, or after `waitMs`. */
+  async #waitWhile(
+    isWaitedFor: (client: ClientConnection) => boolean,
+    waitMs: number,
+  ): Promise<void> {
+    const { clock } = this.#options.io
+    const endMs = clock.monotonicMs() + waitMs
+    while (clock.monotonicMs() < endMs && [...this.#clients.keys()].some(isWaitedFor)) {
+      await sleep(clock, STOP_POLL_MS)
+    }
   }
 
   /** Counts the connection, or closes it if there are too many. */
@@ -221,6 +269,7 @@ export class Listener {
     })
     if (limits.hasPeers && this.#whyFull(connection, this.#clients.size) !== null)
       this.#overflow.add(client)
+    if (this.#holdsAppends) client.holdAppends(true)
     this.#clients.set(client, null)
   }
 
