@@ -2,6 +2,8 @@
 
 /** A record in the topic. It fits a batch of Kafka's default size. */
 export const RECORD_BYTES_MAX = 1_000_000
+/** What a client sends, without white space and comments. A longer schema would not fit a record. */
+export const SCHEMA_LENGTH_MAX = RECORD_BYTES_MAX
 /** Leaves room for the white space of a schema of the largest size. */
 export const BODY_BYTES_MAX = 4 * 1024 * 1024
 /** Room for the most references. The broker's thread parses the body, and sorts its metadata. */
@@ -20,5 +22,5 @@ export const OPEN_BODY_BYTES_MAX = 64 * 1024 * 1024
 
 /** After this time a request begins no further step. It outlasts a failover. */
 export const REQUEST_MS = 15_000
-/** One parse or one comparison. */
+/** One parse or one comparison. This is wall time, so it proves nothing about the schema. */
 export const INSPECTION_MS = 10_000

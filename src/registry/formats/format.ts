@@ -34,6 +34,11 @@ export interface Incompatibility {
 /** Every method may throw {@link InvalidSchema}. None changes a parsed schema, because those are cached. */
 export interface Format<Parsed> {
   /**
+   * Whether the text has over `lengthMax` characters without its white space and comments. This only
+   * scans it, which takes no memory and far less time than parsing.
+   */
+  isLongerThan(text: string, lengthMax: number): boolean
+  /**
    * @param dependencies each comes after those that it needs
    * @param isStored a registry has accepted this text before, perhaps a more tolerant one. Checks
    *   that only guard against mistakes, such as that of Avro's defaults, are left out.

@@ -2,7 +2,7 @@
  * JSON as the text of a schema needs it. `JSON.parse` rounds large numbers, moves keys such as "1"
  * to the front, and knows no comments. Here a number keeps its digits and an object is a `Map`.
  */
-import { printParseErrorCode, visit } from 'jsonc-parser'
+import { createScanner, printParseErrorCode, visit } from 'jsonc-parser'
 
 import { InvalidSchema, NESTING_MAX } from './format.ts'
 
@@ -101,6 +101,17 @@ export function readJson(text: string, { allowsComments = false } = {}): Json {
     { disallowComments: !allowsComments },
   )
   return outermost[0] ?? null
+}
+
+/** `Format.isLongerThan` for JSON. It leaves errors to {@link readJson}. */
+export function isJsonLongerThan(text: string, lengthMax: number): boolean {
+  const scanner = createScanner(text, true)
+  let length = 0
+  while (scanner.getPosition() < text.length && length <= lengthMax) {
+    scanner.scan()
+    length += scanner.getTokenLength()
+  }
+  return length > lengthMax
 }
 
 export interface JsonStyle {

@@ -2,9 +2,9 @@
  * One request's questions about schemas. It remembers the answers, so that a decision which has lost
  * a race costs next to nothing the second time.
  */
-import { invalidSchema } from '../errors.ts'
+import { invalidSchema, Refusal } from '../errors.ts'
 import type { Comparison, Dependency, Incompatibility } from '../formats/format.ts'
-import { DEPENDENCIES_MAX, DEPENDENCY_LENGTH_MAX } from '../limits.ts'
+import { DEPENDENCIES_MAX, DEPENDENCY_LENGTH_MAX, SCHEMA_LENGTH_MAX } from '../limits.ts'
 import type { Version } from '../store/records.ts'
 import { LATEST } from '../store/schema.ts'
 import type { Content, Reference, Schema } from '../store/schema.ts'
@@ -29,8 +29,9 @@ export class Examiner {
     this.#deadlineMs = deadlineMs
   }
 
-  /** All methods reject with Refusal. */
+  /** A client's schema comes here first, on every route. All methods reject with Refusal. */
   async read(state: RegistryState, schema: Text, normalize: boolean): Promise<Facts> {
+    if (schema.text.length > SCHEMA_LENGTH_MAX) await this.#checkLength(schema)
     const { source, ids } = this.#sourceOf(state, schema)
     const question = `read ${schema.type} ${normalize} ${ids}`
     return valueOf(await this.#once(schema, question, (it) => it.read(source, normalize)))
@@ -64,6 +65,17 @@ export class Examiner {
     )
     if ('value' in finding) return finding.value
     throw invalidSchema(`cannot compare it with version ${old.version}: ${finding.invalid}`)
+  }
+
+  /** Parsing takes over a hundred times the text's size in memory, and holds up other requests. */
+  async #checkLength(schema: Text): Promise<void> {
+    const { type, text } = schema
+    const finding = await this.#once(schema, `length ${type}`, (it) =>
+      it.isLongerThan({ type, text }, SCHEMA_LENGTH_MAX),
+    )
+    if (!valueOf(finding)) return
+    const message = `The schema is too large. Allowed are ${SCHEMA_LENGTH_MAX} characters, without white space and comments; split it with references`
+    throw new Refusal('tooLarge', message)
   }
 
   /** A print or a message may show the text of any dependency. */

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { moduleUrl } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'
 import type { Io, Timer } from '../../io/index.ts'
-import { invalidSchema, nodeIsStopping, Refusal } from '../errors.ts'
+import { nodeIsStopping, Refusal } from '../errors.ts'
 import { InOrder } from '../in-order.ts'
 import { INSPECTION_MS, REQUEST_MS } from '../limits.ts'
 import type { Finding, Inspector } from './inspector.ts'
@@ -44,8 +44,9 @@ export class Inspections {
       const { peer } = (this.#running ??= await this.#start())
       const late = Promise.withResolvers<Finding<T>>()
       const timer = clock.after(INSPECTION_MS, () => {
-        // No finding, which would be remembered: the node may only have been slow.
-        late.reject(invalidSchema(`it is too complex: checking it takes over ${INSPECTION_MS} ms`))
+        // The node may only have been slow. `Effort` tells a schema that is too complex.
+        const message = `Checking a schema has taken over ${INSPECTION_MS} ms: try again`
+        late.reject(new Refusal('timedOut', message))
         this.#end()
       })
       try {

@@ -25,6 +25,7 @@ export interface Facts {
 export type Finding<T> = { readonly value: T } | { readonly invalid: string }
 
 export interface Inspector {
+  isLongerThan(source: Omit<Source, 'dependencies'>, lengthMax: number): Promise<Finding<boolean>>
   read(source: Source, normalize: boolean): Promise<Finding<Facts>>
   identify(source: Source): Promise<Finding<string>>
   render(source: Source, format: string): Promise<Finding<string | null>>
@@ -55,6 +56,8 @@ export function newInspector(): Inspector {
   const identityOf = (format: Format<unknown>, source: Source): string =>
     digestOf('sha256', [format.identity(parse(format, source))])
   return {
+    isLongerThan: (source, lengthMax) =>
+      inspect(source, (format) => format.isLongerThan(source.text, lengthMax)),
     read: (source, normalize) =>
       inspect(source, (format) => {
         const { parsed, objection } = parseNew(format, source)
@@ -83,7 +86,7 @@ function parseNew(format: Format<unknown>, { text, dependencies }: Source) {
 }
 
 async function inspect<T>(
-  { type }: Source,
+  { type }: Pick<Source, 'type'>,
   work: (format: Format<unknown>) => T,
 ): Promise<Finding<T>> {
   const format = await FORMATS[type]()

@@ -94,6 +94,39 @@ test('empty lists for those features are no use of them', async () => {
   expect(await register('a', body)).toMatchObject({ id: 1 })
 })
 
+test('every route refuses a schema for its size before it parses it', { tags: 'ci' }, async () => {
+  // Each has an error at its start, which a parser would find first.
+  const words = `"${'x'.repeat(98)}" `.repeat(10_001)
+  const bodies = [
+    { schema: `} ${words}` },
+    { schemaType: 'JSON', schema: `} ${words}` },
+    protobuf(`} "//" ${words}`),
+    { schemaType: 'PROTOBUF', schema: Buffer.alloc(1_000_001, 255).toString('base64') },
+  ]
+  const routes = [
+    REGISTER,
+    'POST /subjects/known',
+    'POST /compatibility/subjects/known/versions',
+    'POST /compatibility/subjects/known/versions/1?verbose=true',
+  ]
+  await expectRefusals(
+    routes.flatMap((route) => bodies.map((body): Case => [route, body, /^42209 .*too large/])),
+  )
+})
+
+test('white space and comments do not count for the size of a schema', { tags: 'ci' }, async () => {
+  const { register } = await startRegistry()
+  const [blanks, comment] = [' '.repeat(1_100_000), `/* ${'x'.repeat(1_100_000)} */`]
+  const bodies = [
+    { schema: `${blanks}${comment}"int"` },
+    { schemaType: 'JSON', schema: `{${blanks}}${blanks}` },
+    protobuf(`${blanks}${comment} message M {}`),
+  ]
+  for (const [index, body] of bodies.entries()) {
+    expect(await register(`s${index}`, body)).toMatchObject({ id: index + 1 })
+  }
+})
+
 test('what is beyond a limit of the guide is refused', { tags: 'ci' }, async () => {
   const nested = (levels: number, open: string, inner: string, close: string): string =>
     open.repeat(levels) + inner + close.repeat(levels)
@@ -113,7 +146,7 @@ test('what is beyond a limit of the guide is refused', { tags: 'ci' }, async () 
     [REGISTER, { schema: nested(101, '{"type":"array","items":', '"int"', '}') }, /^42201 .*100/],
     [REGISTER, { ...json({}), schema: nested(101, '{"not":', '{}', '}') }, /^42201 .*100/],
     [REGISTER, protobuf(nested(101, 'message M {', '', '}')), /^42201 .*100/],
-    [REGISTER, { schema: nested(1_000_000, '[', '', ']') }, /^42201 .*nested/],
+    [REGISTER, { schema: nested(500_000, '[', '', ']') }, /^42201 .*nested/],
   ])
 })
 

@@ -74,7 +74,7 @@ async function startNode() {
   return { ...node, url: node.schemaRegistryUrl, bootstrap, client, posted, stall }
 }
 
-test('trap: a recursive or huge schema ends with an error, in a thread', async () => {
+test('trap: a deeply nested schema ends with an error, in a thread', async () => {
   const { url, posted } = await startNode()
   const list = { type: 'record', name: 'L', fields: [{ name: 'next', type: ['null', 'L'] }] }
   await registerPatiently(url, 'list', { schema: JSON.stringify(list) })
@@ -82,11 +82,10 @@ test('trap: a recursive or huge schema ends with an error, in a thread', async (
     { schema: `${'{"type":"array","items":'.repeat(20_000)}"int"${'}'.repeat(20_000)}` },
     { schemaType: 'JSON', schema: `${'{"not":'.repeat(20_000)}{}${'}'.repeat(20_000)}` },
     { schemaType: 'PROTOBUF', schema: `${'message M {'.repeat(20_000)}${'}'.repeat(20_000)}` },
-    { schema: JSON.stringify({ ...list, doc: 'x'.repeat(2_000_000) }) },
   ]
   for (const body of schemas) {
     posted.mockClear()
-    expect(await register(url, 'bad', body)).toMatch(/^422 {"error_code":4220[19]/)
+    expect(await register(url, 'bad', body)).toMatch(/^422 {"error_code":42201/)
     expect(posted).toHaveBeenCalledWith(expect.objectContaining({ name: 'read' }), [])
   }
 })
@@ -104,9 +103,9 @@ test('trap: a schema that takes too long holds up nobody else, and costs only it
 
   const ended = once(thread, 'exit')
   expire()
-  expect(await slow).toMatch(/^422 {"error_code":42201.*too complex/)
+  expect(await slow).toMatch(/^500 {"error_code":50002.*try again/)
   await ended
-  await registerPatiently(url, 'next')
+  await registerPatiently(url, 'slow')
 })
 
 test('a node stops cleanly with open requests and a busy thread', async () => {

@@ -1,6 +1,6 @@
 /** Avro for the registry. Apache Avro 1.12 is the judge of validity, text and compatibility. */
 import type { Format } from '../format.ts'
-import { printJson } from '../json-text.ts'
+import { isJsonLongerThan, printJson } from '../json-text.ts'
 import { explain } from './advice.ts'
 import { findMismatches } from './compare.ts'
 import { NORMALIZED } from './normalize.ts'
@@ -10,6 +10,8 @@ import { printAvro, toJson } from './print.ts'
 import type { AvroSchema } from './types.ts'
 
 export const avroFormat: Format<AvroSchema> = {
+  isLongerThan: isJsonLongerThan,
+
   parse: parseAvro,
 
   print: ({ root, referenced }, normalize) =>

@@ -1,6 +1,6 @@
 /** JSON Schema, in the drafts 4, 6, 7, 2019-09 and 2020-12. */
 import type { Format } from '../format.ts'
-import { isJsonObject, printJson, readJson } from '../json-text.ts'
+import { isJsonLongerThan, isJsonObject, printJson, readJson } from '../json-text.ts'
 import type { Json } from '../json-text.ts'
 import { findIncompatibilities } from './compare/verdicts.ts'
 import { checkAgainstDraft } from './drafts.ts'
@@ -14,6 +14,7 @@ interface JsonSchema {
 }
 
 export const jsonFormat: Format<JsonSchema> = {
+  isLongerThan: isJsonLongerThan,
   parse(text, dependencies, isStored) {
     const json = readJson(text)
     // This comes first, because it limits the nesting that the other two meet.

@@ -2,7 +2,7 @@
 import type { Format } from '../format.ts'
 import { differences } from './compare.ts'
 import { Explainer } from './explain.ts'
-import { load } from './load.ts'
+import { isLongerThan, load } from './load.ts'
 import { printFile } from './print.ts'
 import type { File } from './tree.ts'
 import { writeDescriptor } from './write-descriptor.ts'
@@ -10,6 +10,7 @@ import { writeDescriptor } from './write-descriptor.ts'
 const PROBLEMS_MAX = 50
 
 export const protobufFormat: Format<File> = {
+  isLongerThan,
   parse: load,
   print: (file, normalize) => printFile(file, normalize ? 'normalized' : 'plain'),
   identity: (file) => printFile(file, 'identity'),

@@ -8,6 +8,7 @@ import type { Library } from './link.ts'
 import { decodeDescriptor, readDescriptor } from './read-descriptor.ts'
 import { readText } from './read-text.ts'
 import { quote } from './strings.ts'
+import { Tokens } from './tokens.ts'
 import type { File } from './tree.ts'
 
 /** No `.proto` text looks like this, since every statement has a `;` or a `{`. */
@@ -49,6 +50,16 @@ export function load(text: string, dependencies: readonly Dependency[], isStored
   link(file, library, isStored)
   if (!isStored) check(file)
   return file
+}
+
+/** A descriptor counts with its bytes. */
+export function isLongerThan(text: string, lengthMax: number): boolean {
+  const trimmed = text.trim()
+  if (BASE64.test(trimmed)) return Buffer.byteLength(trimmed, 'base64') > lengthMax
+  const tokens = new Tokens(text)
+  let length = 0
+  while (tokens.kind !== 'end' && length <= lengthMax) length += tokens.take().length
+  return length > lengthMax
 }
 
 function read(name: string, text: string): File {
