@@ -121,14 +121,27 @@ export class LogFile {
     return count < front.length ? count : sizeBytes
   }
 
-  /** Like {@link read}, off the loop. */
-  async readLater(target: Uint8Array, position: number): Promise<number> {
+  /** Like {@link read}, off the loop. Throws at once if the file cannot be opened. */
+  readLater(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen()
     const { front = target, sizeBytes = target.length } = this.#tail?.read(target, position) ?? {}
-    if (front.length === 0) return sizeBytes
+    if (front.length === 0) return Promise.resolve(sizeBytes)
     const { reads } = this.#writer.device
-    const count = await this.#pinned((file) => reads.run(() => file.readLater(front, position)))
-    return count < front.length ? count : sizeBytes
+    const file = this.#file
+    this.#cached.pins += 1
+    // No `async`: every Fetch of old records comes through here, and would pay for six promises.
+    const succeed = (count: number): number => {
+      reads.release()
+      this.#unpin()
+      return count < front.length ? count : sizeBytes
+    }
+    const fail = (error: unknown): never => {
+      reads.release()
+      this.#unpin()
+      throw error
+    }
+    const read = (): Promise<number> => file.readLater(front, position).then(succeed, fail)
+    return reads.acquire()?.then(read) ?? read()
   }
 
   /** Makes all earlier changes durable (fdatasync). */
@@ -258,9 +271,13 @@ export class LogFile {
     try {
       return await call(file)
     } finally {
-      this.#cached.pins -= 1
-      this.#releaseIfClosed()
+      this.#unpin()
     }
+  }
+
+  #unpin(): void {
+    this.#cached.pins -= 1
+    this.#releaseIfClosed()
   }
 
   #releaseIfClosed(): void {

@@ -40,15 +40,20 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
 /**
  * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
  * remaining reads off the loop and returns a promise.
+ *
+ * @param restart is called after each read off the loop. If it returns a result, the steps are
+ *   dropped, and that result stands in for theirs.
  */
-export function run<T>(steps: Steps<T>): T | Promise<T> {
+export function run<T>(steps: Steps<T>, restart?: Restart<T>): T | Promise<T> {
   let turn = steps.next()
   while (turn.done !== true) {
-    if (!turn.value.hot) return continueLater(steps, turn)
+    if (!turn.value.hot) return continueLater(steps, turn, restart)
     turn = readNow(steps, turn.value)
   }
   return turn.value
 }
+
+type Restart<T> = () => T | Promise<T> | null
 
 /** Does all reads on the event loop, even those that must wait for the disk. */
 export function runNow<T>(steps: Steps<T>): T {
@@ -62,10 +67,22 @@ export function runLater<T>(steps: Steps<T>): Promise<T> {
   return continueLater(steps, steps.next())
 }
 
-async function continueLater<T>(steps: Steps<T>, start: Turn<T>): Promise<T> {
-  let turn = start
-  while (turn.done !== true) turn = resume(steps, await readLater(turn.value))
-  return turn.value
+/** Uses callbacks, so that a step costs no promise besides those of its file. */
+function continueLater<T>(steps: Steps<T>, start: Turn<T>, restart?: Restart<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const take = (turn: Turn<T>): void =>
+      turn.done === true ? resolve(turn.value) : readLater(turn.value, goOn)
+    const goOn = (answer: Answer): void => {
+      try {
+        const restarted = restart?.() ?? null
+        if (restarted === null) take(resume(steps, answer))
+        else resolve(restarted)
+      } catch (error) {
+        reject(error)
+      }
+    }
+    take(start)
+  })
 }
 
 /** Like {@link runLater}, but awaits `mayRead` before each read, so the caller sets the pace. */
@@ -75,8 +92,9 @@ export async function runPaced<T>(
 ): Promise<T> {
   let turn = steps.next()
   while (turn.done !== true) {
-    await mayRead(turn.value.sizeBytes)
-    turn = resume(steps, await readLater(turn.value))
+    const step = turn.value
+    await mayRead(step.sizeBytes)
+    turn = resume(steps, await new Promise<Answer>((resolve) => readLater(step, resolve)))
   }
   return turn.value
 }
@@ -129,18 +147,25 @@ function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
 
 type Answer = { readonly bytes: Buffer } | { readonly error: unknown }
 
-function readLater(step: ReadStep): Promise<Answer> {
-  return step.queue?.run(() => readOffLoop(step)) ?? readOffLoop(step)
-}
-
-async function readOffLoop(step: ReadStep): Promise<Answer> {
-  const target = targetOf(step)
-  try {
-    const count = await step.file.readLater(target, step.position)
-    return { bytes: count === target.length ? target : target.subarray(0, count) }
-  } catch (error) {
-    return { error: readError(error) }
+function readLater(step: ReadStep, onAnswer: (answer: Answer) => void): void {
+  const finish = (answer: Answer): void => {
+    step.queue?.release()
+    onAnswer(answer)
   }
+  const fail = (error: unknown): void => finish({ error: readError(error) })
+  const read = (): void => {
+    try {
+      const target = targetOf(step)
+      step.file.readLater(target, step.position).then((count) => {
+        finish({ bytes: count === target.length ? target : target.subarray(0, count) })
+      }, fail)
+    } catch (error) {
+      fail(error)
+    }
+  }
+  const waiting = step.queue?.acquire() ?? null
+  if (waiting === null) read()
+  else void waiting.then(read)
 }
 
 /**

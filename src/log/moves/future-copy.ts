@@ -175,9 +175,12 @@ export class FutureCopy {
         this.#chunk = Buffer.allocUnsafeSlow(sizeBytes)
       }
       const chunk = this.#chunk.subarray(0, sizeBytes)
-      const count = await file.readLater(chunk, position).catch((error: unknown) => {
+      let count: number
+      try {
+        count = await file.readLater(chunk, position)
+      } catch (error) {
         throw this.#readFailure(error)
-      })
+      }
       if (file.copiedBytes < position + sizeBytes) return
       if (count < sizeBytes) {
         const message = `Cannot copy ${file.path}: it ends at byte ${position + count}, but had ${end}`

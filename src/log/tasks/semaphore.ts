@@ -18,13 +18,23 @@ export class Semaphore {
 
   /** Starts `call` synchronously if a permit is free. */
   async run<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#free > 0) this.#free -= 1
-    else await new Promise<void>((resolve) => this.#enqueue(resolve))
+    const waiting = this.acquire()
+    if (waiting !== null) await waiting
     try {
       return await call()
     } finally {
-      this.#release()
+      this.release()
     }
+  }
+
+  /**
+   * Takes a permit, for a caller that wants no promise while one is free. Returns null then, and
+   * otherwise resolves when it has one. The caller must {@link release} it.
+   */
+  acquire(): Promise<void> | null {
+    if (this.#free === 0) return new Promise((resolve) => this.#enqueue(resolve))
+    this.#free -= 1
+    return null
   }
 
   #enqueue(start: () => void): void {
@@ -34,7 +44,7 @@ export class Semaphore {
     this.#last = waiter
   }
 
-  #release(): void {
+  release(): void {
     const waiter = this.#first
     if (waiter === null) {
       this.#free += 1

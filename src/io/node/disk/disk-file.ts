@@ -74,16 +74,15 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  async readLater(target: Uint8Array, position: number): Promise<number> {
-    let total = 0
-    while (total < target.length) {
-      const count = await this.#later<number>('read', (fd, done) =>
-        read(fd, target, total, target.length - total, position + total, done),
-      )
-      if (count === 0) break
-      total += count
-    }
-    return total
+  readLater(target: Uint8Array, position: number): Promise<number> {
+    return this.#later<number>('read', (fd, done) => {
+      const readFrom = (total: number): void =>
+        read(fd, target, total, target.length - total, position + total, (error, count) => {
+          if (error || count === 0 || total + count === target.length) done(error, total + count)
+          else readFrom(total + count)
+        })
+      readFrom(0)
+    })
   }
 
   async sync(): Promise<void> {
