@@ -6,10 +6,14 @@ export function moduleUrl(metaUrl: string | undefined): string {
   return metaUrl ?? process.getBuiltinModule('node:url').pathToFileURL(__filename).href
 }
 
-/** Throws an Error whose message completes "Cannot …: ", and says what to do. */
-export function loadPackage(name: string): unknown {
+/**
+ * Loads a package's main file, or another `file` of it. Throws an Error whose message completes
+ * "Cannot …: ", and says what to do.
+ */
+export function loadPackage(name: string, file?: string): unknown {
   try {
-    return createRequire(moduleUrl(import.meta.url))(name) as unknown
+    const load = createRequire(moduleUrl(import.meta.url))
+    return load(file === undefined ? name : `${name}/${file}`) as unknown
   } catch (cause) {
     const reason =
       (cause as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND'

@@ -56,7 +56,7 @@ export interface Disk {
   /**
    * Takes the lock on the file `path`, which is made if it is missing and stays empty, or throws
    * LOCKED. Released by the returned function or when the process ends, however it ends. Do not
-   * open the file otherwise: closing it could release the lock.
+   * open the file otherwise: in a bundle, closing it weakens the lock.
    */
   lock(path: string): () => void
   space(path: string): DiskSpace

@@ -1,9 +1,9 @@
 /** Builds and downloads that test files share, although they run side by side in several processes. */
-import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { lockByAddon } from '../../src/io/node/disk/lock-addon.ts'
+import { lockFile } from '../../src/io/node/disk/lock.ts'
 import { testSignal } from './current-test.ts'
 import { projectRoot, temporaryFolder } from './processes.ts'
 
@@ -49,10 +49,9 @@ async function filledOnce(folder: string, fill: Fill): Promise<string> {
 
 async function lock(path: string): Promise<() => void> {
   mkdirSync(dirname(path), { recursive: true })
-  appendFileSync(path, '')
   for (;;) {
     try {
-      return lockByAddon(path)
+      return lockFile(path)
     } catch (error) {
       if ((error as { code?: string }).code !== 'LOCKED') throw error
       await sleep(100)

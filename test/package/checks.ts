@@ -41,6 +41,19 @@ const main = async () => {
 main()
 `
 
+/** Copies the folder of its open log, and then starts itself a second time. */
+const COPIER = `
+import { execFileSync } from 'node:child_process'
+import { cpSync } from 'node:fs'
+import { openLog } from 'highwater/log'
+const log = await openLog('copied').catch((error) => console.log(error.code))
+if (log && process.argv[2] !== 'second') {
+  cpSync('copied', 'copy', { recursive: true })
+  execFileSync('node', ['copier.mjs', 'second'], { stdio: 'inherit' })
+}
+await log?.close()
+`
+
 /** fcntl's lock on the whole file, which Apache Kafka takes through Java. */
 const FCNTL = `import fcntl, sys
 file = open(sys.argv[1], 'r+b')
@@ -185,7 +198,7 @@ function kcatProduces(
   return run(file, [...args, '-b', bootstrap, '-P', '-t', topic, '-z', codec], { stdin: value })
 }
 
-/** Neither takes a log dir that the other uses. */
+/** Neither Highwater nor Apache Kafka takes a log dir that is in use. */
 export async function locksWork(project: Project): Promise<void> {
   const lock = join(project.folder, 'data-locks', '.lock')
   const node = await InstalledNode.start(project, 'data-locks')
@@ -200,6 +213,8 @@ export async function locksWork(project: Project): Promise<void> {
   await isKeptOut(project)
   holder.endStdin()
   await holder.ended
+  project.write('copier.mjs', COPIER)
+  expect(await project.test(['copier.mjs']), 'the lock outlasts a copy').toBe('LOCKED\n')
 }
 
 async function isKeptOut(project: Project): Promise<void> {

@@ -150,8 +150,8 @@ console.log(JSON.stringify([...loaded]))
     const own = loaded.filter((url) => url.startsWith('highwater/'))
     expect(own).toEqual(['highwater/dist/log/index.js'])
     const others = loaded.filter((url) => !url.startsWith('highwater/'))
-    const builtin = /^node:(buffer|crypto|fs|module|path|sqlite|tty)$/
-    const small = /^(properties-file|@node-rs\/crc32)/
+    const builtin = /^node:(buffer|crypto|fs|module|path|tty)$/
+    const small = /^(properties-file|@node-rs\/crc32|fs-native-extensions\/prebuilds)/
     expect(others.filter((url) => !builtin.test(url) && !small.test(url))).toEqual([])
   })
 })

@@ -1,80 +1,167 @@
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+/** Who holds the lock of a log dir keeps all others out, whichever way each takes it. */
+import { once } from 'node:events'
+import { chmodSync, chownSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { Worker } from 'node:worker_threads'
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { Child, temporaryFolder } from '../../../../test/harness/processes.ts'
+import { lockByAddon } from './lock-addon.ts'
+import { lockBySqlite } from './lock-sqlite.ts'
 import { lockFile } from './lock.ts'
 
-const LOCK_MODULE = join(import.meta.dirname, 'lock.ts')
-/** Locks the file of its argument, says how that went, and stays. */
-const HOLDER = `
-  import { lockFile } from ${JSON.stringify(LOCK_MODULE)}
-  try { lockFile(process.argv[1]); console.log('held') } catch (error) { console.log(error.code) }
-  setInterval(() => {}, 1000)
-`
+const isRoot = process.getuid?.() === 0
+const hasFlock = process.platform === 'linux' && existsSync('/usr/bin/flock')
+
+const byModule = (name: string, module: string): readonly string[] => [
+  process.execPath,
+  '--input-type=module',
+  '-e',
+  `import { ${name} } from ${JSON.stringify(import.meta.resolve(module))}
+  try { ${name}(process.argv[1]); console.log('held') } catch (error) { console.log(error.code) }
+  setInterval(() => {}, 1000)`,
+]
+
+/** Each takes the lock of its last argument, says `held` or `LOCKED`, and stays. */
+const HOLDERS = {
+  'the addon': byModule('lockByAddon', './lock-addon.ts'),
+  'a bundle': byModule('lockBySqlite', './lock-sqlite.ts'),
+  'an earlier Highwater': [
+    process.execPath,
+    '--no-warnings',
+    '-e',
+    `globalThis.database = new (require('node:sqlite').DatabaseSync)(process.argv[1])
+    try {
+      database.exec('PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; BEGIN EXCLUSIVE')
+      console.log('held')
+    } catch (error) { console.log(error.message === 'database is locked' ? 'LOCKED' : error) }
+    setInterval(() => {}, 1000)`,
+  ],
+  // What Java's FileChannel.tryLock does on Unix: fcntl's F_SETLK on the whole file.
+  'Apache Kafka': [
+    'python3',
+    '-c',
+    `import fcntl, sys, time
+file = open(sys.argv[1], 'r+b')
+try:
+  fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB); print('held', flush=True)
+except OSError: print('LOCKED', flush=True)
+time.sleep(600)`,
+  ],
+} as const
+type Holder = keyof typeof HOLDERS
+const NAMES = Object.keys(HOLDERS) as Holder[]
 
 let directory = ''
-let children: ChildProcess[] = []
+let path = ''
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'highwater-lock-'))
+  directory = temporaryFolder('lock')
+  path = join(directory, '.lock')
+  writeFileSync(path, '')
 })
 
-afterEach(() => {
-  for (const child of children) child.kill('SIGKILL')
-  children = []
-  rmSync(directory, { recursive: true, force: true })
-})
+async function start(name: Holder): Promise<Child> {
+  const [command, ...args] = HOLDERS[name]
+  const child = new Child(command, [...args, path])
+  onTestFinished(() => child.kill('SIGKILL'))
+  await child.waitForOutput(/\n/, 120_000)
+  return child
+}
 
-async function holder(path: string): Promise<{ child: ChildProcess; said: string; noise: string }> {
-  const args = ['--input-type=module', '-e', HOLDER, path]
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  children.push(child)
-  let noise = ''
-  child.stderr.on('data', (chunk: Buffer) => (noise += chunk.toString()))
-  const said = await new Promise<string>((resolve) => {
-    child.stdout.once('data', (chunk: Buffer) => resolve(chunk.toString().trim()))
-    child.once('exit', () => resolve(`exited: ${noise}`))
+async function answerTo(name: Holder): Promise<string> {
+  const { stdout, stderr } = await start(name)
+  return (stdout + stderr).trim()
+}
+
+/** Returns what releases the lock. */
+function hold(lock: typeof lockByAddon): () => void {
+  const release = lock(path)
+  if (typeof release === 'string') throw new Error(release)
+  onTestFinished(release)
+  return release
+}
+
+const withCode = (code: string) => expect.objectContaining({ code }) as Error
+
+describe.for([
+  ['the addon', lockByAddon],
+  ['a bundle', lockBySqlite],
+] as const)('the lock of %s', ([name, lock]) => {
+  test('is free again at once after kill -9', async () => {
+    const child = await start(name)
+    expect([child.stdout, child.stderr]).toEqual(['held\n', ''])
+    expect(() => lock(path)).toThrow(withCode('LOCKED'))
+    child.kill('SIGKILL')
+    await child.ended
+    hold(lock)
   })
-  return { child, said, noise }
-}
 
-function codeOf(call: () => unknown): string {
-  try {
-    call()
-  } catch (error) {
-    return (error as { code?: string }).code ?? String(error)
-  }
-  return 'no error'
-}
+  test('is held once in a process, and is free again after its release', () => {
+    const release = hold(lock)
+    expect(() => lock(path)).toThrow(withCode('LOCKED'))
+    release()
+    release()
+    hold(lock)
+    expect(statSync(path).size).toBe(0)
+  })
+
+  test.runIf(hasFlock)('keeps its own kind out after its process has read the file', async () => {
+    hold(lock)
+    readFileSync(path)
+    expect(await answerTo(name)).toBe('LOCKED')
+  })
+
+  // Apache Kafka's stand-in needs python3.
+  test.for(NAMES)('keeps %s out, and is kept out by it', { tags: 'ci' }, async (other) => {
+    const release = hold(lock)
+    // A refused attempt of the same process must not weaken the lock.
+    expect(() => lock(path)).toThrow(withCode('LOCKED'))
+    expect(await answerTo(other)).toBe('LOCKED')
+    release()
+    expect(await answerTo(other)).toBe('held')
+    expect(() => lock(path)).toThrow(withCode('LOCKED'))
+  })
+})
 
 describe('lockFile()', () => {
-  it('keeps another process out, and is free again at once after kill -9', async () => {
-    const path = join(directory, '.lock')
-    const { child, said, noise } = await holder(path)
-    expect([said, noise]).toEqual(['held', ''])
-    expect(codeOf(() => lockFile(path))).toBe('LOCKED')
-    const gone = new Promise((resolve) => child.once('exit', resolve))
-    child.kill('SIGKILL')
-    await gone
-    expect(readdirSync(directory)).toEqual(['.lock'])
-    const release = lockFile(path)
-    expect((await holder(path)).said).toBe('LOCKED')
-    release()
-    expect((await holder(path)).said).toBe('held')
+  test.for(NAMES)(
+    'keeps %s out after its process has read the file',
+    { tags: 'ci' },
+    async (other) => {
+      hold(lockFile)
+      readFileSync(path)
+      expect(await answerTo(other)).toBe('LOCKED')
+    },
+  )
+
+  test('keeps other threads out until the thread that holds it ends', async () => {
+    const source = `import(${JSON.stringify(import.meta.resolve('./lock.ts'))}).then(({ lockFile }) => {
+      const { parentPort, workerData } = require('node:worker_threads')
+      lockFile(workerData)
+      parentPort.on('message', () => {}).postMessage('held')
+    })`
+    const worker = new Worker(source, { eval: true, workerData: path })
+    await once(worker, 'message')
+    expect(() => lockFile(path)).toThrow(withCode('LOCKED'))
+    await worker.terminate()
+    hold(lockFile)
   })
 
-  it('names what is wrong with the path', () => {
-    expect(codeOf(() => lockFile(join(directory, 'missing', '.lock')))).toBe('NOT_FOUND')
-    const foreign = join(directory, 'foreign')
-    writeFileSync(foreign, 'this is no lock file')
-    expect(codeOf(() => lockFile(foreign))).toBe('OTHER')
-    const { getuid } = process
-    if (getuid !== undefined && getuid() !== 0) {
+  test('says NOT_FOUND if the directory is missing', () => {
+    expect(() => lockFile(join(directory, 'missing', '.lock'))).toThrow(withCode('NOT_FOUND'))
+  })
+
+  test('leaves a file that those can lock who may write to the directory, and no others', () => {
+    const file = join(directory, 'new.lock')
+    if (isRoot) {
+      chownSync(directory, 1234, 5678)
+      chmodSync(directory, 0o775)
+      lockFile(file)()
+      expect(statSync(file)).toMatchObject({ uid: 1234, gid: 5678, mode: 0o100664 })
+    } else {
       chmodSync(directory, 0o500)
-      expect(codeOf(() => lockFile(join(directory, '.lock')))).toBe('DENIED')
-      chmodSync(directory, 0o700)
+      onTestFinished(() => chmodSync(directory, 0o700))
+      expect(() => lockFile(file)).toThrow(withCode('DENIED'))
     }
   })
 })

@@ -1,32 +1,23 @@
 /**
- * A lock on a file that the kernel drops when the process dies, however it dies.
+ * A lock on a file that the kernel drops when the process dies, however it dies. Apache Kafka locks
+ * the same file, so each keeps the other out, also from another container.
  *
- * Node has no file locks of its own, but its SQLite takes them (fcntl on Unix, LockFileEx on
- * Windows), and an exclusive transaction on an empty database writes nothing: the file stays as
- * empty as Apache Kafka leaves it. Kafka locks the whole of the same file in the same way, so each
- * keeps the other out, also from another container.
- *
- * The kernel gives up a process's fcntl locks on a file when that process closes *any* descriptor
- * of it: nothing else in the process may open the lock file.
- *
- * Node 20, and any Node that was built without SQLite, takes the lock by an addon
- * (`lock-addon.ts`); the two keep each other out.
+ * Node has no file locks of its own. The lock is taken by an addon (`lock-addon.ts`), or by SQLite
+ * where that is missing, as in a bundle and on Deno (`lock-sqlite.ts`). The two keep each other out.
  */
-import { closeSync, existsSync, openSync } from 'node:fs'
-import type * as Sqlite from 'node:sqlite'
+import { closeSync, existsSync, fchmodSync, fchownSync, openSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { DiskError } from '../../disk.ts'
 import { diskError } from '../errors.ts'
 import { lockByAddon } from './lock-addon.ts'
-
-/** SQLite's texts for these errors. Deno does not pass their numbers on. */
-const SQLITE_BUSY = 'database is locked'
-const SQLITE_CANTOPEN = 'unable to open database file'
+import { lockBySqlite } from './lock-sqlite.ts'
 
 /**
- * Keeps the databases reachable. Otherwise the garbage collector would close one, and release its
- * lock, when the owner drops the release function.
+ * Each returns what releases the lock, or the reason why it cannot lock here. On Windows every lock
+ * belongs to its handle, and SQLite's covers only a few bytes, so others can still read the file.
  */
-const held = new Set<Sqlite.DatabaseSync>()
+const METHODS =
+  process.platform === 'win32' ? [lockBySqlite, lockByAddon] : [lockByAddon, lockBySqlite]
 
 /**
  * Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what
@@ -34,57 +25,47 @@ const held = new Set<Sqlite.DatabaseSync>()
  */
 export function lockFile(path: string): () => void {
   createIfMissing(path)
-  const sqlite = loadSqlite()
-  return sqlite === null ? lockByAddon(path) : lockBySqlite(sqlite, path)
+  const reasons: string[] = []
+  for (const lock of METHODS) {
+    const result = lock(path)
+    if (typeof result === 'function') return releasedAtThreadExit(result)
+    reasons.push(result)
+  }
+  throw new DiskError('OTHER', 'lock', path, new Error(reasons.join(', and ')))
 }
 
-function lockBySqlite(sqlite: typeof Sqlite, path: string): () => void {
-  let database: Sqlite.DatabaseSync | null = null
-  try {
-    database = new sqlite.DatabaseSync(path, { timeout: 0 })
-    database.exec('PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; BEGIN EXCLUSIVE')
-  } catch (error) {
-    database?.close()
-    throw lockError(path, error)
-  }
-  const lock = database
-  held.add(lock)
+/** Unlike Node, Bun leaves the descriptors of a worker thread open when that crashes or exits. */
+function releasedAtThreadExit(release: () => void): () => void {
+  if (!('bun' in process.versions)) return release
+  if (process.getBuiltinModule('node:worker_threads').isMainThread) return release
+  process.once('exit', release)
   return () => {
-    if (held.delete(lock)) lock.close()
+    process.off('exit', release)
+    release()
   }
 }
 
 function createIfMissing(path: string): void {
   if (existsSync(path)) return
+  let descriptor: number
   try {
-    closeSync(openSync(path, 'wx'))
+    descriptor = openSync(path, 'wx')
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw diskError('lock', path, error)
+    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return
+    throw diskError('lock', path, error)
   }
+  shareWithOwner(descriptor, dirname(path))
+  closeSync(descriptor)
 }
 
-/** Returns null if this Node has no SQLite. */
-function loadSqlite(): typeof Sqlite | null {
-  // oxlint-disable-next-line unbound-method -- it is only put back
-  const { emitWarning } = process
-  // Node 22 warns on stderr that SQLite is experimental: of no use to somebody who starts a broker.
-  process.emitWarning = () => {}
+/** After `sudo highwater format`, whoever may write to the directory must be able to lock it. */
+function shareWithOwner(descriptor: number, directory: string): void {
   try {
-    return process.getBuiltinModule('node:sqlite') ?? null
-  } finally {
-    process.emitWarning = emitWarning
+    if (process.getuid?.() !== 0) return
+    const { uid, gid, mode } = statSync(directory)
+    if ((mode & 0o022) !== 0) fchmodSync(descriptor, 0o644 | (mode & 0o022))
+    if (uid !== 0 || gid !== 0) fchownSync(descriptor, uid, gid)
+  } catch {
+    // Some file systems have no owners, and root in a container may lack the right. The lock works.
   }
-}
-
-function lockError(path: string, cause: unknown): DiskError {
-  const { message } = cause as Error
-  if (message.startsWith(SQLITE_BUSY)) {
-    return new DiskError('LOCKED', 'lock', path, new Error('another process holds it'))
-  }
-  return new DiskError(
-    message.startsWith(SQLITE_CANTOPEN) ? 'DENIED' : 'OTHER',
-    'lock',
-    path,
-    cause,
-  )
 }

@@ -1,0 +1,95 @@
+/**
+ * A lock without an addon. SQLite locks its files (fcntl on Unix, LockFileEx on Windows), and an
+ * exclusive transaction on an empty database writes nothing: the file stays as empty as Apache Kafka
+ * leaves it.
+ *
+ * On Unix that is a POSIX lock, which the kernel drops when the process closes *any* descriptor of
+ * the file. So on Linux it takes a second lock, which belongs to its descriptor (`flock.ts`). Only
+ * others who lock without the addon see that one.
+ */
+import type * as Sqlite from 'node:sqlite'
+import { DiskError } from '../../disk.ts'
+import { diskError } from '../errors.ts'
+import { openForFlock } from './flock.ts'
+import type { Flock } from './flock.ts'
+
+/** SQLite's texts for these errors. Deno does not pass their numbers on. */
+const SQLITE_BUSY = 'database is locked'
+const SQLITE_CANTOPEN = 'unable to open database file'
+
+/**
+ * Keeps the databases reachable. Otherwise the garbage collector would close one, and release its
+ * lock, when the owner drops the release function.
+ */
+const held = new Set<Sqlite.DatabaseSync>()
+
+/**
+ * Takes the lock on a file that exists, or throws LOCKED. Returns what releases it, or the reason
+ * why SQLite cannot lock here.
+ */
+export function lockBySqlite(path: string): (() => void) | string {
+  const sqlite = loadSqlite()
+  if (sqlite === null) return `Node ${process.version} has no SQLite, unlike 22.13 or later`
+  // This comes first, because SQLite refuses a second lock of this process without closing a file.
+  const endTransaction = beginTransaction(sqlite, path)
+  let flock: Flock | null
+  try {
+    flock = openForFlock(path)
+  } catch (error) {
+    endTransaction()
+    throw diskError('lock', path, error)
+  }
+  if (flock === null) return endTransaction
+  const release = (): void => {
+    flock?.close()
+    flock = null
+    endTransaction()
+  }
+  if (flock.tryLock()) return release
+  // On NFS and SMB the two kinds of locks conflict, so the obstacle may be our own transaction.
+  endTransaction()
+  const isFree = flock.tryLock()
+  release()
+  if (!isFree) throw locked(path)
+  return beginTransaction(sqlite, path)
+}
+
+function beginTransaction(sqlite: typeof Sqlite, path: string): () => void {
+  let database: Sqlite.DatabaseSync | null = null
+  try {
+    database = new sqlite.DatabaseSync(path, { timeout: 0 })
+    database.exec('PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; BEGIN EXCLUSIVE')
+  } catch (error) {
+    database?.close()
+    const { message } = error as Error
+    if (message.startsWith(SQLITE_BUSY)) throw locked(path)
+    throw new DiskError(
+      message.startsWith(SQLITE_CANTOPEN) ? 'DENIED' : 'OTHER',
+      'lock',
+      path,
+      error,
+    )
+  }
+  const lock = database
+  held.add(lock)
+  return () => {
+    if (held.delete(lock)) lock.close()
+  }
+}
+
+/** Returns null if this Node has no SQLite. */
+function loadSqlite(): typeof Sqlite | null {
+  // oxlint-disable-next-line unbound-method -- it is only put back
+  const { emitWarning } = process
+  // Node 22 warns on stderr that SQLite is experimental: of no use to somebody who starts a broker.
+  process.emitWarning = () => {}
+  try {
+    return process.getBuiltinModule('node:sqlite') ?? null
+  } finally {
+    process.emitWarning = emitWarning
+  }
+}
+
+function locked(path: string): DiskError {
+  return new DiskError('LOCKED', 'lock', path, new Error('another process holds it'))
+}
