@@ -33,6 +33,7 @@ export type {
   LogDirStatus,
   LogManagerOptions,
 } from './manager-options.ts'
+export { withLockedDirs } from './dirs/dir-lock.ts'
 export { encodeMetaProperties, OF_ZOOKEEPER, parseMetaProperties } from './dirs/meta-properties.ts'
 export type { MetaProperties } from './dirs/meta-properties.ts'
 export { listPartitionDirs, removePartitionDir, surveyLogDir } from './dirs/partition-dirs.ts'

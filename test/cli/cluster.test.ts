@@ -304,7 +304,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
       { code: 2, stderr: expect.stringContaining('cannot be used with') },
     ])
-    expect(readdirSync(data).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
+    expect(readdirSync(data).toSorted()).toEqual(['.lock', 'node-1', 'node-2', 'node-3'])
   })
 
   it('stops all nodes at one SIGTERM', async () => {

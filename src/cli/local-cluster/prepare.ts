@@ -1,6 +1,6 @@
 import { randomUuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import { refuseUnfinishedRestore } from '../../log/index.ts'
+import { refuseUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
 import { formatDirectories, readIdentity } from '../../quorum/index.ts'
 import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
@@ -17,6 +17,13 @@ export async function prepareLocalCluster(
   dataDir: string,
   nodes: readonly LocalNode[],
 ): Promise<void> {
+  checkDataDir(dataDir, nodes)
+  const isFormatted = nodes.every(({ logDir }) => readIdentity(nodeDisk, logDir) !== null)
+  // One lock for all nodes, so that two first starts cannot give them different cluster ids.
+  await withLockedDirs(nodeDisk, isFormatted ? [] : [dataDir], () => formatIfNew(dataDir, nodes))
+}
+
+function checkDataDir(dataDir: string, nodes: readonly LocalNode[]): void {
   for (const dir of [dataDir, ...nodes.map(({ logDir }) => logDir)])
     refuseUnfinishedRestore(nodeDisk, dir)
   if (readIdentity(nodeDisk, dataDir) !== null) {
@@ -24,6 +31,11 @@ export async function prepareLocalCluster(
       `Cannot start a cluster in ${dataDir}: it holds the data of a single node. Start that without --nodes, or choose another directory with --data`,
     )
   }
+}
+
+async function formatIfNew(dataDir: string, nodes: readonly LocalNode[]): Promise<void> {
+  // A single node may have taken the directory before the lock.
+  checkDataDir(dataDir, nodes)
   const identities = nodes.map(({ logDir }) => readIdentity(nodeDisk, logDir))
   const known = identities.filter((identity) => identity !== null)
   if (known.length === nodes.length) return checkOneCluster(known.map(({ clusterId }) => clusterId))

@@ -22,12 +22,13 @@ import type {
   LogDirStatus,
   LogManagerOptions,
 } from '../manager-options.ts'
-import { LOCK, METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
+import { METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
 import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 import { Checkpoints } from './checkpoints.ts'
+import { lockLogDir } from './dir-lock.ts'
 import { DirHealth } from './dir-health.ts'
 import {
   readCleanShutdown,
@@ -126,8 +127,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     const { disk } = this
     refuseUnfinishedRestore(disk, this.path)
     try {
-      this.#rawDisk.makeDirectory(this.path)
-      this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)
+      this.#unlock = lockLogDir(this.#rawDisk, this.path)
       this.reserve?.open()
       this.directoryId = await this.#identify()
       const lastStop = readCleanShutdown(disk, this.path)
@@ -147,9 +147,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.checkpoints.load()
       this.lastStop = lastStop
     } catch (error) {
-      if (error instanceof DiskError && error.code === 'LOCKED') {
-        throw new LogError('LOCKED', `Cannot use log dir ${this.path}: another process does`, error)
-      }
+      if (error instanceof LogError && error.code === 'LOCKED') throw error
       const failure = this.health.failed(error)
       if (failure.code === 'FAILED') return
       this.#unlock?.()

@@ -5,6 +5,7 @@
 import { manualPage } from '../../base/index.ts'
 import { serveHttp, sleep } from '../../io/index.ts'
 import type { HttpServer, Io } from '../../io/index.ts'
+import { withLockedDirs } from '../../log/index.ts'
 import {
   askPeer,
   formatDirectories,
@@ -16,7 +17,7 @@ import {
 import type { FormatFlags, PeerReport } from '../../quorum/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
 import { formatNodeOf } from './format-node.ts'
-import { storedIdentity } from './identity.ts'
+import { allDirectories, storedIdentity } from './identity.ts'
 import type { Identity } from './identity.ts'
 import { RESTORE_HERE } from './restored-cluster.ts'
 import { httpAddress } from '../config/node-config.ts'
@@ -55,7 +56,7 @@ const REMEDIES = {
  * Does nothing when one of the node's directories is formatted already.
  *
  * @param givenUp resolves with the error to throw when the node is stopped meanwhile
- * @throws ConfigError, QuorumError, NetworkError, DiskError
+ * @throws ConfigError, QuorumError, LogError LOCKED, NetworkError, DiskError
  */
 export async function formatNewNode(
   io: Io,
@@ -73,8 +74,14 @@ export async function formatNewNode(
     )
   }
   if (isController) await checkVoterIsNew(io, config, security, plan, givenUp)
-  const paths = (await formatDirectories(io, plan)).map(({ path }) => path).join(', ')
-  const message = `Formatted ${paths} for node ${plan.nodeId} of cluster ${clusterId}`
+  // Not locked while it waits, because the operator may have to format or restore this node then.
+  // Another start of the same node may have formatted it meanwhile.
+  const dirs = await withLockedDirs(io.disk, allDirectories(config), () =>
+    formatDirectories(io, { ...plan, ignoreFormatted: true, isLocked: true }),
+  )
+  const paths = dirs.filter(({ isNew }) => isNew).map(({ path }) => path)
+  if (paths.length === 0) return
+  const message = `Formatted ${paths.join(', ')} for node ${plan.nodeId} of cluster ${clusterId}`
   io.telemetry.log('info', 'node.formatted', message)
 }
 

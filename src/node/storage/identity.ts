@@ -4,7 +4,7 @@
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { OF_ZOOKEEPER, refuseUnfinishedRestore } from '../../log/index.ts'
+import { OF_ZOOKEEPER, refuseUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
 import { formatDirectories, METADATA_LOG_DIRECTORY, readIdentity } from '../../quorum/index.ts'
 import type { DirectoryIdentity } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -39,9 +39,19 @@ export function allDirectories({ logDirs, metadataLogDir }: NodeConfig): string[
 
 /**
  * Reads the identity, formatting what is not formatted where that is allowed. Throws ConfigError,
- * QuorumError, DiskError.
+ * QuorumError, LogError LOCKED, DiskError.
  */
-export async function establishIdentity(io: Io, config: NodeConfig): Promise<Identity> {
+export function establishIdentity(io: Io, config: NodeConfig): Promise<Identity> {
+  const dirs = allDirectories(config)
+  const isUnformatted = (dir: string): boolean => readIdentity(io.disk, dir) === null
+  if (!config.standsAlone || !dirs.some(isUnformatted)) return readOrFormat(io, config)
+  // Checked before the lock too, so that a refusal leaves no file behind.
+  storedIdentity(io.disk, config)
+  // The cluster id is chosen under the lock, because another start may have chosen one meanwhile.
+  return withLockedDirs(io.disk, dirs, () => readOrFormat(io, config))
+}
+
+async function readOrFormat(io: Io, config: NodeConfig): Promise<Identity> {
   const known = storedIdentity(io.disk, config)
   if (known !== undefined && config.clusterId !== null && config.clusterId !== known.clusterId) {
     const message = `Ignoring the cluster id ${config.clusterId} of the environment: this node is formatted for cluster ${known.clusterId}`
@@ -68,6 +78,7 @@ export async function establishIdentity(io: Io, config: NodeConfig): Promise<Ide
     metadataLogDir: config.metadataLogDir,
     standalone: CONTROLLER_ALONE,
     ignoreFormatted: true,
+    isLocked: true,
   })
   return { clusterId, nodeId }
 }

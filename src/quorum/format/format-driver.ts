@@ -7,6 +7,7 @@ import {
   parseMetaProperties,
   refuseUnfinishedRestore,
   syncAncestors,
+  withLockedDirs,
 } from '../../log/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
 import { QuorumError } from '../error.ts'
@@ -57,7 +58,9 @@ export interface FormatOptions {
    * done.
    */
   readonly ignoreFormatted: boolean
-  /** The caller is the restore that has marked the directories as unfinished. */
+  /** The caller holds the locks of the directories. */
+  readonly isLocked?: boolean
+  /** The caller is the restore that has locked the directories, and marked them as unfinished. */
   readonly isRestore?: boolean
 }
 
@@ -71,21 +74,41 @@ export interface FormattedDirectory {
 
 /**
  * Makes log dirs ready for their first start. `meta.properties` is written last: a directory has it
- * only when all else is there.
+ * only when all else is there. It locks only the directories that it writes to, so a node may be
+ * running on the others.
  *
  * @throws QuorumError `ALREADY_FORMATTED`, `NOT_EMPTY`, `WRONG_IDENTITY`, `DAMAGED`; DiskError;
- *   LogError for an unfinished restore
+ *   LogError `LOCKED`, or for an unfinished restore
  */
 export async function formatDirectories(
   deps: FormatDeps,
   options: FormatOptions,
 ): Promise<FormattedDirectory[]> {
+  if (options.isLocked === true || options.isRestore === true) return formatLocked(deps, options)
+  // Checked before the lock too, so that a refusal leaves no file behind.
+  const unformatted = checkedIdentities(deps.disk, options)
+    .filter(([, identity]) => identity === null)
+    .map(([path]) => path)
+  return withLockedDirs(deps.disk, unformatted, () => formatLocked(deps, options))
+}
+
+function checkedIdentities(
+  disk: Disk,
+  options: FormatOptions,
+): Array<readonly [path: string, identity: DirectoryIdentity | null]> {
   const paths = [...new Set([...options.dirs, options.metadataLogDir])]
-  if (options.isRestore !== true) for (const path of paths) refuseUnfinishedRestore(deps.disk, path)
-  const known = paths.map((path) => [path, readIdentity(deps.disk, path)] as const)
-  for (const [path, identity] of known) checkFormattable(deps.disk, path, identity, options)
+  if (options.isRestore !== true) for (const path of paths) refuseUnfinishedRestore(disk, path)
+  const known = paths.map((path) => [path, readIdentity(disk, path)] as const)
+  for (const [path, identity] of known) checkFormattable(disk, path, identity, options)
+  return known
+}
+
+async function formatLocked(
+  deps: FormatDeps,
+  options: FormatOptions,
+): Promise<FormattedDirectory[]> {
   const formatted: FormattedDirectory[] = []
-  for (const [path, identity] of known) {
+  for (const [path, identity] of checkedIdentities(deps.disk, options)) {
     if (identity !== null) {
       formatted.push({ path, directoryId: identity.directoryId, isNew: false })
       continue
@@ -152,7 +175,6 @@ async function formatDirectory(
 ): Promise<void> {
   const { clusterId, nodeId, standalone, initialVoters = null } = options
   const nowMs = clock.wallMs()
-  disk.makeDirectory(path)
   await syncAncestors(disk, path)
   if (path === options.metadataLogDir) {
     const features = options.features ?? NEW_CLUSTER_LEVELS

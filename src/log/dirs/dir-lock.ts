@@ -1,0 +1,40 @@
+/** Whoever writes to a log dir takes its lock first, and decides by what it reads after that. */
+import { DiskError } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import { LogError } from '../errors.ts'
+import { LOCK } from '../names.ts'
+
+/**
+ * Makes the directory if it is missing, and locks it. Returns what releases the lock.
+ *
+ * @throws LogError LOCKED, DiskError
+ */
+export function lockLogDir(disk: Disk, path: string): () => void {
+  disk.makeDirectory(path)
+  try {
+    return disk.lock(`${path}/${LOCK}`)
+  } catch (error) {
+    if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
+    throw new LogError('LOCKED', `Cannot use log dir ${path}: another process does`, error)
+  }
+}
+
+/**
+ * Runs `work` while it holds the locks of all these directories. The first is released last, so of
+ * two processes with the same list, one gets all locks.
+ *
+ * @throws LogError LOCKED, DiskError
+ */
+export async function withLockedDirs<T>(
+  disk: Disk,
+  paths: readonly string[],
+  work: () => Promise<T>,
+): Promise<T> {
+  const unlocks: Array<() => void> = []
+  try {
+    for (const path of paths) unlocks.unshift(lockLogDir(disk, path))
+    return await work()
+  } finally {
+    for (const unlock of unlocks) unlock()
+  }
+}
