@@ -111,6 +111,28 @@ export interface DiskFile {
   close(): void
   /** {@link close} off the event loop. Absent where closing cannot wait for a server. */
   closeLater?(): Promise<void>
+  /**
+   * Opens a faster way to overwrite this file durably. Absent or null where there is none: then
+   * {@link write} and {@link sync}. The file must be writable, and synced in its whole length.
+   */
+  openDirect?(): DirectFile | null
+}
+
+/** A direct write begins at a multiple of this, and is padded with zeros up to the next one. */
+export const DIRECT_PAGE_BYTES = 4096
+
+/**
+ * Overwrites whole pages of a file on the device, one write at a time. A write that has succeeded
+ * survives a power cut, and reads of the file show it. It makes no other write durable. One that
+ * fails or is interrupted may leave any part of its bytes.
+ */
+export interface DirectFile {
+  /** Blocks the event loop until the device has the bytes. A running node must not call it. */
+  write(bytes: Uint8Array, position: number): void
+  /** {@link write} off the event loop. The caller may reuse `bytes` at once. */
+  writeLater(bytes: Uint8Array, position: number): Promise<void>
+  /** Lets a running write finish, and leaves the {@link DiskFile} open. Harmless when closed. */
+  close(): void
 }
 
 export interface FileStat {

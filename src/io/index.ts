@@ -3,11 +3,12 @@ export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
 export { nextTurn, sleep, within } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'
 export { contain } from './contain.ts'
-export { DiskError } from './disk.ts'
+export { DIRECT_PAGE_BYTES, DiskError } from './disk.ts'
 export type {
   DirectoryEntry,
   Disk,
   DiskErrorCode,
+  DirectFile,
   DiskFile,
   DiskSpace,
   FileStat,

@@ -12,7 +12,6 @@ import type { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
 import type { Backlog } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
-import type { GroupCommit } from './flush/group-commit.ts'
 import type { LogEnds, WrittenEnd } from './log-ends.ts'
 import type { ProducerTime } from './producers/stale-producers.ts'
 import type { Producers } from './producers/producers.ts'
@@ -56,8 +55,6 @@ export interface LogState {
   readonly epochFile: EpochFile
   readonly directory: DirectorySync
   readonly backlog: Backlog
-  /** Null until somebody waits for a flush: see `whenDurable` in flush/log-flush.ts. */
-  commits: GroupCommit | null
   readonly lock: LogLock
   /** Null until the first append, and after a truncation. */
   hot: HotRange | null
@@ -79,6 +76,7 @@ export interface LogEnv {
   readonly health: DirHealth
   readonly checkpoints: Checkpoints
   readonly trash: Trash
+  readonly commits: DurabilityWaiters
   /** Null when the journal is disabled. */
   readonly journal: CommitJournal | null
   /** Null when the log dir keeps no reserve for a full disk. */
@@ -99,20 +97,29 @@ export interface LogEnv {
   noteStray(name: string, message?: string): void
 }
 
+/** Somebody who waits until the records below `offsetEnd` are durable. Exactly one method is called. */
+export interface DurabilityWaiter {
+  readonly offsetEnd: number
+  resolve(): void
+  reject(error: LogError): void
+}
+
+/** What a log needs from the commit queue of its log dir: see flush/commit-queue.ts. */
+export interface DurabilityWaiters {
+  /** Flushes the log if necessary, and then answers the waiter. */
+  add(log: LogState, waiter: DurabilityWaiter): void
+  /** Calls `append` at the end of this turn of the loop, in time for that turn's flush. */
+  beforeRound(append: () => void): void
+  /** Rejects the log's waiters that need a record at or above `offset`. */
+  refuseFrom(log: LogState, offset: number, error: LogError): void
+}
+
 /** What a log needs from the commit journal of its log dir. Promises reject with LogError. */
 export interface CommitJournal {
   /** True while the journal takes commits. */
   readonly isReady: boolean
-  /** True if it waits one turn before a flush, for the commits of other logs. */
-  readonly isShared: boolean
-  /** True if commits should try {@link commitNow} first. */
-  readonly isBlocking: boolean
   /** True if the journal would take a commit of the log now, provided that it has room. */
   wouldTake(log: LogState): boolean
-  /** Makes the log durable and moves its durable end. False: declined, so flush the segments. */
-  commit(log: LogState): Promise<boolean>
-  /** Like {@link commit}, but blocks the loop. False: call `commit` instead. Throws LogError. */
-  commitNow(log: LogState): boolean
   /** Makes the log independent of the journal, so that a replay cannot undo a truncation. */
   release(log: LogState): Promise<void>
   /** The log is deleted or is no replica any more, so its entries may be overwritten. */

@@ -13,7 +13,7 @@ import {
 import type { BatchOptions, CheckedBatch } from '../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import type { LogConfig } from './config.ts'
-import type { Device, SyncKind } from './disk/device.ts'
+import type { Device } from './disk/device.ts'
 import { DirWriter } from './disk/dir-writer.ts'
 import type { DirWriterOptions } from './disk/dir-writer.ts'
 import { LogManager } from './log-manager.ts'
@@ -384,9 +384,9 @@ export function baseOffsets(batches: readonly Buffer[]): number[] {
 }
 
 /** Starts a sync that lasts until the returned function is called. */
-export function keepBusy(device: Device, kind?: SyncKind): () => Promise<void> {
+export function keepBusy(device: Device): () => Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
-  const sync = device.sync(() => promise, kind)
+  const sync = device.sync(() => promise)
   return () => {
     resolve()
     return sync

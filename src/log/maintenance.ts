@@ -75,7 +75,7 @@ async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buf
 
 /** Rejects everybody who waits for a flush. */
 export function refuseWaiters(log: LogState, error: LogError): void {
-  log.commits?.refuseFrom(-1, error)
+  log.env.commits.refuseFrom(log, -1, error)
 }
 
 /** Flushes the log and leaves its files as Kafka does at a clean stop. */

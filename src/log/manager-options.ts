@@ -60,8 +60,6 @@ export interface LogManagerOptions {
   readonly journalBytes?: number
   /** A log with more unflushed bytes than this bypasses the journal. Default 64 KiB. */
   readonly journalEntryBytesMax?: number
-  /** No second log will share the journal, so its flushes wait for none. Default false. */
-  readonly hasOneLog?: boolean
   /** The event loop itself waits for the journal's flushes. Needs `writesNow`. Default false. */
   readonly blockingFlush?: boolean
   /**

@@ -316,7 +316,6 @@ export class PartitionLog {
 
   /** Resolves when the records below `offsetEnd` are durable. Rejects with TRUNCATED if they go. */
   whenDurable(offsetEnd: number): Promise<void> {
-    // Not `async`: that would cost the embedded log a second promise for every record.
     if (!this.isUsable) return Promise.reject(unusableError(this.#state))
     return whenDurable(this.#state, offsetEnd)
   }

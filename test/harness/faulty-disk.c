@@ -126,24 +126,30 @@ static void half_delay(int fd) {
   static type (*real)(__VA_ARGS__); \
   if (real == NULL) real = (type(*)(__VA_ARGS__))dlsym(RTLD_NEXT, name)
 
+#define FLUSH(call) \
+  half_delay(fd); \
+  wait_to_flush(fd); \
+  if (fails(fd, "sync")) return -1; \
+  ssize_t result = call; \
+  int error = errno; \
+  half_delay(fd); \
+  errno = error; \
+  return result;
+
 #define SYNC(name) \
   int name(int fd) { \
     REAL(int, #name, int); \
-    half_delay(fd); \
-    wait_to_flush(fd); \
-    if (fails(fd, "sync")) return -1; \
-    int result = real(fd); \
-    int error = errno; \
-    half_delay(fd); \
-    errno = error; \
-    return result; \
+    FLUSH(real(fd)) \
   }
 
+/* With O_DSYNC, a write is a flush too. */
 #define PWRITE(name) \
   ssize_t name(int fd, const void *bytes, size_t size, off64_t at) { \
     REAL(ssize_t, #name, int, const void *, size_t, off64_t); \
     wait_to_write(fd); \
-    return fails(fd, "write") ? -1 : real(fd, bytes, size, at); \
+    if (fails(fd, "write")) return -1; \
+    if ((fcntl(fd, F_GETFL) & O_DSYNC) == 0) return real(fd, bytes, size, at); \
+    FLUSH(real(fd, bytes, size, at)) \
   }
 
 #define PWRITEV(name) \

@@ -1,6 +1,6 @@
 import { describe, expect } from 'vitest'
 import { listLater, statLater } from '../awaited-disk.ts'
-import { DiskError } from '../disk.ts'
+import { DIRECT_PAGE_BYTES, DiskError } from '../disk.ts'
 import type { Disk, DiskErrorCode, DiskFile } from '../disk.ts'
 import { conforms } from './harness.fixture.ts'
 import type { MakeHarness } from './harness.fixture.ts'
@@ -132,6 +132,31 @@ function files(make: MakeHarness): void {
     await Promise.all([file.sync(), file.sync()])
     file.syncNow()
     expect(contentOf(file)).toBe('abc')
+    file.close()
+  })
+
+  conforms(make, 'reads show direct writes, padded with zeros', async ({ io: { disk }, root }) => {
+    const file = disk.open(`${root}/a`, 'create')
+    const expected = Buffer.alloc(40 * DIRECT_PAGE_BYTES, 'o')
+    file.write([expected], 0)
+    await file.sync()
+    const direct = file.openDirect?.() ?? null
+    // Without direct writes, ordinary ones do the same.
+    const write = async (text: string, page: number, isLater: boolean): Promise<void> => {
+      const position = page * DIRECT_PAGE_BYTES
+      const end = position + Math.ceil(text.length / DIRECT_PAGE_BYTES) * DIRECT_PAGE_BYTES
+      expected.fill(0, position, end).write(text, position)
+      if (direct === null) file.write([expected.subarray(position, end)], position)
+      else if (isLater) await direct.writeLater(bytes(text), position)
+      else direct.write(bytes(text), position)
+      expect(contentOf(file) === expected.toString()).toBe(true)
+    }
+    await write('long'.repeat(30_000), 2, true)
+    await write('short', 1, false)
+    await write('again', 1, true)
+    direct?.close()
+    direct?.close()
+    if (direct !== null) expect(codeOf(() => direct.write(bytes('x'), 0))).toBe('OTHER')
     file.close()
   })
 

@@ -42,6 +42,14 @@ export class DirHealth {
   }
 
   /**
+   * Like {@link failed}, for background work that others wait for. They must get an answer even
+   * after a failed assertion, so that is not thrown again.
+   */
+  failedWork(error: unknown): LogError {
+    return error instanceof AssertionError ? this.fail(error) : this.failed(error)
+  }
+
+  /**
    * Like {@link failed}, for a sync: a full disk also fails the log dir, because that sync has lost
    * data.
    */

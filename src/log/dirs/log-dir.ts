@@ -9,6 +9,7 @@ import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { Reserve } from '../disk/reserve.ts'
 import { watchedDisk } from '../disk/device.ts'
 import { LogError } from '../errors.ts'
+import { CommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
 import { Flusher } from '../flush/flusher.ts'
 import { removeLargerJournal } from '../journal/file.ts'
@@ -69,6 +70,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly checkpoints: Checkpoints
   readonly trash: Trash
   readonly journal: Journal | null
+  readonly commits: CommitQueue
   readonly reserve: Reserve | null
   readonly flushTimes = new FlushTimes()
   /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
@@ -116,6 +118,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
+    this.commits = new CommitQueue(clock, this.journal)
   }
 
   /**

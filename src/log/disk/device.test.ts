@@ -17,7 +17,7 @@ test('the device is busy until its last full sync has ended', async () => {
 
 test('an in-place sync makes the device busy only when it is late', () => {
   const device = new Device(clock)
-  keepBusy(device, 'inPlace')
+  device.noteSync('inPlace')
   expect([7, 8].map((ms) => device.isBusy(NOW_MS + ms))).toEqual([false, true])
 })
 

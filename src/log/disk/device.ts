@@ -25,7 +25,7 @@ const THROTTLED_FOR_MS = 1000
  * `inPlace`: the file kept its size and its blocks, so the file system needs no journal commit.
  * `full`: every other sync.
  */
-export type SyncKind = 'full' | 'inPlace'
+type SyncKind = 'full' | 'inPlace'
 
 interface RunningSync {
   readonly startedMs: number
@@ -69,18 +69,24 @@ export class Device {
     if (waitedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
   }
 
-  /** Runs an fsync or fdatasync. Every sync in the log dir must pass through here. */
-  sync(call: () => Promise<void>, kind: SyncKind = 'full'): Promise<void> {
+  /** Runs an fsync or fdatasync. Every sync in the log dir must pass through here, or be noted. */
+  sync(call: () => Promise<void>): Promise<void> {
     return this.#syncs.run(async () => {
-      const startedMs = this.#clock.monotonicMs()
-      const sync = { startedMs, busyFromMs: kind === 'full' ? startedMs : startedMs + LATE_MS }
-      this.#running.push(sync)
+      const ended = this.noteSync('full')
       try {
         await call()
       } finally {
-        this.#running.splice(this.#running.indexOf(sync), 1)
+        ended()
       }
     })
+  }
+
+  /** Records that a sync begins now, without waiting for its turn. Call the result at its end. */
+  noteSync(kind: SyncKind): () => void {
+    const startedMs = this.#clock.monotonicMs()
+    const sync = { startedMs, busyFromMs: kind === 'full' ? startedMs : startedMs + LATE_MS }
+    this.#running.push(sync)
+    return () => void this.#running.splice(this.#running.indexOf(sync), 1)
   }
 }
 

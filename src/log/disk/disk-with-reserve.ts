@@ -40,6 +40,8 @@ export function diskWithReserve(disk: Disk, reserve: Reserve): Disk {
     sync: () => file.sync(),
     syncNow: () => file.syncNow(),
     close: () => file.close(),
+    // A direct write is a sync too.
+    openDirect: () => file.openDirect?.() ?? null,
   })
   return {
     holdsFiles: disk.holdsFiles ?? false,

@@ -1,9 +1,7 @@
-import { assert } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
 import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import type { SyncKind } from './device.ts'
 import type { Change, DirWriter } from './dir-writer.ts'
 import type { CachedFile } from './file-cache.ts'
 import { Tail } from './tail.ts'
@@ -19,7 +17,7 @@ const GATHERING_BLOCK_BYTES = 8 * 1024
 type WriteKind = 'fresh' | 'repeated' | 'gathered'
 
 /**
- * A file that an open log changes without waiting: a segment, an index, the journal. Changes go
+ * A file that an open log changes without waiting: a segment or an index. Changes go
  * through the log dir's writer. While some are queued, reads get the file's end from memory.
  *
  * Only one LogFile at a time may use a path. All methods throw DiskError.
@@ -145,21 +143,14 @@ export class LogFile {
   }
 
   /** Makes all earlier changes durable (fdatasync). */
-  async sync(kind?: SyncKind): Promise<void> {
+  async sync(): Promise<void> {
     const { queue, device } = this.#writer
     if (!queue.isEmpty) await queue.drained()
     // The file opens only at its turn, so that thousands of waiting syncs hold no descriptors.
     await device.sync(() => {
       this.#checkOpen()
       return this.#pinned((file) => file.sync())
-    }, kind)
-  }
-
-  /** Like {@link sync}, but blocks the loop. Only for a writer that never queues. */
-  syncNow(): void {
-    this.#checkOpen()
-    assert(this.#queuedChanges === 0, 'a blocking sync cannot wait for queued changes')
-    this.#file.syncNow()
+    })
   }
 
   /**

@@ -43,7 +43,7 @@ export interface Log extends AsyncDisposable {
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
    * promised before that. Many concurrent commits are faster than {@link append}, because those of
-   * one callback share a write. Offsets follow the order of the calls, including calls of
+   * one turn of the loop share a write. Offsets follow the order of the calls, including calls of
    * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
    * and TRUNCATED. Only after FAILED or CLOSED may the record be in the log all the same.
    */

@@ -17,12 +17,12 @@ import {
 
 withLogs()
 
+function inCallback(value: string): Promise<number> {
+  return new Promise((resolve) => realIo.clock.soon(() => resolve(log.commit(value))))
+}
+
 /** Opens a log and commits until it uses its journal. Returns the list of all later syncs. */
-async function openBusy(
-  options: OpenLogOptions,
-  faults = new FaultyDisk(),
-  clock = new MovableClock(),
-): Promise<string[]> {
+async function openBusy(options: OpenLogOptions, faults = new FaultyDisk()): Promise<string[]> {
   const syncs: string[] = []
   const openFile: Disk['open'] = (at, mode) => {
     const file = faults.disk.open(at, mode)
@@ -33,7 +33,7 @@ async function openBusy(
       syncNow: () => (syncs.push(`${name}, blocking`), file.syncNow()),
     }
   }
-  const io = { ...realIo, clock, disk: { ...faults.disk, open: openFile } }
+  const io = { ...realIo, clock: new MovableClock(), disk: { ...faults.disk, open: openFile } }
   await open(path, { ...options, io })
   while (log.end < 20 || (options.journalBytes !== 0 && !syncs[0]?.startsWith('journal'))) {
     syncs.length = 0
@@ -75,51 +75,27 @@ test('a small commit reads nothing back', async () => {
   expect(actions).toEqual(['write', 'write', 'sync'])
 })
 
-test.each([
-  { flushMs: 0.1, syncsDuringBurst: 1 },
-  { flushMs: 5, syncsDuringBurst: 0 },
-])('half a group flushes while the rest is encoded, if that pays: %j', async (row) => {
-  let nowMs = 0
-  const clock = new MovableClock()
-  clock.monotonicMs = () => nowMs
-  const faults = new FaultyDisk()
-  const syncs = await openBusy({}, faults, clock)
-  faults.fault = (action) => ((nowMs += action === 'sync' ? row.flushMs : 0), null)
-  const burst = (): Promise<number>[] =>
-    Array.from({ length: 64 }, () => ((nowMs += 0.01), log.commit('x')))
-  await Promise.all(burst())
-  // The first burst was one write. The second shows how fast its two halves come.
-  await Promise.all(burst())
-  syncs.length = 0
-  const commits = burst()
-  expect(syncs).toHaveLength(row.syncsDuringBurst)
-  await Promise.all(commits)
-  expect([syncs.length, log.durableEnd]).toEqual([row.syncsDuringBurst + 1, log.end])
-
-  // After a pause nothing says how fast the callers will come.
-  await soon()
-  nowMs += 1000
-  syncs.length = 0
-  await Promise.all(burst())
-  expect(syncs).toEqual(['journal'])
-})
-
-test('the second half of a group does not overtake a first half that found the disk full', async () => {
+test('the commits of all callbacks of one turn share one write', async () => {
   const faults = new FaultyDisk()
   await openBusy({}, faults)
-  const burst = (): Promise<number[]> =>
-    Promise.all(Array.from({ length: 64 }, () => log.commit('x')))
-  await burst()
+  const actions: string[] = []
+  faults.fault = (action) => (actions.push(action), null)
+  await Promise.all([inCallback('a'), inCallback('b'), inCallback('c')])
+  expect(actions).toEqual(['write', 'write', 'sync'])
+})
+
+test('commits that are started together and find the disk full are all refused', async () => {
+  const faults = new FaultyDisk()
+  await openBusy({}, faults)
   const { end } = log
   let writes = 0
   faults.fault = (action) => (action === 'write' && writes++ === 0 ? 'NO_SPACE' : null)
-  expect(await burst()).toEqual(Array.from({ length: 64 }, (_, index) => end + index))
+  const codes = await Promise.all(Array.from({ length: 64 }, () => codeOf(() => log.commit('x'))))
+  expect([new Set(codes), log.end]).toEqual([new Set(['NO_SPACE']), end])
 })
 
 test('blocking commits let the event loop turn, and one flush serves all its callbacks', async () => {
   const syncs = await openBusy({ blockingFlush: true })
-  const inCallback = (value: string): Promise<number> =>
-    new Promise((resolve) => realIo.clock.soon(() => resolve(log.commit(value))))
   await Promise.all([inCallback('a'), inCallback('b')])
   expect(syncs).toEqual(['journal, blocking'])
 })

@@ -9,7 +9,7 @@ import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
 import { applyRetention, checkpoint } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { AppendedRecords, Commits } from './commits.ts'
+import { AppendedRecords, UnwrittenCommits } from './commits.ts'
 import type {
   Appended,
   IterateOptions,
@@ -58,7 +58,7 @@ export class OpenedLog implements Log {
   readonly #batchBytesMax: number
   readonly #watchers: Watchers
   readonly #cuts = new Cuts()
-  readonly #commits: Commits
+  readonly #commits: UnwrittenCommits
   #truncating = false
   #closing: Promise<void> | null = null
   #appendedRecords = 0
@@ -76,7 +76,7 @@ export class OpenedLog implements Log {
     this.#disk = parts.io.disk
     this.#options = parts.options
     this.#watchers = parts.watchers
-    this.#commits = new Commits(parts.partition, {
+    this.#commits = new UnwrittenCommits(parts.partition, {
       append: (batches) => this.#appendTogether(batches),
       fail: (cause) => this.#fail(cause),
     })

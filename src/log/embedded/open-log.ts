@@ -53,7 +53,6 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
       retentionCheckIntervalMs: options.retentionCheckMs ?? DEFAULTS.retentionCheckMs,
       openFilesMax: 64,
       writesNow: true,
-      hasOneLog: true,
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
       onDirFailure: () => watchers.wake(),

@@ -3,45 +3,13 @@ import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf, unsettledSegments } from '../sealed-segments.ts'
 import { OVERDUE_MS } from './backlog.ts'
-import { GroupCommit } from './group-commit.ts'
 
 /** Settling writes a producer snapshot when this much was appended since the last one. */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 
 /** Resolves when the records below `offsetEnd` are durable. Callers share their commits. */
 export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
-  log.commits ??= groupCommitOf(log)
-  return log.commits.whenDurable(offsetEnd)
-}
-
-function groupCommitOf(log: LogState): GroupCommit {
-  return new GroupCommit({
-    log: () => log,
-    commit: () => commit(log),
-    commitNow: () => commitNow(log),
-  })
-}
-
-/**
- * Syncs the records, through the journal if it takes them, and moves the durable end.
- * Acknowledgements wait for this.
- */
-function commit(log: LogState): Promise<void> {
-  return log.lock.run('flush', async () => {
-    checkUsable(log)
-    const { journal, health } = log.env
-    try {
-      if (journal === null || !(await journal.commit(log))) await syncRecords(log)
-    } catch (error) {
-      throw health.failed(error)
-    }
-  })
-}
-
-/** Like {@link commit}, but blocks the loop. Only the journal can; returns false if it does not. */
-function commitNow(log: LogState): boolean {
-  checkUsable(log)
-  return log.lock.isFree('flush') && log.env.journal?.commitNow(log) === true
+  return new Promise((resolve, reject) => log.env.commits.add(log, { offsetEnd, resolve, reject }))
 }
 
 /**
@@ -137,7 +105,11 @@ export function removeOldSnapshots(log: LogState): void {
   sealed.tidySnapshots = snapshots.files
 }
 
-async function syncRecords(log: LogState): Promise<void> {
+/**
+ * Syncs the log's segments and their names, and moves the durable end. The caller holds the log's
+ * lock. May also reject with DiskError.
+ */
+export async function syncRecords(log: LogState): Promise<void> {
   const { env, directory, ends } = log
   const target = ends.flushTarget()
   const active = activeSegment(log)

@@ -1,10 +1,10 @@
 /**
  * Collects the entries for the journal's next *frame*: the unit that the journal writes and syncs
  * at once. An entry is either a copy of one log's unflushed bytes, or a *void*, which tells a
- * replay to ignore all older entries of a partition that is truncated or created anew. journal.ts
- * makes one draft per flush and writes it; format.ts defines the bytes.
+ * replay to ignore all older entries of a partition that is truncated or created anew. The commit queue
+ * makes one draft per round, and journal.ts writes it; format.ts defines the bytes.
  */
-import { assert, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
+import { assert, NO_ITEMS, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
 import type { VoidEntry, WrittenDraft } from './format.ts'
@@ -15,11 +15,11 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { unsettledSegments } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** Limits how long one frame delays all commits. The largest entry must fit. */
+/** Limits how long one frame delays all commits. */
 const FRAME_BYTES_MAX = 1024 * 1024
 
 /** A log whose current records become durable with this frame. */
-export interface Member {
+interface Member {
   readonly log: LogState
   readonly segment: Segment
   /** With this frame, the journal covers the segment up to this position. */
@@ -28,51 +28,47 @@ export interface Member {
   readonly target: FlushTarget
 }
 
-/** `taken`: in this frame. `later`: in the next. */
-type Choice = 'taken' | 'later'
+/** The encoded topic id of each log, which all its entries repeat. */
+const topicIds = new WeakMap<LogState, Buffer>()
 
 /** The entries of the journal's next frame, and the logs that it makes durable. */
 export class JournalDraft {
-  readonly entries: (WrittenDraft | VoidEntry)[]
+  readonly entries: (WrittenDraft | VoidEntry)[] = []
   readonly members: Member[] = []
-  #entriesBytes = 0
-  readonly #topicIdOf: (log: LogState) => Buffer
+  entriesBytes = 0
 
-  constructor(voids: readonly VoidEntry[], topicIdOf: (log: LogState) => Buffer) {
-    this.entries = [...voids]
-    for (const entry of voids) this.#entriesBytes += entryBytes(entry)
-    this.#topicIdOf = topicIdOf
+  /** @param voids the names of the partitions whose older entries the frame cancels */
+  constructor(voids: readonly string[] = NO_ITEMS) {
+    for (const name of voids) this.#push({ kind: 'void', name })
   }
 
-  /** The log must pass {@link isJournalable}. */
-  add(log: LogState): Choice {
+  /** Returns false if the frame is full. The log must pass {@link isJournalable}. */
+  add(log: LogState): boolean {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
     const end = segment.sizeBytes
     assert(log.directory.isDurable, 'a replay finds the segment file that it must write to')
     assert(segment.durability.isEndSynced, 'no old bytes can follow those that a replay writes')
-    const member = { log, segment, end, target: log.ends.flushTarget() }
+    // An empty frame takes any entry, so that no commit waits for ever.
+    if (this.entriesBytes > 0 && this.entriesBytes + end - from > FRAME_BYTES_MAX) return false
+    this.members.push({ log, segment, end, target: log.ends.flushTarget() })
     // The log needs no entry: another commit made its bytes durable, or it has none to flush.
-    if (from >= end) {
-      this.members.push(member)
-      return 'taken'
-    }
-    const entry: WrittenDraft = {
+    if (from >= end) return true
+    this.#push({
       kind: 'written',
       name: log.name,
-      topicId: this.#topicIdOf(log),
+      topicId: topicIdOf(log),
       segmentBaseOffset: segment.baseOffset,
       position: from,
       sizeBytes: end - from,
       fill: filler(segment, from),
-    }
-    const bytes = entryBytes(entry)
-    assert(bytes <= FRAME_BYTES_MAX, 'an entry fits an empty frame, so no commit waits for ever')
-    if (this.#entriesBytes + bytes > FRAME_BYTES_MAX) return 'later'
-    this.#entriesBytes += bytes
+    })
+    return true
+  }
+
+  #push(entry: WrittenDraft | VoidEntry): void {
     this.entries.push(entry)
-    this.members.push(member)
-    return 'taken'
+    this.entriesBytes += entryBytes(entry)
   }
 }
 
@@ -114,8 +110,14 @@ function read(segment: Segment, position: number, target: Buffer): boolean {
   }
 }
 
+function topicIdOf(log: LogState): Buffer {
+  let topicId = topicIds.get(log)
+  if (topicId === undefined) topicIds.set(log, (topicId = topicIdOnDisk(log)))
+  return topicId
+}
+
 /** The id of the log's topic, from its directory; zeros where it cannot be read. */
-export function topicIdOnDisk(log: LogState): Buffer {
+function topicIdOnDisk(log: LogState): Buffer {
   try {
     return uuidToBytes(readPartitionMetadata(log.env.disk, log.path) ?? ZERO_UUID)
   } catch (error) {

@@ -1,8 +1,15 @@
-/** Creates and removes the file of a commit journal. */
-import type { AwaitedDisk } from '../../io/index.ts'
-import { encodeHeader, PAGE_BYTES } from './format.ts'
-import type { JournalHeader } from './format.ts'
+/** The file of a commit journal: creating it, writing its frames durably, and removing it. */
+import { uuidToBytes } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { AwaitedDisk, DirectFile, DiskFile } from '../../io/index.ts'
+import type { DirWriter } from '../disk/dir-writer.ts'
+import { closedError } from '../log-state.ts'
+import type { LogEnv } from '../log-state.ts'
 import { JOURNAL } from '../names.ts'
+import { encodeHeader, PAGE_BYTES, positionOf } from './format.ts'
+import type { JournalHeader } from './format.ts'
+import { JournalRing } from './ring.ts'
 
 /** The largest write to a new file. */
 export const STEP_BYTES = 1024 * 1024
@@ -28,6 +35,123 @@ export function journalPath(dirPath: string): string {
 /** The file that is about to replace a growing journal. A replay never reads it. */
 export function largerJournalPath(dirPath: string): string {
   return `${journalPath(dirPath)}.part`
+}
+
+interface Handles {
+  readonly file: DiskFile
+  /** Null where the disk has no direct writes. */
+  readonly direct: DirectFile | null
+}
+
+/** The journal file that takes frames. */
+export class JournalFile {
+  readonly path: string
+  readonly id: Uuid
+  /** The id as each frame repeats it. */
+  readonly idBytes: Buffer
+  readonly ring: JournalRing
+  readonly #writer: DirWriter
+  /** Null until the file is used. */
+  #handles: Handles | null = null
+  #isClosed = false
+
+  /** Creates an empty journal that survives a power cut. Rejects with DiskError. */
+  static async create(host: LogEnv, header: JournalHeader): Promise<JournalFile> {
+    await writeEmptyJournal(host.disk, journalPath(host.path), header)
+    await host.disk.syncDirectory(host.path)
+    return new JournalFile(host, header)
+  }
+
+  private constructor({ path, writer }: LogEnv, { id, ringBytes }: JournalHeader) {
+    this.path = journalPath(path)
+    this.id = id
+    this.idBytes = uuidToBytes(id)
+    this.ring = new JournalRing(ringBytes)
+    this.#writer = writer
+  }
+
+  /**
+   * Calls `done` with null when the frame survives a power cut, or else with the error. With
+   * `isBlocking` the event loop waits for the device, and `done` is called before this returns.
+   */
+  writeFrame(
+    frame: Buffer,
+    number: number,
+    isBlocking: boolean,
+    done: (error: unknown) => void,
+  ): void {
+    const position = positionOf(number, this.ring.ringBytes)
+    let writing: Promise<unknown> | null = null
+    try {
+      if (isBlocking) this.#writeNow(frame, position)
+      else writing = this.#writeLater(frame, position)
+    } catch (error) {
+      return done(error)
+    }
+    if (writing === null) return done(null)
+    const { device, queue } = this.#writer
+    const syncEnded = device.noteSync('inPlace')
+    const end = (error: unknown): void => {
+      syncEnded()
+      // Wait for queued appends too, so that a killed process leaves whole segments.
+      if (error === null && !queue.isEmpty) queue.drained().then(() => done(null), done)
+      else done(error)
+    }
+    writing.then(() => end(null), end)
+  }
+
+  /** Reads frames from `number` on, off the loop. Rejects with DiskError, or LogError CLOSED. */
+  async read(target: Buffer, number: number): Promise<void> {
+    const position = positionOf(number, this.ring.ringBytes)
+    await this.#writer.device.reads.run(() => this.#open().file.readLater(target, position))
+  }
+
+  /** Closes the descriptors. The next use opens the file that has the path then. */
+  release(): void {
+    this.#handles?.direct?.close()
+    this.#handles?.file.close()
+    this.#handles = null
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.release()
+  }
+
+  #writeNow(frame: Buffer, position: number): void {
+    const { file, direct } = this.#open()
+    if (direct !== null) return direct.write(frame, position)
+    file.write([frame], position)
+    try {
+      file.syncNow()
+    } catch (error) {
+      throwSyncError(error)
+    }
+  }
+
+  #writeLater(frame: Buffer, position: number): Promise<void> {
+    const { file, direct } = this.#open()
+    if (direct !== null) return direct.writeLater(frame, position)
+    const { clock, device } = this.#writer
+    const sync = (): Promise<void> => file.sync().catch(throwSyncError)
+    const nowMs = clock.monotonicMs()
+    if (this.#writer.mustQueue(nowMs)) return file.writeLater([frame], position).then(sync)
+    device.noteWrite(nowMs, file.write([frame], position))
+    return sync()
+  }
+
+  #open(): Handles {
+    if (this.#isClosed) throw closedError(this.path)
+    if (this.#handles !== null) return this.#handles
+    const file = this.#writer.files.disk.open(this.path, 'write')
+    return (this.#handles = { file, direct: file.openDirect?.() ?? null })
+  }
+}
+
+/** A write that finds the disk full does no harm. A sync that does has lost data. */
+function throwSyncError(error: unknown): never {
+  const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
+  throw isFull ? new DiskError('IO', 'sync', error.path, error.cause) : error
 }
 
 /**

@@ -50,8 +50,7 @@ class Twin {
     if (place === null) return null
     const frame = encodeFrame(uuidToBytes(id), place, entries) as Buffer
     frame.copy(this.file, positionOf(place.number, this.ring.ringBytes))
-    this.ring.wrote(place, size)
-    this.ring.committed(place)
+    this.ring.committed(place, size)
     return place.number
   }
 
@@ -191,15 +190,13 @@ describe('a ring', () => {
     for (let page = 0; page < 7; page++) {
       const place = ring.place(PAGE_BYTES, 0, false)
       if (place === null) throw new Error('no room')
-      ring.wrote(place, PAGE_BYTES)
-      ring.committed(place)
+      ring.committed(place, PAGE_BYTES)
     }
     expect(ring.place(PAGE_BYTES, 0, false)).toBeNull()
     const place = ring.place(PAGE_BYTES, null, true)
     if (place === null) throw new Error('no room')
-    ring.wrote(place, PAGE_BYTES)
-    expect(ring.usedBytes).toBe(8 * PAGE_BYTES)
-    ring.committed(place)
+    expect(ring.usedBytes).toBe(7 * PAGE_BYTES)
+    ring.committed(place, PAGE_BYTES)
     expect(ring.usedBytes).toBe(PAGE_BYTES)
   })
 })

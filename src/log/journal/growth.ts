@@ -6,12 +6,10 @@
  * of them crosses the end of the new ring, because its size is a multiple of the old one.
  */
 import { assert } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
-import type { LogFile } from '../disk/log-file.ts'
 import type { LogEnv } from '../log-state.ts'
 import { largerJournalPath, STEP_BYTES, writeEmptyJournal } from './file.ts'
+import type { JournalFile } from './file.ts'
 import { PAGE_BYTES, positionOf } from './format.ts'
-import type { JournalRing } from './ring.ts'
 
 /** A ring starts small, and grows by this factor when it forces segment flushes too often. */
 export const GROWTH = 4
@@ -28,22 +26,16 @@ export function firstRingBytes(bytesMax: number): number {
   return Math.floor(bytes / PAGE_BYTES) * PAGE_BYTES
 }
 
-interface OldJournal {
-  readonly file: LogFile
-  readonly id: Uuid
-  readonly ring: JournalRing
-}
-
 /** The larger file, until it takes the journal's name. Its methods reject with DiskError, LogError. */
 export class LargerJournal {
   readonly path: string
   readonly ringBytes: number
   readonly #host: LogEnv
-  readonly #old: OldJournal
+  readonly #old: JournalFile
   /** The needed frames below this number are in the file. */
   #copiedEnd = 0
 
-  constructor(host: LogEnv, old: OldJournal, ringBytes: number) {
+  constructor(host: LogEnv, old: JournalFile, ringBytes: number) {
     assert(ringBytes % old.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
     this.path = largerJournalPath(host.path)
     this.ringBytes = ringBytes
@@ -51,32 +43,38 @@ export class LargerJournal {
     this.#old = old
   }
 
-  /** True if the old journal has got no frame since the last {@link copyFrames} began. */
-  get hasAllFrames(): boolean {
-    return this.#copiedEnd === this.#old.ring.head
-  }
-
   /** Does all that is possible while frames are being written, so that little is left to copy. */
   async prepare(): Promise<void> {
     const header = { id: this.#old.id, ringBytes: this.ringBytes }
     await writeEmptyJournal(this.#host.disk, this.path, header)
-    await this.copyFrames()
+    await this.#copyFrames()
+  }
+
+  /** Copies the last frames, and takes the old file's name. No frame may be written meanwhile. */
+  async replaceOld(): Promise<void> {
+    const old = this.#old
+    await this.#copyFrames()
+    this.#host.health.check()
+    assert(this.#copiedEnd === old.ring.head, 'the larger journal has all frames of the old one')
+    // Windows cannot replace an open file.
+    old.release()
+    await this.#host.disk.renameLater(this.path, old.path)
+    old.ring.ringBytes = this.ringBytes
   }
 
   /**
    * Copies the needed frames that the file lacks, and syncs it. A frame that is overwritten
    * meanwhile is no longer needed, and a replay skips whatever was copied in its place.
    */
-  async copyFrames(): Promise<void> {
-    const { file: source, ring } = this.#old
+  async #copyFrames(): Promise<void> {
+    const { ring } = this.#old
     const { head } = ring
-    await this.#host.writer.written()
     const target = await this.#host.disk.openLater(this.path, 'write')
     try {
       for (let number = Math.max(this.#copiedEnd, ring.oldestDurable); number < head;) {
         const leftBytes = ring.ringBytes - (number % ring.ringBytes)
         const bytes = Buffer.alloc(Math.min(STEP_BYTES, leftBytes, head - number))
-        await source.readLater(bytes, positionOf(number, ring.ringBytes))
+        await this.#old.read(bytes, number)
         await target.writeLater([bytes], positionOf(number, this.ringBytes))
         number += bytes.length
       }

@@ -1,5 +1,8 @@
+import type { DirHealth } from '../dirs/dir-health.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
+
+const FLUSHED_AT_ONCE = 4
 
 interface JournaledSegment {
   readonly log: LogState
@@ -57,6 +60,17 @@ export class JournaledSegments {
     const holds = (entry: JournaledSegment | undefined): boolean =>
       entry?.segment === segment && entry.end >= end && entry.first >= oldestDurable
     return holds(this.#segments.get(segment)) || [...this.#flushing].some(holds)
+  }
+
+  /** Syncs segments, oldest frames first. `isEnough` gets their count. Rejects with LogError. */
+  async flushUntil(health: DirHealth, isEnough: (flushed: number) => boolean): Promise<void> {
+    let flushed = 0
+    const worker = async (): Promise<void> => {
+      while (!isEnough(flushed) && health.failure === null && (await this.flushOldest())) {
+        flushed += 1
+      }
+    }
+    await health.allSynced(Array.from({ length: FLUSHED_AT_ONCE }, worker))
   }
 
   /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */

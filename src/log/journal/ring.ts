@@ -43,8 +43,8 @@ export class JournalRing {
   }
 
   /**
-   * Finds room for a frame of `bytes` (whole pages), or returns null. Only {@link wrote} takes the
-   * room.
+   * Finds room for a frame of `bytes` (whole pages), or returns null. Only {@link committed} takes
+   * the room.
    *
    * @param oldest the oldest needed frame, to be recorded in the new one
    * @param reserved the frame may use the reserved part of the ring
@@ -69,14 +69,10 @@ export class JournalRing {
     assert(oldest <= number, 'a journal frame does not free itself')
   }
 
-  /** The frame is in the page cache. */
-  wrote({ number }: FramePlace, bytes: number): void {
+  /** The frame is on the device. Only then may the next one be placed. */
+  committed({ number, oldest }: FramePlace, bytes: number): void {
     this.#head = number + bytes
     this.#previous = number
-  }
-
-  /** The frame is on the device, and so are those before it. */
-  committed({ oldest }: FramePlace): void {
     this.#oldestDurable = Math.max(this.#oldestDurable, oldest)
   }
 }

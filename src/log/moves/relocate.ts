@@ -75,7 +75,6 @@ export function relocate(old: LogState, env: LogEnv): LogState {
     epochFile: old.epochFile.continuedIn(env.disk, path),
     directory: new DirectorySync(env, path, false),
     backlog: new Backlog(),
-    commits: null,
     lock: new LogLock(),
     hot: null,
     hints: null,

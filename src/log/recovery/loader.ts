@@ -128,7 +128,6 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     epochFile: new EpochFile(env.disk, path, epochs),
     directory: new DirectorySync(env, path, request.isNewDirectory),
     backlog: new Backlog(),
-    commits: null,
     lock: new LogLock(),
     hot: null,
     hints: null,

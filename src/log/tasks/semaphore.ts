@@ -1,3 +1,5 @@
+import { assert } from '../../base/index.ts'
+
 interface Waiter {
   readonly start: () => void
   next: Waiter | null
@@ -14,6 +16,16 @@ export class Semaphore {
 
   constructor(permits: number) {
     this.#free = permits
+  }
+
+  get isFree(): boolean {
+    return this.#free > 0
+  }
+
+  /** Takes a permit that is free, for a caller that will {@link release} it. */
+  take(): void {
+    assert(this.#free > 0, 'only a free permit is taken without waiting')
+    this.#free -= 1
   }
 
   /** Starts `call` synchronously if a permit is free. */

@@ -1,4 +1,4 @@
-import { NO_ITEMS, trimmed } from '../../base/index.ts'
+import { assert, NO_ITEMS, trimmed } from '../../base/index.ts'
 
 /**
  * `flush` runs beside all but `end`. So do `settle` and `start` (deleting from the front), but each
@@ -8,7 +8,8 @@ export type LockMode = 'flush' | 'settle' | 'start' | 'end'
 
 interface Claim {
   readonly mode: LockMode
-  readonly released: Promise<void>
+  /** Null until later work waits for this claim. */
+  released: PromiseWithResolvers<void> | null
 }
 
 /** Orders the work on one log that spans several disk calls. Appends and reads take no lock. */
@@ -21,18 +22,32 @@ export class LogLock {
     return !this.#claims.some((other) => conflicts(mode, other.mode))
   }
 
+  /** Claims a mode that {@link isFree}, until the result is called. Needs no promise. */
+  hold(mode: LockMode): () => void {
+    assert(this.isFree(mode), 'only a free lock is held without waiting')
+    return this.#claim(mode)
+  }
+
   /** Runs `work` after all earlier work that conflicts with it; synchronously if there is none. */
   async run<T>(mode: LockMode, work: () => Promise<T>): Promise<T> {
-    const earlier = this.#claims.filter((other) => conflicts(mode, other.mode))
-    const { promise: released, resolve: release } = Promise.withResolvers<void>()
-    const claim = { mode, released }
-    this.#claims = [...this.#claims, claim]
+    const earlier = this.#claims
+      .filter((other) => conflicts(mode, other.mode))
+      .map((other) => (other.released ??= Promise.withResolvers()).promise)
+    const release = this.#claim(mode)
     try {
-      for (const other of earlier) await other.released
+      for (const released of earlier) await released
       return await work()
     } finally {
-      this.#claims = trimmed(this.#claims.filter((other) => other !== claim))
       release()
+    }
+  }
+
+  #claim(mode: LockMode): () => void {
+    const claim: Claim = { mode, released: null }
+    this.#claims = [...this.#claims, claim]
+    return () => {
+      this.#claims = trimmed(this.#claims.filter((other) => other !== claim))
+      claim.released?.resolve()
     }
   }
 }

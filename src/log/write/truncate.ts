@@ -72,7 +72,7 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
       await log.env.health.guard(work)
     } finally {
       const message = `Cannot wait for records of ${log.name}: they were truncated`
-      log.commits?.refuseFrom(log.ends.logEnd, new LogError('TRUNCATED', message))
+      log.env.commits.refuseFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
     }
     checkUsable(log)
   })

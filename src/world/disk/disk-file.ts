@@ -1,5 +1,6 @@
-import { DiskError } from '../../io/index.ts'
-import type { DiskFile } from '../../io/index.ts'
+import { assert } from '../../base/index.ts'
+import { DIRECT_PAGE_BYTES, DiskError } from '../../io/index.ts'
+import type { DirectFile, DiskFile } from '../../io/index.ts'
 import type { Owned } from '../core/timeline.ts'
 import type { DiskEffect } from './disk-faults.ts'
 import { injected } from './disk-gate.ts'
@@ -78,21 +79,50 @@ export class SimDiskFile implements DiskFile, Owned {
     const { image } = this.#node
     const { isResized } = image
     const mark = image.beginSync()
-    return this.#gate.later(
-      'sync',
-      'sync',
-      this.path,
-      () => {
-        if (!this.#isSyncDropped) image.completeSync(mark)
-      },
-      {
-        fail: () => image.failSync(mark, this.#gate.volume.prng),
-        isCommit: isResized,
-      },
-    )
+    return this.#syncLater(mark, isResized, () => image.completeSync(mark))
   }
 
   syncNow(): void {
+    const { image } = this.#node
+    this.#syncNow(() => image.completeSync(image.beginSync()))
+  }
+
+  /**
+   * A direct write is a write, and then a sync of only its bytes. So the faults of both calls hit it,
+   * and a power cut in between tears it.
+   */
+  openDirect(): DirectFile | null {
+    this.#checkOpen('open', true)
+    const { openFiles, volume } = this.#gate
+    if (!volume.hasDirectWrites || openFiles >= volume.openFilesMax) return null
+    const file = new SimDiskFile(this.#gate, this.path, this.#node, false)
+    const { image } = this.#node
+    const pages = (bytes: Uint8Array, position: number): Buffer[] => {
+      assert(position % DIRECT_PAGE_BYTES === 0, 'a direct write begins at a page')
+      const sizeBytes = Math.ceil(bytes.length / DIRECT_PAGE_BYTES) * DIRECT_PAGE_BYTES
+      return [Buffer.concat([bytes], sizeBytes)]
+    }
+    return {
+      write: (bytes, position) => {
+        file.write(pages(bytes, position), position)
+        file.#syncNow(() => image.completeWrite(image.mark))
+      },
+      writeLater: async (bytes, position) => {
+        await file.writeLater(pages(bytes, position), position)
+        const { mark } = image
+        await file.#syncLater(mark, false, () => image.completeWrite(mark))
+      },
+      close: () => file.close(),
+    }
+  }
+
+  #syncLater(mark: number, isCommit: boolean, complete: () => void): Promise<void> {
+    const run = (): void => (this.#isSyncDropped ? undefined : complete())
+    const fail = (): void => this.#node.image.failSync(mark, this.#gate.volume.prng)
+    return this.#gate.later('sync', 'sync', this.path, run, { fail, isCommit })
+  }
+
+  #syncNow(complete: () => void): void {
     this.#checkOpen('sync')
     const { image } = this.#node
     const effect = this.#gate.enter('sync', this.path)
@@ -100,8 +130,7 @@ export class SimDiskFile implements DiskFile, Owned {
       image.failSync(image.beginSync(), this.#gate.volume.prng)
       throw injected(effect.code, 'sync', this.path)
     }
-    const mark = image.beginSync()
-    if (!this.#isSyncDropped) image.completeSync(mark)
+    if (!this.#isSyncDropped) complete()
     this.#gate.leave(effect)
   }
 

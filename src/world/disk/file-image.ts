@@ -91,6 +91,26 @@ export class FileImage {
     this.#completeTo(mark)
   }
 
+  /** The number of the latest change. */
+  get mark(): number {
+    return this.#mark
+  }
+
+  /** Stores one write on the device, and no other change, as `O_DSYNC` does. */
+  completeWrite(mark: number): void {
+    const op = this.#pending.find((one) => one.mark === mark)
+    if (op?.kind !== 'write') return
+    // Older writes to the same bytes cannot come back.
+    for (const older of this.#pending) {
+      if (older.kind === 'write' && older.mark < mark) {
+        copyInto(older.bytes, older.position, op.bytes, op.position)
+      }
+    }
+    this.#durable.write(op.bytes, op.position)
+    this.#pending.splice(this.#pending.indexOf(op), 1)
+    this.#count()
+  }
+
   /** Stores some pages on the device, and marks the rest clean without storing them. */
   failSync(mark: number, prng: Prng): void {
     const failed = this.#pending.filter((op) => op.mark <= mark)

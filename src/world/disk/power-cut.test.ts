@@ -9,7 +9,9 @@ import type { Machine } from '../index.ts'
 const SEEDS = isLong ? 300 : 100
 
 function machineOf(seed: number): Machine {
-  const machine = new World({ seed }).machine('a', { disk: { mayStopLoops: true } })
+  const machine = new World({ seed }).machine('a', {
+    disk: { mayStopLoops: true, hasDirectWrites: true },
+  })
   machine.process('setup').io.disk.makeDirectory('/d')
   return machine
 }
@@ -132,6 +134,28 @@ describe('file content after a power cut', () => {
     }
     const seen = await outcomes(before, (machine) => diskOf(machine).readFile('/d/f').toString())
     expect([...seen.keys()].sort()).toEqual(['n', 'new', 'o', 'old'])
+  })
+
+  it('a direct write survives, makes no other write durable, and may be torn while it runs', async () => {
+    const before = async (machine: Machine): Promise<void> => {
+      const disk = diskOf(machine)
+      disk.writeFile('/d/f', Buffer.alloc(3 * PAGE_BYTES, 'o'))
+      const file = disk.open('/d/f', 'write')
+      await file.sync()
+      await disk.syncDirectory('/d')
+      file.write([Buffer.alloc(2 * PAGE_BYTES, 'w')], 0)
+      const direct = file.openDirect?.()
+      await direct?.writeLater(Buffer.from('d'), PAGE_BYTES)
+      void direct?.writeLater(Buffer.from('r'), 2 * PAGE_BYTES)
+    }
+    const firstBytes = (machine: Machine): string => {
+      const text = diskOf(machine).readFile('/d/f').toString()
+      return [0, 1, 2].map((page) => text[page * PAGE_BYTES]).join('')
+    }
+    const seen = [...(await outcomes(before, firstBytes)).keys()]
+    const ofPage = (page: number): string =>
+      [...new Set(seen.map((it) => it.charAt(page)))].sort().join('')
+    expect([0, 1, 2].map(ofPage)).toEqual(['ow', 'd', 'or'])
   })
 
   it('writeFile() over an older file may leave it empty', async () => {

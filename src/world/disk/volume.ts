@@ -27,6 +27,8 @@ export interface VolumeOptions {
   readonly mayStopLoops?: boolean
   /** How many files a process may have open. */
   readonly openFilesMax?: number
+  /** Files offer `openDirect`, as on ext4 and XFS. By default the seed decides. */
+  readonly hasDirectWrites?: boolean
   /** Names keep their case, but lookups ignore it, as on macOS and Windows. */
   readonly ignoresCase?: boolean
   /**
@@ -48,6 +50,7 @@ export class Volume {
   readonly faults = new DiskFaults()
   readonly openFilesMax: number
   readonly mayStopLoops: boolean
+  readonly hasDirectWrites: boolean
   /** The number of disk calls so far. Tests use it to inject a fault into each call in turn. */
   operationCount = 0
   capacityBytes: number
@@ -75,6 +78,8 @@ export class Volume {
     this.openFilesMax = options.openFilesMax ?? Infinity
     this.mayStopLoops = options.mayStopLoops ?? false
     this.prng = machine.world.prng(`disk ${machine.name}`)
+    this.hasDirectWrites =
+      options.hasDirectWrites ?? machine.world.prng(`direct writes ${machine.name}`).chance(0.5)
     const { holdsFiles } = options
     this.heldFiles =
       holdsFiles === undefined

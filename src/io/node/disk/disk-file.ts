@@ -13,8 +13,9 @@ import {
   writevSync,
 } from 'node:fs'
 import { DiskError } from '../../disk.ts'
-import type { DiskFile } from '../../disk.ts'
+import type { DirectFile, DiskFile } from '../../disk.ts'
 import { diskError } from '../errors.ts'
+import { openDirect } from './direct-file.ts'
 
 /**
  * An open file. Calls off the loop hold the descriptor until they are done, even when the file is
@@ -85,10 +86,8 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  async sync(): Promise<void> {
-    await this.#later<undefined>('sync', (fd, done) =>
-      fdatasync(fd, (error) => done(error, undefined)),
-    )
+  sync(): Promise<void> {
+    return this.#later<void>('sync', (fd, done) => fdatasync(fd, done))
   }
 
   syncNow(): void {
@@ -117,6 +116,11 @@ export class NodeDiskFile implements DiskFile {
     await new Promise<void>((resolve, reject) => {
       close(this.#fd, (error) => (error ? reject(diskError('close', this.path, error)) : resolve()))
     })
+  }
+
+  openDirect(): DirectFile | null {
+    this.#checkOpen('open')
+    return openDirect(this.path, this.#fd)
   }
 
   #try<T>(action: string, call: (fd: number) => T): T {
