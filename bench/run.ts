@@ -95,6 +95,7 @@ const DEFAULT_CASES = Object.keys(CASES).filter(
 /** Without `--seconds` and `--rounds`. These cases have many loads, so their turns are short. */
 const SHORT_TURNS: Readonly<Record<string, object>> = {
   day: { seconds: 2, rounds: 6 },
+  embedded: { seconds: 0.2, rounds: 12 },
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
   registry: { seconds: 1, rounds: 4 },

@@ -1,13 +1,16 @@
 /**
  * The process that the embedded benchmark measures; prints one line of JSON.
  *
- *     append STORE FOLDER IN_FLIGHT TOGETHER MS   so many appends in flight, so many records in each
+ *     append STORE FOLDER [CHECKOUT]              opens the store; for each line `IN_FLIGHT TOGETHER BYTES MS` of its input,
+ *                                                 runs so many appends at a time, with so many records in each, and prints a line
  *     fill FOLDER BYTES                           a log of so many bytes, closed in order
  *     segments FOLDER COUNT                       a log of so many small segments, closed in order
  *     crash FOLDER                                opens the log, appends a record, makes it durable, and is gone
  *     open FOLDER                                 opens the log, and closes it
  */
+import { createInterface } from 'node:readline'
 import { openBuiltLog, ownStores, peerStores } from './stores.ts'
+import type { Store } from './stores.ts'
 
 const RECORD_BYTES = 1024
 const FILL_TOGETHER = 512
@@ -37,32 +40,32 @@ if (work === undefined) throw new Error(`no such command: ${command}`)
 console.log(JSON.stringify(await work(args)))
 process.exit(0)
 
-async function append(args: readonly string[]): Promise<Appended> {
-  const [name = '', folder = '', inFlight, together, ms] = args
+async function append([name = '', folder = '', checkout]: readonly string[]): Promise<object> {
   const open = { ...ownStores, ...peerStores }[name]
   if (open === undefined) throw new Error(`no such store: ${name}`)
-  const store = await open(folder)
-  const records = Array.from({ length: Number(together) }, () => Buffer.alloc(RECORD_BYTES, 'wal '))
-  const loop = async (endMs: number): Promise<number> => {
-    let count = 0
-    while (performance.now() < endMs) {
-      await store.append(records)
-      count += records.length
-    }
-    return count
+  const store = await open(folder, checkout)
+  for await (const line of createInterface(process.stdin)) {
+    console.log(JSON.stringify(await appendFor(store, line.split(' ').map(Number))))
   }
-  const all = async (forMs: number): Promise<number> => {
-    const endMs = performance.now() + forMs
-    const counts = Array.from({ length: Number(inFlight) }, () => loop(endMs))
-    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0)
-  }
-  await all(Number(ms) / 4)
+  await store.close()
+  return {}
+}
+
+async function appendFor(store: Store, load: readonly number[]): Promise<Appended> {
+  const [inFlight = 0, together = 0, bytes = 0, forMs = 0] = load
+  const records = Array.from({ length: together }, () => Buffer.alloc(bytes, 'wal '))
   const startMs = performance.now()
   const cpu = process.cpuUsage()
-  const count = await all(Number(ms))
+  let count = 0
+  const loop = async (): Promise<void> => {
+    while (performance.now() < startMs + forMs) {
+      await store.append(records)
+      count += together
+    }
+  }
+  await Promise.all(Array.from({ length: inFlight }, loop))
   const seconds = (performance.now() - startMs) / 1000
   const { user, system } = process.cpuUsage(cpu)
-  await store.close()
   return { records: count, seconds, cpuSeconds: (user + system) / 1e6 }
 }
 

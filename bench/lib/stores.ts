@@ -2,35 +2,39 @@
  * What a Node program can take to make records durable: the embedded log, what any program must do at least, and the libraries it is compared with. Each is
  * set so that a record that was acknowledged survives a power cut, and otherwise as its makers set it.
  */
-import { closeSync, fdatasync, fdatasyncSync, openSync, writevSync } from 'node:fs'
+import { closeSync, fdatasync, openSync, writevSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { nodeDisk } from '../../src/io/index.ts'
 import type * as embedded from '../../src/log/embedded/index.ts'
 import { projectRoot } from '../../test/harness/processes.ts'
 import { peersFolder } from './peers.ts'
 
 export interface Store {
   /** Resolves when the records survive a power cut. */
-  append(records: readonly Buffer[]): Promise<void>
+  append(records: readonly Buffer[]): Promise<unknown>
   close(): Promise<void>
 }
 
-/** Opens the built `highwater/log`. */
+/** `checkout` has the build of `highwater/log` to measure. The other stores ignore it. */
+type OpenStore = (folder: string, checkout?: string) => Promise<Store>
+
+/** Opens `highwater/log` as it is built in this checkout, or in another one. */
 export async function openBuiltLog(
   folder: string,
   options: embedded.OpenLogOptions = {},
+  checkout = projectRoot,
 ): Promise<embedded.Log> {
-  const built = pathToFileURL(join(projectRoot, 'dist', 'log', 'index.js')).href
+  const built = pathToFileURL(join(checkout, 'dist', 'log', 'index.js')).href
   const { openLog } = (await import(built)) as typeof embedded
   return openLog(folder, options)
 }
 
-async function highwater(folder: string, options: embedded.OpenLogOptions = {}): Promise<Store> {
-  const log = await openBuiltLog(folder, options)
-  return {
-    append: async (records) => void (await log.commitAll(records)),
-    close: () => log.close(),
+function highwater(options: embedded.OpenLogOptions): OpenStore {
+  return async (folder, checkout) => {
+    const log = await openBuiltLog(folder, options, checkout)
+    return { append: (records) => log.commitAll(records), close: () => log.close() }
   }
 }
 
@@ -55,37 +59,46 @@ const PAGE_BYTES = 4096
 const RING_BYTES = 4 * 1024 * 1024
 const FILL_STEP_BYTES = 32 * 1024
 
-/** The least that a blocking commit can cost: it overwrites a file that was written in advance, and keeps no second copy. */
-async function rawRing(folder: string): Promise<Store> {
-  const file = openSync(join(folder, 'floor'), 'w')
-  const zeros = Buffer.alloc(FILL_STEP_BYTES)
-  for (let at = 0; at < RING_BYTES; at += zeros.length) writevSync(file, [zeros], at)
-  fdatasyncSync(file)
-  let position = 0
-  let waiting: Buffer[] = []
-  return gathered(
-    (records) => void waiting.push(...records),
-    async () => {
-      const sizeBytes = waiting.reduce((sum, { length }) => sum + length, 0)
-      if (position + sizeBytes > RING_BYTES) position = 0
-      writevSync(file, waiting, position)
-      waiting = []
-      position += Math.ceil(sizeBytes / PAGE_BYTES) * PAGE_BYTES
-      fdatasyncSync(file)
-    },
-    () => closeSync(file),
-  )
+/**
+ * The least that a commit can cost: it overwrites a file that was written in advance, with a direct write where the disk has one, and keeps no second copy.
+ * Like `highwater/log`, it lets the event loop turn once for each commit.
+ */
+function rawRing(isBlocking: boolean): OpenStore {
+  return async (folder) => {
+    const file = nodeDisk.open(join(folder, 'floor'), 'create')
+    const zeros = Buffer.alloc(FILL_STEP_BYTES)
+    for (let at = 0; at < RING_BYTES; at += zeros.length) file.write([zeros], at)
+    file.syncNow()
+    const direct = file.openDirect?.() ?? null
+    let end = 0
+    const waiting: Buffer[] = []
+    const commit = async (): Promise<void> => {
+      const bytes = Buffer.concat(waiting.splice(0))
+      const position = end + bytes.length > RING_BYTES ? 0 : end
+      end = position + Math.ceil(bytes.length / PAGE_BYTES) * PAGE_BYTES
+      if (direct !== null) {
+        return isBlocking ? direct.write(bytes, position) : direct.writeLater(bytes, position)
+      }
+      file.write([bytes], position)
+      return isBlocking ? file.syncNow() : file.sync()
+    }
+    const close = (): void => {
+      direct?.close()
+      file.close()
+    }
+    return gathered((records) => void waiting.push(...records), commit, close)
+  }
 }
 
 /** A store whose appends are collected while its last commit runs; `write` is called with each append, `commit` for all that were written. */
 function gathered(
   write: (records: readonly Buffer[]) => void,
-  commit: () => Promise<void>,
+  commit: () => Promise<unknown>,
   close: () => void,
 ): Store {
-  let running: Promise<void> | null = null
+  let running: Promise<unknown> | null = null
   let next: Promise<void> | null = null
-  const start = async (after: Promise<void>): Promise<void> => {
+  const start = async (after: Promise<unknown>): Promise<void> => {
     await after
     next = null
     running = commit()
@@ -101,48 +114,60 @@ function gathered(
   }
 }
 
-/** What is used of better-sqlite3. */
+/** What is used of better-sqlite3 and of `node:sqlite`. */
 interface Sqlite {
-  pragma(text: string): unknown
   exec(text: string): unknown
   prepare(text: string): { run(...values: unknown[]): unknown }
-  transaction<T>(work: (argument: T) => void): (argument: T) => void
   close(): void
 }
 
-function openSqlite(folder: string): { commit(records: readonly Buffer[]): void; close(): void } {
-  const Database = requirePeer('better-sqlite3') as new (path: string) => Sqlite
+type SqliteClass = new (path: string) => Sqlite
+
+const betterSqlite = (): SqliteClass => requirePeer('better-sqlite3') as SqliteClass
+const nodeSqlite = (): SqliteClass => process.getBuiltinModule('node:sqlite').DatabaseSync
+
+function openSqlite(
+  Database: SqliteClass,
+  folder: string,
+): { commit(records: readonly Buffer[]): void; close(): void } {
   const database = new Database(join(folder, 'log.db'))
-  database.pragma('journal_mode = WAL')
-  database.pragma('synchronous = FULL')
+  database.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
   // On macOS only this empties the drive's cache, as Node's fdatasync does.
-  database.pragma('fullfsync = ON')
+  database.exec('PRAGMA fullfsync = ON')
   database.exec('CREATE TABLE log (id INTEGER PRIMARY KEY, value BLOB NOT NULL)')
   const insert = database.prepare('INSERT INTO log (value) VALUES (?)')
-  const commit = database.transaction((records: readonly Buffer[]) => {
+  const [begin, end] = [database.prepare('BEGIN'), database.prepare('COMMIT')]
+  const commit = (records: readonly Buffer[]): void => {
+    // A single statement is a transaction by itself.
+    if (records.length > 1) begin.run()
     for (const record of records) insert.run(record)
-  })
+    if (records.length > 1) end.run()
+  }
   return { commit, close: () => database.close() }
 }
 
 /** Each append is a transaction. */
-async function sqlite(folder: string): Promise<Store> {
-  const database = openSqlite(folder)
-  return {
-    append: async (records) => database.commit(records),
-    close: async () => database.close(),
+function sqlite(load: () => SqliteClass): OpenStore {
+  return async (folder) => {
+    const database = openSqlite(load(), folder)
+    return {
+      append: async (records) => database.commit(records),
+      close: async () => database.close(),
+    }
   }
 }
 
 /** What is appended in one turn of the loop is one transaction, as a careful program would do it. */
-async function sqliteGathered(folder: string): Promise<Store> {
-  const database = openSqlite(folder)
-  const waiting: Buffer[] = []
-  return gathered(
-    (records) => void waiting.push(...records),
-    async () => database.commit(waiting.splice(0)),
-    () => database.close(),
-  )
+function sqliteGathered(load: () => SqliteClass): OpenStore {
+  return async (folder) => {
+    const database = openSqlite(load(), folder)
+    const waiting: Buffer[] = []
+    return gathered(
+      (records) => void waiting.push(...records),
+      async () => database.commit(waiting.splice(0)),
+      () => database.close(),
+    )
+  }
 }
 
 /** What is used of classic-level. */
@@ -225,20 +250,24 @@ function requirePeer(name: string): unknown {
   return createRequire(join(peersFolder, 'package.json'))(name)
 }
 
-/** Like better-sqlite3, it waits for the disk on the event loop. */
+export const DEFAULT_STORE = 'highwater/log'
+/** Like SQLite, it waits for the disk on the event loop. */
 export const BLOCKING_STORE = 'highwater/log, blockingFlush'
 
-/** By name. */
-export const ownStores: Readonly<Record<string, (folder: string) => Promise<Store>>> = {
-  'highwater/log': highwater,
-  [BLOCKING_STORE]: (folder) => highwater(folder, { blockingFlush: true }),
-  'floor: write, fdatasync': rawFile,
-  'floor: overwrite, blocking fdatasync': rawRing,
+/** By name. These need nothing but Node. */
+export const ownStores: Readonly<Record<string, OpenStore>> = {
+  [DEFAULT_STORE]: highwater({}),
+  [BLOCKING_STORE]: highwater({ blockingFlush: true }),
+  'node:sqlite, WAL, FULL': sqlite(nodeSqlite),
+  'node:sqlite, a transaction a turn': sqliteGathered(nodeSqlite),
+  'floor: append, fdatasync': rawFile,
+  'floor: overwrite': rawRing(false),
+  'floor: overwrite, blocking': rawRing(true),
 }
 
-export const peerStores: Readonly<Record<string, (folder: string) => Promise<Store>>> = {
-  'better-sqlite3, WAL, FULL': sqlite,
-  'better-sqlite3, a transaction a turn': sqliteGathered,
+export const peerStores: Readonly<Record<string, OpenStore>> = {
+  'better-sqlite3, WAL, FULL': sqlite(betterSqlite),
+  'better-sqlite3, a transaction a turn': sqliteGathered(betterSqlite),
   'classic-level, sync': level,
   'classic-level, sync, gathered': levelGathered,
   lmdb,
