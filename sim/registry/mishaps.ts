@@ -1,4 +1,5 @@
-/** The faults that strike a node because it leads `_schemas`. */
+/** The faults that strike `_schemas`, or a node because it leads that topic. */
+import { ZERO_UUID } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
 import { SCHEMAS_TOPIC } from '../../src/metadata/index.ts'
 import * as kafka from '../../src/protocol/index.ts'
@@ -40,6 +41,16 @@ export async function strikeLeader(
       return move(admin, prng.pick(ids), replicas)
     }
   }
+}
+
+/** Resolves with true if the topic is gone. */
+export async function deleteTopic(admin: SimClient, nodeId: number): Promise<boolean> {
+  const reply = await admin.send(nodeId, kafka.DeleteTopicsRequest, kafka.DeleteTopicsResponse, {
+    topics: [{ name: SCHEMAS_TOPIC, topicId: ZERO_UUID }],
+    timeoutMs: TIMEOUT_MS,
+  })
+  const errorCode = reply.kind === 'answer' ? reply.answer.responses[0]?.errorCode : undefined
+  return errorCode === 0 || errorCode === kafka.errorCodes.UNKNOWN_TOPIC_OR_PARTITION
 }
 
 async function move(admin: SimClient, nodeId: number, replicas: number[]): Promise<void> {

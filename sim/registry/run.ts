@@ -1,4 +1,4 @@
-/** Runs one seed of the registry profile: requests under faults, and then four scripted trials. */
+/** Runs one seed of the registry profile: requests under faults, and then the scripted trials. */
 import type { Prng } from '../../src/base/index.ts'
 import { failureOf } from '../../src/world/index.ts'
 import type { SimClient } from '../client.ts'
@@ -13,7 +13,7 @@ import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { RegistryClient } from './client.ts'
-import { partitionOf, strikeLeader } from './mishaps.ts'
+import { deleteTopic, partitionOf, strikeLeader } from './mishaps.ts'
 import type { Request } from './model.ts'
 import { Ports } from './ports.ts'
 import { SEGMENT_MS, TOMBSTONE_MS } from './profile.ts'
@@ -72,6 +72,7 @@ class RegistryRun {
     if (this.#prng.chance(0.3)) await this.#depose()
     if (compacts) await this.#forget()
     await this.#blackOut()
+    for (let count = this.#prng.pick([0, 1, 2]); count > 0; count--) await this.#deleteTopic(count)
     for (const node of this.cluster.nodes) node.kill()
   }
 
@@ -169,6 +170,20 @@ class RegistryRun {
     for (const known of this.client.ids.all) {
       await this.#until(`id ${known}`, () => this.client.resolve(id, known))
     }
+  }
+
+  /** After the deletion of `_schemas` and a restart, only the metadata knows which ids were used. */
+  async #deleteTopic(count: number): Promise<void> {
+    const { nodes } = this.cluster
+    await this.#until('the deletion', () => deleteTopic(this.#admin, this.#prng.pick(nodes).id))
+    for (const node of nodes) node.powerCut()
+    const registering = this.#profile.registryIds.map((id) =>
+      this.#insist(id, `anew${count}-${id}`, {
+        kind: 'register',
+        shape: this.#workload.newShape(),
+      }),
+    )
+    await Promise.all(registering)
   }
 
   /** Asks every node, and checks all answers so far. */

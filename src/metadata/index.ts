@@ -6,6 +6,8 @@ export {
   STAMPS_KEY,
   stampsIn,
 } from './archiver.ts'
+export { formatIdReservation, idReservationsIn, RESERVED_IDS_KEY } from './schema-ids.ts'
+export type { IdReservation } from './schema-ids.ts'
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'
 export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broker-configs.ts'
 export { consumerAssignorOf } from './configs/broker/groups.ts'
@@ -16,7 +18,7 @@ export {
 } from './configs/checks/broker-check.ts'
 export type { CheckedBrokerConfigs } from './configs/checks/broker-check.ts'
 export { BrokerSettings, configSources } from './configs/broker-settings.ts'
-export type { ConfigSource, KeyLookup } from './configs/broker-settings.ts'
+export type { ConfigSource, KeyLookup, SettingFailure } from './configs/broker-settings.ts'
 export { listenerPrefix, withoutListenerPrefix } from './configs/broker/listener-keys.ts'
 export { isSensitive } from './configs/definition.ts'
 export type { ConfigDefinition, ConfigType } from './configs/definition.ts'

@@ -1,11 +1,8 @@
 /** Connects the room `backup` to a node. With `backup.url` unset, nothing of that room is loaded. */
 import { fileURLToPath } from 'node:url'
 import type { BrokerAccess } from '../backup/service/index.ts'
-import { controllerRequests } from '../controller/index.ts'
 import { StoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
-import { configResourceTypes } from '../metadata/index.ts'
-import { QuorumError } from '../quorum/index.ts'
 import { ANONYMOUS } from '../security/index.ts'
 import { archiverHandlers, withDelegation } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
@@ -14,9 +11,9 @@ import { liesIn } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import { ConfigError } from './config/server-properties.ts'
 import type { NodeCore } from './node-core.ts'
+import { storeSetting } from './store-setting.ts'
 
 const SECRET_BYTES = 32
-const SET = 0
 
 /** Refuses settings with which no store can be opened. It sends no request. Throws ConfigError. */
 export async function checkBackup({ openStore }: Io, config: NodeConfig): Promise<void> {
@@ -55,7 +52,7 @@ export async function startBackup(core: NodeCore, broker: Broker): Promise<void>
       const { tls, sasl } = security.toBrokers
       return { tls, sasl: sasl?.settings ?? null }
     },
-    storeSetting: (...change) => storeSetting(broker, ...change),
+    storeSetting: (...change) => storeSetting(broker.controller, ...change),
   })
   membership.backup = service
   teardown.push(() => service.stop())
@@ -84,27 +81,4 @@ async function openPrivatePort(
   teardown.push(() => opened.close())
   const [port = 0] = opened.ports.values()
   return { host, port, user: { principal: ANONYMOUS, clientHost: host, secret } }
-}
-
-async function storeSetting(
-  { controller }: Broker,
-  resourceName: string,
-  name: string,
-  value: string,
-): Promise<number | string> {
-  const configs = [{ name, configOperation: SET, value }]
-  try {
-    const { responses } = await controller.ask(
-      // Without an Envelope, the node's own principal counts.
-      { ...controllerRequests.incrementalAlterConfigs, asker: 'broker' },
-      {
-        resources: [{ resourceType: configResourceTypes.BROKER, resourceName, configs }],
-        validateOnly: false,
-      },
-    )
-    return responses.find(({ errorCode }) => errorCode !== 0)?.errorCode ?? 0
-  } catch (error) {
-    if (!(error instanceof QuorumError)) throw error
-    return error.message
-  }
 }

@@ -11,6 +11,7 @@ import { httpAddress } from './config/node-config.ts'
 import { hostRules, localUrlOf, loginDemands, usersOf } from './http-port.ts'
 import type { NodeCore } from './node-core.ts'
 import { connectTo } from './start-broker.ts'
+import { storeSetting } from './store-setting.ts'
 
 export interface RegistryPort {
   readonly url: string
@@ -72,6 +73,7 @@ async function load(
       flushesBeforeAck: (topic, partition) =>
         policies.of(metadata.image, metadata.settings, topic, partition).log.flushBeforeAck,
       createTopic: (...topic) => controller.ensureTopic(...topic),
+      storeSetting: (...setting) => storeSetting(controller, String(identity.nodeId), ...setting),
     },
     door: {
       ...hostRules(core, server),

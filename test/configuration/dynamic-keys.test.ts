@@ -16,7 +16,7 @@ import { WAIT_MS } from '../harness/test-cluster.ts'
 import { ca, server } from '../security/tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
 
-/** A node reads these only for backups, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
+/** A node reads these only for backups, schemas, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
   'http.metrics.max.series',
   'leader.replication.throttled.rate',
@@ -24,6 +24,7 @@ const NOT_NEEDED_HERE = [
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'backup.archive.begun',
   'backup.archive.stamps',
+  'schema.registry.reserved.ids',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
   'max.broker.share.groups',

@@ -380,6 +380,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "The node cut its metadata log where it differs from the leader's. It is a warning if the log did not continue the node's own snapshot.",
     'Nothing if the node stopped while it installed a snapshot. Otherwise find out what removed the segments.',
   ],
+  'registry.ids.unreserved': [
+    'The controller refuses the setting in which the cluster remembers the schema ids. The registry works on, but would give them out again if `_schemas` were deleted.',
+    'Give the brokers the right ALTER_CONFIGS on the cluster.',
+  ],
   'registry.login_failed': [
     'A request to the schema registry had a wrong password, token or certificate.',
     'Check the credentials that this host uses.',
@@ -391,6 +395,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'registry.request.failed': [
     'A bug has ended one request to the schema registry.',
     'Please report it, with this line.',
+  ],
+  'registry.schemas.lost': [
+    'The topic `_schemas` was deleted, and the registry has found or made an empty one. No old id is given out again.',
+    'If you need the old schemas, delete the empty topic and restore `_schemas` from the backup.',
   ],
   'registry.store.failed': [
     'A request to the schema registry has failed, because `_schemas` could not be read or written in time.',

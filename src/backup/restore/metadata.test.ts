@@ -60,6 +60,7 @@ describe('the metadata of a restored cluster', () => {
       configRecord(BROKER, '', 'log.retention.ms', '6'),
       configRecord(BROKER, '', 'backup.archive.begun', 'hash'),
       configRecord(BROKER, '1', 'log.retention.ms', '7'),
+      configRecord(BROKER, '1', 'schema.registry.reserved.ids', 'id/0/1000'),
     ])
     const after = restored(image)
     expect([...after.scram]).toEqual([...image.scram])
@@ -69,7 +70,7 @@ describe('the metadata of a restored cluster', () => {
     const values = [...after.configs.resources()].flatMap((resource) => [
       ...resource.values.values(),
     ])
-    expect(values.toSorted()).toEqual(['5', '6', 'earliest'])
+    expect(values.toSorted()).toEqual(['5', '6', 'earliest', 'id/0/1000'])
     expect(after.cluster.brokers.size).toBe(0)
   })
 

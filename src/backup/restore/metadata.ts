@@ -3,6 +3,7 @@ import {
   configResourceTypes,
   directoryIds,
   metadataRecord,
+  RESERVED_IDS_KEY,
   snapshotRecords,
 } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord, RecordValue } from '../../metadata/index.ts'
@@ -98,7 +99,8 @@ function* configRecords(
 ): Generator<MetadataRecord> {
   const { resourceType, resourceName, name, value } = config
   const isOfOneBroker = resourceType === BROKER && resourceName !== ''
-  if (isOfOneBroker || DROPPED_SETTINGS.has(name)) return
+  // The registry reads the reservations of all brokers, whether they exist or not.
+  if ((isOfOneBroker && name !== RESERVED_IDS_KEY) || DROPPED_SETTINGS.has(name)) return
   const isMinInSync = name === MIN_IN_SYNC && (resourceType === TOPIC || resourceType === BROKER)
   const isTooHigh = isMinInSync && Number(value) > brokerCount
   yield { type: 'config', value: isTooHigh ? { ...config, value: String(brokerCount) } : config }

@@ -1,6 +1,5 @@
 import { LogLimiter } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
-import { problemOf } from './stamp-keeper.ts'
 import type { MarkingNode } from './stamp-keeper.ts'
 
 const RETRY_MS = 5_000
@@ -53,9 +52,9 @@ export class BegunMark {
 
   async #store(): Promise<void> {
     if (this.#state !== 'pending') return
-    const outcome = await this.#node.storeSetting('', 'backup.archive.begun', this.#place)
-    if (outcome === 0 || this.#isClosed) return
-    const message = `Cannot set backup.archive.begun, so after a restart an empty store would not count as a failure: ${problemOf(outcome)}`
+    const failure = await this.#node.storeSetting('', 'backup.archive.begun', this.#place)
+    if (failure === null || this.#isClosed) return
+    const message = `Cannot set backup.archive.begun, so after a restart an empty store would not count as a failure: ${failure.reason}`
     this.#limiter.log('warn', 'backup.unmarked', message)
     this.#retry = this.#node.io.clock.after(RETRY_MS, () => void this.#store())
   }

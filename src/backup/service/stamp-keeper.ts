@@ -2,28 +2,18 @@
 import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { STAMPS_KEY, stampsIn } from '../../metadata/index.ts'
-import { errorCodes, errorName } from '../../protocol/index.ts'
+import type { SettingFailure } from '../../metadata/index.ts'
 import { waitFor } from './views.ts'
 import type { FollowedMetadata } from './views.ts'
 
 const LOG_EVERY_MS = 10 * 60_000
-/** Another attempt would get the same answer. */
-const REFUSALS: readonly number[] = [
-  errorCodes.CLUSTER_AUTHORIZATION_FAILED,
-  errorCodes.INVALID_CONFIG,
-  errorCodes.INVALID_REQUEST,
-  errorCodes.POLICY_VIOLATION,
-]
 
 export interface MarkingNode {
   readonly nodeId: number
   readonly io: Pick<Io, 'clock' | 'telemetry'>
   readonly metadata: FollowedMetadata
-  /**
-   * Changes a dynamic setting of one broker, or of all if `broker` is empty. Resolves with the
-   * controller's error code, or with the reason why it has not answered.
-   */
-  storeSetting(broker: string, key: string, value: string): Promise<number | string>
+  /** Changes a dynamic setting of one broker, or of all if `broker` is empty. */
+  storeSetting(broker: string, key: string, value: string): Promise<SettingFailure | null>
 }
 
 export class StampKeeper {
@@ -43,18 +33,13 @@ export class StampKeeper {
   async keep(stamps: readonly string[]): Promise<boolean> {
     const { io, nodeId, metadata } = this.#node
     const value = stamps.join()
-    const outcome = await this.#node.storeSetting(String(nodeId), STAMPS_KEY, value)
+    const failure = await this.#node.storeSetting(String(nodeId), STAMPS_KEY, value)
     const isShown = () => metadata.image.configs.ofBroker(nodeId).get(STAMPS_KEY) === value
-    if (outcome === 0 && (await waitFor(io.clock, isShown))) return true
-    const reason = outcome === 0 ? `the metadata of broker ${nodeId} is behind` : problemOf(outcome)
-    if (!REFUSALS.includes(Number(outcome))) throw new Error(`Cannot set ${STAMPS_KEY}: ${reason}`)
+    if (failure === null && (await waitFor(io.clock, isShown))) return true
+    const reason = failure?.reason ?? `the metadata of broker ${nodeId} is behind`
+    if (failure?.isRetriable !== false) throw new Error(`Cannot set ${STAMPS_KEY}: ${reason}`)
     const message = `Cannot set ${STAMPS_KEY}, so the backup may not notice disks that are rolled back: ${reason}`
     this.#limiter.log('warn', 'backup.unmarked', message)
     return false
   }
-}
-
-/** @param outcome of {@link MarkingNode.storeSetting}, if that has failed */
-export function problemOf(outcome: number | string): string {
-  return typeof outcome === 'string' ? outcome : `the controller answered ${errorName(outcome)}`
 }

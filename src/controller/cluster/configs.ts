@@ -9,6 +9,7 @@ import {
   checkTopicConfigs,
   configResourceTypes,
   metadataRecord,
+  RESERVED_IDS_KEY,
   RESTORE_KEY,
   SHARE_VERSION,
   STAMPS_KEY,
@@ -70,8 +71,9 @@ export function alterConfigs(
   )
 }
 
-/** Backup and restore set these to protect records, and no operator's list of settings names them. */
+/** Backup, restore and the schema registry set these to protect records, and no operator's list of settings names them. */
 const MARKS: readonly string[] = [
+  RESERVED_IDS_KEY,
   RESTORE_KEY,
   STAMPS_KEY,
   'backup.archive.begun',

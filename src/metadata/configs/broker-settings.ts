@@ -163,3 +163,10 @@ export class BrokerSettings {
 function definitionOf(key: BrokerConfigName): ConfigDefinition {
   return brokerConfigs[key] as ConfigDefinition
 }
+
+/** Why a node could not store a dynamic setting of its own. */
+export interface SettingFailure {
+  readonly reason: string
+  /** False if another attempt would get the same answer. */
+  readonly isRetriable: boolean
+}

@@ -1,11 +1,13 @@
 /**
- * An id never means two schemas, because clients remember ids and records carry them. Two things
- * could bring an old one back, and a record of our own, the *mark*, guards against both. Pure.
+ * An id never means two schemas, because clients remember ids and records carry them. Three things
+ * could bring an old one back. A record of our own, the *mark*, guards against the first two. Pure.
  *
  * - Compaction removes permanently deleted versions. The mark keeps the highest id.
  * - A restore forgets the ids after its point. The mark shows that the topic has had another
  *   lineage. Ids then leap to where the clock says that neither that lineage nor another restore
  *   of it has come.
+ * - Deleting the topic takes the mark along. The cluster's metadata stays, and has the ids that were
+ *   reserved: `store/reserved-ids.ts`.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { DraftRecord } from '../../coordinators/runtime/index.ts'
@@ -19,8 +21,9 @@ const MS_PER_ID = 1_000
 const FIRST_MARK_MS = Date.UTC(2026, 11, 1)
 
 /** The highest id that may be in use anywhere. */
-function highestUsed({ state, lineage, isRestored, nowMs }: Basis): number {
-  const { mark, highestId } = state
+function highestUsed({ state, lineage, isRestored, earlierIdLast, nowMs }: Basis): number {
+  const { mark } = state
+  const highestId = Math.max(state.highestId, earlierIdLast)
   if (mark === null ? !isRestored : mark.lineage === lineage) return highestId
   const unknownMs = Math.max(0, nowMs - (mark?.atMs ?? FIRST_MARK_MS))
   return Math.min(INT32_MAX, highestId + LEAP_MIN + Math.floor(unknownMs / MS_PER_ID))

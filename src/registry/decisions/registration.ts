@@ -151,5 +151,5 @@ function store(basis: Basis, stored: Version): Decision<Version> {
     .filter((it) => it.subject === subject && it.isDeleted && it.version < version)
     .filter((it) => referrersOf(state, it).length === 0)
   const tombstones = superseded.flatMap((it) => state.tombstonesOf(keyOf(it)))
-  return { records: [record, ...tombstones, markOf(basis, id)], answer: stored }
+  return { records: [record, ...tombstones, markOf(basis, id)], answer: stored, id }
 }

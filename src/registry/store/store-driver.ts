@@ -20,6 +20,7 @@ import { InOrder } from '../in-order.ts'
 import { RECORD_BYTES_MAX, REQUEST_MS } from '../limits.ts'
 import { Reading } from './reading.ts'
 import type { Batches } from './reading.ts'
+import { ReservedIds } from './reserved-ids.ts'
 import { RegistryState } from './state.ts'
 import { checkedTopic, createTopic, topicIsDeleted } from './topic.ts'
 import type { Cluster, Topic } from './topic.ts'
@@ -31,6 +32,8 @@ export interface Basis {
   readonly lineage: string
   /** May also be true of a topic that is not. */
   readonly isRestored: boolean
+  /** Earlier topics of this name may have given out the ids up to this one. */
+  readonly earlierIdLast: number
   readonly nowMs: number
 }
 
@@ -38,6 +41,8 @@ export interface Decision<Answer> {
   /** All are stored, or none. */
   readonly records: readonly DraftRecord[]
   readonly answer: Answer
+  /** The id of the version that the records add. It is reserved before they are stored. */
+  readonly id?: number
 }
 
 /** One request, from its arrival on. */
@@ -90,6 +95,7 @@ export class Store {
   readonly #cluster: Cluster
   readonly #stopping: AbortSignal
   readonly #log: LogLimiter
+  readonly #reservedIds: ReservedIds
   /** One exchange with the leader at a time, so that records are applied once and in order. */
   readonly #inOrder = new InOrder()
   /** What requests see. A new reading takes its place once that is loaded. */
@@ -105,6 +111,7 @@ export class Store {
     this.#cluster = cluster
     this.#stopping = stopping
     this.#log = new LogLimiter(io.telemetry, io.clock)
+    this.#reservedIds = new ReservedIds(io, cluster, stopping)
   }
 
   visit(deadlineMs: number): Visit {
@@ -144,7 +151,9 @@ export class Store {
     const { deadlineMs } = visit
     const decideOn = async (reading: Reading) => {
       const { offset } = reading
-      return { ...(await decide(this.#basisOf(reading))), reading, offset }
+      const decision = await decide(this.#basisOf(reading))
+      await this.#reservedIds.reserve(reading.topic, decision.id ?? 0, deadlineMs)
+      return { ...decision, reading, offset }
     }
     // The first time does the slow work, and holds up nobody.
     let decided = await decideOn(await this.#catchUp(visit))
@@ -178,7 +187,9 @@ export class Store {
   #basisOf({ state, topic }: Reading): Basis {
     const { id } = this.#cluster
     const isRestored = mayBeRestored(this.#cluster.image(), SCHEMAS_TOPIC)
-    return { state, lineage: `${id}/${topic.id}`, isRestored, nowMs: this.#io.clock.wallMs() }
+    const earlierIdLast = this.#reservedIds.earlierIdLast(topic)
+    const nowMs = this.#io.clock.wallMs()
+    return { state, lineage: `${id}/${topic.id}`, isRestored, earlierIdLast, nowMs }
   }
 
   #batchOf(records: readonly DraftRecord[]): Pick<Attempt, 'batch' | 'token'> {
@@ -233,8 +244,17 @@ export class Store {
     }
     if (reading.offset < highWatermark) return null
     assert(reading.isLoaded, 'Requests see only a state that has read the whole log')
+    if (reading !== this.#served) this.#warnIfEmptied(reading)
+    this.#reservedIds.reserveSoon(topic, reading.state.highestId)
     this.#currentAsOf = number
     return (this.#served = reading)
+  }
+
+  #warnIfEmptied({ topic, offset }: Reading): void {
+    const earlierIdLast = this.#reservedIds.earlierIdLast(topic)
+    if (offset > 0 || earlierIdLast === 0) return
+    const message = `The topic ${SCHEMAS_TOPIC} was deleted, and the registry begins without its schemas. Records that carry their ids cannot be read. New ids begin above ${earlierIdLast}`
+    this.#log.log('warn', 'registry.schemas.lost', message, { earlierIdLast })
   }
 
   async #createTopic(): Promise<Failure> {

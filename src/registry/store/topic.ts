@@ -2,7 +2,12 @@
 import type { Uuid } from '../../base/index.ts'
 import type { AppendAtEndClient } from '../../leading/index.ts'
 import { resolveTopicConfig, SCHEMAS_TOPIC } from '../../metadata/index.ts'
-import type { BrokerSettings, MetadataImage, PartitionImage } from '../../metadata/index.ts'
+import type {
+  BrokerSettings,
+  MetadataImage,
+  PartitionImage,
+  SettingFailure,
+} from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Refusal } from '../errors.ts'
 
@@ -19,6 +24,8 @@ export interface Cluster {
     configs: Readonly<Record<string, string>>,
     size: { readonly partitionCount: number; readonly replicationFactor: number },
   ): Promise<number>
+  /** Changes a dynamic setting of this broker. */
+  storeSetting(key: string, value: string): Promise<SettingFailure | null>
 }
 
 /** Resolves with 0 or an error code. This node may learn of the topic a moment later. */

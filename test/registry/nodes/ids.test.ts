@@ -1,7 +1,7 @@
 /** What an id promises on several nodes, and across restarts. `sim/registry` adds random faults. */
 import { expect, test, vi } from 'vitest'
 import { present } from '../../../src/base/index.ts'
-import { createTopic } from '../../../src/client/admin/index.ts'
+import { createTopic, deleteTopics } from '../../../src/client/admin/index.ts'
 import { samplesOf } from '../../../src/io/index.ts'
 import { SCHEMAS_TOPIC } from '../../../src/metadata/index.ts'
 import {
@@ -70,6 +70,64 @@ test('trap: an id does not return after a permanent deletion, compaction and a r
     await world.start()
     expect(await register(node, 'next')).toBe(id + 1)
     expect(await nameOf(node, id)).toBeNull()
+  })
+})
+
+/** Deletes `_schemas`, and restarts the nodes, so that none remembers an id. */
+async function beginAnew(world: RegistryWorld, ...nodeIds: number[]): Promise<void> {
+  await deleteTopics(world.client, [{ name: SCHEMAS_TOPIC }])
+  await Promise.all(nodeIds.map((id) => world.start(id)))
+}
+
+test('an id does not return after the deletion of _schemas and a restart', async () => {
+  const world = new RegistryWorld()
+  await world.run(async () => {
+    const node = await world.start()
+    expect([await register(node, 'a'), await register(node, 'b')]).toEqual([1, 2])
+    await beginAnew(world, 1)
+    expect([await register(node, 'c'), await register(node, 'd')]).toEqual([1_001, 1_002])
+    expect(await nameOf(node, 1)).toBeNull()
+    expect(node.lines.map(({ event }) => event)).toContain('registry.schemas.lost')
+    await beginAnew(world, 1)
+    expect(await register(node, 'e')).toBe(2_001)
+  })
+})
+
+test(
+  'a deletion of _schemas does not free the ids of imports or of other writers',
+  ci,
+  async () => {
+    const world = new RegistryWorld()
+    await world.run(async () => {
+      const [node, other] = await Promise.all([world.start(1), world.start(2)])
+      await ask(other, 'PUT /mode', { mode: 'IMPORT' })
+      await ask(other, 'POST /subjects/a/versions', { ...named('a'), id: 4_500 })
+      await beginAnew(world, 1, 2)
+      expect(await register(node, 'b')).toBe(5_001)
+
+      const key = { keytype: 'SCHEMA', subject: 'theirs', version: 1, magic: 1 }
+      await world.write([[key, { id: 7_500, ...named('theirs') }]])
+      await ask(node, 'GET /subjects')
+      await world.sleep(1_000)
+      await beginAnew(world, 1, 2)
+      expect(await register(other, 'c')).toBe(8_001)
+    })
+  },
+)
+
+test('without a controller, a node gives out only the ids that are reserved', ci, async () => {
+  const world = new RegistryWorld()
+  await world.run(async () => {
+    const [controller, node] = await Promise.all([world.start(1), world.start(2)])
+    await createTopic(world.client, { name: SCHEMAS_TOPIC, assignments: [[2]], configs: SOUND })
+    await ask(node, 'GET /subjects')
+    controller.kill()
+    expect(await send(node, 'POST /subjects/a/versions', named('a'))).toMatch(/50002.*reserve/)
+    await world.start(1)
+    expect(await register(node, 'a')).toBe(1)
+    await world.sleep(1_000)
+    controller.kill()
+    expect(await register(node, 'b')).toBe(2)
   })
 })
 

@@ -137,6 +137,27 @@ test('nor after a restore of _schemas as another registry had left it', async ()
   })
 })
 
+test('a second restore of the topic passes all ids of the first, however many', async () => {
+  const world = new ArchivedWorld()
+  await world.run(async () => {
+    const node = await world.start()
+    await register(node, 'early')
+    const pointId = await world.point()
+    const restore = async (): Promise<void> => {
+      await deleteTopics(world.client, [{ name: SCHEMAS_TOPIC }])
+      await restoreTopic(world.client, await world.reader(), { topic: SCHEMAS_TOPIC, pointId })
+      await world.start()
+    }
+    await restore()
+    // It stands for more registrations than seconds have passed.
+    const id = (await register(node, 'first')) + 5_000
+    await ask(node, 'PUT /mode/many', { mode: 'IMPORT' })
+    await ask(node, 'POST /subjects/many/versions', { ...named('many'), id })
+    await restore()
+    expect(await register(node, 'second')).toBeGreaterThan(id)
+  })
+})
+
 test('a deleted _schemas waits for its restore, and its ids are served meanwhile', async () => {
   const world = new ArchivedWorld()
   await world.run(async () => {

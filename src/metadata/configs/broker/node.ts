@@ -112,6 +112,12 @@ export const registryConfigs = {
     origin: 'Highwater',
     doc: 'Lets requests without a login use the schema registry of a node that has an authorizer, SASL or required client certificates. They have the rights of User:ANONYMOUS.',
   }),
+  'schema.registry.reserved.ids': text('', {
+    origin: 'Highwater',
+    update: 'per-broker',
+    importance: 'LOW',
+    doc: 'The schema registry sets this before it gives out ids, so that none is given out again after the topic _schemas is deleted. Do not change it.',
+  }),
 }
 
 /** The metadata log on this node. */

@@ -1,0 +1,46 @@
+/** How a node keeps a note of its own in the cluster's metadata: as a dynamic broker setting. */
+import { controllerRequests } from '../controller/index.ts'
+import type { ClusterController } from '../controller/index.ts'
+import { configResourceTypes } from '../metadata/index.ts'
+import type { SettingFailure } from '../metadata/index.ts'
+import { errorCodes, errorName } from '../protocol/index.ts'
+import { QuorumError } from '../quorum/index.ts'
+
+const SET = 0
+const REFUSALS: readonly number[] = [
+  errorCodes.CLUSTER_AUTHORIZATION_FAILED,
+  errorCodes.INVALID_CONFIG,
+  errorCodes.INVALID_REQUEST,
+  errorCodes.POLICY_VIOLATION,
+]
+
+/**
+ * Resolves with null when the controller has stored the value.
+ *
+ * @param resourceName a broker's id, or empty for all brokers
+ */
+export async function storeSetting(
+  controller: ClusterController,
+  resourceName: string,
+  name: string,
+  value: string,
+): Promise<SettingFailure | null> {
+  const configs = [{ name, configOperation: SET, value }]
+  try {
+    const { responses } = await controller.ask(
+      // Without an Envelope, the node's own principal counts.
+      { ...controllerRequests.incrementalAlterConfigs, asker: 'broker' },
+      {
+        resources: [{ resourceType: configResourceTypes.BROKER, resourceName, configs }],
+        validateOnly: false,
+      },
+    )
+    const errorCode = responses.find((it) => it.errorCode !== 0)?.errorCode
+    if (errorCode === undefined) return null
+    const reason = `the controller answered ${errorName(errorCode)}`
+    return { reason, isRetriable: !REFUSALS.includes(errorCode) }
+  } catch (error) {
+    if (!(error instanceof QuorumError)) throw error
+    return { reason: error.message, isRetriable: true }
+  }
+}
