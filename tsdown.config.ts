@@ -154,6 +154,16 @@ export default defineConfig([
     treeshake: { moduleSideEffects: false },
     clean: false,
   },
+  // A client too, and apart from the embedded log, which loads no network code.
+  {
+    ...common,
+    name: 'replicated',
+    entry: { 'log/replicated': 'src/replicated/package/index.ts' },
+    format: ['esm', 'cjs'],
+    outputOptions: { ...common.outputOptions, codeSplitting: false },
+    treeshake: { moduleSideEffects: false },
+    clean: false,
+  },
   // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
   // `highwater/node` needs none: its thread loads the first.
   {
@@ -177,6 +187,7 @@ export default defineConfig([
     entry: {
       'log/index': 'src/log/embedded/index.ts',
       'log/backup': 'src/archive/embedded/index.ts',
+      'log/replicated': 'src/replicated/package/index.ts',
       node: 'src/node/embedded/index.ts',
       queue: 'src/queue/package/index.ts',
       testing: 'src/testing/index.ts',

@@ -58,6 +58,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
     ],
   ],
   ['queue', ['base', 'io', 'records', 'protocol', 'rpc', 'security', 'client']],
+  ['replicated', ['base', 'io', 'wire', 'records', 'log', 'protocol', 'rpc', 'client']],
   ['durability', ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client']],
   [
     'console',

@@ -107,9 +107,13 @@ export class ClusterClient {
     }
   }
 
-  /** A connection to the node at this address. */
-  at(address: Address): Promise<NodeConnection> {
-    return this.#connect(address)
+  /**
+   * A connection to the node at this address.
+   *
+   * @param purpose as for {@link coordinator}
+   */
+  at(address: Address, purpose = ''): Promise<NodeConnection> {
+    return this.#connect(address, purpose)
   }
 
   /** A connection for admin requests: to the controller, or to a broker that forwards them. */
@@ -228,6 +232,10 @@ export class ClusterClient {
   close(): Promise<void> {
     this.#detour = null
     return this.#connections.dropAll()
+  }
+
+  get isEnded(): boolean {
+    return this.#ended !== null
   }
 
   /** Closes for good: whatever still sends or retries fails, so that nothing stays alive. */

@@ -1,4 +1,6 @@
 /** Both sides of AppendAtEnd. `protocol/own/32006-append-at-end.ts` says what it promises. */
+import { randomUuid, ZERO_UUID } from '../base/index.ts'
+import type { Uuid } from '../base/index.ts'
 import { NetworkError } from '../io/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { AppendAtEndRequest, AppendAtEndResponse } from '../protocol/own/index.ts'
@@ -6,14 +8,16 @@ import { checkProduced, isTransactional } from '../records/index.ts'
 import { PendingAcks } from '../replication/index.ts'
 import type { Partition } from '../replication/index.ts'
 import { ConnectionCache, RpcError } from '../rpc/index.ts'
-import type { Decoded } from '../wire/index.ts'
+import type { Decoded, Draft } from '../wire/index.ts'
 import { findRecovered, findTopic } from './lookup.ts'
 import type { LeadingNode } from './lookup.ts'
 import type { ConnectTo } from './peer-calls.ts'
 import { Reservation } from './reservation.ts'
 
 type Request = Decoded<typeof AppendAtEndRequest>
-export type AppendedAtEnd = Decoded<typeof AppendAtEndResponse>
+/** What a registry neither sends nor reads. */
+type SinceVersion1 = 'wantsRecords' | 'writerEpoch' | 'fenceId' | 'isAppended' | 'logStart'
+export type AppendedAtEnd = Omit<Decoded<typeof AppendAtEndResponse>, SinceVersion1>
 
 const READ_BYTES = 256 * 1024
 /** How long the leader waits for its followers. */
@@ -22,8 +26,19 @@ const PEER_TIMEOUT_MS = WAIT_MS + 2_000
 
 const reservations = new WeakMap<Partition, Reservation>()
 
-export async function appendAtEnd(node: LeadingNode, request: Request): Promise<AppendedAtEnd> {
-  const { topicId, partitionIndex, offset, batch, reservingId } = request
+/** What one leadership knows of the writers that fence each other. */
+interface Fence {
+  readonly id: Uuid
+  writerEpochMax: number
+}
+
+const fences = new WeakMap<object, Fence>()
+
+export async function appendAtEnd(
+  node: LeadingNode,
+  request: Request,
+): Promise<AppendedAtEnd & Draft<typeof AppendAtEndResponse>> {
+  const { topicId, partitionIndex, offset, batch, reservingId, wantsRecords, writerEpoch } = request
   const partition = await findRecovered(node, { topicId }, partitionIndex, undefined)
   if (typeof partition === 'number') return refusal(partition)
   const { leader } = partition
@@ -31,26 +46,45 @@ export async function appendAtEnd(node: LeadingNode, request: Request): Promise<
     partition.leader === leader && partition.isUsable && !partition.isEndUnknown
   if (leader === null || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
 
-  let hasAppended = false
-  if (batch !== null) {
+  const fence = writerEpoch < 0 ? null : raiseFence(node, leader, writerEpoch)
+  let isAppended = false
+  if (batch !== null || fence !== null) {
     // Equal offsets do not prove an equal history, so the epochs are compared first.
-    const seen = await read(partition, request, 0)
-    if (seen.errorCode !== 0) return seen
+    const seen = wantsRecords ? await read(partition, request, 0) : null
+    if (seen !== null && seen.errorCode !== 0) return seen
     const reservation = reservations.get(partition) ?? new Reservation()
     reservations.set(partition, reservation)
     const obstacle = () => partition.log.pause ?? reservation.admit(reservingId)
     for (let wait = obstacle(); wait !== null; wait = obstacle()) await wait
     if (!isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
-    hasAppended = partition.log.logEnd === offset
-    if (!hasAppended && reservingId >= 0) reservation.hold(reservingId, node.io.clock)
-    // The loser waits too, because it needs the winner's records for its next try.
-    const failure =
-      (hasAppended ? append(node, partition, batch) : null) ?? (await commit(node, partition))
+    if (fence !== null && writerEpoch < fence.writerEpochMax) {
+      return refusal(errorCodes.PRODUCER_FENCED)
+    }
+    const hasWon = partition.log.logEnd === offset && (fence?.id ?? ZERO_UUID) === request.fenceId
+    if (!hasWon && reservingId >= 0) reservation.hold(reservingId, node.io.clock)
+    const won = hasWon ? batch : null
+    // The loser waits too, because it needs the winner's records for its next try. So does a new
+    // writer, which must see all that the fenced one has appended.
+    const failure = (won && append(node, partition, won)) ?? (await commit(node, partition))
     if (failure !== null) return failure
+    isAppended = won !== null
   }
-  const isProven = hasAppended || (await leader.lease.confirm(WAIT_MS))
+  const isProven = isAppended || (await leader.lease.confirm(WAIT_MS))
   if (!isProven || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
-  return read(partition, request, READ_BYTES)
+  const { highWatermark } = partition
+  const more = { isAppended, logStart: partition.log.logStart, fenceId: fence?.id ?? ZERO_UUID }
+  if (wantsRecords) return { ...(await read(partition, request, READ_BYTES)), ...more }
+  return { errorCode: 0, errorMessage: null, highWatermark, records: null, ...more }
+}
+
+function raiseFence({ io }: LeadingNode, leader: object, writerEpoch: number): Fence {
+  const fence = fences.get(leader) ?? {
+    id: randomUuid((size) => io.entropy.randomBytes(size)),
+    writerEpochMax: writerEpoch,
+  }
+  fences.set(leader, fence)
+  fence.writerEpochMax = Math.max(fence.writerEpochMax, writerEpoch)
+  return fence
 }
 
 function append({ io }: LeadingNode, partition: Partition, batch: Buffer): AppendedAtEnd | null {
@@ -116,9 +150,19 @@ export class AppendAtEndClient {
   }
 
   /** Tries once. After an error the batch may have been appended anyway. */
-  async send(draft: Omit<Request, 'reservingId'>, reserves = false): Promise<AppendedAtEnd> {
+  async send(
+    draft: Omit<Request, 'reservingId' | SinceVersion1>,
+    reserves = false,
+  ): Promise<AppendedAtEnd> {
     const node = this.#node
-    const request = { ...draft, reservingId: reserves ? node.nodeId : -1 }
+    const reservingId = reserves ? node.nodeId : -1
+    const request = {
+      ...draft,
+      reservingId,
+      wantsRecords: true,
+      writerEpoch: -1,
+      fenceId: ZERO_UUID,
+    }
     const leader = findTopic(node, request)?.partitions[request.partitionIndex]?.leader ?? -1
     if (leader < 0) return refusal(errorCodes.LEADER_NOT_AVAILABLE)
     if (leader === node.nodeId) {

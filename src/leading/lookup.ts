@@ -11,7 +11,7 @@ import type { Partition, Partitions } from '../replication/index.ts'
 
 /** All that this room knows of the node it runs on. */
 export interface LeadingNode {
-  readonly io: Pick<Io, 'clock' | 'telemetry'>
+  readonly io: Pick<Io, 'clock' | 'entropy' | 'telemetry'>
   readonly nodeId: number
   readonly partitions: Pick<Partitions, 'get' | 'peek'>
   /** The newest committed metadata. */

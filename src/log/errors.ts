@@ -29,6 +29,16 @@
  * - INSIDE_BATCH: the offset would split records that were appended together.
  * - BUSY: also that the log is being truncated.
  * - SNAPSHOT_FAILED: a snapshot could not be stored. The log is unchanged.
+ *
+ * Only in the replicated log:
+ *
+ * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
+ * - ABORTED: the call's signal has fired.
+ * - CONFLICT: the log does not end at `ifEnd`.
+ * - FENCED: another writer has opened the log with `exclusive`.
+ * - DIVERGED: this copy's state differs from that of another copy at the same offset.
+ * - NOT_ALLOWED: the login has failed, or the user lacks a right.
+ * - UNSUITABLE: a topic could lose records or belongs to no log, or the broker lacks a feature.
  */
 export type LogErrorCode =
   | 'FAILED'
@@ -49,6 +59,13 @@ export type LogErrorCode =
   | 'INSIDE_BATCH'
   | 'BUSY'
   | 'SNAPSHOT_FAILED'
+  | 'UNAVAILABLE'
+  | 'ABORTED'
+  | 'CONFLICT'
+  | 'FENCED'
+  | 'DIVERGED'
+  | 'NOT_ALLOWED'
+  | 'UNSUITABLE'
 
 /**
  * Background work silently skips a log that fails with one of these codes: the log was deleted or
@@ -64,10 +81,18 @@ export const SKIPPED_SILENTLY: ReadonlySet<LogErrorCode> = new Set([
 export class LogError extends Error {
   override readonly name = 'LogError'
   readonly code: LogErrorCode
+  /** For the error of a commit. False: its records are not in the log, and never will be. */
+  readonly mayBeStored: boolean
 
-  constructor(code: LogErrorCode, message: string, cause?: unknown) {
+  constructor(
+    code: LogErrorCode,
+    message: string,
+    cause?: unknown,
+    mayBeStored = code === 'FAILED' || code === 'CLOSED',
+  ) {
     super(message, { cause })
     this.code = code
+    this.mayBeStored = mayBeStored
   }
 }
 

@@ -1,14 +1,10 @@
 /** The public types of `highwater/queue`. docs/guides/job-queue.md is the manual. */
+import type { ConnectionOptions } from '../client/options/index.ts'
 import type { QueueError } from './errors.ts'
 
-export interface QueueOptions<T = unknown> {
-  /** Some brokers of the cluster, as `host:port`. */
-  readonly brokers: string | readonly string[]
-  /** True trusts the public CAs. Certificates and keys are PEM. */
-  readonly tls?: boolean | TlsOptions | undefined
-  readonly sasl?: SaslOptions | undefined
-  /** Kafka's client properties `ssl.*` and `sasl.*`, for key stores and OAUTHBEARER. */
-  readonly properties?: Readonly<Record<string, string>> | undefined
+export type { SaslOptions, TlsOptions } from '../client/options/index.ts'
+
+export interface QueueOptions<T = unknown> extends ConnectionOptions {
   /** An existing topic whose records are jobs too. The queue only reads it. */
   readonly topic?: string | undefined
   /** Accepts that retention or compaction of `topic` may delete records before they have run. */
@@ -24,18 +20,6 @@ export interface QueueOptions<T = unknown> {
   readonly onError?: ((error: QueueError) => void) | undefined
   /** The clock by which delays and pauses end. Default: `Date.now`. */
   readonly now?: (() => number) | undefined
-}
-
-export interface TlsOptions {
-  readonly ca?: string | Buffer | undefined
-  readonly cert?: string | Buffer | undefined
-  readonly key?: string | Buffer | undefined
-}
-
-export interface SaslOptions {
-  readonly mechanism: 'PLAIN' | 'SCRAM-SHA-256' | 'SCRAM-SHA-512'
-  readonly username: string
-  readonly password: string
 }
 
 export interface Codec<T> {

@@ -1,61 +1,13 @@
 /** Checks what a program passes. A misspelt option is refused, because it could lose or repeat jobs. */
+import { CONNECTION_OPTIONS, isText, ofType, whole } from '../client/options/index.ts'
+import type { Rule, Rules } from '../client/options/index.ts'
 import type { AddOptions, QueueOptions, WorkOptions } from './api.ts'
 import { QueueError } from './errors.ts'
 
-interface Rule {
-  readonly wanted: string
-  allows(value: unknown): boolean
-}
-
-type Rules<Options> = { readonly [Key in keyof Options]-?: Rule }
-
 const YEAR_MS = 366 * 86_400_000
 
-function whole(min: number, max: number): Rule {
-  return {
-    wanted: `a whole number from ${min} to ${max}`,
-    allows: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
-  }
-}
-
-function ofType(type: 'boolean' | 'function' | 'string'): Rule {
-  return { wanted: `a ${type}`, allows: (value) => typeof value === type }
-}
-
-function objectOf(wanted: string, allows: (object: Record<string, unknown>) => boolean): Rule {
-  return {
-    wanted,
-    allows: (value) => typeof value === 'object' && value !== null && allows({ ...value }),
-  }
-}
-
-const isText = (value: unknown): boolean => typeof value === 'string' && value !== ''
-
-const pems = objectOf('true, or an object with ca, cert and key in PEM', (tls) =>
-  Object.entries(tls).every(
-    ([key, pem]) =>
-      ['ca', 'cert', 'key'].includes(key) &&
-      (pem === undefined || isText(pem) || pem instanceof Uint8Array),
-  ),
-)
-
 export const QUEUE_OPTIONS: Rules<QueueOptions> = {
-  brokers: {
-    wanted: "one or more addresses such as 'localhost:9092'",
-    allows: (value) => [value].flat().length > 0 && [value].flat().every(isText),
-  },
-  tls: { wanted: pems.wanted, allows: (value) => typeof value === 'boolean' || pems.allows(value) },
-  sasl: objectOf(
-    'an object with mechanism, username and password',
-    (sasl) =>
-      Object.keys(sasl).length === 3 &&
-      [sasl['mechanism'], sasl['username'], sasl['password']].every(isText),
-  ),
-  properties: objectOf('texts for security.protocol and the keys ssl.* and sasl.*', (properties) =>
-    Object.entries(properties).every(
-      ([key, text]) => /^(security\.protocol$|ssl\.|sasl\.)/.test(key) && typeof text === 'string',
-    ),
-  ),
+  ...CONNECTION_OPTIONS,
   topic: { wanted: 'the name of a topic', allows: isText },
   allowRetention: ofType('boolean'),
   partitions: whole(1, 1_000),

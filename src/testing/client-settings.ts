@@ -1,5 +1,5 @@
 /** Writes how to reach a cluster in the words of each client. Pure. */
-import { TEST_CLOCK } from '../queue/index.ts'
+import { TEST_CLOCK } from '../client/options/index.ts'
 import type { ClientSettings, SaslMechanism, SocketFactory } from './api/security.ts'
 import { queueClock } from './real-time.ts'
 
@@ -51,6 +51,12 @@ export const CLIENT_SETTINGS: {
     ...(ca !== null && { tls: { ca } }),
     ...(login !== null && { sasl: { ...login } }),
     ...(now !== null && { now }),
+    [TEST_CLOCK]: queueClock,
+  }),
+  log: ({ addresses, ca, login }) => ({
+    brokers: addresses,
+    ...(ca !== null && { tls: { ca } }),
+    ...(login !== null && { sasl: { ...login } }),
     [TEST_CLOCK]: queueClock,
   }),
 }

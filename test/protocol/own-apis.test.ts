@@ -44,8 +44,9 @@ const CASES = {
   },
   AppendAtEnd: {
     request: { topicId: ZERO_UUID, partitionIndex: 0, offset: -1, lastEpoch: -1, batch: null },
+    // This right is not enough: src/replicated/access.test.ts has those on the topic.
     needs: 'CLUSTER_ACTION CLUSTER',
-    answers: [REFUSED, 'UNKNOWN_TOPIC_ID'],
+    answers: ['TOPIC_AUTHORIZATION_FAILED', 'TOPIC_AUTHORIZATION_FAILED'],
   },
 } as const
 

@@ -8,6 +8,7 @@ import {
   ElectLeadersResponse,
   errorCodes,
 } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { askLeaders, PARTITIONS_PER_REQUEST_MAX } from '../partitions.ts'
@@ -66,34 +67,37 @@ export function deleteRecords(
   client: ClusterClient,
   cuts: ReadonlyArray<TopicPartition & { readonly newStart: number }>,
 ): Promise<PartitionAnswer[]> {
-  return askLeaders(
-    client,
-    cuts,
-    async (node, led) => {
-      const { timeoutMs } = client
-      const request = {
-        timeoutMs,
-        topics: byTopic(led).map(({ topic, items }) => ({
-          name: topic,
-          partitions: items.map(({ partition, newStart }) => ({
-            partitionIndex: partition,
-            offset: newStart,
-          })),
-        })),
-      }
-      // The broker waits up to `timeoutMs` for followers. Wait longer, so that its error can arrive.
-      const { topics } = await node.send(DeleteRecordsRequest, DeleteRecordsResponse, request, {
-        timeoutMs: timeoutMs * 2,
-      })
-      return topics.flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex, errorCode }) => ({
-          topic: name,
-          partition: partitionIndex,
-          errorCode,
-        })),
-      )
-    },
-    withoutAnswer,
+  const ask = (node: NodeConnection, led: typeof cuts) =>
+    deleteRecordsAt(node, led, client.timeoutMs)
+  return askLeaders(client, cuts, ask, withoutAnswer)
+}
+
+/** Sends one DeleteRecords request to the leader of these partitions, without retries. */
+export async function deleteRecordsAt(
+  node: NodeConnection,
+  led: ReadonlyArray<TopicPartition & { readonly newStart: number }>,
+  timeoutMs: number,
+): Promise<PartitionAnswer[]> {
+  const request = {
+    timeoutMs,
+    topics: byTopic(led).map(({ topic, items }) => ({
+      name: topic,
+      partitions: items.map(({ partition, newStart }) => ({
+        partitionIndex: partition,
+        offset: newStart,
+      })),
+    })),
+  }
+  // The broker waits up to `timeoutMs` for followers. Wait longer, so that its error can arrive.
+  const { topics } = await node.send(DeleteRecordsRequest, DeleteRecordsResponse, request, {
+    timeoutMs: timeoutMs * 2,
+  })
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, errorCode }) => ({
+      topic: name,
+      partition: partitionIndex,
+      errorCode,
+    })),
   )
 }
 

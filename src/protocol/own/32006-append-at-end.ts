@@ -4,12 +4,27 @@
  * and answers with the committed records from there on. So the sender learns who has won by reading.
  *
  * The answer is as new as the request: the leader proves that it has not been replaced.
+ *
+ * Version 1 lets a writer fence earlier ones. The leader keeps the highest `writerEpoch` only in
+ * memory, so each leadership has a new `fenceId`. A writer must look up elsewhere that its epoch is
+ * still the highest before it uses a new id (`src/replicated/README.md`).
  */
-import { int16, int32, int64, message, nullable, records, text, uuid } from '../../wire/index.ts'
+import {
+  bool,
+  field,
+  int16,
+  int32,
+  int64,
+  message,
+  nullable,
+  records,
+  text,
+  uuid,
+} from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
 
 export const AppendAtEndRequest = message(
-  { name: 'AppendAtEndRequest', key: 32_006, versions: [0, 0], flexibleSince: 0 },
+  { name: 'AppendAtEndRequest', key: 32_006, versions: [0, 1], flexibleSince: 0 },
   {
     topicId: uuid,
     partitionIndex: int32,
@@ -21,11 +36,17 @@ export const AppendAtEndRequest = message(
     batch: records,
     /** The sender's node id if it has lost several times, or -1. If it loses again, others wait for its next try. */
     reservingId: int32,
+    /** False for a sender that fetches. `lastEpoch` is then ignored, and `offset` may be any. */
+    wantsRecords: field(bool, { since: 1, default: true }),
+    /** From now on the leader refuses lower epochs, with PRODUCER_FENCED. -1: no fencing. */
+    writerEpoch: field(int64, { since: 1, default: -1 }),
+    /** With a `writerEpoch`, the batch is appended only if this is the leader's id. */
+    fenceId: field(uuid, { since: 1 }),
   },
 )
 
 export const AppendAtEndResponse = message(
-  { name: 'AppendAtEndResponse', key: 32_006, versions: [0, 0], flexibleSince: 0 },
+  { name: 'AppendAtEndResponse', key: 32_006, versions: [0, 1], flexibleSince: 0 },
   {
     /** OFFSET_OUT_OF_RANGE: what the sender has read is not, or no longer, this log's history. */
     errorCode: int16,
@@ -33,6 +54,11 @@ export const AppendAtEndResponse = message(
     highWatermark: int64,
     /** They may end before the high watermark. */
     records,
+    /** This request has appended its batch, which is now committed. */
+    isAppended: field(bool, { since: 1 }),
+    logStart: field(int64, { since: 1, default: -1 }),
+    /** Only for a request with a `writerEpoch`. */
+    fenceId: field(uuid, { since: 1 }),
   },
 )
 

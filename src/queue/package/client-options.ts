@@ -1,12 +1,10 @@
 /** Makes the client that the options of `openQueue` describe, on the real clock and network. */
 import { ClusterClient, JOB_QUEUE_CLIENT_ID, parseBootstrap } from '../../client/index.ts'
+import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
+import type { WithTestClock } from '../../client/options/index.ts'
 import { nodeClientIo } from '../../io/index.ts'
-import type { ClientSecurity } from '../../rpc/index.ts'
-import { readClientSecurity } from '../../security/index.ts'
 import type { QueueOptions } from '../api.ts'
 import { invalid, QUEUE_OPTIONS } from '../arguments.ts'
-import { TEST_CLOCK } from '../test-clock.ts'
-import type { WithTestClock } from '../test-clock.ts'
 import { describeFailure } from '../worker/failure.ts'
 
 /** The default of Apache Kafka's `request.timeout.ms`. */
@@ -27,7 +25,7 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
   clock.wallMs()
   try {
     const addresses = parseBootstrap([brokers].flat().join(','))
-    const security = securityOf(options, io)
+    const security = securityOf('open a queue', options, io)
     return new ClusterClient({ ...io, clock }, addresses, TIMEOUT_MS, JOB_QUEUE_CLIENT_ID, security)
   } catch (error) {
     throw invalid((error as Error).message, error)
@@ -44,36 +42,4 @@ function timeBy(now: () => number): number {
   }
   if (Number.isSafeInteger(nowMs) && nowMs >= 0) return nowMs
   throw invalid(`Cannot read the time: now() has returned ${nowMs}, wanted milliseconds since 1970`)
-}
-
-/** Refuses a setting without effect: its user may believe that the connection is protected. */
-function securityOf(
-  { tls = false, sasl, properties }: ClientOptions,
-  io: ReturnType<typeof nodeClientIo>,
-): ClientSecurity {
-  const { ca, cert, key } = typeof tls === 'object' ? tls : {}
-  const settings: Record<string, string | undefined> = {
-    'security.protocol': `${sasl ? 'SASL_' : ''}${tls ? 'SSL' : 'PLAINTEXT'}`,
-    'ssl.ca.pem': textOf(ca),
-    'ssl.certificate.pem': textOf(cert),
-    'ssl.key.pem': textOf(key),
-    'sasl.mechanism': sasl?.mechanism,
-    'sasl.username': sasl?.username,
-    'sasl.password': sasl?.password,
-    ...properties,
-  }
-  const unread = new Set(Object.keys(settings).filter((name) => settings[name] !== undefined))
-  const security = readClientSecurity((name) => {
-    unread.delete(name)
-    return settings[name]
-  }, io)
-  const [ignored] = tls && !security.tls ? ['the option tls'] : unread
-  if (ignored === undefined) return security
-  throw new Error(
-    `Cannot open a queue with ${ignored}: it has no effect with security.protocol=${settings['security.protocol']} and the other settings`,
-  )
-}
-
-function textOf(pem: string | Uint8Array | undefined): string | undefined {
-  return pem && Buffer.from(pem).toString()
 }

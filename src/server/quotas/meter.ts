@@ -1,6 +1,7 @@
 /** Charges one request to its client's quotas, and works out the `throttle_time_ms` of its response. */
 import type { Clock, TurnSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
+import { AppendAtEndRequest } from '../../protocol/own/index.ts'
 import type { Account, ClientQuotaKey, QuotaLedger } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
@@ -41,7 +42,8 @@ export class Meter {
   run<T>(frameBytes: number, context: RequestContext, handle: (context: RequestContext) => T): T {
     this.#isCounted = true
     // Produce requests overlap, so the next one must be stopped before this one is answered.
-    if (isAppend(this.#apiKey)) this.#chargeBytes('producer_byte_rate', frameBytes)
+    const bringsRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
+    if (bringsRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
     const chargeTime = (spentMs: number): void => this.time.add(spentMs)
     const handled = handle({

@@ -78,4 +78,10 @@ export interface ClientSettings {
     /** The brokers' time, so that `time.skip` moves delays and pauses. Not on an existing Kafka. */
     now?: () => number
   }
+  /** `openLog` and `openStateMachine` of `highwater/log/replicated`. Fake timers do not stop these either. */
+  log: {
+    brokers: string[]
+    tls?: { ca: string }
+    sasl?: { mechanism: SaslMechanism; username: string; password: string }
+  }
 }

@@ -193,7 +193,7 @@ describe('with an authorizer', () => {
         ])
       }
       const request = {
-        topicId: ZERO_UUID,
+        topicId: first.running.metadata.image.topics.byName('_schemas')?.id ?? ZERO_UUID,
         partitionIndex: 0,
         offset: -1,
         lastEpoch: -1,
@@ -203,7 +203,7 @@ describe('with an authorizer', () => {
       const { errorCode } = await (
         await world.user('writer')
       ).send(AppendAtEndRequest, AppendAtEndResponse, request)
-      expect(errorName(errorCode)).toBe('CLUSTER_AUTHORIZATION_FAILED')
+      expect(errorName(errorCode)).toBe('TOPIC_AUTHORIZATION_FAILED')
     })
   })
 })

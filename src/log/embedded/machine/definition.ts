@@ -2,7 +2,7 @@ import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
 import type { Bytes } from '../encoding.ts'
 import { REMOVING_OPTIONS } from './contracts.ts'
-import type { Serializer, StateMachineOptions } from './contracts.ts'
+import type { MachineOptions, Serializer } from './contracts.ts'
 
 const SNAPSHOT_BYTES = 4 * 1024 * 1024
 
@@ -10,12 +10,12 @@ const SNAPSHOT_BYTES = 4 * 1024 * 1024
 export class Definition<State extends object, Change, Result> {
   readonly snapshotBytes: number
   readonly #path: string
-  readonly #options: StateMachineOptions<State, Change, Result>
+  readonly #options: MachineOptions<State, Change, Result>
   readonly #changes: Serializer<Change>
   readonly #states: Serializer<State>
 
   /** Throws LogError INVALID. */
-  constructor(path: string, options: StateMachineOptions<State, Change, Result>) {
+  constructor(path: string, options: MachineOptions<State, Change, Result>) {
     const problem = problemOf(options ?? {})
     if (problem !== null) throw new LogError('INVALID', `Cannot open a state machine: ${problem}`)
     this.snapshotBytes = options.snapshotBytes ?? SNAPSHOT_BYTES

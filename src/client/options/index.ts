@@ -1,0 +1,6 @@
+export { CONNECTION_OPTIONS, isText, ofType, whole } from './rules.ts'
+export type { Rule, Rules } from './rules.ts'
+export { securityOf } from './security.ts'
+export { TEST_CLOCK } from './test-clock.ts'
+export type { WithTestClock } from './test-clock.ts'
+export type { ConnectionOptions, SaslOptions, TlsOptions } from './types.ts'

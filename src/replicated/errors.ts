@@ -1,0 +1,79 @@
+/** Turns the client's errors into LogErrors, and lets a signal end a call. */
+import { AssertionError } from '../base/index.ts'
+import { isNotAdmitted, KafkaError, mayPass, NotAdmittedError } from '../client/index.ts'
+import { LogError } from '../log/embedded/machine/index.ts'
+import type { LogErrorCode } from '../log/embedded/machine/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+
+const CODES = new Map<number, LogErrorCode>([
+  [errorCodes.TOPIC_AUTHORIZATION_FAILED, 'NOT_ALLOWED'],
+  [errorCodes.CLUSTER_AUTHORIZATION_FAILED, 'NOT_ALLOWED'],
+  [errorCodes.MESSAGE_TOO_LARGE, 'TOO_LARGE'],
+  [errorCodes.RECORD_LIST_TOO_LARGE, 'TOO_LARGE'],
+  [errorCodes.INVALID_RECORD, 'INVALID'],
+  [errorCodes.INVALID_TIMESTAMP, 'INVALID'],
+  [errorCodes.INVALID_TOPIC_EXCEPTION, 'INVALID'],
+  [errorCodes.CORRUPT_MESSAGE, 'CORRUPT'],
+  [errorCodes.PRODUCER_FENCED, 'FENCED'],
+  // The leader has forgotten the producer. The next commit gets a new one.
+  [errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER, 'UNAVAILABLE'],
+  [errorCodes.UNKNOWN_PRODUCER_ID, 'UNAVAILABLE'],
+])
+
+const RIGHTS =
+  'A log needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on its topic and on NAME.meta, and CREATE to be opened for the first time'
+
+/** @param action follows "Cannot" */
+export function asLogError(cause: unknown, action: string): LogError {
+  if (cause instanceof LogError) return cause
+  if (cause instanceof AssertionError) throw cause
+  // The client's own message about unreachable servers gives advice for the command line.
+  const { cause: inner } = cause as Error
+  const failures = (inner instanceof AggregateError ? inner.errors : [cause]) as Error[]
+  const reasons = failures.map(({ message }) => message).join('; ')
+  const code = codeOf(cause)
+  const advice = code === 'NOT_ALLOWED' && cause instanceof KafkaError ? `. ${RIGHTS}` : ''
+  return new LogError(code, `Cannot ${action}: ${reasons}${advice}`, cause)
+}
+
+function codeOf(error: unknown): LogErrorCode {
+  if (error instanceof NotAdmittedError || isNotAdmitted(error)) return 'NOT_ALLOWED'
+  const known = error instanceof KafkaError ? CODES.get(error.errorCode) : undefined
+  return known ?? (mayPass(error) ? 'UNAVAILABLE' : 'FAILED')
+}
+
+/** True if trying again may help. */
+export function isRetriable(error: unknown): boolean {
+  return mayPass(error) && !isNotAdmitted(error)
+}
+
+export function hasCode(error: unknown, code: LogErrorCode): boolean {
+  return error instanceof LogError && error.code === code
+}
+
+/** The same error, for a commit whose fate is known this far. */
+export function ofCommit({ code, message, cause }: LogError, mayBeStored: boolean): LogError {
+  const fate = mayBeStored ? 'The commit may be stored' : 'The commit is not stored'
+  return new LogError(code, `${message.replace(/\.$/, '')}. ${fate}`, cause, mayBeStored)
+}
+
+export function closed(name: string): LogError {
+  return new LogError('CLOSED', `Cannot use the log '${name}': it is closed`, undefined, false)
+}
+
+export function aborted(signal: AbortSignal): LogError {
+  return new LogError('ABORTED', 'The call was aborted', signal.reason)
+}
+
+/** Rejects with LogError ABORTED when the signal fires. Work that has begun goes on. */
+export function abortable<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+  if (signal === undefined) return work()
+  if (signal.aborted) return Promise.reject(aborted(signal))
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(aborted(signal))
+    signal.addEventListener('abort', abort)
+    void work()
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', abort))
+  })
+}

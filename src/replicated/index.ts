@@ -1,0 +1,2 @@
+export { ReplicatedLog } from './log.ts'
+export { ReplicatedMachine } from './state-machine.ts'

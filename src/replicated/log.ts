@@ -1,0 +1,201 @@
+/** Implements {@link Log}, where the members are documented. */
+import type { ClusterClient } from '../client/index.ts'
+import { LogError, outOfRange, SharedTask } from '../log/embedded/machine/index.ts'
+import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
+import type {
+  CallOptions,
+  CommitOptions,
+  IterateOptions,
+  Log,
+  LogSettings,
+  ReadOptions,
+  SaveSnapshotOptions,
+  TailOptions,
+} from './api.ts'
+import { abortable, closed, hasCode } from './errors.ts'
+import { Reader } from './partition/reader.ts'
+import type { ReaderOptions } from './partition/reader.ts'
+import { sync } from './partition/sync.ts'
+import { openStore } from './storage/store.ts'
+import type { Store } from './storage/store.ts'
+
+export class ReplicatedLog implements Log {
+  readonly name: string
+  readonly #store: Store
+  readonly #syncs: SharedTask
+  readonly #tails = new Set<Reader>()
+  #tailCount = 0
+  /** Resolves when the snapshots so far have ended, in whichever way. */
+  #saved: Promise<unknown> = Promise.resolve()
+  #closing: Promise<void> | null = null
+  readonly #closed = Promise.withResolvers<void>()
+
+  constructor(store: Store) {
+    this.name = store.records.topic.name
+    this.#store = store
+    this.#syncs = new SharedTask(() => sync(store.records))
+  }
+
+  /** The log owns the client, which has all its seams, and ends it. Rejects with LogError. */
+  static async open(
+    client: ClusterClient,
+    name: string,
+    settings: LogSettings = {},
+  ): Promise<ReplicatedLog> {
+    return new ReplicatedLog(await openStore(client, name, settings))
+  }
+
+  get start(): number {
+    return this.#store.records.start
+  }
+
+  get end(): number {
+    return this.#store.records.end
+  }
+
+  /** No part of {@link Log}. */
+  get closed(): Promise<void> {
+    return this.#closed.promise
+  }
+
+  commit(record: RecordInput, options?: CommitOptions): Promise<number> {
+    return this.commitAll([record], options)
+  }
+
+  commitAll(records: readonly RecordInput[], options?: CommitOptions): Promise<number> {
+    if (this.#closing !== null) return Promise.reject(closed(this.name))
+    return this.#store.writer.commit(records, options)
+  }
+
+  sync(options?: CallOptions): Promise<void> {
+    return this.#call(options, () => this.#syncs.request())
+  }
+
+  read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
+    return this.#call(options, async () => {
+      const reader = this.#reader(offset, options)
+      if (!(offset < this.end)) await this.sync()
+      this.#checkOffset(offset)
+      return offset === this.end ? [] : (await reader.read()).flatMap(({ records }) => records)
+    })
+  }
+
+  async *iterate(
+    offset?: number,
+    options: IterateOptions = {},
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    await this.sync(options)
+    const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
+    const reader = this.#reader(offset ?? this.start, options)
+    this.#checkOffset(reader.offset)
+    while (reader.offset < offsetEnd) {
+      for (const { records } of await this.#call(options, () => reader.read())) {
+        for (const record of records) if (record.offset < offsetEnd) yield record
+      }
+    }
+  }
+
+  tail(offset = this.end, options: TailOptions = {}): AsyncGenerator<LogRecord, void, undefined> {
+    return this.#tail(offset, options)
+  }
+
+  async *#tail(offset: number, options: TailOptions): AsyncGenerator<LogRecord, void, undefined> {
+    const { signal } = options
+    const isOver = (): boolean => signal?.aborted === true || this.#closing !== null
+    const reader = this.#reader(offset, { ...options, purpose: `tail ${this.#tailCount++}` })
+    this.#tails.add(reader)
+    try {
+      if (offset > this.end) await this.sync(options)
+      this.#checkOffset(offset)
+      while (!isOver()) {
+        for (const { records } of await this.#call(options, () => reader.wait())) {
+          for (const record of records) if (!isOver()) yield record
+        }
+      }
+    } catch (error) {
+      if (!hasCode(error, 'ABORTED') && !hasCode(error, 'CLOSED')) throw error
+    } finally {
+      reader.close()
+      this.#tails.delete(reader)
+    }
+  }
+
+  truncateBefore(offset: number, options?: CallOptions): Promise<number> {
+    return this.#call(options, async () => {
+      await this.sync()
+      this.#checkOffset(offset, -Infinity)
+      await this.#store.records.trim(offset)
+      return this.start
+    })
+  }
+
+  saveSnapshot({ offset, data }: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
+    return this.#call(options, async () => {
+      if (!(data instanceof Uint8Array)) {
+        const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
+        throw new LogError('INVALID', message)
+      }
+      const copy = Buffer.from(data)
+      const saving = this.#saved.then(() => this.#save(offset, copy, options))
+      this.#saved = saving.catch(() => undefined)
+      await saving
+    })
+  }
+
+  loadSnapshot(options?: CallOptions): Promise<StateAt | null> {
+    return this.#call(options, async () => {
+      const snapshot = await this.#store.snapshots.load()
+      return snapshot && { offset: snapshot.offset, data: snapshot.data }
+    })
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(): Promise<void> {
+    for (const reader of this.#tails) reader.close()
+    await Promise.all([this.#store.writer.settled(), this.#saved])
+    // Not awaited: a connection to a paused broker may take its whole timeout to open.
+    void this.#store.records.client.end()
+    this.#closed.resolve()
+  }
+
+  async #save(offset: number, data: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
+    const { records, snapshots } = this.#store
+    await sync(records)
+    this.#checkOffset(offset)
+    const reader = this.#reader(offset - 1, { maxBytes: 1 })
+    const [last] = offset > this.start ? await reader.read() : []
+    await snapshots.save({
+      offset,
+      lastEpoch: last?.header.leaderEpoch ?? -1,
+      appliedBytes: 0,
+      data,
+    })
+    const keptMax = truncate === true ? offset : offset - 1
+    await snapshots.trimTo(keptMax, truncate ? 'records too' : 'snapshots')
+  }
+
+  #call<T>(options: CallOptions | undefined, work: () => Promise<T>): Promise<T> {
+    if (this.#closing !== null) return Promise.reject(closed(this.name))
+    return abortable(options?.signal, work)
+  }
+
+  #reader(offset: number, options: ReaderOptions): Reader {
+    if (Number.isNaN(Math.trunc(options.maxBytes ?? 0))) {
+      const message = `Cannot read: maxBytes is ${String(options.maxBytes)}, need a number`
+      throw new LogError('INVALID', message)
+    }
+    return new Reader(this.#store.records, { offset, lastEpoch: -1 }, options)
+  }
+
+  #checkOffset(offset: number, offsetMin = this.start): void {
+    if (Number.isSafeInteger(offset) && offset >= offsetMin && offset <= this.end) return
+    throw outOfRange(offset, this.start, this.end)
+  }
+}

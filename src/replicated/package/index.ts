@@ -1,0 +1,26 @@
+/** `highwater/log/replicated`: the embedded log's interface on a cluster. See docs/guides/replicated-log.md. */
+export type { SaslOptions, TlsOptions } from '../../client/options/index.ts'
+export { LogError } from '../../log/embedded/machine/index.ts'
+export type {
+  Bytes,
+  LogErrorCode,
+  LogEvent,
+  LogRecord,
+  RecordInput,
+  RecordParts,
+  Serializer,
+  StateAt,
+} from '../../log/embedded/machine/index.ts'
+export type {
+  CallOptions,
+  CommitOptions,
+  IterateOptions,
+  Log,
+  OpenLogOptions,
+  ReadOptions,
+  SaveSnapshotOptions,
+  StateMachine,
+  StateMachineOptions,
+  TailOptions,
+} from '../api.ts'
+export { openLog, openStateMachine } from './open.ts'

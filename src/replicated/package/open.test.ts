@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest'
+import { startCluster } from '../../testing/index.ts'
+import { failureOf } from '../log-world.fixture.ts'
+import { openLog, openStateMachine } from './index.ts'
+import type { LogEvent } from './index.ts'
+
+/** The signal has fired, so nothing connects. */
+const options = { brokers: '127.0.0.1:9092', signal: AbortSignal.abort() }
+
+test.each([
+  ['a/b', options, 'its name'],
+  ['log', {}, 'brokers is missing'],
+  ['log', { ...options, exclusive: 'yes' }, 'exclusive must be a boolean'],
+  ['log', { ...options, compression: 'zip' }, 'compression must be'],
+  ['log', { ...options, properties: { 'sasl.username': 'a' } }, 'it has no effect'],
+])('openLog refuses a wrong name or option, and says which: %s %j', async (name, given, text) => {
+  const { code, message } = await failureOf(openLog(name, given as never))
+  expect([code, message]).toEqual(['INVALID', expect.stringContaining(text)])
+})
+
+test('openLog warns of an option that only the embedded log has', async () => {
+  const events: LogEvent[] = []
+  const given = { ...options, segmentBytes: 1024, onEvent: (it: LogEvent) => events.push(it) }
+  expect((await failureOf(openLog('log', given))).code).toBe('ABORTED')
+  expect(events).toMatchObject([{ message: expect.stringContaining("'segmentBytes'") }])
+})
+
+test(
+  'two copies sell exactly the stock on a test cluster with logins and TLS',
+  { tags: 'ci' },
+  async () => {
+    await using kafka = await startCluster({ brokers: 3, sasl: true, tls: true })
+    const open = () =>
+      openStateMachine('shop', {
+        ...kafka.settingsFor('log'),
+        initial: () => ({ stock: 25 }),
+        apply: (state, _buyer: number) => state.stock > 0 && --state.stock >= 0,
+      })
+    await using first = await open()
+    await using second = await open()
+    const buy = (count: number) =>
+      Promise.all(Array.from({ length: count }, (_, n) => (n % 2 ? first : second).commit(n)))
+    const before = await buy(10)
+    await kafka.broker(1).kill()
+    expect([...before, ...(await buy(30))].filter(Boolean)).toHaveLength(25)
+  },
+)

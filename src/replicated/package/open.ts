@@ -1,0 +1,58 @@
+/** Puts a replicated log on the real clock and network of the program that opens it. */
+import { ClusterClient, parseBootstrap } from '../../client/index.ts'
+import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
+import type { WithTestClock } from '../../client/options/index.ts'
+import { keepingAlive, nodeClientIo } from '../../io/index.ts'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import type { Log, OpenLogOptions, StateMachine, StateMachineOptions } from '../api.ts'
+import { ReplicatedLog } from '../log.ts'
+import { ReplicatedMachine } from '../state-machine.ts'
+import { checkOptions, LOG_OPTIONS, MACHINE_OPTIONS } from './options.ts'
+
+/** A call outlasts several requests that get no answer. */
+const REQUEST_TIMEOUT_MS = 10_000
+
+/**
+ * Opens the log `name` in a cluster, and creates its topics `name` and `name.meta` if it is new.
+ *
+ * Rejects with LogError INVALID (options), UNAVAILABLE, NOT_ALLOWED, UNSUITABLE (a topic could lose
+ * records), FENCED (another exclusive writer has come meanwhile), ABORTED.
+ */
+export async function openLog(name: string, options: OpenLogOptions): Promise<Log> {
+  checkOptions(name, options, LOG_OPTIONS)
+  const log = await keepingAlive(() => ReplicatedLog.open(clientFor(options), name, options))
+  void keepingAlive(() => log.closed)
+  return log
+}
+
+/**
+ * Opens the log `name` as {@link openLog} does. Then loads its newest undamaged snapshot, applies the
+ * changes after it, and goes on applying those that any copy commits.
+ *
+ * Rejects with the errors of `openLog`, with LogError CORRUPT if damage hides a part of the state,
+ * and with FAILED if `apply` or a format throws at what is stored. Nothing is removed then.
+ */
+export async function openStateMachine<State extends object, Change, Result = void>(
+  name: string,
+  options: StateMachineOptions<State, Change, Result>,
+): Promise<StateMachine<State, Change, Result>> {
+  checkOptions(name, options, MACHINE_OPTIONS)
+  const client = clientFor(options)
+  const machine = await keepingAlive(() => ReplicatedMachine.open(client, name, options))
+  void keepingAlive(() => machine.log.closed)
+  return machine
+}
+
+/** Connects to nothing yet. */
+function clientFor(options: OpenLogOptions & WithTestClock): ClusterClient {
+  const io = nodeClientIo()
+  const clock = options[TEST_CLOCK] ?? io.clock
+  const timeoutMs = Math.min(options.timeoutMs ?? Infinity, REQUEST_TIMEOUT_MS)
+  try {
+    const addresses = parseBootstrap([options.brokers].flat().join(','))
+    const security = securityOf('open a log', options, io)
+    return new ClusterClient({ ...io, clock }, addresses, timeoutMs, 'highwater-log', security)
+  } catch (error) {
+    throw new LogError('INVALID', (error as Error).message, error)
+  }
+}

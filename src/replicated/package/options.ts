@@ -1,0 +1,61 @@
+/** Checks what a program passes. */
+import { CONNECTION_OPTIONS, ofType, whole } from '../../client/options/index.ts'
+import type { Rule, Rules } from '../../client/options/index.ts'
+import { insistOn, LogError } from '../../log/embedded/machine/index.ts'
+import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
+
+const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
+/** Kafka allows 249 characters, and `.meta` takes five. */
+const NAME = /^[\w.-]{1,244}$/
+/** `Definition` checks these, as it does for the embedded log. */
+const CHECKED_LATER: Rule = { wanted: '', allows: () => true }
+
+export const LOG_OPTIONS: Rules<OpenLogOptions> = {
+  ...CONNECTION_OPTIONS,
+  signal: { wanted: 'an AbortSignal', allows: (value) => 'aborted' in Object(value) },
+  exclusive: ofType('boolean'),
+  timeoutMs: whole(100, 3_600_000),
+  batchBytesMax: whole(128, 64 * 1024 * 1024),
+  compression: { wanted: `one of ${CODECS.join(', ')}`, allows: (value) => CODECS.includes(value) },
+  onEvent: ofType('function'),
+}
+
+export const MACHINE_OPTIONS: Rules<StateMachineOptions<object, unknown, unknown>> = {
+  ...LOG_OPTIONS,
+  initial: CHECKED_LATER,
+  apply: CHECKED_LATER,
+  changeFormat: CHECKED_LATER,
+  stateFormat: CHECKED_LATER,
+  snapshotBytes: CHECKED_LATER,
+  skip: {
+    wanted: 'an array of offsets',
+    allows: (value) => Array.isArray(value) && value.every(Number.isSafeInteger),
+  },
+}
+
+/**
+ * Throws LogError INVALID. It quotes no value, because one may be a secret. An unknown option is only
+ * a warning, so that a program may keep those of the embedded log.
+ */
+export function checkOptions(
+  name: string,
+  options: OpenLogOptions,
+  rules: Readonly<Record<string, Rule>>,
+): void {
+  const invalid = (why: string): LogError => new LogError('INVALID', `Cannot open a log: ${why}`)
+  if (typeof name !== 'string' || !NAME.test(name)) {
+    throw invalid(`its name must be that of a topic: up to 244 letters, digits, '.', '_' and '-'`)
+  }
+  if (options?.brokers === undefined) {
+    throw invalid(`the option brokers is missing, need ${CONNECTION_OPTIONS.brokers.wanted}`)
+  }
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  for (const [key, value] of given) {
+    const rule = Object.hasOwn(rules, key) ? rules[key] : undefined
+    if (rule?.allows(value) === false) throw invalid(`${key} must be ${rule.wanted}`)
+  }
+  for (const [key] of given.filter(([it]) => !Object.hasOwn(rules, it))) {
+    const message = `The option '${key}' has no effect on the replicated log '${name}'`
+    insistOn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
+  }
+}

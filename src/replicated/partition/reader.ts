@@ -1,0 +1,221 @@
+/** A cursor in a partition. It returns each committed record once, in order, and never skips one. */
+import { checkError, KafkaError } from '../../client/index.ts'
+import { LogError, outOfRange } from '../../log/embedded/machine/index.ts'
+import type { LogRecord } from '../../log/embedded/machine/index.ts'
+import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
+import {
+  isControl,
+  isTransactional,
+  READ_LIMIT_BYTES,
+  readRecords,
+  RecordsError,
+  verifyBatch,
+  wholeBatches,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import { hasCode } from '../errors.ts'
+import type { Partition } from './partition.ts'
+import { syncOnce } from './sync.ts'
+
+const READ_BYTES = 1024 * 1024
+/** The leader answers as soon as it has a record. An idle reader asks again after this long. */
+const IDLE_MS = 10_000
+/** For records that are known to be committed, but perhaps not to a new leader yet. */
+const CATCH_UP_MS = 100
+
+type Fetched = Decoded<typeof FetchResponse>['responses'][number]['partitions'][number]
+
+/** A place in a log's history. Offsets alone do not name one, because a restored log uses them again. */
+export interface Position {
+  readonly offset: number
+  /** The leader epoch of the record before; -1 if unknown. */
+  readonly lastEpoch: number
+}
+
+export interface Batch {
+  /** With the log's offset. */
+  readonly header: BatchHeader
+  /** Without those before the cursor. */
+  readonly records: readonly LogRecord[]
+}
+
+export interface ReaderOptions {
+  readonly maxBytes?: number | undefined
+  /** A reader that waits for new records needs a connection of its own, which this names. */
+  readonly purpose?: string
+}
+
+export class Reader {
+  readonly #partition: Partition
+  readonly #options: ReaderOptions
+  #position: Position
+  /** Its own connection. */
+  #node: NodeConnection | null = null
+  #isClosed = false
+
+  constructor(partition: Partition, from: Position, options: ReaderOptions = {}) {
+    this.#partition = partition
+    this.#position = from
+    this.#options = options
+  }
+
+  /** The offset that is read next. */
+  get offset(): number {
+    return this.#position.offset
+  }
+
+  /**
+   * The next batches, at least one. Call it only below the partition's known end. Rejects with
+   * LogError, such as OUT_OF_RANGE, CORRUPT and UNAVAILABLE.
+   */
+  read(): Promise<Batch[]> {
+    return this.#partition.retry('read', async () => {
+      const batches = await this.#fetch(CATCH_UP_MS)
+      if (batches.length > 0) return batches
+      throw new KafkaError(errorCodes.OFFSET_NOT_AVAILABLE, `fetch offset ${this.offset}`)
+    })
+  }
+
+  /** As {@link read}, but waits for new batches, through any outage. None once it is closed. */
+  async wait(): Promise<Batch[]> {
+    while (!this.#isClosed) {
+      try {
+        const batches = await this.#partition.retry('read', () => this.#fetch(IDLE_MS))
+        if (batches.length > 0) return batches
+      } catch (error) {
+        if (!hasCode(error, 'UNAVAILABLE') && !this.#isClosed) throw error
+      }
+    }
+    return []
+  }
+
+  /** False if the log has other records before the cursor than those that it stands for. */
+  async isInHistory(): Promise<boolean> {
+    const { errorCode, divergingEpoch } = await this.#partition.retry('read', () => this.#ask(0))
+    return errorCode === 0 && divergingEpoch.epoch < 0
+  }
+
+  /** Ends {@link wait} soon. */
+  close(): void {
+    this.#isClosed = true
+    this.#node?.close()
+  }
+
+  async #fetch(waitMs: number): Promise<Batch[]> {
+    if (this.#isClosed) return []
+    const partition = this.#partition
+    const { errorCode, divergingEpoch, records } = await this.#ask(waitMs)
+    if (errorCode === 0 && divergingEpoch.epoch < 0) return this.#batchesIn(records)
+    throw partition.historyIsLost(`it no longer has the records before offset ${this.offset}`)
+  }
+
+  /** Only the proven leader is believed that it lacks the cursor's position. */
+  async #ask(waitMs: number): Promise<Fetched> {
+    const partition = this.#partition
+    this.#checkStart()
+    const first = await this.#send(waitMs)
+    if (first.errorCode === 0 && first.divergingEpoch.epoch < 0) return first
+    await syncOnce(partition)
+    this.#checkStart()
+    const second = await this.#send(0)
+    if (second.errorCode === 0) return second
+    // The log may have been trimmed between the two requests.
+    await syncOnce(partition)
+    this.#checkStart()
+    return second
+  }
+
+  #checkStart(): void {
+    const { start, end } = this.#partition
+    if (this.offset < start) throw outOfRange(this.offset, start, end)
+  }
+
+  /** Throws every error code but OFFSET_OUT_OF_RANGE. */
+  #send(maxWaitMs: number): Promise<Fetched> {
+    const { topic, topicId, index, base, client } = this.#partition
+    const { purpose, maxBytes = READ_BYTES } = this.#options
+    const ask = async (node: NodeConnection, currentLeaderEpoch: number): Promise<Fetched> => {
+      if (purpose !== undefined) this.#node = node
+      if (this.#isClosed) this.close()
+      const wanted = {
+        partition: index,
+        currentLeaderEpoch,
+        fetchOffset: this.offset - base,
+        lastFetchedEpoch: this.#position.lastEpoch,
+        // A leader returns one batch even if that is larger (KIP-74).
+        partitionMaxBytes: Math.max(1, Math.min(Math.trunc(maxBytes), 64 * READ_BYTES)),
+      }
+      const topics = [{ topic: topic.name, topicId, partitions: [wanted] }]
+      const options = { timeoutMs: maxWaitMs + client.timeoutMs }
+      const request = { maxWaitMs, minBytes: 1, topics }
+      const answer = await node.send(FetchRequest, FetchResponse, request, options)
+      const fetched = answer.responses[0]?.partitions[0]
+      const action = `fetch offset ${this.offset}`
+      checkError(answer.errorCode, action)
+      // A quota empties the response.
+      if (fetched === undefined) throw new KafkaError(errorCodes.THROTTLING_QUOTA_EXCEEDED, action)
+      if (fetched.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return fetched
+      checkError(fetched.errorCode, action)
+      this.#partition.noteEnds(base + fetched.logStartOffset, base + fetched.highWatermark)
+      return fetched
+    }
+    const atLeader = (node: NodeConnection, { leaderEpoch }: { leaderEpoch: number }) =>
+      ask(node, leaderEpoch)
+    return this.#partition.atLeader(purpose ?? 'read', atLeader, maxWaitMs)
+  }
+
+  /** Moves the cursor. The batches before a damaged one come first; the next call throws. */
+  #batchesIn(buffer: Buffer | null): Batch[] {
+    const batches: Batch[] = []
+    if (buffer === null) return batches
+    for (const stored of wholeBatches(buffer)) {
+      const header = { ...stored, baseOffset: this.#partition.base + stored.baseOffset }
+      const offsetEnd = header.baseOffset + header.lastOffsetDelta + 1
+      if (offsetEnd <= this.offset) continue
+      const records = this.#recordsIn(buffer, header)
+      if (typeof records === 'string') {
+        if (batches.length > 0) break
+        const message = `Cannot read offset ${this.offset} of '${this.#partition.topic.name}': ${records}`
+        throw new LogError('CORRUPT', message)
+      }
+      batches.push({ header, records })
+      this.#position = { offset: offsetEnd, lastEpoch: header.leaderEpoch }
+    }
+    return batches
+  }
+
+  /** Returns the problem instead, if there is one. */
+  #recordsIn(buffer: Buffer, header: BatchHeader): LogRecord[] | string {
+    const problem = verifyBatch(buffer, header.position, buffer.length)
+    if (problem !== null) return problem.message
+    if (header.baseOffset > this.offset || header.recordCount !== header.lastOffsetDelta + 1) {
+      return 'records are missing, as after compaction or a restore from a damaged backup'
+    }
+    if (isControl(header) || isTransactional(header)) return 'a transaction has written there'
+    try {
+      return readRecords(buffer, header, READ_LIMIT_BYTES, { first: this.offset, end: Infinity })
+    } catch (error) {
+      if (!(error instanceof RecordsError)) throw error
+      // A codec that this machine lacks does not mean that the batch is damaged.
+      if (error.code === 'CODEC_UNAVAILABLE') throw new LogError('UNREADABLE', error.message, error)
+      return error.message
+    }
+  }
+}
+
+/** The records from `offset` to `offsetEnd`, which must not exceed the partition's known end. */
+export async function* recordsOf(
+  partition: Partition,
+  offset: number,
+  offsetEnd: number,
+  maxBytes?: number,
+): AsyncGenerator<LogRecord, void, undefined> {
+  const reader = new Reader(partition, { offset, lastEpoch: -1 }, { maxBytes })
+  while (reader.offset < offsetEnd) {
+    for (const { records } of await reader.read()) {
+      for (const record of records) if (record.offset < offsetEnd) yield record
+    }
+  }
+}

@@ -1,0 +1,154 @@
+/** Queues the commits to one partition. Those that come while a batch is on its way share the next. */
+import { nextTurn } from '../../io/index.ts'
+import { encodeRecords, LogError } from '../../log/embedded/machine/index.ts'
+import type { RecordInput } from '../../log/embedded/machine/index.ts'
+import { readRecords } from '../../records/index.ts'
+import type { Codec, RecordDraft } from '../../records/index.ts'
+import type { CommitOptions } from '../api.ts'
+import { aborted, ofCommit } from '../errors.ts'
+import type { Partition } from './partition.ts'
+import { Sender } from './sender.ts'
+import type { Delivery } from './sender.ts'
+
+const SHARED_BYTES_MAX = 1024 * 1024
+
+export interface WriteOptions extends CommitOptions {
+  /** Called with the offset before the commit resolves, and before `recognize` returns. */
+  readonly onStored?: (offset: number) => void
+}
+
+interface Commit {
+  readonly records: readonly RecordDraft[]
+  /** As a batch of its own, without compression. */
+  readonly sizeBytes: number
+  readonly ifEnd: number | undefined
+  readonly deadlineMs: number
+  /** True from when it joins a batch, until that is known to have failed. */
+  mayBeStored: boolean
+  /** Only the first call counts. */
+  readonly settle: (outcome: number | LogError) => void
+}
+
+export class Writer {
+  readonly sender: Sender
+  readonly #partition: Partition
+  readonly #codec: Codec
+  readonly #bytesMax: number
+  /** In the order of the calls. */
+  readonly #queue = new Set<Commit>()
+  #sending: Promise<void> | null = null
+
+  constructor(partition: Partition, codec: Codec = 'uncompressed', bytesMax = Infinity) {
+    this.sender = new Sender(partition, codec)
+    this.#partition = partition
+    this.#codec = codec
+    this.#bytesMax = Math.min(bytesMax, partition.topic.batchBytesMax)
+  }
+
+  /** Copies the records at once, and resolves with the offset of the first. Rejects with LogError. */
+  commit(records: readonly RecordInput[], options: WriteOptions = {}): Promise<number> {
+    const { signal, ifEnd, onStored } = options
+    const { client, timeoutMs } = this.#partition
+    return new Promise((resolve, reject) => {
+      if (ifEnd !== undefined && !(Number.isSafeInteger(ifEnd) && ifEnd >= 0)) {
+        throw new LogError('INVALID', `Cannot commit: ifEnd is ${String(ifEnd)}, need an offset`)
+      }
+      if (signal?.aborted) throw ofCommit(aborted(signal), false)
+      let isSettled = false
+      const abort = (): void => signal && settle(aborted(signal))
+      const settle = (outcome: number | LogError): void => {
+        if (isSettled) return
+        isSettled = true
+        this.#queue.delete(commit)
+        signal?.removeEventListener('abort', abort)
+        if (typeof outcome !== 'number') return reject(ofCommit(outcome, commit.mayBeStored))
+        onStored?.(outcome)
+        resolve(outcome)
+      }
+      const deadlineMs = client.nowMs() + timeoutMs
+      const commit: Commit = {
+        ...this.#copyOf(records),
+        ifEnd,
+        deadlineMs,
+        mayBeStored: false,
+        settle,
+      }
+      signal?.addEventListener('abort', abort)
+      this.#queue.add(commit)
+      this.#sending ??= this.#sendAll()
+    })
+  }
+
+  /** Resolves when all commits so far have ended, in whichever way. */
+  async settled(): Promise<void> {
+    await this.#sending
+  }
+
+  #copyOf(records: readonly RecordInput[]): Pick<Commit, 'records' | 'sizeBytes'> {
+    const nowMs = this.#partition.client.io.clock.wallMs()
+    const batch = encodeRecords(records, { nowMs, codec: 'uncompressed', bytesMax: Infinity })
+    if (batch.length > this.#bytesMax) {
+      // Throws unless compression makes it fit.
+      encodeRecords(records, { nowMs, codec: this.#codec, bytesMax: this.#bytesMax })
+    }
+    return { records: readRecords(batch), sizeBytes: batch.length }
+  }
+
+  async #sendAll(): Promise<void> {
+    do {
+      // Callers that the last batch has woken get to join the next.
+      await nextTurn(this.#partition.client.io.clock)
+      const commits = this.#takeBatch()
+      if (commits.length > 0) await this.#send(commits)
+    } while (this.#queue.size > 0)
+    this.#sending = null
+  }
+
+  /** A conditional commit goes alone. Half the limit leaves room for data that compression enlarges. */
+  #takeBatch(): Commit[] {
+    const { client, topic, timeoutMs } = this.#partition
+    const nowMs = client.nowMs()
+    const commits: Commit[] = []
+    let roomBytes = Math.min(SHARED_BYTES_MAX, this.#bytesMax / 2)
+    for (const commit of this.#queue) {
+      if (commit.deadlineMs <= nowMs) {
+        const message = `Cannot commit to '${topic.name}': earlier commits have taken all of ${timeoutMs} ms`
+        commit.settle(new LogError('UNAVAILABLE', message))
+        continue
+      }
+      const isConditional = commit.ifEnd !== undefined
+      roomBytes -= commit.sizeBytes
+      if (commits.length > 0 && (isConditional || roomBytes < 0)) break
+      this.#queue.delete(commit)
+      commits.push(commit)
+      if (isConditional) break
+    }
+    return commits
+  }
+
+  async #send(commits: readonly Commit[]): Promise<void> {
+    const delivery: Delivery = {
+      records: commits.flatMap(({ records }) => records),
+      ifEnd: commits[0]?.ifEnd,
+      deadlineMs: commits.at(-1)?.deadlineMs ?? 0,
+      mayBeStored: false,
+      onStored(first) {
+        let offset = first
+        for (const { records, settle } of commits) {
+          settle(offset)
+          offset += records.length
+        }
+      },
+    }
+    for (const commit of commits) commit.mayBeStored = true
+    try {
+      await this.sender.deliver(delivery)
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      for (const commit of commits) {
+        commit.mayBeStored = delivery.mayBeStored
+        commit.settle(error)
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * When a state machine takes snapshots, which copy stores them, and how copies are compared.
+ *
+ * All copies encode their state at the same offsets. The one whose own change made the snapshot due
+ * stores it. The others compare their state with it, and store theirs only if none comes.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { LogError, SharedTask } from '../log/embedded/machine/index.ts'
+import type { Definition } from '../log/embedded/machine/index.ts'
+import type { Snapshot } from './storage/snapshots.ts'
+import type { Store } from './storage/store.ts'
+
+/** How long a copy waits for another one's snapshot. */
+const PATIENCE_MS = 10_000
+
+type Decoder = Pick<Definition<object, never, unknown>, 'snapshotBytes' | 'decodeSnapshot'>
+
+export class Snapshotter {
+  readonly #store: Store
+  readonly #definition: Decoder
+  readonly #onDiverged: (error: LogError) => void
+  readonly #task = new SharedTask(() => this.#storeNext())
+  /** Replaced by a later one while the task is busy. */
+  #next: { readonly snapshot: Snapshot; readonly isOwn: boolean } | null = null
+  #patience: AbortController | null = null
+  #intervalBytes: number
+  #failure: LogError | null = null
+  #isClosing = false
+
+  constructor(store: Store, definition: Decoder, onDiverged: (error: LogError) => void) {
+    this.#store = store
+    this.#definition = definition
+    this.#onDiverged = onDiverged
+    this.#intervalBytes = definition.snapshotBytes
+  }
+
+  /**
+   * True if the count of applied bytes has passed a multiple of the interval. That is `snapshotBytes`,
+   * doubled until it exceeds the state, so that a large state is rarely written. Copies with
+   * different intervals thus still meet at the offsets of the larger one.
+   */
+  isDue(bytesBefore: number, bytesAfter: number): boolean {
+    const interval = this.#intervalBytes
+    return Math.floor(bytesBefore / interval) < Math.floor(bytesAfter / interval)
+  }
+
+  noteSize(sizeBytes: number): void {
+    this.#intervalBytes = this.#definition.snapshotBytes
+    while (this.#intervalBytes < sizeBytes) this.#intervalBytes *= 2
+  }
+
+  /**
+   * Resolves when this snapshot or a later one is dealt with. Rejects with LogError.
+   *
+   * @param isOwn this copy must store it, and not wait for another
+   */
+  request(snapshot: Snapshot, isOwn: boolean): Promise<void> {
+    this.noteSize(snapshot.data.length)
+    this.#next = { snapshot, isOwn: isOwn || this.#next?.isOwn === true }
+    this.#patience?.abort()
+    return this.#task.request()
+  }
+
+  /** Finishes this copy's own snapshots. */
+  close(): Promise<void> {
+    this.#isClosing = true
+    this.#patience?.abort()
+    return this.#task.idle()
+  }
+
+  async #storeNext(): Promise<void> {
+    const next = this.#next
+    this.#next = null
+    if (this.#failure !== null) throw this.#failure
+    if (next === null) return
+    const { snapshot, isOwn } = next
+    if (!isOwn && (this.#isClosing || (await this.#awaitOther(snapshot)) || this.#isClosing)) return
+    const { snapshots, records } = this.#store
+    const stored = await snapshots.save(snapshot)
+    if (stored !== null && !this.#isSameState(stored, snapshot.data)) {
+      const message = `This copy of '${records.topic.name}' has another state at offset ${snapshot.offset} than the copy that stored the snapshot there. Either apply is not deterministic, or the copies run different versions of it. Open it again to take over the stored state`
+      this.#failure = new LogError('DIVERGED', message)
+      this.#onDiverged(this.#failure)
+      throw this.#failure
+    }
+    await snapshots.trimTo(snapshot.offset - 1, 'records too')
+  }
+
+  async #awaitOther(snapshot: Snapshot): Promise<boolean> {
+    const patience = (this.#patience = new AbortController())
+    const timer = this.#store.records.client.io.clock.after(PATIENCE_MS, () => patience.abort())
+    try {
+      return await this.#store.snapshots.awaitOther(snapshot, patience.signal)
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** Equal states may have different bytes, as when their keys are in another order. */
+  #isSameState(a: Buffer, b: Buffer): boolean {
+    const decode = (bytes: Buffer): object => this.#definition.decodeSnapshot(bytes)
+    return a.equals(b) || isDeepStrictEqual(decode(a), decode(b))
+  }
+}

@@ -1,0 +1,246 @@
+/**
+ * A log's snapshots in the cluster. Each is a series of chunks, and then a manifest. Any number of
+ * copies may save, load and trim at once, without a lock: the README says why that is safe.
+ */
+import { constants } from 'node:buffer'
+import { crc32c, randomUuid } from '../../base/index.ts'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import type { LogEvent } from '../../log/embedded/machine/index.ts'
+import { hasCode } from '../errors.ts'
+import type { Partition } from '../partition/partition.ts'
+import { Reader, recordsOf } from '../partition/reader.ts'
+import type { Position } from '../partition/reader.ts'
+import { sync } from '../partition/sync.ts'
+import { Writer } from '../partition/writer.ts'
+import { decodeManifest } from './format.ts'
+import type { Manifest } from './format.ts'
+
+const CHUNK_BYTES_MAX = 1_000_000
+const READ_BYTES = 8 * 1024 * 1024
+const UPLOADS_MAX = 3
+
+export interface Snapshot extends Position {
+  readonly appliedBytes: number
+  readonly data: Buffer
+}
+
+/** A manifest, and its own offset in the partition of manifests. */
+interface Listed extends Manifest {
+  readonly listedAt: number
+}
+
+export interface SnapshotPartitions {
+  readonly records: Partition
+  readonly manifests: Partition
+  readonly chunks: Partition
+}
+
+export class Snapshots {
+  readonly #records: Partition
+  readonly #manifests: Partition
+  readonly #chunks: Partition
+  readonly #manifestWriter: Writer
+  readonly #chunkWriter: Writer
+  readonly #report: (event: LogEvent) => void
+
+  constructor(partitions: SnapshotPartitions, report: (event: LogEvent) => void) {
+    this.#records = partitions.records
+    this.#manifests = partitions.manifests
+    this.#chunks = partitions.chunks
+    this.#manifestWriter = new Writer(partitions.manifests)
+    this.#chunkWriter = new Writer(partitions.chunks)
+    this.#report = report
+  }
+
+  /**
+   * The newest undamaged snapshot from which the log continues; null if the log is whole without
+   * one. Rejects with LogError, such as CORRUPT.
+   */
+  async load(): Promise<Snapshot | null> {
+    for (;;) {
+      const { listed, listedEnd } = await this.#list()
+      const found = await this.#newestOf(listed)
+      if (found !== null || this.#records.start === 0) return found
+      // Another copy may have replaced them all meanwhile.
+      await sync(this.#manifests)
+      if (this.#manifests.end > listedEnd) continue
+      const { topic, start } = this.#records
+      const message = `Cannot load a snapshot of '${topic.name}': the log starts at ${start}, and no whole snapshot covers what was before`
+      throw new LogError('CORRUPT', message)
+    }
+  }
+
+  /**
+   * Stores the snapshot, unless an undamaged one is at its offset. Resolves with the data that counts
+   * there, which is that of the first; null if later snapshots have replaced it. Rejects with LogError.
+   */
+  async save(snapshot: Snapshot): Promise<Buffer | null> {
+    let ownId: string | null = null
+    for (let uploads = 0; ; uploads++) {
+      const { listed } = await this.#list()
+      for (const manifest of listed.filter((it) => isAt(it, snapshot))) {
+        const data = manifest.id === ownId ? snapshot.data : await this.#dataOf(manifest)
+        if (data !== null) return data
+      }
+      await sync(this.#records)
+      if (snapshot.offset < this.#records.start) return null
+      if (uploads === UPLOADS_MAX) {
+        const message = `Cannot save a snapshot of '${this.#records.topic.name}': others were faster ${UPLOADS_MAX} times`
+        throw new LogError('SNAPSHOT_FAILED', message)
+      }
+      ownId = await this.#upload(snapshot)
+    }
+  }
+
+  /**
+   * Waits until another copy has stored a snapshot at or after this one's offset, or the signal fires.
+   * True if this one is needless then: the other is later, or has the same checksum.
+   */
+  async awaitOther(snapshot: Snapshot, signal: AbortSignal): Promise<boolean> {
+    const { offset, lastEpoch, data } = snapshot
+    while (!signal.aborted) {
+      const { listed, listedEnd } = await this.#list()
+      const same = listed.find((it) => isAt(it, snapshot))
+      if (same !== undefined) return same.sizeBytes === data.length && same.crc32c === crc32c(data)
+      if (listed.some((it) => it.offset > offset && it.lastEpoch >= lastEpoch)) return true
+      await this.#awaitManifest(listedEnd, signal)
+    }
+    return false
+  }
+
+  /**
+   * Removes the snapshots before the newest undamaged one up to `offsetMax`, and perhaps the records.
+   * Does nothing if there is none. Rejects with LogError.
+   */
+  async trimTo(offsetMax: number, what: 'snapshots' | 'records too'): Promise<void> {
+    const { listed } = await this.#list()
+    const kept = await this.#newestOf(listed.filter(({ offset }) => offset <= offsetMax))
+    if (kept === null) return
+    if (what === 'records too') await this.#records.trim(kept.offset)
+    const first = listed.find(({ offset }) => offset >= kept.offset)
+    if (first === undefined) return
+    await this.#manifests.trim(first.listedAt)
+    await sync(this.#chunks)
+    // A restored backup may have a manifest without its chunks.
+    await this.#chunks.trim(Math.min(first.chunksStart, this.#chunks.end))
+  }
+
+  /**
+   * The manifests that count, in the order in which they were stored. One does not count if its chunks
+   * begin before those of an earlier one, because whoever trims to that one would not spare them.
+   */
+  async #list(): Promise<{ listed: Listed[]; listedEnd: number }> {
+    const manifests = this.#manifests
+    for (;;) {
+      await sync(manifests)
+      const { start, end: listedEnd } = manifests
+      const listed: Listed[] = []
+      try {
+        for await (const record of recordsOf(manifests, start, listedEnd)) {
+          const manifest = decodeManifest(record)
+          if (manifest === null || manifest.chunksStart < (listed.at(-1)?.chunksStart ?? 0))
+            continue
+          listed.push({ ...manifest, listedAt: record.offset })
+        }
+        return { listed, listedEnd }
+      } catch (error) {
+        if (!hasCode(error, 'OUT_OF_RANGE')) throw error
+      }
+    }
+  }
+
+  async #awaitManifest(offset: number, signal: AbortSignal): Promise<void> {
+    const reader = new Reader(this.#manifests, { offset, lastEpoch: -1 }, { purpose: 'wait' })
+    const stop = (): void => reader.close()
+    signal.addEventListener('abort', stop)
+    try {
+      if (!signal.aborted) await reader.wait()
+    } catch (error) {
+      if (!hasCode(error, 'OUT_OF_RANGE')) throw error
+    } finally {
+      signal.removeEventListener('abort', stop)
+    }
+  }
+
+  async #newestOf(listed: readonly Listed[]): Promise<Snapshot | null> {
+    await sync(this.#records)
+    // The sort is stable, so the first at an offset wins.
+    for (const manifest of listed.toSorted((a, b) => b.offset - a.offset)) {
+      if (!(await this.#isContinued(manifest))) continue
+      const data = await this.#dataOf(manifest)
+      if (data !== null) return { ...manifest, data }
+    }
+    return null
+  }
+
+  /** False too for a snapshot of records that a restore has taken back, even if others have their offsets now. */
+  async #isContinued(position: Position): Promise<boolean> {
+    const records = this.#records
+    if (position.offset < records.start || position.offset > records.end) return false
+    try {
+      return await new Reader(records, position, { maxBytes: 1 }).isInHistory()
+    } catch (error) {
+      if (hasCode(error, 'OUT_OF_RANGE')) return false
+      throw error
+    }
+  }
+
+  /** Null if it is damaged, or has just been trimmed. */
+  async #dataOf(manifest: Manifest): Promise<Buffer | null> {
+    const { id, sizeBytes, chunksStart, chunksEnd } = manifest
+    await sync(this.#chunks)
+    const offsetEnd = Math.min(chunksEnd, this.#chunks.end)
+    const data = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, constants.MAX_LENGTH)))
+    let position = 0
+    try {
+      for await (const { key, value } of recordsOf(
+        this.#chunks,
+        chunksStart,
+        offsetEnd,
+        READ_BYTES,
+      )) {
+        if (String(key) === id) position += value?.copy(data, position) ?? 0
+      }
+    } catch (error) {
+      if (!hasCode(error, 'CORRUPT') && !hasCode(error, 'OUT_OF_RANGE')) throw error
+    }
+    if (position === sizeBytes && crc32c(data) === manifest.crc32c) return data
+    await sync(this.#records)
+    if (manifest.offset >= this.#records.start) {
+      const message = `Cannot use the snapshot of '${this.#records.topic.name}' at offset ${manifest.offset}: it is damaged or missing`
+      this.#report({ level: 'warn', event: 'log.snapshot.damaged', message })
+    }
+    return null
+  }
+
+  /** Resolves with the snapshot's id. */
+  async #upload({ offset, lastEpoch, appliedBytes, data }: Snapshot): Promise<string> {
+    const { client, topic } = this.#chunks
+    const id = randomUuid((size) => client.io.entropy.randomBytes(size))
+    const chunkBytes = Math.min(CHUNK_BYTES_MAX, Math.floor(topic.batchBytesMax * 0.96))
+    await sync(this.#chunks)
+    const offsets: number[] = []
+    // An empty state has one empty chunk.
+    for (let at = 0; at < Math.max(data.length, 1); at += chunkBytes) {
+      const value = data.subarray(at, at + chunkBytes)
+      offsets.push(await this.#chunkWriter.commit([{ key: id, value }]))
+    }
+    const manifest: Manifest = {
+      id,
+      offset,
+      lastEpoch,
+      appliedBytes,
+      sizeBytes: data.length,
+      crc32c: crc32c(data),
+      chunksStart: Math.min(...offsets),
+      chunksEnd: Math.max(...offsets) + 1,
+    }
+    await this.#manifestWriter.commit([JSON.stringify(manifest)])
+    return id
+  }
+}
+
+function isAt(a: Position, b: Position): boolean {
+  const isEpochUnknown = a.lastEpoch < 0 || b.lastEpoch < 0
+  return a.offset === b.offset && (isEpochUnknown || a.lastEpoch === b.lastEpoch)
+}

@@ -1,0 +1,170 @@
+/**
+ * Creates a log's two topics, and proves that no setting can lose a record. Kafka's defaults would:
+ * retention deletes records that no snapshot covers. A log that exists needs no right to create.
+ */
+import { createTopics, describeTopicConfigs, listBrokers } from '../../client/admin/index.ts'
+import { Backoff, checkError, KafkaError } from '../../client/index.ts'
+import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { isRetriable } from '../errors.ts'
+import type { Topic } from '../partition/partition.ts'
+
+/** The partitions of the topic `NAME.meta`. */
+export const META = { header: 0, writers: 1, manifests: 2, chunks: 3 } as const
+
+const MIB = 1024 * 1024
+const REPLICAS_MAX = 3
+const INT64_MAX = '9223372036854775807'
+
+/** What each setting must be, and what another value could do. Apache Kafka lacks the last. */
+const NEEDED: ReadonlyArray<readonly [key: string, wanted: string, danger: string]> = [
+  ['cleanup.policy', 'delete', 'compaction can remove records'],
+  ['retention.ms', '-1', 'retention can delete records'],
+  ['retention.bytes', '-1', 'retention can delete records'],
+  ['unclean.leader.election.enable', 'false', 'a replica that lacks records can become the leader'],
+  ['flush.before.ack', 'true', 'a power cut can lose confirmed records'],
+]
+
+export interface Topics {
+  readonly records: Topic
+  readonly meta: Topic
+}
+
+export interface TopicOptions {
+  readonly timeoutMs: number
+  readonly batchBytesMax: number
+  /** True if the log was ever opened, so that a missing topic of records has been deleted. */
+  readonly wasOpened: (meta: Topic) => Promise<boolean>
+}
+
+/** Rejects with LogError UNSUITABLE, and with the client's errors. */
+export async function setUpTopics(
+  client: ClusterClient,
+  name: string,
+  options: TopicOptions,
+): Promise<Topics> {
+  // Without retries, so that a wrong address or a missing login shows at once.
+  await client.metadata([])
+  const backoff = new Backoff(client, options.timeoutMs)
+  for (;;) {
+    try {
+      return await setUpOnce(client, name, options)
+    } catch (error) {
+      if (!isRetriable(error) || !(await backoff.pause())) throw error
+    }
+  }
+}
+
+/** `NAME.meta` is created first, so it marks the other topic as a log's. */
+async function setUpOnce(
+  client: ClusterClient,
+  name: string,
+  { batchBytesMax, wasOpened }: TopicOptions,
+): Promise<Topics> {
+  const metaName = `${name}.meta`
+  const metaCount = Object.keys(META).length
+  const { topics, brokers } = await client.metadata([name, metaName])
+  const [records, meta] = [name, metaName].map((wanted) => {
+    const topic = topics.find((it) => it.name === wanted)
+    if (topic?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return undefined
+    checkError(topic?.errorCode ?? -1, `describe topic '${wanted}'`)
+    return topic
+  })
+  const addresses = new Map(brokers.map(({ nodeId, host, port }) => [nodeId, { host, port }]))
+  const checked = async (metadata: TopicMetadata, partitionCount: number): Promise<Topic> => ({
+    ...(await checkTopic(client, name, metadata, partitionCount)),
+    brokers: addresses,
+  })
+  if (meta === undefined && records !== undefined) {
+    throw unsuitable(
+      name,
+      `topic '${name}' belongs to no log, because '${metaName}' is missing. Choose another name, or restore that topic too`,
+    )
+  }
+  if (meta === undefined) {
+    await create(client, metaName, metaCount, MIB)
+  } else if (records !== undefined) {
+    return { records: await checked(records, 1), meta: await checked(meta, metaCount) }
+  } else if (!(await wasOpened(await checked(meta, metaCount)))) {
+    await create(client, name, 1, batchBytesMax)
+  } else if (!(await existsAtController(client, name))) {
+    throw unsuitable(
+      name,
+      `its topic has been deleted. Restore it, or delete '${metaName}' too and begin anew`,
+    )
+  }
+  // A broker hears of a new topic a little after the controller.
+  throw new KafkaError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, 'find its topics')
+}
+
+/** Another program may have created it a moment ago. */
+async function existsAtController(client: ClusterClient, name: string): Promise<boolean> {
+  const [result] = await createTopics(client, [{ name }], { validateOnly: true })
+  return result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS
+}
+
+async function create(
+  client: ClusterClient,
+  name: string,
+  partitions: number,
+  batchBytesMax: number,
+): Promise<void> {
+  const replicationFactor = Math.min(REPLICAS_MAX, (await listBrokers(client)).length)
+  const { 'flush.before.ack': _, ...common } = Object.fromEntries(
+    NEEDED.map(([key, wanted]) => [key, wanted]),
+  )
+  const settings = {
+    ...common,
+    'min.insync.replicas': replicationFactor === REPLICAS_MAX ? '2' : '1',
+    'max.message.bytes': String(batchBytesMax),
+    // A broker frees the disk by whole segments.
+    'segment.bytes': String(Math.max(64 * MIB, batchBytesMax)),
+    // Records keep the timestamps and the compression that their writer gave them.
+    'compression.type': 'producer',
+    'message.timestamp.type': 'CreateTime',
+    'message.timestamp.before.max.ms': INT64_MAX,
+    'message.timestamp.after.max.ms': INT64_MAX,
+  }
+  const createWith = async (flush: Record<string, string>) => {
+    const configs = { ...settings, ...flush }
+    return (await createTopics(client, [{ name, partitions, replicationFactor, configs }]))[0]
+  }
+  let result = await createWith({ 'flush.before.ack': 'true' })
+  // Apache Kafka does not know that key. It can flush after each append instead.
+  if (result?.errorCode === errorCodes.INVALID_CONFIG) {
+    result = await createWith({ 'flush.messages': '1' })
+  }
+  if (result?.errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
+  checkError(result?.errorCode ?? -1, `create topic '${name}'`, result?.errorMessage)
+}
+
+async function checkTopic(
+  client: ClusterClient,
+  logName: string,
+  metadata: TopicMetadata,
+  partitionCount: number,
+): Promise<Omit<Topic, 'brokers'>> {
+  const name = metadata.name ?? ''
+  const { length } = metadata.partitions
+  if (length !== partitionCount) {
+    throw unsuitable(
+      logName,
+      `topic '${name}' has ${length} partitions, and must have ${partitionCount}`,
+    )
+  }
+  const configs = (await describeTopicConfigs(client, [name], null)).get(name) ?? []
+  const valueOf = (key: string) => configs.find((it) => it.name === key)?.value
+  for (const [key, wanted, danger] of NEEDED) {
+    const found = valueOf(key) ?? wanted
+    if (found.toLowerCase() === wanted) continue
+    const advice = `Run 'highwater config set topic ${name} ${key}=${wanted}'`
+    throw unsuitable(logName, `topic '${name}' has ${key}=${found}, so ${danger}. ${advice}`)
+  }
+  const minInsyncReplicas = Number(valueOf('min.insync.replicas') ?? 1)
+  return { name, metadata, minInsyncReplicas, batchBytesMax: Number(valueOf('max.message.bytes')) }
+}
+
+export function unsuitable(name: string, why: string): LogError {
+  return new LogError('UNSUITABLE', `Cannot open the log '${name}': ${why}`)
+}
