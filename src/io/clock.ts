@@ -17,6 +17,8 @@ export interface Clock {
   after(delayMs: number, callback: () => void): Timer
   /** Calls `callback` in a later macrotask, after I/O that is ready. */
   soon(callback: () => void): void
+  /** How long the event loop has waited for events so far. It stays 0 where that is not measured. */
+  idleMs?(): number
 }
 
 export interface Timer {

@@ -46,8 +46,11 @@ export interface Connection {
    * Queues the buffers in order. Do not change them until `onSent` reports that the kernel has
    * taken them all. `onSent` never runs if the connection closes first. Returns false if the peer
    * is slow: wait for drain if you can.
+   *
+   * @param isLast no other write follows in this turn, so this one need not wait to share a system
+   *   call. `onSent` may then run before this returns.
    */
-  write(buffers: readonly Buffer[], onSent?: () => void): boolean
+  write(buffers: readonly Buffer[], onSent?: () => void, isLast?: boolean): boolean
   /** Bytes queued and not yet handed to the kernel. It falls while a long write proceeds. */
   readonly bufferedBytes: number
   /** Stops and restarts the delivery of data: back-pressure towards the peer. */

@@ -5,7 +5,14 @@ import { Budget, Pace, Turns } from './turns.ts'
 /** Time passes when the test says so, and macrotasks run one after the other. */
 class Loop implements Clock {
   nowMs = 0
+  sleptMs = 0
   #soon: Array<() => void> = []
+  get soonCount(): number {
+    return this.#soon.length
+  }
+  idleMs(): number {
+    return this.sleptMs
+  }
   monotonicMs(): number {
     return this.nowMs
   }
@@ -40,6 +47,20 @@ describe('Turns', () => {
     expect(turns.mayGoOn()).toBe(false)
     await loop.round()
     expect(turns.mayGoOn()).toBe(true)
+  })
+
+  test('cost no macrotask for brief work after the loop was idle, and still limit long work', () => {
+    const loop = new Loop()
+    const turns = new Turns(loop, 'requests')
+    for (let request = 0; request < 100; request++) {
+      loop.sleptMs += 1
+      loop.nowMs += 1.2
+      expect([turns.mayGoOn(), turns.mayGoOn()]).toEqual([true, true])
+    }
+    expect(loop.soonCount).toBe(0)
+    const startedMs = loop.nowMs
+    while (turns.mayGoOn() && loop.nowMs < startedMs + 100) loop.nowMs += 0.25
+    expect(loop.nowMs - startedMs).toBeCloseTo(8.5)
   })
 
   test('go to those who wait, in order, as many as there is time for', async () => {

@@ -28,6 +28,12 @@ const LIMITS = {
 
 type WorkKind = keyof typeof LIMITS
 
+/**
+ * A loop that has just been idle has time, so this much work needs no turn. To find the end of a turn
+ * takes two macrotasks, which a lone small request would have to pay for alone.
+ */
+const AFTER_IDLE_MS = 0.5
+
 /** What is left of a turn. Between two steps: `if (budget.isSpent()) await budget.rest()`. */
 export class Budget {
   readonly #clock: Clock
@@ -76,6 +82,9 @@ export class Turns {
   readonly #clock: Clock
   readonly #budget: Budget
   #isOpen = false
+  /** The loop's idle time at the last look, and until when work goes on without a turn. */
+  #idleMs = 0
+  #freeUntilMs = -Infinity
   /** Waiters that got no time in the last turn. They go first in the next. */
   readonly #passedOver: Array<() => void> = []
   readonly #waiting: Array<() => void> = []
@@ -87,8 +96,11 @@ export class Turns {
 
   /** Returns false if this turn's time is used up. Then {@link wait} for the next. */
   mayGoOn(): boolean {
-    // Two macrotasks, because the first only ends the current, partial event loop iteration.
-    if (!this.#isOpen) this.#open(2)
+    if (!this.#isOpen) {
+      if (this.#wasJustIdle()) return true
+      // Two macrotasks, because the first only ends the current, partial event loop iteration.
+      this.#open(2)
+    }
     return !this.#budget.isSpent()
   }
 
@@ -112,6 +124,16 @@ export class Turns {
 
   get #hasWaiters(): boolean {
     return this.#passedOver.length > 0 || this.#waiting.length > 0
+  }
+
+  #wasJustIdle(): boolean {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs < this.#freeUntilMs) return true
+    const idleMs = this.#clock.idleMs?.() ?? 0
+    if (idleMs === this.#idleMs) return false
+    this.#idleMs = idleMs
+    this.#freeUntilMs = nowMs + AFTER_IDLE_MS
+    return true
   }
 
   #open(macrotasks: number): void {

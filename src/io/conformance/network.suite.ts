@@ -197,6 +197,21 @@ function streaming(make: MakeHarness): void {
     await finish(both)
   })
 
+  conforms(make, 'last writes of a turn arrive and are reported in order', async (harness) => {
+    const both = await pair(harness)
+    const sizes = [10, 100_000, 10, 8_000_000, 10, 10]
+    const reported: number[] = []
+    const written = sizes.map((sizeBytes, index) => Buffer.alloc(sizeBytes, index))
+    written.forEach((bytes, index) => {
+      both.client.connection.write([bytes], () => reported.push(index), true)
+    })
+    const all = Buffer.concat(written)
+    await until(harness, () => both.server.sizeBytes === all.length && reported.length === 6)
+    expect(reported).toEqual([0, 1, 2, 3, 4, 5])
+    expect(Buffer.concat(both.server.received).equals(all)).toBe(true)
+    await finish(both)
+  })
+
   conforms(make, 'a small write that must wait is not changed by later ones', async (harness) => {
     const [slow, other] = [await pair(harness), await pair(harness)]
     const write = ({ client }: Pair, mark: number, onSent?: () => void): boolean =>

@@ -53,6 +53,7 @@ export const nodeClock: Clock = {
   soon: (callback) => {
     setImmediate(callback)
   },
+  idleMs: () => performance.nodeTiming?.idleTime ?? 0,
 }
 
 /** A monotonic time that all processes of one machine share. */

@@ -446,12 +446,13 @@ export class ClientConnection implements ResponseOwner {
     this.#writtenBytes += sizeBytes
     this.#unsentBytes += sizeBytes
     this.#unsent.push(memory)
-    this.#connection.write(response, () => {
+    const onSent = (): void => {
       const wasHeldUp = this.#isPaused && this.#unsentBytes > FREE_RESPONSE_BYTES
       this.#unsentBytes -= sizeBytes
       this.#unsent.shift()?.drop()
       if (wasHeldUp) this.#awaitTurn()
-    })
+    }
+    this.#connection.write(response, onSent, this.#slots.length + this.#queue.length === 0)
   }
 
   /** Ends the connection; what is written already still goes out. */

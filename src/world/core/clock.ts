@@ -38,6 +38,10 @@ export class SimClock implements Clock {
     return machine.wallMs + Math.floor(loop.aheadMs)
   }
 
+  idleMs(): number {
+    return this.#process.loop.idleMs
+  }
+
   after(delayMs: number, callback: () => void): Timer {
     const { world, machine } = this.#process
     const trueMs = Math.max(0, delayMs) / machine.clockRate + ROUNDING_MS + this.#late()

@@ -20,6 +20,8 @@ const PHASES = ['timers', 'io', 'soon'] as const
 export class SimLoop {
   /** The time that all its work has taken. */
   busyMs = 0
+  /** The time in which it had nothing to do, if its work takes time. */
+  idleMs = 0
   readonly #process: Actor
   readonly #label: string
   readonly #waiting: Record<(typeof PHASES)[number], ScheduledEvent[]> = {
@@ -59,7 +61,10 @@ export class SimLoop {
   defers(event: ScheduledEvent): boolean {
     if (event.phase === 'kernel' || (this.#costs === null && this.#waitingCount === 0)) return false
     const idleMs = this.#process.world.nowMs - this.#busyUntilMs
-    if (this.#waitingCount === 0 && idleMs > ROUNDING_MS) this.#beginTurn()
+    if (this.#waitingCount === 0 && idleMs > ROUNDING_MS) {
+      this.idleMs += idleMs
+      this.#beginTurn()
+    }
     this.#waiting[event.phase].push(event)
     this.#waitingCount += 1
     this.goOn()

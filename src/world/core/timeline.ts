@@ -86,6 +86,7 @@ export interface Host {
 
 /** A process's event loop, as the queue and the seams see it. `loop.ts` implements it. */
 interface Loop {
+  readonly idleMs: number
   readonly aheadMs: number
   readonly busyMs: number
   chargeCall(): void

@@ -21,6 +21,13 @@ const NO_BYTES = Buffer.alloc(0)
 
 type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort' | 'isOnReserve'>
 
+/** What the socket gets in one write, and the callbacks of the writes that end in it. */
+interface Piece {
+  readonly buffers: Buffer[]
+  readonly sizeBytes: number
+  readonly onSent: ReadonlyArray<() => void>
+}
+
 export function remoteHostOf(socket: Socket): string {
   return (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
 }
@@ -36,8 +43,9 @@ function writeJoined(
   socket: Socket,
   buffers: readonly Buffer[],
   sizeBytes: number,
-  written: (error?: Error | null) => void,
+  written?: (error?: Error | null) => void,
 ): void {
+  if (buffers.length <= 1) return void socket.write(buffers[0] ?? NO_BYTES, written)
   if (scratch.length < sizeBytes) scratch = Buffer.allocUnsafeSlow(4 * COPY_BYTES_MAX)
   let at = 0
   for (const buffer of buffers) {
@@ -125,7 +133,7 @@ export class NodeConnection implements Connection {
     return this.#queuedBytes + this.#openBytes
   }
 
-  write(buffers: readonly Buffer[], onSent?: () => void): boolean {
+  write(buffers: readonly Buffer[], onSent?: () => void, isLast = false): boolean {
     if (this.#state !== 'open') return false
     for (const buffer of buffers) {
       this.#queue.push(buffer)
@@ -134,7 +142,7 @@ export class NodeConnection implements Connection {
     if (onSent !== undefined) this.#queue.push(onSent)
     if (!this.#isSending) {
       this.#isSending = true
-      if (this.#queuedBytes >= AT_ONCE_BYTES_MIN) this.#send()
+      if (isLast || this.#queuedBytes >= AT_ONCE_BYTES_MIN) this.#send()
       else process.nextTick(() => this.#send())
     }
     if (this.bufferedBytes < HIGH_WATER_BYTES) return true
@@ -173,30 +181,48 @@ export class NodeConnection implements Connection {
   /** Gives the socket pieces for as long as the kernel takes them at once. */
   #send(): void {
     if (this.#socket.destroyed) return
-    if (this.#queue.length === 0) return this.#sentAll()
-    do this.#sendPiece()
-    while (this.#queue.length > 0 && this.#openBytes === 0 && this.#socket.writable)
+    while (this.#queue.length > 0) {
+      this.#sendPiece()
+      if (this.#openBytes > 0 || !this.#socket.writable) return
+    }
+    if (this.#openPieces === 0) this.#sentAll()
   }
 
   #sendPiece(): void {
-    this.#openPieces += 1
-    const { buffers, sizeBytes, onSent } = this.#takePiece()
-    const startMs = sizeBytes >= AT_ONCE_BYTES_MIN ? performance.now() : null
-    const written = (error?: Error | null): void => {
-      if (error) return
-      if (startMs !== null) this.#pieceSize.noteSent(sizeBytes, performance.now() - startMs)
-      this.#sentBytes += sizeBytes
-      for (const sent of onSent) sent()
-      if (--this.#openPieces === 0) this.#send()
-    }
+    const piece = this.#takePiece()
+    const { buffers, sizeBytes } = piece
     const socket = this.#socket
-    if (sizeBytes <= COPY_BYTES_MAX && buffers.length > 1) {
-      return writeJoined(socket, buffers, sizeBytes, written)
+    const isSmall = sizeBytes <= COPY_BYTES_MAX
+    if (isSmall && this.#threaded !== null && this.#openPieces === 0) {
+      // A plain socket usually takes it at once. A callback would cost a tick even then.
+      writeJoined(socket, buffers, sizeBytes)
+      if (socket.writableLength > 0) socket.write(NO_BYTES, this.#awaitWrite(piece))
+      else if (socket.writable) this.#sent(piece)
+      return
     }
+    const written = this.#awaitWrite(piece)
+    if (isSmall) return writeJoined(socket, buffers, sizeBytes, written)
     const writeRest = (rest: readonly Buffer[]): void =>
       rest.length === 0 ? written() : writeAll(socket, rest, written)
     if (this.#threaded?.offer(buffers, sizeBytes, writeRest) !== true)
       writeAll(socket, buffers, written)
+  }
+
+  /** Returns the callback for the socket's write of the piece. */
+  #awaitWrite(piece: Piece): (error?: Error | null) => void {
+    this.#openPieces += 1
+    const startMs = piece.sizeBytes >= AT_ONCE_BYTES_MIN ? performance.now() : null
+    return (error) => {
+      if (error) return
+      if (startMs !== null) this.#pieceSize.noteSent(piece.sizeBytes, performance.now() - startMs)
+      this.#sent(piece)
+      if (--this.#openPieces === 0) this.#send()
+    }
+  }
+
+  #sent({ sizeBytes, onSent }: Piece): void {
+    this.#sentBytes += sizeBytes
+    for (const sent of onSent) sent()
   }
 
   /** What the socket or a thread has got, and the kernel has not taken yet. */
@@ -204,11 +230,12 @@ export class NodeConnection implements Connection {
     return this.#socket.writableLength + (this.#threaded?.openBytes ?? 0)
   }
 
-  #takePiece(): { buffers: Buffer[]; sizeBytes: number; onSent: Array<() => void> } {
+  #takePiece(): Piece {
     const buffers: Buffer[] = []
     const onSent: Array<() => void> = []
     const { bytesMax } = this.#pieceSize
-    let [count, sizeBytes] = [0, 0]
+    let count = 0
+    let sizeBytes = 0
     for (const item of this.#queue) {
       if (typeof item === 'function') onSent.push(item)
       else if (sizeBytes + item.length <= bytesMax) {
