@@ -27,7 +27,7 @@ export {
   partitionsOf,
 } from './partitions.ts'
 export type { TopicPartition } from './partitions.ts'
-export { imitatesNode, setV8Flags, zlibDecoderOf } from './private-hooks.ts'
+export { allowsPrivateHooks, imitatesNode, setV8Flags, zlibDecoderOf } from './private-hooks.ts'
 export type { ZlibDecoder } from './private-hooks.ts'
 export { Prng } from './prng.ts'
 export { counted, formatAgo, formatSize, isoTime, someOf } from './readable.ts'

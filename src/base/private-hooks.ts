@@ -1,16 +1,29 @@
 /**
- * The uses of parts of Node.js that its manual does not promise. A hook belongs here only if it
- * gains a fifth in a benchmark, and a node works without it: docs/internals/private-hooks.md has the
- * figures.
+ * The uses of parts of Node.js that its manual does not promise. A node works without them, and
+ * docs/internals/private-hooks.md says what each gains.
  *
- * Each function checks that its hook is there. If not, it changes nothing and returns null or false,
- * and its caller takes the public way. Those of sockets are in `io/node/network/socket-hooks.ts`.
+ * That a hook is there does not show that it is safe: Bun has a socket's descriptor too, but closes
+ * it without asking. So each hook first checks {@link allowsPrivateHooks}, and then that it is there.
+ * If not, it changes nothing and returns null or false, and its caller takes the public way. Those
+ * of sockets are in `io/node/network/socket-hooks.ts`.
  */
 import type { Transform } from 'node:stream'
 
+/** The major versions between which test/package/hooks.e2e.ts has shown the hooks to be safe. */
+const TESTED_NODES = { first: 20, last: 26 }
+
+type Versions = Readonly<Record<string, string | undefined>>
+
 /** True on Bun and Deno, which have Node's interface on top of other code. */
-export function imitatesNode(): boolean {
-  return 'bun' in process.versions || 'deno' in process.versions
+export function imitatesNode(versions: Versions = process.versions): boolean {
+  return 'bun' in versions || 'deno' in versions
+}
+
+/** True on Node.js itself, in a tested version. Electron has a Node with another TLS library. */
+export function allowsPrivateHooks(versions: Versions = process.versions): boolean {
+  if (imitatesNode(versions) || 'electron' in versions) return false
+  const major = Number.parseInt(versions['node'] ?? '', 10)
+  return major >= TESTED_NODES.first && major <= TESTED_NODES.last
 }
 
 /** The native decoder of a zlib stream, as `processChunkSync` in Node's lib/zlib.js drives it. */
@@ -33,8 +46,7 @@ export interface ZlibDecoder {
 }
 
 export function zlibDecoderOf(stream: Transform): ZlibDecoder | null {
-  // They imitate the handle too, and promise even less of it.
-  if (imitatesNode()) return null
+  if (!allowsPrivateHooks()) return null
   const { _handle: handle, _writeState: left } = stream as {
     _handle?: Partial<ZlibDecoder['handle']>
     _writeState?: unknown
@@ -48,6 +60,7 @@ export function zlibDecoderOf(stream: Transform): ZlibDecoder | null {
  * cause a call. V8 warns on stderr of a flag that it does not know, and goes on.
  */
 export function setV8Flags(flags: string): boolean {
+  if (!allowsPrivateHooks()) return false
   try {
     process.getBuiltinModule('node:v8').setFlagsFromString(flags)
     return true

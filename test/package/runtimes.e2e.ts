@@ -9,7 +9,8 @@ import { beforeAll, describe, expect, test } from 'vitest'
 
 import { installKcat } from '../clients/install.ts'
 import { required } from '../harness/install.ts'
-import { pathWithNode, userPath } from '../harness/nodes.ts'
+import { OTHER_RUNTIMES, pathWithNode, userPath } from '../harness/nodes.ts'
+import type { OtherRuntime } from '../harness/nodes.ts'
 import { freePorts, runOk, temporaryFolder } from '../harness/processes.ts'
 import {
   SMOKE_TIMEOUT_MS,
@@ -20,18 +21,10 @@ import {
 import { codecsWork, libraryWorks, locksWork, START_TIMEOUT_MS, succeeded } from './checks.ts'
 import { pack, Project } from './project.ts'
 
-/** The packages that `bun` and `deno` on npm take their programs from. The versions are raised by hand. */
-const RUNTIMES = [
-  { name: 'Bun', version: '1.5.0', from: '@oven/bun-linux-x64', program: 'bin/bun', run: '' },
-  { name: 'Deno', version: '2.9.6', from: '@deno/linux-x64-glibc', program: 'deno', run: 'run -A' },
-] as const
-
-type Runtime = (typeof RUNTIMES)[number]
-
 // Both would otherwise call their makers, for a new version or with a crash report.
 Object.assign(process.env, { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' })
 
-for (const runtime of RUNTIMES) {
+for (const runtime of OTHER_RUNTIMES) {
   describe(`${runtime.name} ${runtime.version}`, () => {
     let project: Project
 
@@ -51,7 +44,7 @@ for (const runtime of RUNTIMES) {
 }
 
 /** In this project the command `node` starts the runtime, so that the checks for Node need no change. */
-async function install(runtime: Runtime): Promise<Project> {
+async function install(runtime: OtherRuntime): Promise<Project> {
   const project = await Project.install(await pack(), await pathWithNode(process.versions.node))
   writeSmokeProject(project.folder)
   await project.add(await pack(), ...smokePackages('linux'), `${runtime.from}@${runtime.version}`)
@@ -61,11 +54,11 @@ async function install(runtime: Runtime): Promise<Project> {
   return project.on(userPath(bin))
 }
 
-function programOf({ folder }: Project, { from, program }: Runtime): string {
+function programOf({ folder }: Project, { from, program }: OtherRuntime): string {
   return join(folder, 'node_modules', from, program)
 }
 
-async function smokeTestPasses(project: Project, runtime: Runtime): Promise<void> {
+async function smokeTestPasses(project: Project, runtime: OtherRuntime): Promise<void> {
   const program = programOf(project, runtime)
   await runOk(program, smokeArguments(program), {
     cwd: project.folder,

@@ -24,6 +24,14 @@ export function isAnswered(socket: Duplex): Promise<boolean> {
   })
 }
 
+/** The TLS alert with which the node ends the connection, such as `unknown ca`; null if it sends none. */
+export function alertOn(socket: TLSSocket): Promise<string | null> {
+  return new Promise((resolve) => {
+    socket.once('error', ({ message }) => resolve(/alert ([a-z ]+)/.exec(message)?.[1] ?? null))
+    socket.once('close', () => resolve(null)).resume()
+  })
+}
+
 /** The first message of a TLS handshake. */
 export function clientHello(): Promise<Buffer> {
   return new Promise((resolve) => {

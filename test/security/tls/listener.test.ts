@@ -20,7 +20,7 @@ import {
   startSsl,
   stranger,
 } from './nodes.fixture.ts'
-import { breakOffEverywhere, clientHello, isAnswered } from '../../harness/tls/ping.ts'
+import { alertOn, breakOffEverywhere, clientHello, isAnswered } from '../../harness/tls/ping.ts'
 import { EXPIRED, issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
 import type { Identity } from '../../harness/tls/pki.ts'
 
@@ -52,14 +52,21 @@ test.each(['required', 'requested'])(
   },
 )
 
-test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-  'a client without a certificate gets an alert, and the log says what a bad one lacks (%s)',
-  async (maxVersion) => {
+test.each([
+  ['TLSv1.2', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
+  ['TLSv1.3', 'TLS_AES_128_GCM_SHA256'],
+  ['TLSv1.3', 'TLS_AES_256_GCM_SHA384'],
+  ['TLSv1.3', 'TLS_CHACHA20_POLY1305_SHA256'],
+] as const)(
+  'an alert tells a client why its certificate is refused, and so does the log (%s, %s)',
+  async (maxVersion, ciphers) => {
     const node = await startSsl({ 'ssl.client.auth': 'required' })
-    expect(await admits(node, issue(ca, 'CN=app', EXPIRED), { maxVersion })).toBe(false)
+    const alertFor = (who: Identity | null) => alertOn(open(node, who, { maxVersion, ciphers }))
+    expect(await alertFor(issue(ca, 'CN=app', EXPIRED))).toBe('certificate expired')
     await logs(node, /the client's certificate has expired/)
-    const [error] = await once(open(node, null, { maxVersion }).resume(), 'error')
-    expect(error.message).toMatch(/alert (certificate required|handshake failure)/)
+    expect(await alertFor(stranger)).toBe('unknown ca')
+    const missing = maxVersion === 'TLSv1.2' ? 'handshake failure' : 'certificate required'
+    expect(await alertFor(null)).toBe(missing)
   },
 )
 

@@ -7,7 +7,8 @@ import type { Connection, ConnectOptions } from '../../network.ts'
 import type { TlsClientOptions } from '../../tls.ts'
 import { networkError } from '../errors.ts'
 import { NodeConnection, TlsConnection } from './connection.ts'
-import { canShareBuffer, newSink, receiveByEvents, receiveOptions } from './receive.ts'
+import { newSink, receiveByEvents, receiveOptions } from './receive.ts'
+import { canShareBuffer } from './socket-hooks.ts'
 import { connectionOptions } from './tls-context.ts'
 
 /** Idle time before the kernel sends keep-alive probes (ten, one per second). */

@@ -5,7 +5,7 @@ import type { Connection, Network } from '../../network.ts'
 import { NetworkError } from '../../network.ts'
 import { networkError } from '../errors.ts'
 import { nodeNetwork } from './network.ts'
-import { canShareBuffer } from './receive.ts'
+import { canShareBuffer } from './socket-hooks.ts'
 
 const HOST = '127.0.0.1'
 const PATIENCE_MS = 60_000

@@ -5,7 +5,7 @@
  * `socket-hooks.ts`, and falls back on 'data' events.
  */
 import type { OnReadOpts, Socket } from 'node:net'
-import { reopenWithOnread, setOnread } from './socket-hooks.ts'
+import { canShareBuffer, reopenWithOnread, setOnread } from './socket-hooks.ts'
 
 /** Receives the bytes of one read. They are overwritten after the call. */
 export interface ByteSink {
@@ -23,11 +23,6 @@ const RECEIVE_BUFFER_BYTES = 256 * 1024
 /** The first read of an accepted connection comes before its owner can limit it. */
 const FIRST_READ_BYTES = 16 * 1024
 
-/**
- * One buffer for all is safe because libuv fills it and calls back in one go. On Windows a read is
- * posted ahead of time and would need a buffer of its own.
- */
-export const canShareBuffer = process.platform !== 'win32'
 let sharedBuffer: Buffer | null = null
 
 function receiveBuffer(): Buffer {

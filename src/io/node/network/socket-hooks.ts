@@ -1,18 +1,36 @@
 /** The private hooks of Node's sockets. `base/private-hooks.ts` has the others, and the rules for all. */
 import type { OnReadOpts, Socket, SocketConstructorOpts } from 'node:net'
+import { allowsPrivateHooks } from '../../../base/index.ts'
+
+const isAllowed = allowsPrivateHooks()
+
+/**
+ * Whether all sockets may get the same buffer as their option `onread`. That is safe because libuv
+ * fills it and calls back in one go. On Windows a read is posted ahead of time.
+ */
+export const canShareBuffer = isAllowed && process.platform !== 'win32'
 
 interface SocketInside {
   _handle?: {
-    /** -1 on Windows. */
     readonly fd?: unknown
     readonly useUserBuffer?: unknown
   } | null
 }
 
-/** The descriptor of a plain socket. */
+/** The descriptor of a plain socket. Use it only after {@link beforeClose}. Tested only on Linux. */
 export function descriptorOf(socket: Socket): number | null {
+  if (!isAllowed || process.platform !== 'linux') return null
   const fd = (socket as SocketInside)._handle?.fd
   return typeof fd === 'number' && fd >= 0 ? fd : null
+}
+
+/**
+ * Leaves it to `decide` when a destroyed socket closes its descriptor. Node closes a socket only in
+ * `_destroy`, also after a reset.
+ */
+export function beforeClose(socket: Socket, decide: (close: () => void) => void): void {
+  const destroy = socket._destroy.bind(socket)
+  socket._destroy = (error, callback) => decide(() => destroy(error, callback))
 }
 
 /**
@@ -20,6 +38,7 @@ export function descriptorOf(socket: Socket): number | null {
  * moves the connection to a new socket, which it returns, and destroys the old one.
  */
 export function reopenWithOnread(accepted: Socket, onread: OnReadOpts): Socket | null {
+  if (!isAllowed) return null
   const inside = accepted as SocketInside
   const handle = inside._handle
   if (typeof handle?.useUserBuffer !== 'function') return null
@@ -34,6 +53,7 @@ export function reopenWithOnread(accepted: Socket, onread: OnReadOpts): Socket |
  * this sets the two fields that the option would have set.
  */
 export function setOnread(socket: Socket, onread: OnReadOpts): boolean {
+  if (!isAllowed) return false
   const handle = (socket as SocketInside)._handle
   const symbols = Object.getOwnPropertySymbols(socket)
   const bufferField = symbols.find(({ description }) => description === 'kBuffer')

@@ -12,7 +12,7 @@ import { newSink } from './receive.ts'
 import { ThreadedWrites } from './threaded-writes.ts'
 
 const MIB = 1024 * 1024
-const hasThreads = isMainThread && availableParallelism() > 1 && process.platform !== 'win32'
+const hasThreads = isMainThread && availableParallelism() > 1 && process.platform === 'linux'
 
 async function socketPair(): Promise<[ours: Socket, theirs: Socket]> {
   const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1')
@@ -42,6 +42,30 @@ test('long and short writes arrive whole and in order, also when the kernel take
   expect((await bytesOf(theirs)).equals(all)).toBe(true)
   expect(sent).toEqual(wanted)
 })
+
+test.runIf(hasThreads)(
+  'a long write that meets EAGAIN in a thread arrives whole, later',
+  async () => {
+    const [ours, theirs] = await socketPair()
+    const all = Buffer.alloc(40 * MIB, new Prng(1).bytes(100_003))
+    const threaded = new ThreadedWrites(ours)
+    // The peer does not read, so the kernel takes less and less, and then nothing: that is EAGAIN.
+    let [rest, lastBytes] = [all, Infinity]
+    while (rest.length < lastBytes) {
+      lastBytes = rest.length
+      const { promise, resolve } = Promise.withResolvers<Buffer[]>()
+      expect(threaded.offer([rest], rest.length, resolve)).toBe(true)
+      const left = await promise
+      expect(left, 'what the kernel has not taken').toHaveLength(1)
+      rest = left[0] as typeof all
+    }
+    const connection = new NodeConnection(ours, newSink())
+    connection.write([rest])
+    connection.end()
+    await vi.waitUntil(() => ours.writableLength > 0, { timeout: 60_000, interval: 5 })
+    expect((await bytesOf(theirs)).equals(all)).toBe(true)
+  },
+)
 
 test.runIf(hasThreads)('a socket keeps its descriptor until the thread has written', async () => {
   const [ours] = await socketPair()

@@ -1,12 +1,12 @@
 /**
  * Lets libuv's thread pool copy a long response into the kernel, which is most of what a consumer
- * costs. That needs the socket's descriptor (`socket-hooks.ts`). Where it is missing, as on
- * Windows, the event loop writes as usual.
+ * costs. That needs the socket's descriptor (`socket-hooks.ts`). Without that hook, the
+ * event loop writes as usual.
  */
 import { writev } from 'node:fs'
 import type { Socket } from 'node:net'
 import { availableParallelism } from 'node:os'
-import { descriptorOf } from './socket-hooks.ts'
+import { beforeClose, descriptorOf } from './socket-hooks.ts'
 
 /** A shorter write costs the loop less than handing it over. */
 const BYTES_MIN = 256 * 1024
@@ -62,12 +62,10 @@ export class ThreadedWrites {
   #guardDescriptor(): void {
     if (this.#isGuarded) return
     this.#isGuarded = true
-    const socket = this.#socket
-    const destroy = socket._destroy.bind(socket)
-    socket._destroy = (error, callback) => {
-      if (this.openBytes === 0) destroy(error, callback)
-      else this.#close = () => destroy(error, callback)
-    }
+    beforeClose(this.#socket, (close) => {
+      if (this.openBytes === 0) close()
+      else this.#close = close
+    })
   }
 }
 

@@ -9,12 +9,18 @@ import { imitatesNode } from '../../../base/index.ts'
 import type { TlsClientOptions, TlsFailure, TlsServerOptions } from '../../tls.ts'
 import { tlsReason } from '../errors.ts'
 import { ClientTrust } from './client-trust.ts'
+import { ALERTS, canSendAlerts, noteSecret, sendAlert } from './tls-alert.ts'
+import type { AlertChannel } from './tls-alert.ts'
 import { connectionOptions, secureContextOptions } from './tls-context.ts'
 
 /** A handshake ends with one call of either. */
 export interface HandshakeOutcome {
   secure(socket: TLSSocket, peerCertificate: Buffer | null): void
   fail(failure: TlsFailure): void
+}
+
+interface Handshake extends AlertChannel {
+  readonly outcome: HandshakeOutcome
 }
 
 const NO_CERTIFICATE: TlsFailure = {
@@ -26,12 +32,16 @@ const CLOSED: TlsFailure = {
   reason: 'the client closed the connection; perhaps it does not trust our certificate',
 }
 
-/** What the log says for OpenSSL's verdicts on a certificate. */
-const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'has expired',
-  CERT_NOT_YET_VALID: 'is not valid yet',
-  INVALID_PURPOSE: 'lacks the extended key usage clientAuth',
+/** OpenSSL's verdicts on a certificate: what the log says, and what the client is told. */
+const CERTIFICATE_PROBLEMS: Readonly<Record<string, { text: string; alert: number }>> = {
+  CERT_HAS_EXPIRED: { text: 'has expired', alert: ALERTS.certificateExpired },
+  CERT_NOT_YET_VALID: { text: 'is not valid yet', alert: ALERTS.badCertificate },
+  INVALID_PURPOSE: {
+    text: 'lacks the extended key usage clientAuth',
+    alert: ALERTS.unsupportedCertificate,
+  },
 }
+const UNTRUSTED = { text: 'does not pass the trust store', alert: ALERTS.unknownCa }
 
 const acceptors = new WeakMap<TlsServerOptions, Acceptor>()
 
@@ -53,8 +63,8 @@ class Acceptor {
   readonly #trust: ClientTrust
   readonly #needsCertificate: boolean
   /** By {@link addressesOf}. A handshake is in at most one of these two maps. */
-  readonly #unmatched = new Map<string, HandshakeOutcome>()
-  readonly #matched = new WeakMap<TLSSocket, HandshakeOutcome>()
+  readonly #unmatched = new Map<string, Handshake>()
+  readonly #matched = new WeakMap<TLSSocket, Handshake>()
 
   /** Throws if OpenSSL refuses the options, for example a key that is too short. */
   constructor(options: TlsServerOptions) {
@@ -64,13 +74,19 @@ class Acceptor {
     this.#server = process.getBuiltinModule('node:tls').createServer({
       ...secureContextOptions({ ...options, trusted: this.#trust.ca }),
       requestCert,
-      // With this, a client without a certificate gets an alert that says so. But Node would also
-      // refuse a pinned certificate, and Deno would not tell why it refuses one.
-      rejectUnauthorized: this.#needsCertificate && !this.#trust.hasPinned && !imitatesNode(),
+      // With this, OpenSSL sends an alert to a client without a certificate. But Node would close
+      // on others before we can send one, also on a pinned certificate, and Deno would not tell why.
+      rejectUnauthorized:
+        this.#needsCertificate && !canSendAlerts && !this.#trust.hasPinned && !imitatesNode(),
     })
     // A closed socket has no addresses. This is the only event before Node closes one whose
-    // certificate it refuses. The keys themselves are not used.
-    if (requestCert) this.#server.on('keylog', (_keys, socket) => this.#match(socket))
+    // certificate it refuses.
+    if (requestCert) {
+      this.#server.on('keylog', (line, socket) => {
+        const handshake = this.#match(socket)
+        if (handshake !== undefined && canSendAlerts) noteSecret(handshake, line)
+      })
+    }
     this.#server.on('tlsClientError', (error, socket) => {
       this.#fail(socket, failureOf(error, socket))
     })
@@ -83,10 +99,10 @@ class Acceptor {
 
   accept(raw: Duplex, outcome: HandshakeOutcome): void {
     const addresses = addressesOf(raw)
-    this.#unmatched.set(addresses, outcome)
+    this.#unmatched.set(addresses, { outcome, raw, secret: null })
     // After a reset, no event can be matched.
     raw.once('close', () => {
-      if (this.#unmatched.get(addresses) !== outcome) return
+      if (this.#unmatched.get(addresses)?.outcome !== outcome) return
       this.#unmatched.delete(addresses)
       outcome.fail(CLOSED)
     })
@@ -100,32 +116,37 @@ class Acceptor {
     if (certificate) {
       const verdict = socket.authorized ? null : String(socket.authorizationError)
       const code = this.#trust.refusalOf(certificate, verdict, Date.now())
-      if (code !== null) return this.#fail(socket, badCertificate(code))
-    } else if (this.#needsCertificate) return this.#fail(socket, NO_CERTIFICATE)
-    const outcome = this.#take(socket)
+      if (code !== null) return this.#fail(socket, badCertificate(code), problemOf(code).alert)
+    } else if (this.#needsCertificate) {
+      const isOld = socket.getProtocol() === 'TLSv1.2'
+      const alert = isOld ? ALERTS.handshakeFailure : ALERTS.certificateRequired
+      return this.#fail(socket, NO_CERTIFICATE, alert)
+    }
+    const outcome = this.#take(socket)?.outcome
     if (outcome === undefined) socket.destroy()
     else outcome.secure(socket, certificate?.raw ?? null)
   }
 
-  #fail(socket: TLSSocket, failure: TlsFailure): void {
-    this.#take(socket)?.fail(failure)
+  #fail(socket: TLSSocket, failure: TlsFailure, alert?: number): void {
+    const handshake = this.#take(socket)
+    if (handshake !== undefined && alert !== undefined) sendAlert(socket, handshake, alert)
+    handshake?.outcome.fail(failure)
     socket.destroy()
   }
 
-  #match(socket: TLSSocket): void {
-    if (this.#matched.has(socket)) return
+  #match(socket: TLSSocket): Handshake | undefined {
+    if (this.#matched.has(socket)) return this.#matched.get(socket)
     const addresses = addressesOf(socket)
-    const outcome = this.#unmatched.get(addresses)
-    if (outcome === undefined) return
+    const handshake = this.#unmatched.get(addresses)
     this.#unmatched.delete(addresses)
-    this.#matched.set(socket, outcome)
+    if (handshake !== undefined) this.#matched.set(socket, handshake)
+    return handshake
   }
 
-  #take(socket: TLSSocket): HandshakeOutcome | undefined {
-    this.#match(socket)
-    const outcome = this.#matched.get(socket)
+  #take(socket: TLSSocket): Handshake | undefined {
+    const handshake = this.#match(socket)
     this.#matched.delete(socket)
-    return outcome
+    return handshake
   }
 }
 
@@ -142,8 +163,14 @@ function failureOf(error: NodeJS.ErrnoException, { authorizationError }: TLSSock
 }
 
 function badCertificate(code: string): TlsFailure {
-  const problem = CERTIFICATE_PROBLEMS[code] ?? 'does not pass the trust store'
-  return { kind: 'certificate', reason: `the client's certificate ${problem} (${code})` }
+  return {
+    kind: 'certificate',
+    reason: `the client's certificate ${problemOf(code).text} (${code})`,
+  }
+}
+
+function problemOf(code: string): { text: string; alert: number } {
+  return CERTIFICATE_PROBLEMS[code] ?? UNTRUSTED
 }
 
 /**
