@@ -5,11 +5,11 @@ import type { Api } from '../protocol/index.ts'
 import type { Session } from '../security/index.ts'
 import type { ResponseMemory } from './admission/response-memory.ts'
 import type { Caller } from './admission/admission.ts'
+import type { RequestOrder } from './connections/slot.ts'
 import type { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { Broker, NodeServices } from './services.ts'
 import type { Throttle } from './quotas/throttle.ts'
 import type { RefusedWrites } from './refusals/refused-writes.ts'
-import type { ProduceQueue } from './surveys/produce-queue.ts'
 import type { Rights, TopicGates } from './rights.ts'
 
 /** Where a request came from. */
@@ -29,7 +29,7 @@ export interface Origin {
   readonly unsupported: UnsupportedLog
   /** The dispatcher reports refused writes there. A handler does so only if it sends no response. */
   readonly refusedWrites: RefusedWrites
-  readonly produceQueue: ProduceQueue
+  readonly order: RequestOrder
   /** The node's HTTP routes, if the connection acts for the user of a console. */
   readonly routes?: VisitorHandler | undefined
 }
@@ -45,23 +45,7 @@ export interface RequestContext extends Origin, TopicGates {
   readonly chargeTime?: (spentMs: number) => void
 }
 
-/**
- * The answer of a request that takes several turns of the loop to start. The next request of the
- * connection waits for `started`, so that effects keep the order of the requests.
- */
-export class Staged<Response> {
-  readonly started: Promise<void>
-  readonly response: Promise<Response | null>
-
-  constructor(started: Promise<void>, response: Promise<Response | null>) {
-    this.started = started
-    this.response = response
-  }
-}
-
 interface HandlerTraits {
-  /** The next request of the same connection may start before this one is answered. */
-  readonly overlaps?: boolean
   /**
    * Nothing refers to the request's bytes once it is answered: the memory of its frame may be used
    * again.
@@ -81,7 +65,7 @@ type Answer<Services, Request, Response> = (
   context: RequestContext,
 ) => Handled<Response>
 
-export type Handled<Response> = Response | null | Promise<Response | null> | Staged<Response>
+export type Handled<Response> = Response | null | Promise<Response | null>
 
 interface HandlerSpec<Services, Request, Response> extends HandlerTraits {
   /** Who may ask for what. `rights.ts` has the kinds of rules. */

@@ -4,7 +4,7 @@ import { nodeIo } from '../io/node/index.ts'
 import { BrokerSettings, emptyImage } from '../metadata/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../protocol/index.ts'
 import { everybody } from './rights.ts'
-import { defineHandler, Staged } from './handler.ts'
+import { defineHandler } from './handler.ts'
 import { KafkaServer } from './kafka-server.ts'
 import type { Broker } from './services.ts'
 
@@ -31,8 +31,7 @@ test('a request that came before the node served closes its connection when it c
   } as unknown as Broker
   const handler = defineHandler(ListOffsetsApi, {
     rights: everybody,
-    // An answer that never comes: the connection must not wait for it.
-    handle: () => new Staged(Promise.reject(new Error('no')), new Promise(() => {})),
+    handle: () => Promise.reject(new Error('no')),
   })
   const server = new KafkaServer(services)
   const listeners = [{ name: 'L', host: '127.0.0.1', port: 0 }]

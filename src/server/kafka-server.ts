@@ -206,13 +206,7 @@ export class KafkaServer {
     return {
       start: (frame, origin) => {
         if (this.#isServing) return dispatch.start(frame, origin)
-        const response = this.#serving.then(async () => {
-          const { started, response: answer } = dispatch.start(frame, origin)
-          // Await both, so that a failure of either closes the connection.
-          const [answered] = await Promise.all([answer, started])
-          return answered
-        })
-        return { overlaps: false, response }
+        return { response: this.#serving.then(() => dispatch.start(frame, origin).response) }
       },
     }
   }
@@ -233,26 +227,23 @@ export class KafkaServer {
       admission: this.admission,
       buffers,
       unsupported,
-      newStart: () => {
+      newStart: (client) => {
         const dispatch = newDispatch()
-        return (frame, client, memory) => {
-          const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
-          const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
-          const { session, turns, produceQueue } = client
-          // Otherwise all logins would share the quota of the user ANONYMOUS.
-          const throttle = client.isLoggingIn ? null : client.throttle
-          return dispatch.start(frame, {
-            session,
-            turns,
+        const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
+        const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
+        return (frame, slot) =>
+          dispatch.start(frame, {
+            session: client.session,
+            turns: client.turns,
             identify,
             onceGone,
-            memory,
-            throttle,
+            memory: slot.memory,
+            order: slot,
+            // Otherwise all logins would share the quota of the user ANONYMOUS.
+            throttle: client.isLoggingIn ? null : client.throttle,
             unsupported,
             refusedWrites: this.refusedWrites,
-            produceQueue,
           })
-        }
       },
     })
     return listener

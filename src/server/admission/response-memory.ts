@@ -38,6 +38,10 @@ export class ResponseMemory {
     return this.#records?.isWaiting === true ? this.#records.pool.name : null
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   /** See {@link Lease.contendedBytes}. */
   get contendedBytes(): number {
     return (this.#records?.contendedBytes ?? 0) + (this.#encoded?.contendedBytes ?? 0)

@@ -4,7 +4,7 @@ import type { Clock, Connection } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import { Admission } from '../admission/admission.ts'
 import { ClientConnection } from './client-connection.ts'
-import type { Exchange } from './client-connection.ts'
+import type { Slot } from './slot.ts'
 
 /** A connection under the test's control. */
 class FakeConnection implements Connection {
@@ -98,7 +98,7 @@ function frames(...bodies: string[]): Buffer {
 
 /**
  * A server whose answers come when the test says so. A request that begins with 'p' overlaps, one
- * with '!' fails.
+ * with '!' fails. One with 'p-' is a Produce request that does not append at once.
  */
 function serve(
   admission = new Admission(clock, BUDGET_BYTES),
@@ -109,6 +109,7 @@ function serve(
   const connection = new FakeConnection()
   const started: string[] = []
   const answers = new Map<string, (text: string) => Promise<void>>()
+  const slots = new Map<string, Slot>()
   const problems: string[] = []
   const client = new ClientConnection({
     connection,
@@ -118,21 +119,19 @@ function serve(
     isToController,
     buffers,
     frameBytesMax: 100_000,
-    start(frame, _client, memory): Exchange {
+    newStart: () => (frame, slot) => {
       const body = frame.toString().replace(PRODUCE, 'p')
       started.push(body)
+      slots.set(body, slot)
       if (body === '!') throw new Error('bad request')
-      if (body === 'late!') {
-        const failed = Promise.reject(new Error('bad request'))
-        return { overlaps: true, started: failed, response: failed }
-      }
+      if (body === 'late!') return { response: Promise.reject(new Error('bad request')) }
       if (body === 'slow') nowMs += 10
-      if (body === 'now' || body === 'slow')
-        return { overlaps: false, response: [Buffer.from(body)] }
-      if (body === 'none') return { overlaps: true, response: null }
+      if (body === 'now' || body === 'slow') return { response: [Buffer.from(body)] }
+      if (body === 'none' || body === 'p-none') return { response: null }
       // A request whose frame nobody refers to afterwards.
-      if (body.startsWith('p')) memory.holdFrame(frame)
-      if (body === 'long') return { overlaps: false, response: [Buffer.alloc(600_000)] }
+      if (body.startsWith('p')) slot.memory.holdFrame(frame)
+      if (body.startsWith('p') && !body.startsWith('p-')) slot.tookEffect()
+      if (body === 'long') return { response: [Buffer.alloc(600_000)] }
       const response = new Promise<Buffer[]>((resolve) => {
         answers.set(body, async (text) => {
           resolve([Buffer.from(text)])
@@ -140,14 +139,15 @@ function serve(
           await Promise.resolve()
         })
       })
-      return { overlaps: body.startsWith('p'), response }
+      return { response }
     },
     onProblem: (_client, problem) => problems.push(problem.message),
     onClosed: () => (closedCount += 1),
   })
   const answer = (body: string): Promise<void> =>
     answers.get(body)?.(`re:${body}`) ?? Promise.reject(new Error(`${body} was not started`))
-  return { connection, client, started, answer, problems, budget, closed: () => closedCount }
+  const closed = (): number => closedCount
+  return { connection, client, started, slots, answer, problems, budget, closed }
 }
 
 describe('ClientConnection', () => {
@@ -173,6 +173,27 @@ describe('ClientConnection', () => {
     expect(connection.written).toEqual(['re:p1', 're:p2'])
     await answer('x')
     expect(connection.written).toEqual(['re:p1', 're:p2', 're:x'])
+  })
+
+  test('lets Produce requests prepare side by side, and append in order before any other request starts', async () => {
+    const { connection, started, slots, answer } = serve()
+    connection.data(frames('p-1', 'p-none', 'p-2', 'x'))
+    expect(started).toEqual(['p-1', 'p-none', 'p-2'])
+    // The request in between is answered, but must not let the last one overtake the first.
+    expect(slots.get('p-2')?.isFirst).toBe(false)
+    await answer('p-1')
+    expect([slots.get('p-2')?.isFirst, started.length]).toEqual([true, 3])
+    await answer('p-2')
+    expect(started.at(-1)).toBe('x')
+  })
+
+  test('keeps the order of appends after the client has left', () => {
+    const { connection, slots } = serve()
+    connection.data(frames('p-1', 'p-2'))
+    connection.close()
+    expect(slots.get('p-2')?.isFirst).toBe(false)
+    slots.get('p-1')?.tookEffect()
+    expect(slots.get('p-2')?.isFirst).toBe(true)
   })
 
   test('uses the memory of a frame again when its answer has left, not before', async () => {

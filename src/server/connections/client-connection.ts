@@ -2,26 +2,26 @@
  * One client: frames in, responses out, in the order of the requests.
  *
  * Like Kafka, a connection has one request under way at a time, so a client never sees the effect
- * of a later request before that of an earlier one. Produce requests are the exception: they
- * *start* in order and wait for replication or the disk side by side, so that a pipelining producer
- * shares one flush among its requests.
+ * of a later request before that of an earlier one. Produce requests are the exception: they append
+ * in order (`slot.ts`) and wait for replication or the disk side by side, so that a pipelining
+ * producer shares one flush among its requests.
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection, Turns } from '../../io/index.ts'
-import { JoinGroupRequest, ProduceRequest, SyncGroupRequest } from '../../protocol/index.ts'
+import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
 import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
-import { ProduceQueue } from '../surveys/produce-queue.ts'
 import type { Admission, Caller, Resource, TrafficClass } from '../admission/admission.ts'
 import { ResponseMemory, FREE_RESPONSE_BYTES } from '../admission/response-memory.ts'
 import type { ResponseOwner } from '../admission/response-memory.ts'
-import type { Lease, MemoryBudget } from '../admission/memory-budget.ts'
+import type { MemoryBudget } from '../admission/memory-budget.ts'
 import { READ_AHEAD_BYTES, ReadAhead } from '../admission/read-ahead.ts'
 import { FREE_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
+import { Slot } from './slot.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const OVERLAPPING_MAX = 64
@@ -37,10 +37,6 @@ const STOPPED = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface Exchange {
-  /** True when the next request may start before this one is answered. */
-  readonly overlaps: boolean
-  /** The next request waits for this promise, even if `overlaps` is true. */
-  readonly started?: Promise<void>
   /**
    * The encoded response frame, or null when none is due (acks=0). A rejection closes the
    * connection.
@@ -49,6 +45,9 @@ export interface Exchange {
   /** Memory that the decoded request uses until it is answered, in addition to its frame. */
   readonly decodedBytes?: number
 }
+
+/** Starts one request of a connection. Throws when the connection must be closed. */
+type StartRequest = (frame: Buffer, slot: Slot) => Exchange
 
 export interface ClientConnectionOptions {
   readonly connection: Connection
@@ -62,11 +61,7 @@ export interface ClientConnectionOptions {
   readonly isToController: boolean
   readonly buffers: BufferPool
   readonly frameBytesMax: number
-  /**
-   * Starts one request, which gathers its answer in `memory`. Throws when the connection must be
-   * closed.
-   */
-  start(frame: Buffer, client: ClientConnection, memory: ResponseMemory): Exchange
+  readonly newStart: (client: ClientConnection) => StartRequest
   /**
    * The stream or a request was bad, or a handler failed: logged here, then the connection is
    * closed.
@@ -75,28 +70,17 @@ export interface ClientConnectionOptions {
   onClosed(client: ClientConnection): void
 }
 
-interface Slot {
-  readonly apiKey: number
-  readonly overlaps: boolean
-  /** For the frame and the decoded request. */
-  readonly lease: Lease | null
-  /** The next request may start. */
-  isOpen: boolean
-  response: readonly Buffer[] | null | undefined
-  readonly memory: ResponseMemory
-}
-
 export class ClientConnection implements ResponseOwner {
   readonly remoteHost: string
   readonly remotePort: number
   readonly throttle: Throttle
-  readonly produceQueue = new ProduceQueue()
   /** Monotonic time of the last byte in either direction. */
   lastActiveMs: number
   #frameStartedMs = 0
   readonly #options: ClientConnectionOptions
   readonly #connection: Connection
   readonly #reader: FrameReader
+  readonly #startRequest: StartRequest
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
   readonly #readAhead: ReadAhead
@@ -139,6 +123,7 @@ export class ClientConnection implements ResponseOwner {
     this.lastActiveMs = options.clock.monotonicMs()
     this.throttle = new Throttle(options.clock, () => this.#pump())
     this.#reader = new FrameReader(options.frameBytesMax, options.buffers, FREE_REQUEST_BYTES)
+    this.#startRequest = options.newStart(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => this.#onClose())
@@ -202,7 +187,8 @@ export class ClientConnection implements ResponseOwner {
       this.throttle.isHolding ||
       this.#unsentBytes > FREE_RESPONSE_BYTES
     const last = this.#slots.at(-1)
-    const isPolling = last?.overlaps === false && last.memory.awaitedPool === null
+    const isPolling =
+      last !== undefined && !isAppend(last.apiKey) && last.memory.awaitedPool === null
     return (
       (isClientsTurn ? this.#memory.contendedBytes : 0) +
       (isPolling ? (last.lease?.contendedBytes ?? 0) : 0) +
@@ -237,8 +223,7 @@ export class ClientConnection implements ResponseOwner {
 
   /** Starts no more requests, and closes after the pending responses. */
   finish(): void {
-    this.#queue.length = 0
-    this.#problem = FINISHED
+    this.#closeAfterAnswers(FINISHED)
   }
 
   /** True while a request that brings records is unanswered. */
@@ -261,8 +246,7 @@ export class ClientConnection implements ResponseOwner {
   stop(): void {
     const last = this.#slots.at(-1)
     if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, STOPPED)
-    this.#queue.length = 0
-    this.#problem ??= STOPPED
+    this.#closeAfterAnswers(this.#problem ?? STOPPED)
     this.#pump()
   }
 
@@ -330,9 +314,8 @@ export class ClientConnection implements ResponseOwner {
   #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
     if (this.#awaitsTurn || this.#unsentBytes > FREE_RESPONSE_BYTES) return false
     const last = this.#slots.at(-1)
-    if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
     const apiKey = apiKeyOf(frame)
-    if (apiKey !== ProduceRequest.key && !this.produceQueue.isEmpty) return false
+    if (last !== undefined && !this.#mayOverlap(last, apiKey)) return false
     if (this.#holdsAppends && isAppend(apiKey)) return false
     if (this.throttle.holds(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
@@ -340,6 +323,12 @@ export class ClientConnection implements ResponseOwner {
     if (this.turns.mayGoOn()) return true
     this.#awaitTurn()
     return false
+  }
+
+  #mayOverlap(last: Slot, apiKey: number): boolean {
+    if (this.#slots.length >= OVERLAPPING_MAX) return false
+    // Appends wait for their place themselves. The bare token of a login can only look like one.
+    return last.hasTakenEffect || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
   }
 
   /**
@@ -381,32 +370,21 @@ export class ClientConnection implements ResponseOwner {
     this.#wasHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
     this.#wasFetch = isFetch(apiKey)
-    const lease = this.#memory.start()
     const memory = new ResponseMemory(this)
+    const slot = new Slot(apiKey, this.#memory.start(), memory, this.#slots.at(-1))
     let exchange: Exchange
     try {
       const response = this.#authenticator?.intercept(frame)
-      exchange = response ? { overlaps: false, response } : this.#options.start(frame, this, memory)
+      exchange = response ? { response } : this.#startRequest(frame, slot)
     } catch (error) {
-      release({ lease, memory })
-      this.#queue.length = 0
-      this.#problem = asProblem(error)
-      return
+      slot.drop()
+      return this.#closeAfterAnswers(asProblem(error))
     }
-    const { overlaps, started, response, decodedBytes = 0 } = exchange
-    const isOpen = overlaps && started === undefined
-    const slot: Slot = { apiKey, overlaps, lease, isOpen, response: undefined, memory }
+    const { response, decodedBytes = 0 } = exchange
     this.#wasHeavy = isHeavy
     this.#slots.push(slot)
-    started?.then(
-      () => {
-        slot.isOpen = overlaps
-        this.#pump()
-      },
-      (error: unknown) => this.#fail(slot, error),
-    )
     if (!(response instanceof Promise)) return this.#answer(slot, response)
-    lease?.resize(frame.length + decodedBytes)
+    slot.lease?.resize(frame.length + decodedBytes)
     response.then(
       (late) => {
         this.#answer(slot, late)
@@ -416,18 +394,23 @@ export class ClientConnection implements ResponseOwner {
     )
   }
 
+  #closeAfterAnswers(problem: FrameProblem | Error): void {
+    this.#queue.length = 0
+    this.#problem = problem
+  }
+
   /** Handles a failed request: answers the earlier ones, then closes the connection. */
   #fail(slot: Slot, error: unknown): void {
     const index = this.#slots.indexOf(slot)
     if (index === -1) return
-    for (const dropped of this.#slots.splice(index)) release(dropped)
-    this.#queue.length = 0
-    this.#problem = asProblem(error)
+    for (const dropped of this.#slots.splice(index)) dropped.drop()
+    this.#closeAfterAnswers(asProblem(error))
     this.#pump()
   }
 
   /** Sends the response, and those behind it, once all earlier ones are sent. */
   #answer(answered: Slot, response: readonly Buffer[] | null): void {
+    answered.tookEffect()
     if (this.#isOver) return
     answered.response = response
     answered.memory.countEncoded(response === null ? 0 : sizeOf(response))
@@ -477,7 +460,7 @@ export class ClientConnection implements ResponseOwner {
     this.throttle.close()
     this.#memory.close()
     this.#readAhead.close()
-    for (const slot of this.#slots.splice(0)) release(slot)
+    for (const slot of this.#slots.splice(0)) slot.drop()
     for (const handler of this.#closeHandlers.splice(0)) handler()
   }
 
@@ -488,11 +471,6 @@ export class ClientConnection implements ResponseOwner {
     for (const memory of this.#unsent.splice(0)) memory.close()
     this.#options.onClosed(this)
   }
-}
-
-function release({ lease, memory }: Pick<Slot, 'lease' | 'memory'>): void {
-  lease?.release()
-  memory.close()
 }
 
 /** These requests wait for other clients, for as long as their sender likes. */

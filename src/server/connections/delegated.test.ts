@@ -26,7 +26,6 @@ const CALL = frameOf(HttpCallRequest, { method: 'GET', path: '/api/node' })
 /** Sends the frames on one connection. The dispatcher answers with the principal that it sees. */
 async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret?: string } = {}) {
   const start = (_: Buffer, { session, routes }: Origin) => ({
-    overlaps: false,
     response: [Buffer.from(routes ? `${session.principal} with routes` : session.principal)],
   })
   const options = { ...port, authorizer: null, interBrokerName: 'IN', routes: () => new Response() }

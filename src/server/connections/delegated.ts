@@ -51,13 +51,13 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
       const naming = namingIn(frame)
       if (naming === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
         const response = refusePrefixedFrame(frame)
-        return response === null ? next.start(frame, origin) : { overlaps: false, response }
+        return response === null ? next.start(frame, origin) : { response }
       }
       if (naming === null || !mayVouch(origin.session, naming.user, options)) {
         throw new WireError('Cannot serve a request for another user: only nodes may send one')
       }
       user = { principal: naming.user.principal, clientHost: naming.user.clientHost }
-      return { overlaps: false, response: naming.accepted }
+      return { response: naming.accepted }
     },
   }
 }

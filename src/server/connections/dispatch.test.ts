@@ -4,7 +4,7 @@ import type { Clock } from '../../io/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../../protocol/index.ts'
 import { everybody } from '../rights.ts'
 import { Dispatcher } from './dispatch.ts'
-import { defineHandler, Staged } from '../handler.ts'
+import { defineHandler } from '../handler.ts'
 import type { Origin } from '../handler.ts'
 import { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { Broker } from '../services.ts'
@@ -40,23 +40,20 @@ function frame(partitions: number, name: string): Buffer {
   return Buffer.concat(encodeRequest(ListOffsetsRequest, 7, header, draft)).subarray(4)
 }
 
-function dispatch(partitions: number, isStaged: boolean, topic = 't') {
+function dispatch(partitions: number, topic = 't') {
   const log: string[] = []
   const handler = defineHandler(ListOffsetsApi, {
     rights: everybody,
     handle() {
       log.push('handled')
-      const response = { throttleTimeMs: 0, topics: [] }
-      if (!isStaged) return response
-      return new Staged(Promise.resolve(), Promise.resolve(response))
+      return { throttleTimeMs: 0, topics: [] }
     },
   })
   const dispatcher = new Dispatcher(services, [handler], metrics)
   const origin = { turns: new Turns(clock, 'requests'), identify: () => {} } as unknown as Origin
-  const { response, started } = dispatcher.start(frame(partitions, topic), origin)
+  const { response } = dispatcher.start(frame(partitions, topic), origin)
   if (response instanceof Promise) void response.then(() => log.push('answered'))
   else log.push('answered')
-  void started?.then(() => log.push('started'))
   return log
 }
 
@@ -67,31 +64,28 @@ beforeEach(() => {
 
 describe('a request', () => {
   test('is handled and answered at once when it is small', () => {
-    expect(dispatch(10, false)).toEqual(['handled', 'answered'])
+    expect(dispatch(10)).toEqual(['handled', 'answered'])
   })
 
   test('is read in one step when it is long but has few elements', () => {
     tickMs = 10
-    expect(dispatch(10, false, 't'.repeat(20_000))).toEqual(['handled', 'answered'])
+    expect(dispatch(10, 't'.repeat(20_000))).toEqual(['handled', 'answered'])
   })
 
-  test.each([false, true])(
-    'with much in it is decoded, handled and answered in turns of their own (staged: %s)',
-    async (isStaged) => {
-      const log = dispatch(5_000, isStaged)
-      const seen: string[] = []
-      for (let i = 0; i < 8; i++) {
-        seen.push(log.splice(0).join())
-        await round()
-      }
-      expect(seen.filter((text) => text !== '')).toEqual(['handled,started', 'answered'])
-      expect(seen[0]).toBe('')
-    },
-  )
+  test('with much in it is decoded, handled and answered in turns of their own', async () => {
+    const log = dispatch(5_000)
+    const seen: string[] = []
+    for (let i = 0; i < 8; i++) {
+      seen.push(log.splice(0).join())
+      await round()
+    }
+    expect(seen.filter((text) => text !== '')).toEqual(['handled', 'answered'])
+    expect(seen[0]).toBe('')
+  })
 
   test('that takes longer than a turn to read is read in several', async () => {
     tickMs = 0.01
-    const log = dispatch(5_000, false)
+    const log = dispatch(5_000)
     let turns = 0
     for (; log.length === 0; turns++) await round()
     // A turn lasts 8 ms, and an element takes 0.01 ms.

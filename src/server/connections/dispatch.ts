@@ -14,7 +14,6 @@ import { Reader, WireError } from '../../wire/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
 import { refusalAtDoor } from '../door.ts'
-import { Staged } from '../handler.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { QuotaLedger } from '../../security/quotas/index.ts'
@@ -108,32 +107,19 @@ class Call<Services extends NodeServices> {
 
   start(): Exchange {
     const { message, elementCount, reader } = decodeBody(this.#request, this.#pace)
-    const overlaps = this.#handler.overlaps === true
     const decodedBytes = elementCount * ELEMENT_BYTES
     this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
-    if (this.#isLarge) return { overlaps, decodedBytes, ...this.#inTurns(message, reader) }
-    const handled = this.#handle(message, reader)
-    if (!(handled instanceof Staged)) {
-      return { overlaps, decodedBytes, response: this.#answerOnceReady(handled) }
-    }
-    const { started, response } = handled
-    return { overlaps, decodedBytes, started, response: this.#answerOnceReady(response) }
+    if (this.#isLarge) return { decodedBytes, response: this.#inTurns(message, reader) }
+    return { decodedBytes, response: this.#answerOnceReady(this.#handle(message, reader)) }
   }
 
   /** Runs the handler in a later turn than the decoding, and encodes in a later turn again. */
-  #inTurns(message: unknown, reader: Reader): Pick<Exchange, 'started' | 'response'> {
-    const pace = this.#pace
-    const handled = Promise.resolve(message).then(async (decoded) => {
-      await pace.turn()
-      const response = this.#handle(decoded, reader)
-      return response instanceof Staged ? response : { started: undefined, response }
-    })
-    return {
-      started: handled.then(({ started }) => started),
-      response: handled
-        .then(({ response }) => response)
-        .then((response) => pace.turn().then(() => this.#answer(response))),
-    }
+  async #inTurns(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
+    const decoded = await message
+    await this.#pace.turn()
+    const response = await this.#handle(decoded, reader)
+    await this.#pace.turn()
+    return this.#answer(response)
   }
 
   #handle(decoded: unknown, reader: Reader): Handled {
@@ -180,7 +166,7 @@ class Call<Services extends NodeServices> {
 
 function contextOf(origin: Origin, { version, header }: RequestFrame): RequestContext {
   // Field by field, because V8 is slow to add fields to a spread.
-  const { session, onceGone, identify, turns, memory, throttle, unsupported, produceQueue } = origin
+  const { session, onceGone, identify, turns, memory, throttle, unsupported, order } = origin
   const clientId = header.clientId ?? ''
   return {
     session,
@@ -191,7 +177,7 @@ function contextOf(origin: Origin, { version, header }: RequestFrame): RequestCo
     throttle,
     unsupported,
     refusedWrites: origin.refusedWrites,
-    produceQueue,
+    order,
     routes: origin.routes,
     apiVersion: version,
     clientId,
@@ -247,5 +233,5 @@ function refuse({ header, api, message }: Refusal, { session, refusedWrites }: O
     errorCode: errorCodes.UNSUPPORTED_VERSION,
     apiKeys: [{ apiKey: api.key, minVersion, maxVersion }],
   })
-  return { overlaps: false, response }
+  return { response }
 }

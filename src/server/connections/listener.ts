@@ -74,8 +74,7 @@ export interface ListenerOptions {
   readonly isOfController: boolean
   readonly buffers: BufferPool
   readonly unsupported: UnsupportedLog
-  /** Makes the function that starts the requests of one connection. */
-  newStart(): ClientConnectionOptions['start']
+  readonly newStart: ClientConnectionOptions['newStart']
 }
 
 export class Listener {
@@ -263,7 +262,7 @@ export class Listener {
       isToController: this.#options.isOfController,
       buffers,
       frameBytesMax: limits.frameBytesMax,
-      start: this.#options.newStart(),
+      newStart: this.#options.newStart,
       onProblem: (it, problem) => this.#onProblem(it, problem),
       onClosed: (it) => this.#onClosed(it),
     })

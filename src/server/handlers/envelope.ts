@@ -15,7 +15,7 @@ import { addressText } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { refusalAtDoor } from '../door.ts'
-import { defineHandler, Staged } from '../handler.ts'
+import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 import { saysNotController } from '../not-controller.ts'
 import { onCluster } from '../rights.ts'
@@ -83,7 +83,7 @@ async function answer(
     throw error
   }
   const handled = refusalAtDoor(api, decoded, body) ?? handler.handle(services, decoded, context)
-  const response = await (handled instanceof Staged ? handled.response : handled)
+  const response = await handled
   // Brokers try again only when the envelope itself has this error. They would show an inner one to
   // the client.
   if (saysNotController(response)) return errorCodes.NOT_CONTROLLER

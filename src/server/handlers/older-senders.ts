@@ -1,7 +1,6 @@
 /** Serves our own APIs to Highwater 0.1, which sends them inside Kafka's: `protocol/own/older-forms.ts`. */
 import { olderForms } from '../../protocol/own/index.ts'
 import type { OlderForm } from '../../protocol/own/index.ts'
-import { Staged } from '../handler.ts'
 import type { Handled, Handler } from '../handler.ts'
 
 /** Returns the same handlers. Those of carriers pass our own requests on to their handlers. */
@@ -29,7 +28,5 @@ function carrying(carrier: Handler, form: OlderForm, own: Handler): Handler {
 
 function packed(handled: Handled<unknown>, form: OlderForm, carried: unknown): Handled<unknown> {
   if (handled instanceof Promise) return handled.then((late) => packed(late, form, carried))
-  if (!(handled instanceof Staged)) return form.packResponse(handled, carried)
-  const response = handled.response.then((late) => form.packResponse(late, carried))
-  return new Staged(handled.started, response)
+  return form.packResponse(handled, carried)
 }

@@ -1,14 +1,13 @@
 /**
  * Produce (0): validate each batch, append it, answer when `acks` is satisfied.
  *
- * `afterSurveys` may first have other threads decompress the batches. For each partition,
+ * `startSurveys` may first have other threads decompress the batches. For each partition,
  * `findWritable` then checks rights and leadership, and `#produceTo` has the other checks in their
  * order. `RefusedBatches.appendInOrder` leads through `Partition.append` to
  * `replication/leader/append.ts`, and the request waits in `replication/requests/acks.ts`.
  *
- * acks=0 gets no answer; a failure closes the connection, which is all that the client can notice.
- * acks=1 waits for the leader's write, and with `flush.before.ack` for its flush. acks=all waits
- * for the high watermark.
+ * acks=0 gets no answer. acks=1 waits for the leader's write, and with `flush.before.ack` for its
+ * flush. acks=all waits for the high watermark.
  */
 import { Pace } from '../../io/index.ts'
 import { askGate, findTopic, findWritable } from '../../leading/index.ts'
@@ -26,16 +25,15 @@ import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { defineHandler, Staged } from '../handler.ts'
+import { defineHandler } from '../handler.ts'
 import type { Handled, RequestContext } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
 import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
-import { afterSurveys } from '../surveys/surveyor.ts'
+import { startSurveys } from '../surveys/surveyor.ts'
 import type { Surveys } from '../surveys/surveyor.ts'
 import { isInternalTopic } from '../topic-names.ts'
 import { verifyProduce, withoutTransactionalId } from '../produce-verification.ts'
-import type { TransactionCheck } from '../produce-verification.ts'
 
 type Request = Decoded<typeof ProduceRequest>
 type Response = Draft<typeof ProduceResponse>
@@ -52,6 +50,12 @@ interface PartitionResult {
   recordErrors: ReadonlyArray<{ batchIndex: number; batchIndexErrorMessage: string | null }>
   errorMessage: string | null
   currentLeader?: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
+}
+
+interface TopicResult {
+  readonly name: string
+  readonly topicId: string
+  readonly partitionResponses: PartitionResult[]
 }
 
 /** An append whose result may still turn into an error. */
@@ -97,7 +101,6 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
 const TURN_BYTES = 16 * 1024 * 1024
 
 export const produce = defineHandler(ProduceApi, {
-  overlaps: true,
   keepsNoBytes: true,
   rights(request, guard) {
     const { access, serve } = guard
@@ -108,29 +111,8 @@ export const produce = defineHandler(ProduceApi, {
       useGate: errorCode === 0 ? topicGate(guard, 'WRITE') : () => errorCode,
     })
   },
-  handle: (broker, request, context) => afterSurveys(broker, request, context, append),
+  handle: (broker, request, context) => new Producing(broker, request, context).start(),
 })
-
-function append(
-  broker: Broker,
-  request: Request,
-  context: RequestContext,
-  surveys: Surveys,
-): Handled<Response> {
-  const producing = new Producing(broker, request, context, surveys)
-  const { transactionalId, topicData } = request
-  if (transactionalId === null && producing.advance()) return producing.answer()
-  const started =
-    transactionalId === null
-      ? producing.finish()
-      : verifyProduce(broker, transactionalId, topicData, context, (check) =>
-          producing.appendInTransaction(check),
-        )
-  return new Staged(
-    started,
-    started.then(() => producing.answer()),
-  )
-}
 
 /**
  * One request under way: its partitions are appended in order, over several turns of the loop if
@@ -140,99 +122,104 @@ class Producing {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
-  readonly #surveys: Surveys
-  readonly #pending = new PendingAcks()
-  readonly #responses: Array<{
-    name: string
-    topicId: string
-    partitionResponses: PartitionResult[]
-  }>
+  readonly #responses: TopicResult[]
   readonly #pace: Pace
+  #surveys: Surveys | null = null
+  #pending: PendingAcks | null = null
   #topicIndex = 0
   #turnBytes = 0
-  #isGone = false
-  /** Resolves when the partition whose log is being opened or moved has its result. */
-  #opening: Promise<unknown> | null = null
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
   #checkTransaction = withoutTransactionalId
   /** The last partition's rules, with the wall clock of this turn. A topic's partitions share them. */
   #rules: { readonly ofTopic: Partition['produceRules']; readonly all: ProduceRules } | null = null
 
-  constructor(broker: Broker, request: Request, context: RequestContext, surveys: Surveys) {
+  constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
-    this.#surveys = surveys
     this.#request = request
     this.#context = context
     this.#pace = new Pace(context.turns)
-    this.#responses = request.topicData.map(({ name, topicId }) => ({
-      name,
-      topicId,
-      partitionResponses: [],
-    }))
+    this.#responses = request.topicData.map(emptyResult)
   }
 
-  /** Appends what this turn allows; true when all is appended. */
-  advance(): boolean {
+  /** The usual request is appended at once, and needs a promise only to wait for its acks. */
+  start(): Handled<Response> {
+    const surveying = startSurveys(this.#broker, this.#request, this.#context)
+    if (surveying !== null || !this.#context.order.isFirst) return this.#appendInOrder(surveying)
+    return this.#append()
+  }
+
+  /** Waits for the threads, then for the earlier requests, and then for the loop's time. */
+  async #appendInOrder(surveying: Promise<Surveys> | null): Promise<Response | null> {
+    const { order, turns, chargeTime } = this.#context
+    if (surveying !== null) this.#surveys = await surveying
+    if (!order.isFirst) await order.whenFirst()
+    while (!turns.mayGoOn()) await this.#pace.rest()
+    const handled = this.#isAbandoned ? null : this.#append()
+    chargeTime?.(this.#surveys?.spentMs ?? 0)
+    return handled
+  }
+
+  #append(): Handled<Response> {
+    const { transactionalId, topicData } = this.#request
+    if (transactionalId === null)
+      return this.#appendRest()?.then(() => this.#answer()) ?? this.#answer()
+    return verifyProduce(this.#broker, transactionalId, topicData, this.#context, async (check) => {
+      this.#checkTransaction = check
+      await this.#appendRest()
+    }).then(() => this.#answer())
+  }
+
+  /** Appends the partitions that have no result yet. Returns a promise if it must wait on the way. */
+  #appendRest(): Promise<void> | null {
     this.#turnBytes = 0
     this.#rules = null
     for (; this.#topicIndex < this.#responses.length; this.#topicIndex++) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
-      const results = this.#responses[this.#topicIndex]?.partitionResponses as PartitionResult[]
+      const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
       const ref = this.#refOf(topic)
       const image = findTopic(this.#broker, ref)
       while (results.length < topic.partitionData.length) {
-        if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
+        if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return this.#goOnLater(null)
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
           ? findWritable(this.#broker, ref, data.index, this.#context.useGate, image)
           : errorCodes.INVALID_REQUIRED_ACKS
-        if (found instanceof Promise) {
-          this.#rules = null
-          this.#opening = this.#appendOnceOpen(topic, data, found, results)
-          return false
-        }
+        if (found instanceof Promise) return this.#goOnLater(found)
         results.push(this.#resultOf(topic, data, found))
       }
     }
-    return true
+    return null
   }
 
-  async #appendOnceOpen(
-    topic: TopicData,
-    data: PartitionData,
-    opening: Promise<FoundPartition>,
-    results: PartitionResult[],
-  ): Promise<void> {
-    results.push(this.#resultOf(topic, data, await opening))
+  /** @param opening the next partition, whose log is being opened or moved. Null: the time is up. */
+  async #goOnLater(opening: Promise<FoundPartition> | null): Promise<void> {
+    const found = await (opening ?? this.#pace.rest())
+    if (found !== undefined) {
+      const topic = this.#request.topicData[this.#topicIndex] as TopicData
+      const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
+      this.#rules = null
+      results.push(
+        this.#resultOf(topic, topic.partitionData[results.length] as PartitionData, found),
+      )
+    }
+    if (!this.#isAbandoned) await this.#appendRest()
   }
 
-  /** Appends the rest, one turn at a time. Stops if the client disconnects, except with acks=0. */
-  async finish(): Promise<void> {
-    const stopWatching = this.#context.onceGone(() => (this.#isGone = true))
-    do {
-      await (this.#opening ?? this.#pace.rest())
-      this.#opening = null
-    } while (!this.#isAbandoned && !this.advance())
-    stopWatching()
-  }
-
-  async appendInTransaction(check: TransactionCheck): Promise<void> {
-    this.#checkTransaction = check
-    if (!this.advance()) await this.finish()
-  }
-
+  /** A client that has left may have sent these records again, and later ones, on a new connection. */
   get #isAbandoned(): boolean {
-    return this.#isGone && this.#request.acks !== 0
+    return this.#context.memory.isClosed && this.#request.acks !== 0
   }
 
-  answer(): Response | null | Promise<Response> {
-    const responses = this.#responses
-    if (this.#request.acks === 0) return closeOnError(this.#request, responses, this.#context)
-    if (this.#pending.count === 0) return this.#response()
-    const { clock } = this.#broker.io
-    const stopWatching = this.#context.onceGone(() => this.#pending.giveUp())
-    return this.#pending.settled(clock, this.#request.timeoutMs).then(() => {
+  #answer(): Handled<Response> {
+    const context = this.#context
+    const pending = this.#pending
+    if (this.#request.acks === 0) throwOnError(this.#request, this.#responses, context)
+    context.order.tookEffect()
+    if (this.#request.acks === 0) return null
+    if (pending === null) return this.#response()
+    const stopWatching = context.onceGone(() => pending.giveUp())
+    return pending.settled(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       stopWatching()
       return this.#response()
     })
@@ -268,7 +255,10 @@ class Producing {
 
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
     if (asksForLeader(errorCode)) this.#needsLeaderHints = true
-    return refuse(result, errorCode, message ?? undefined)
+    result.errorCode = errorCode
+    result.errorMessage = message ?? errorMessage(errorCode)
+    result.baseOffset = result.logAppendTimeMs = -1
+    return result
   }
 
   #noteOldClient({ kind, message }: Refusal): void {
@@ -321,7 +311,7 @@ class Producing {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
-    const survey = this.#surveys.get(data.records)
+    const survey = this.#surveys?.byRecords.get(data.records)
     const checked = checkProduced(data.records, this.#rulesOf(found), survey)
     this.#turnBytes += checked.decompressedBytes
     if (!checked.ok) {
@@ -355,6 +345,7 @@ class Producing {
       data,
       result,
     }
+    this.#pending ??= new PendingAcks()
     this.#pending.add(unacked)
     return result
   }
@@ -392,11 +383,12 @@ function completeRules(
   } satisfies Record<keyof ProduceRules, unknown>
 }
 
-function closeOnError(
-  request: Request,
-  responses: Response['responses'],
-  context: RequestContext,
-): null {
+function emptyResult({ name, topicId }: TopicData): TopicResult {
+  return { name, topicId, partitionResponses: [] }
+}
+
+/** With acks=0, a closed connection is the only way to tell the client. */
+function throwOnError(request: Request, responses: TopicResult[], context: RequestContext): void {
   for (const { name, partitionResponses } of responses) {
     for (const { errorCode, errorMessage: message } of partitionResponses) {
       if (errorCode === 0) continue
@@ -404,23 +396,10 @@ function closeOnError(
       throw new WireError(`Cannot produce to ${name} with acks=0: ${message}`)
     }
   }
-  return null
 }
 
 function isAcks(acks: number): acks is Acks {
   return acks === -1 || acks === 0 || acks === 1
-}
-
-function refuse(
-  result: PartitionResult,
-  errorCode: number,
-  message = errorMessage(errorCode),
-): PartitionResult {
-  result.errorCode = errorCode
-  result.errorMessage = message
-  result.baseOffset = -1
-  result.logAppendTimeMs = -1
-  return result
 }
 
 function hasTransactionalBatch({ topicData }: Request): boolean {

@@ -9,7 +9,7 @@ import { awaitLogStart, PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { defineHandler, Staged } from '../handler.ts'
+import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
@@ -25,7 +25,6 @@ interface Result {
 }
 
 export const restoreAppend = defineHandler(RestoreAppendApi, {
-  overlaps: true,
   keepsNoBytes: true,
   rights(request, guard) {
     // A restore chooses offsets, producer ids and markers, which no writer of a topic may.
@@ -33,13 +32,12 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
     if (errorCode !== 0) return guard.refuse(request, errorCode)
     return guard.serve(request, { useGate: topicGate(guard, 'WRITE') })
   },
-  handle(broker, request, context) {
+  async handle(broker, request, context) {
     const restoring = new Restoring(broker, request, context)
-    const started = restoring.append()
-    return new Staged(
-      started,
-      started.then(() => restoring.answer()),
-    )
+    if (!context.order.isFirst) await context.order.whenFirst()
+    await restoring.append()
+    context.order.tookEffect()
+    return restoring.answer()
   },
 })
 

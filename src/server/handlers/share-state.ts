@@ -31,11 +31,14 @@ export const shareStateHandlers: readonly Handler[] = [
   }),
 
   defineHandler(WriteShareGroupStateApi, {
-    // A request names one group. Those of other groups must not wait for its commit, and the order
-    // of writes does not matter.
-    overlaps: true,
     rights: onCluster('CLUSTER_ACTION'),
-    handle: (...asked) => forEachPartition(shareStateRequests.write, ...asked),
+    handle(broker, request, context) {
+      const written = forEachPartition(shareStateRequests.write, broker, request, context)
+      // A request names one group. Those of other groups must not wait for its commit, and the
+      // order of writes does not matter.
+      context.order.tookEffect()
+      return written
+    },
   }),
 
   defineHandler(DeleteShareGroupStateApi, {
