@@ -1,6 +1,7 @@
 /** What the replicated log promises through lost answers, failovers and partitions. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { AppendAtEndRequest } from '../protocol/own/index.ts'
+import { Lease } from '../replication/leader/lease.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import { codeOf, failureOf, LogWorld, valuesOf } from './log-world.fixture.ts'
 
@@ -8,8 +9,10 @@ const ci = { tags: 'ci' }
 
 afterEach(() => void vi.restoreAllMocks())
 
-/** Clients then see the brokers as they see Apache Kafka's. */
-function hideAppendAtEnd(): void {
+/** The brokers then lack AppendAtEnd, and a leader that is cut off goes on answering. */
+function actAsApacheKafka(): void {
+  vi.spyOn(Lease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
+  vi.spyOn(Lease.prototype, 'confirm').mockReturnValue(true)
   // oxlint-disable-next-line unbound-method -- it is called with `this` below
   const { versionOf } = NodeConnection.prototype
   vi.spyOn(NodeConnection.prototype, 'versionOf').mockImplementation(function (
@@ -181,7 +184,7 @@ describe('an exclusive writer', () => {
 test(
   'without AppendAtEnd, ifEnd and exclusive are refused by name, and the rest works',
   LogWorld.with(1, async (world) => {
-    hideAppendAtEnd()
+    actAsApacheKafka()
     const refusal = { code: 'UNSUITABLE', message: expect.stringContaining('ifEnd and exclusive') }
     expect(await failureOf(world.openLog({ exclusive: true }))).toMatchObject(refusal)
     const list = await world.openList()
@@ -197,7 +200,7 @@ describe.each(['Highwater', 'Apache Kafka'])('with the requests that %s serves',
     'sync never answers from a leader that has been replaced',
     ci,
     LogWorld.with(3, async (world) => {
-      if (broker === 'Apache Kafka') hideAppendAtEnd()
+      if (broker === 'Apache Kafka') actAsApacheKafka()
       const stale = await world.openList({ timeoutMs: 5_000 }, world.client('program'))
       await stale.commit('old')
       const others = await deposeLeader(world)
@@ -214,7 +217,7 @@ describe.each(['Highwater', 'Apache Kafka'])('with the requests that %s serves',
     'three copies apply each change once, while leaders are killed and all nodes lose power',
     ci,
     LogWorld.with(3, async (world) => {
-      if (broker === 'Apache Kafka') hideAppendAtEnd()
+      if (broker === 'Apache Kafka') actAsApacheKafka()
       const settings = { snapshotBytes: 20_000, timeoutMs: 120_000 }
       const copies = await Promise.all([0, 1, 2].map(() => world.openList(settings)))
       const confirmed = new Map<string, number>()
