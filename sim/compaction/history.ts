@@ -6,7 +6,7 @@
  * - Every transaction that has a batch has its marker, unless it is still open.
  * - A new follower would learn each leader epoch's start and each producer's last sequence number.
  */
-import type { PartitionLog, SharedReads } from '../../src/log/index.ts'
+import type { PartitionLog, ReadCache } from '../../src/log/index.ts'
 import {
   ABORT,
   isControl,
@@ -90,12 +90,12 @@ function factsOf(batches: readonly Batch[], stableEnd: number): Map<string, unkn
 }
 
 /** Reads the committed batches, and marks the aborted ones as a consumer does. Throws Violation. */
-export async function consume(log: PartitionLog, shared?: SharedReads): Promise<Batch[]> {
+export async function consume(log: PartitionLog, cache?: ReadCache): Promise<Batch[]> {
   const batches: Batch[] = []
-  const options = { maxBytes: 700, offsetEndMax: log.highWatermark, minOneBatch: true, shared }
+  const options = { maxBytes: 700, offsetEndMax: log.highWatermark, minOneBatch: true, cache }
   for (let offset = log.logStart; offset < options.offsetEndMax;) {
     // The log keeps bytes for sharing only once two readers have wanted the same.
-    if (shared !== undefined) await log.read(offset, options)
+    if (cache !== undefined) await log.read(offset, options)
     const result = await log.read(offset, { ...options, abortedTransactions: true })
     if (result.kind !== 'batches' || result.offsetEnd === offset) {
       throw new Violation('read', `offset ${offset} gives ${JSON.stringify(result)}`)

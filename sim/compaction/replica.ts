@@ -1,6 +1,6 @@
 import { BufferPool, present } from '../../src/base/index.ts'
 import type { Disk } from '../../src/io/index.ts'
-import { LogManager, SharedReads } from '../../src/log/index.ts'
+import { LogManager, ReadCache } from '../../src/log/index.ts'
 import type { FetchBatches, PartitionLog } from '../../src/log/index.ts'
 import { readBatchHeader } from '../../src/records/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
@@ -10,7 +10,7 @@ export const LOG_DIR = '/data'
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 
 /** Room for a few pieces, so that they also push each other out. */
-const SHARED_MEMORY = { sizeBytesMax: 1024 * 1024, resize: () => true }
+const CACHE_MEMORY = { sizeBytesMax: 1024 * 1024, resize: () => true }
 
 export type ReplicaSettings = Pick<CompactionProfile, 'config' | 'cleaner' | 'journalBytes'>
 
@@ -23,7 +23,7 @@ export class Replica {
   mayHaveStrays = false
   settings: ReplicaSettings
   #process: SimProcess | undefined
-  #opened: { manager: LogManager; log: PartitionLog; shared: SharedReads } | undefined
+  #opened: { manager: LogManager; log: PartitionLog; cache: ReadCache } | undefined
 
   constructor(machine: Machine, settings: ReplicaSettings) {
     this.machine = machine
@@ -43,8 +43,8 @@ export class Replica {
   }
 
   /** What the readers of this process share. */
-  get shared(): SharedReads {
-    return present(this.#opened, 'the replica was started').shared
+  get cache(): ReadCache {
+    return present(this.#opened, 'the replica was started').cache
   }
 
   /** Resolves when the log is open, or the process has died. */
@@ -70,8 +70,8 @@ export class Replica {
         })
         process.afterStep = () => manager.checkInvariants()
         const log = await manager.openOrCreate('t', 0, TOPIC_ID, config)
-        const shared = new SharedReads(io.clock, new BufferPool(0), SHARED_MEMORY)
-        this.#opened = { manager, log, shared }
+        const cache = new ReadCache(io.clock, new BufferPool(0), CACHE_MEMORY)
+        this.#opened = { manager, log, cache }
         resolve()
       })
       this.#process.own({ die: () => resolve() })
@@ -91,12 +91,12 @@ export class Replica {
 
   /** Serves committed batches to another replica. */
   readonly fetch: FetchBatches = async (offset, maxBytes) => {
-    const { log, shared } = this
+    const { log, cache } = this
     const result = await log.read(offset, {
       maxBytes,
       offsetEndMax: log.highWatermark,
       minOneBatch: true,
-      shared,
+      cache,
     })
     return result.kind === 'batches' ? result.buffer : { problem: JSON.stringify(result) }
   }

@@ -168,8 +168,8 @@ class CompactionRun {
     replica.log.roll()
     await this.#sleep(this.#prng.int(200, 1_200))
     // Two followers read them, but the answers are lost.
-    const { log, shared } = replica
-    const options = { maxBytes: 10_000, offsetEndMax: log.logEnd, minOneBatch: true, shared }
+    const { log, cache } = replica
+    const options = { maxBytes: 10_000, offsetEndMax: log.logEnd, minOneBatch: true, cache }
     for (let count = 0; count < 2; count++) await log.read(this.#committedEnd, options)
     await log.truncateTo(this.#committedEnd)
   }
@@ -204,10 +204,10 @@ class CompactionRun {
    * A reader that takes longer than `delete.retention.ms` may miss a tombstone, and that time can
    * be 0 here. So a read that overlaps a swap must succeed, but only an undisturbed one is judged.
    */
-  async #check({ log, shared }: Replica): Promise<void> {
+  async #check({ log, cache }: Replica): Promise<void> {
     for (;;) {
       const { sizeBytes } = log
-      const batches = await consume(log, shared)
+      const batches = await consume(log, cache)
       if (log.sizeBytes === sizeBytes) return this.#history.check(log, batches)
     }
   }

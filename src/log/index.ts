@@ -23,8 +23,8 @@ export type { LogErrorCode } from './errors.ts'
 export { FLUSH_BUCKETS_MS } from './flush/flush-times.ts'
 export type { FlushFigures } from './flush/flush-times.ts'
 export { LogManager } from './log-manager.ts'
-export { SharedReads } from './read/shared-reads.ts'
-export type { SharedMemory } from './read/shared-reads.ts'
+export { ReadCache } from './read/read-cache.ts'
+export type { CacheMemory } from './read/read-cache.ts'
 export type {
   CleanerSettings,
   FutureLog,

@@ -20,7 +20,6 @@ import type {
 import { Moves } from './moves/moves.ts'
 import { META_PROPERTIES } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { ReadAhead } from './read/read-ahead.ts'
 import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
 import { StoredLog } from './dirs/stored-log.ts'
@@ -37,8 +36,6 @@ export class LogManager {
   onDamage: (log: PartitionLog) => void = () => {}
   /** Null if the options ask for none. */
   readonly cleaner: Cleaner | null
-  /** For the reads of consumers. */
-  readonly readAhead: ReadAhead
   /** Moves logs between the log dirs. */
   readonly moves: Moves
   readonly #options: LogManagerOptions
@@ -51,7 +48,6 @@ export class LogManager {
 
   private constructor(deps: LogDeps, options: LogManagerOptions) {
     this.#options = options
-    this.readAhead = new ReadAhead(deps.clock, deps.memoryBytesMax)
     this.#catalog = new Catalog(options)
     const { moveSettings = () => ONE_MOVE_AT_FULL_SPEED } = options
     this.moves = new Moves(this.#catalog, this.#dirs, moveSettings)

@@ -60,7 +60,15 @@ export interface LogState {
   hot: HotRange | null
   /** Null until the first read, and after a truncation. */
   hints: ReadHints | null
+  /** Gets a copy of each append, while readers wait at the end of the log. */
+  tailCache: TailCache | null
   readonly compaction: CompactionState
+}
+
+/** What an append needs from the `ReadCache`. */
+interface TailCache {
+  /** These batches, from `offset` on, have just become the end of the log. */
+  appended(log: LogState, batches: Buffer, offset: number): void
 }
 
 /** What a log needs from its log dir. */

@@ -10,8 +10,6 @@ export interface LogDeps {
   readonly clock: Clock
   readonly entropy: Entropy
   readonly telemetry: Telemetry
-  /** The memory limit of the process, if it has one. */
-  readonly memoryBytesMax?: number | undefined
 }
 
 export interface LogManagerOptions {

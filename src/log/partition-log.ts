@@ -10,14 +10,14 @@ import { LogError } from './errors.ts'
 import { checkLog } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
 import { whenDurable } from './flush/log-flush.ts'
-import { activeSegment, unusableError, watchChanges } from './log-state.ts'
+import { activeSegment, unusableError } from './log-state.ts'
 import type { LogEnv, LogState } from './log-state.ts'
 import type { MovePause } from './moves/relocate.ts'
 import { relocate } from './moves/relocate.ts'
 import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
 import { describeProducer } from './producers/producer-entry.ts'
-import { isBulk, readBatches } from './read/read.ts'
-import type { SharingOptions } from './read/read.ts'
+import { readBatches } from './read/read.ts'
+import type { CachedReadOptions } from './read/read-cache.ts'
 import { repairDamage } from './damage/repair.ts'
 import type { FetchBatches } from './damage/replacement.ts'
 import type { RepairOutcome } from './damage/repair.ts'
@@ -35,7 +35,7 @@ import type {
 import { dirtyBytesOf, sizeOfLog } from './sealed-segments.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { rollUnlessEmpty } from './write/roll.ts'
-import { restartAtTruncation, run, runLater } from './disk/steps.ts'
+import { restartAtTruncation, runLater } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
 import { confirmEnds, restartAt, truncateEnd } from './write/truncate.ts'
@@ -236,45 +236,17 @@ export class PartitionLog {
   }
 
   /**
-   * Reads whole batches from the one that holds `offset`. Synchronous for fresh or shared records,
+   * Reads whole batches from the one that holds `offset`. Synchronous for fresh or cached records,
    * and when there is nothing to read.
    */
-  read(offset: number, options: SharingOptions): ReadResult | Promise<ReadResult> {
-    const { shared } = options
-    if (shared === undefined || offset >= options.offsetEndMax) return this.#read(offset, options)
+  read(offset: number, options: CachedReadOptions): ReadResult | Promise<ReadResult> {
     const log = this.#log
-    // Wait only once: if that read leaves nothing to share, all who have waited read side by side.
-    const earlier = shared.join(log, offset, isBulk(options))
-    if (earlier !== null) return earlier.then(() => this.#read(offset, options))
-    const result = this.#read(offset, options)
-    if (result instanceof Promise) shared.noteReading(log, offset, isBulk(options), result)
-    return result
-  }
-
-  #read(offset: number, options: SharingOptions): ReadResult | Promise<ReadResult> {
-    const log = this.#log
-    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.#read(offset, options))
-    const { swap, swaps } = log.compaction
+    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.read(offset, options))
+    const { swap } = log.compaction
     if (swap !== null && offset < swap.offsetEnd) {
-      return swap.done.then(() => this.#read(offset, options))
+      return swap.done.then(() => this.read(offset, options))
     }
-    const result = run(restartAtTruncation(log, () => readBatches(log, offset, options)))
-    if (!(result instanceof Promise)) return result
-    // If a swap took segments away under the read, their records are in the new segment.
-    const settle = (): ReadResult | Promise<ReadResult> =>
-      log.compaction.swaps === swaps ? result : this.#read(offset, options)
-    return result.then(settle, settle)
-  }
-
-  /**
-   * For those who keep what they read. The result returns false once the log was truncated,
-   * compacted or closed. Appends and deletions from the front do not count.
-   */
-  watchRecords(): () => boolean {
-    const log = this.#log
-    const isUnchanged = watchChanges(log)
-    const { swaps } = log.compaction
-    return () => this.isUsable && isUnchanged() && log.compaction.swaps === swaps
+    return readBatches(this, log, offset, options)
   }
 
   /** The first record at or after the time, or null. Rejects with LogError UNREADABLE at damage. */

@@ -17,7 +17,7 @@ import {
   Verifier,
 } from '../leading/index.ts'
 import type { LeadingNode } from '../leading/index.ts'
-import { SharedReads } from '../log/index.ts'
+import { ReadCache } from '../log/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
@@ -29,7 +29,7 @@ import {
   registerBrokerMetrics,
   registerExporterMetrics,
   startHistorySoon,
-  sharedMemoryOf,
+  cacheMemoryOf,
 } from '../server/index.ts'
 import type {
   Broker,
@@ -236,12 +236,8 @@ function makeBroker(
   const shares = new ShareLeader(node, shareStates, deadLetterProducer, buffers)
   core.teardown.push(() => deadLetterProducer.close())
   core.teardown.push(() => shares.close())
-  const sharedReads = new SharedReads(
-    io.clock,
-    buffers,
-    sharedMemoryOf(core.server.admission.budget),
-  )
-  core.teardown.push(() => sharedReads.clear())
+  const readCache = new ReadCache(io.clock, buffers, cacheMemoryOf(core.server.admission.budget))
+  core.teardown.push(() => readCache.clear())
   const surveyPool = openSurveyPool(io)
   core.teardown.push(() => surveyPool?.close())
   const { tls, sasl } = core.security
@@ -266,7 +262,7 @@ function makeBroker(
         : null,
     cordon,
     logs,
-    sharedReads,
+    readCache,
     surveyPool,
     partitions,
     fetchSessions: new FetchSessions(

@@ -6,7 +6,7 @@ import type { ShareCoordinator, ShareStateCalls } from '../coordinators/share-st
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io, JobPool } from '../io/index.ts'
 import type { MarkerWriter, ShareLeader, Verifier } from '../leading/index.ts'
-import type { LogManager, SharedReads } from '../log/index.ts'
+import type { LogManager, ReadCache } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
 import type {
   AddRaftVoterRequest,
@@ -112,7 +112,7 @@ export interface QuorumAdmin {
 export interface Broker extends NodeServices {
   readonly voters: QuorumAdmin
   readonly logs: LogManager
-  readonly sharedReads: SharedReads
+  readonly readCache: ReadCache
   /** Decompresses and walks produced batches on other threads. */
   readonly surveyPool: JobPool | null
   readonly partitions: Partitions

@@ -13,8 +13,8 @@ export const sharedBytesOutliveACut: Exhibit = {
   patches: [
     {
       file: 'src/log/read/piece.ts',
-      find: 'this.#isUnchanged([segment])',
-      replace: "this.log.phase === 'open' && !segment.retired",
+      find: 'log.ends.truncations === this.#truncations',
+      replace: 'true',
     },
     {
       // A cut also gives the segment a new list of damage.

@@ -78,6 +78,7 @@ export function relocate(old: LogState, env: LogEnv): LogState {
     lock: new LogLock(),
     hot: null,
     hints: null,
+    tailCache: null,
   }
   if (!old.directory.isDurable) log.directory.changed()
   log.backlog.needsSealing = true

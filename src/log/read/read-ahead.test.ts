@@ -1,10 +1,11 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { BufferPool } from '../../base/index.ts'
+import { LogFile } from '../disk/log-file.ts'
 import { Lives } from '../flush/processes.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { ReadOptions } from '../results.ts'
 import { batch, EPOCH } from '../logs.fixture.ts'
-import { ReadAhead } from './read-ahead.ts'
+import { ReadCache } from './read-cache.ts'
 
 const KIB = 1024
 const LOG_END = 6
@@ -14,7 +15,7 @@ function append(log: PartitionLog, mark: number): void {
 }
 
 /** A consumer has read the first two of six old batches, and some time has passed. */
-async function afterFirstRead(first: Partial<ReadOptions> = {}, memoryBytesMax?: number) {
+async function afterFirstRead(first: Partial<ReadOptions> = {}, sizeBytesMax = 1024 * KIB) {
   const lives = new Lives(1, { segmentBytes: 1024 * KIB })
   const { world } = lives
   const log = await lives.open()
@@ -22,23 +23,37 @@ async function afterFirstRead(first: Partial<ReadOptions> = {}, memoryBytesMax?:
   await lives.rest()
   const buffers = new BufferPool(1024 * KIB)
   const usual = { maxBytes: 200 * KIB, offsetEndMax: LOG_END, minOneBatch: true, buffers }
-  const ahead = new ReadAhead(lives.machine.process('reader').io.clock, memoryBytesMax)
-  const reads = vi.spyOn(log, 'read')
+  const memory = {
+    sizeBytesMax,
+    sizeBytes: 0,
+    resize: (sizeBytes: number) => (memory.sizeBytes = sizeBytes) >= 0,
+  }
+  const cache = new ReadCache(lives.machine.process('reader').io.clock, buffers, memory)
+  const reads = vi.spyOn(LogFile.prototype, 'readLater')
+  onTestFinished(() => reads.mockRestore())
+  const begin = async (offset: number, options: Partial<ReadOptions> = {}) =>
+    log.read(offset, { ...usual, isConsumer: true, cache, ...options })
   const read = (offset: number, options: Partial<ReadOptions> = {}) =>
-    world.settle(Promise.resolve(ahead.read(log, offset, { ...usual, ...options })))
+    world.settle(begin(offset, options))
   /** What a consumer gets must be what the log itself gives. */
   const expectSameAsLog = async (offset: number, options: Partial<ReadOptions> = {}) => {
     const found = await read(offset, options)
     const wanted = await world.settle(Promise.resolve(log.read(offset, { ...usual, ...options })))
     const [foundText, wantedText] = [found, wanted].map((result) =>
-      result.kind === 'batches' ? { ...result, buffer: result.buffer.toString('latin1') } : result,
+      result.kind === 'batches'
+        ? [result.buffer.toString('latin1'), result.offsetEnd, result.abortedTransactions]
+        : result,
     )
     expect(foundText).toEqual(wantedText)
   }
   await read(0, first)
   await world.run({ forMs: 200 })
-  const offsetsRead = () => reads.mock.calls.map(([offset]) => offset)
-  return { world, log, buffers, read, expectSameAsLog, offsetsRead }
+  /** The offsets at which the large reads of the segment began. */
+  const offsetsRead = () =>
+    reads.mock.calls
+      .filter(([target]) => target.length > 64 * KIB)
+      .map(([, position]) => Math.round(position / (70 * KIB)))
+  return { world, log, buffers, memory, begin, read, expectSameAsLog, offsetsRead }
 }
 
 test('each piece is read once, before the consumer asks for it, and none after the last', async () => {
@@ -56,14 +71,14 @@ test('a piece stays while a fetch has used up its bytes on other partitions', as
   const { read, offsetsRead } = await afterFirstRead()
   expect(await read(2, { maxBytes: 0, minOneBatch: false })).toMatchObject({ offsetEnd: 2 })
   expect(await read(2)).toMatchObject({ offsetEnd: 4 })
-  expect(offsetsRead().filter((offset) => offset === 2)).toHaveLength(2)
+  expect(offsetsRead().filter((offset) => offset === 2)).toHaveLength(1)
 })
 
 test.each([
   ['the same', {}, {}],
   ['fewer bytes', {}, { maxBytes: 100 * KIB }],
   ['a lower bound', {}, { offsetEndMax: 3 }],
-  ['a higher bound', { maxBytes: 250 * KIB, offsetEndMax: 5 }, { maxBytes: 250 * KIB }],
+  ['a higher bound', { maxBytes: 250 * KIB, offsetEndMax: 4 }, { maxBytes: 300 * KIB }],
   ['aborted transactions', {}, { abortedTransactions: true }],
 ])('a consumer that next asks for %s gets what the log gives', async (_, first, next) => {
   const { expectSameAsLog, offsetsRead } = await afterFirstRead(first)
@@ -85,17 +100,26 @@ test('records that were deleted since are not served', async () => {
 })
 
 test('a piece that nobody asks for gives back its memory and its room', async () => {
-  const { world, buffers, read, offsetsRead } = await afterFirstRead({}, 64 * 256 * KIB)
-  expect(buffers.heldBytes).toBe(0)
+  const { world, buffers, memory, read, offsetsRead } = await afterFirstRead({}, 512 * KIB)
+  expect([memory.sizeBytes, buffers.heldBytes]).toEqual([256 * KIB, 0])
   await world.run({ forMs: 1000 })
-  expect(buffers.heldBytes).toBe(256 * KIB)
+  expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 256 * KIB])
   await read(2)
   await world.run({ forMs: 200 })
   expect(offsetsRead()).toEqual([0, 2, 2, 4])
 })
 
+test('a consumer that asks during the read ahead waits for it, and it counts meanwhile', async () => {
+  const { world, memory, begin, read, offsetsRead } = await afterFirstRead()
+  await read(2)
+  await world.run({ until: () => offsetsRead().includes(4) })
+  expect(memory.sizeBytes).toBe(256 * KIB)
+  expect(await world.settle(begin(4))).toMatchObject({ offsetEnd: 6 })
+  expect([offsetsRead(), memory.sizeBytes]).toEqual([[0, 2, 4], 0])
+})
+
 test('a process with too little memory does not read ahead', async () => {
-  const { offsetsRead } = await afterFirstRead({}, 64 * 255 * KIB)
+  const { offsetsRead } = await afterFirstRead({}, 511 * KIB)
   expect(offsetsRead()).toEqual([0])
 })
 

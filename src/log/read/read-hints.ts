@@ -4,7 +4,7 @@ import type { Segment } from '../segments/segment.ts'
 const HINTS_MIN = 8
 const HINTS_MAX = 64
 
-export interface ReadHint {
+interface ReadHint {
   readonly offset: number
   readonly segment: Segment
   /** Where the batch that begins at `offset` lies, or will lie. */
@@ -30,11 +30,14 @@ export class ReadHints {
       this.#countMax = Math.min(HINTS_MAX, this.#countMax + 1)
   }
 
-  note(hint: ReadHint): void {
+  /** Returns true if it has this hint already. */
+  note(offset: number, segment: Segment, position: number): boolean {
     // Many readers of the same records must not push out the hints of the others.
-    if (this.find(hint.offset)?.segment === hint.segment) return
+    if (this.find(offset)?.segment === segment) return true
+    const hint = { offset, segment, position }
     if (this.#next < this.#hints.length) this.#hints[this.#next] = hint
     else this.#hints = this.#hints.concat(hint)
     this.#next = (this.#next + 1) % this.#countMax
+    return false
   }
 }

@@ -1,4 +1,5 @@
-/** Reading whole batches from a log by offset. */
+/** Reads whole batches from a log by offset: from the cache if it has them, else from a segment. */
+import { NO_ITEMS } from '../../base/index.ts'
 import {
   baseOffsetAt,
   BATCH_HEADER_SIZE,
@@ -20,60 +21,101 @@ import {
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
-import type { ReadExtent } from './piece.ts'
+import type { Extent } from './piece.ts'
+import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
 import { ReadHints } from './read-hints.ts'
-import type { ReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { SharedReads } from './shared-reads.ts'
+import { run } from '../disk/steps.ts'
 import type { ReadStep, Steps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 /** A consumer that reads no more than this does not queue behind those with a backlog. */
 const SMALL_READ_BYTES = 16 * 1024
 
-export interface SharingOptions extends ReadOptions {
-  /** Other readers may then get the same buffer, so the caller must not write to it. */
-  readonly shared?: SharedReads | undefined
+/**
+ * Reads as the options say; `outOfRange` and `corrupt` are values. Returns a promise only if it
+ * has to wait for the disk.
+ *
+ * @param source is asked anew if the log changes during that wait
+ */
+export function readBatches(
+  source: ReadableLog,
+  log: LogState,
+  offset: number,
+  asked: CachedReadOptions,
+): ReadResult | Promise<ReadResult> {
+  const { logStart, logEnd } = log.ends
+  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
+  const { cache, abortedTransactions } = asked
+  if (offset >= Math.min(asked.offsetEndMax, logEnd)) {
+    // The reader will come back for the next append.
+    if (cache !== undefined) log.tailCache = cache
+    if (offset === logEnd) noteHint(log, logEnd, activeSegment(log))
+    return resultOf({ buffer: NO_BYTES, offsetEnd: offset }, asked)
+  }
+  const options = asked.offsetEndMax <= logEnd ? asked : { ...asked, offsetEndMax: logEnd }
+  const cached = cache?.find(source, log, offset, options) ?? null
+  if (cached === null) return readStored(source, log, offset, options, null)
+  noteHint(log, cached.offsetEnd, cached.segment, cached.position + cached.buffer.length)
+  if (abortedTransactions !== true || cached.isPlain) return resultOf(cached, options)
+  return readStored(source, log, offset, options, cached)
+}
+
+/** Reads the batches, unless they are `cached`, and their aborted transactions. */
+function readStored(
+  source: ReadableLog,
+  log: LogState,
+  offset: number,
+  options: CachedReadOptions,
+  cached: Run | null,
+): ReadResult | Promise<ReadResult> {
+  const cache = cached === null ? options.cache : undefined
+  const bulk = isBulk(options, options.maxBytes)
+  // Wait only once: if that read leaves nothing in the cache, all who have waited read side by side.
+  const earlier = options.hasWaited === true ? null : cache?.join(log, offset, bulk)
+  if (earlier) return earlier.then(() => source.read(offset, { ...options, hasWaited: true }))
+  const { truncations } = log.ends
+  const { swaps } = log.compaction
+  // After a truncation, a compaction or a move, the positions that the steps have found are wrong.
+  const result = run(readSteps(log, offset, options, cached), () =>
+    log.ends.truncations === truncations && log.compaction.swaps === swaps
+      ? null
+      : source.read(offset, { ...options, hasWaited: true }),
+  )
+  if (result instanceof Promise) {
+    cache?.noteReading(source, log, { offset, isBulk: bulk }, options, result)
+  }
+  return result
 }
 
 /** True if a read of this size waits in the queue for large reads of consumers. */
-export function isBulk(options: ReadOptions, sizeBytes = options.maxBytes): boolean {
+function isBulk(options: ReadOptions, sizeBytes: number): boolean {
   return options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
 }
 
-/**
- * Reads as the options say; `outOfRange` and `corrupt` are values. The caller must read again if
- * the log is truncated between two steps, or if compaction swaps a segment. After a swap the result
- * may be a false `outOfRange` or LogError CLOSED.
- */
-export function* readBatches(
+function* readSteps(
   log: LogState,
   offset: number,
-  options: SharingOptions,
+  options: CachedReadOptions,
+  cached: Run | null,
 ): Steps<ReadResult> {
-  const { logStart, logEnd } = log.ends
-  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
-  const offsetEndMax = Math.min(options.offsetEndMax, logEnd)
-  if (offset >= offsetEndMax) {
-    if (offset === logEnd) noteEnd(log)
-    return nothing(offset, options)
-  }
   const hot = isHot(log, offset)
-  const bounded = offsetEndMax === options.offsetEndMax ? options : { ...options, offsetEndMax }
   try {
-    const found = yield* readPastEmpty(log, offset, bounded, hot)
-    if (found === null)
-      return { kind: 'outOfRange', logStart: log.ends.logStart, logEnd: log.ends.logEnd }
-    const { buffer, offsetEnd, neededBytes, isPlain } = found
-    if (neededBytes !== undefined) return { ...nothing(offset, options), neededBytes }
-    if (options.abortedTransactions !== true) {
-      return { kind: 'batches', buffer, offsetEnd, abortedTransactions: null }
+    let found = cached ?? (yield* readRun(log, offset, options, hot))
+    if (found !== null && hasOnlyEmptyBatches(found.buffer)) {
+      found = yield* readPastEmpty(log, offset, found, options, hot)
     }
-    const abortedTransactions = yield* readAborted(log, offset, offsetEnd, hot)
-    return { kind: 'batches', buffer, offsetEnd, isPlain, abortedTransactions }
+    if (found === null) return outOfRange(log)
+    if (options.abortedTransactions !== true) return resultOf(found, options)
+    return resultOf(found, options, yield* readAborted(log, offset, found.offsetEnd, hot))
   } catch (error) {
-    return asResult(log, offset, error)
+    // Its segment was removed while it was read.
+    if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
+    const isDamage =
+      error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
+    if (!isDamage) throw log.env.health.failed(error)
+    return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
   }
 }
 
@@ -84,17 +126,7 @@ function isHot(log: LogState, offset: number): boolean {
   return log.hot?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
 }
 
-interface Run {
-  readonly buffer: Buffer
-  readonly offsetEnd: number
-  readonly neededBytes?: number
-  readonly isPlain?: boolean
-}
-
-/** What one read of a segment's file has found. */
-interface FileRun extends Run, Pick<ReadExtent, 'readBytes' | 'reachBytes'> {
-  readonly problem: string | null
-}
+type Run = Pick<ReadBatches, 'buffer' | 'offsetEnd' | 'neededBytes' | 'isPlain'>
 
 /**
  * Compaction can leave empty batches. Some clients (kafkajs) never get past a response without a
@@ -104,22 +136,24 @@ interface FileRun extends Run, Pick<ReadExtent, 'readBytes' | 'reachBytes'> {
 function* readPastEmpty(
   log: LogState,
   offset: number,
-  options: SharingOptions,
+  first: Run,
+  options: CachedReadOptions,
   hot: boolean,
-): Steps<Run | null> {
-  let run = yield* readRun(log, offset, options, hot)
-  while (run !== null && hasOnlyEmptyBatches(run.buffer) && run.offsetEnd < options.offsetEndMax) {
-    const { buffer, offsetEnd } = run
+): Steps<Run> {
+  let found = first
+  while (hasOnlyEmptyBatches(found.buffer) && found.offsetEnd < options.offsetEndMax) {
+    const { buffer, offsetEnd } = found
     const maxBytes = options.maxBytes - buffer.length
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
     if (maxBytes < 0 || isDamaged) break
     const next = yield* readRun(log, offsetEnd, { ...options, maxBytes }, hot)
-    if (next?.neededBytes !== undefined)
-      return { ...next, neededBytes: buffer.length + next.neededBytes }
+    if (next?.neededBytes !== undefined) {
+      return { ...next, offsetEnd: offset, neededBytes: buffer.length + next.neededBytes }
+    }
     if (next === null || next.buffer.length === 0) break
-    run = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
+    found = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
   }
-  return run
+  return found
 }
 
 function hasOnlyEmptyBatches(batches: Buffer): boolean {
@@ -133,24 +167,17 @@ function hasOnlyEmptyBatches(batches: Buffer): boolean {
 function* readRun(
   log: LogState,
   offset: number,
-  options: SharingOptions,
+  options: CachedReadOptions,
   hot: boolean,
 ): Steps<Run | null> {
-  const kept = options.shared?.find(log, offset, options) ?? null
-  if (kept !== null) {
-    const { segment, position, buffer, offsetEnd } = kept
-    noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
-    return kept
-  }
   for (let isSecond = false; ; isSecond = true) {
-    const place = yield* placeOf(log, offset, hot)
+    const place = hintedPlace(log, offset, hot) ?? (yield* searchPlace(log, offset, hot))
     if (place === null) return { buffer: NO_BYTES, offsetEnd: offset }
     const { segment, position } = place
     if (segment.retired) return null
-
-    const run = yield* readAt(log, place, offset, options, hot)
+    const found = yield* readAt(log, place, offset, options, hot)
     if (segment.retired) return null
-    const { buffer, offsetEnd, problem, readBytes, reachBytes } = run
+    const { buffer, offsetEnd, problem } = found
     if (problem !== null && !isSecond) {
       // Examine the segment once, so that all readers know its damaged ranges.
       yield* examine(log, segment)
@@ -159,13 +186,10 @@ function* readRun(
     if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
     // After an empty read, `offsetEnd` may lie inside the batch at this position.
     if (buffer.length > 0) {
-      const isRepeated = log.hints?.find(offsetEnd)?.segment === segment
-      noteHint(log, { offset: offsetEnd, segment, position: position + buffer.length })
-      const isTail = offsetEnd === options.offsetEndMax
-      const extent = { segment, position, buffer, offsetEnd, readBytes, reachBytes, isTail }
-      options.shared?.offer(log, offset, extent, isRepeated)
+      const isRepeated = noteHint(log, offsetEnd, segment, position + buffer.length)
+      options.cache?.offer(log, found, options, isRepeated)
     }
-    return run
+    return found
   }
 }
 
@@ -178,16 +202,19 @@ interface Place {
   readonly sizeBytes: number
 }
 
-/** Where to read `offset`; null when there is nothing from it on. */
-function* placeOf(log: LogState, offset: number, hot: boolean): Steps<Place | null> {
+/** Where an earlier read has ended at `offset`; null if none has, or no sound batch is there. */
+function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null {
   const hint = log.hints?.find(offset) ?? null
-  if (hint !== null && hint.position < hint.segment.sizeBytes) {
-    const damage = damageFrom(hint.segment, hint.position)
-    if (damage === null || damage.position > hint.position) {
-      return { segment: hint.segment, position: hint.position, previousEnd: offset, sizeBytes: 0 }
-    }
-  }
   if (hint === null && !hot) log.hints?.widen()
+  if (hint === null || hint.position >= hint.segment.sizeBytes) return null
+  const { segment, position } = hint
+  const damage = damageFrom(segment, position)
+  if (damage !== null && damage.position <= position) return null
+  return { segment, position, previousEnd: offset, sizeBytes: 0 }
+}
+
+/** Finds `offset` with the index; null when there is nothing from it on. */
+function* searchPlace(log: LogState, offset: number, hot: boolean): Steps<Place | null> {
   for (;;) {
     const first = segmentAt(log, offset)
     let segment = first
@@ -209,6 +236,11 @@ function* placeOf(log: LogState, offset: number, hot: boolean): Steps<Place | nu
   }
 }
 
+/** What one read of a segment's file has found. */
+interface FileRun extends Extent, Pick<Run, 'neededBytes'> {
+  readonly problem: string | null
+}
+
 /** The whole batches there that fit and are sound. */
 function* readAt(
   log: LogState,
@@ -220,21 +252,12 @@ function* readAt(
   const { segment, position } = place
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
-  const damage = damageFrom(segment, position)
-  const available = (damage?.position ?? segment.sizeBytes) - position
-  const nothingFits = {
-    buffer: NO_BYTES,
-    offsetEnd: offset,
-    problem: null,
-    readBytes: 0,
-    reachBytes: 0,
-  }
+  const available = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
   if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
-    return { ...nothingFits, neededBytes: place.sizeBytes }
+    return noBatches(place, offset, null, place.sizeBytes)
   }
-  let wanted = maxBytes
-  if (minOneBatch) wanted = Math.max(wanted, place.sizeBytes, BATCH_HEADER_SIZE)
-  if (wanted < BATCH_HEADER_SIZE) return nothingFits
+  const wanted = minOneBatch ? Math.max(maxBytes, place.sizeBytes, BATCH_HEADER_SIZE) : maxBytes
+  if (wanted < BATCH_HEADER_SIZE) return noBatches(place, offset, null)
 
   const stepOf = (sizeBytes: number): ReadStep => {
     const queue = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReads : undefined
@@ -244,33 +267,53 @@ function* readAt(
   const firstBytes = sizeOfFirst(bytes)
   if (firstBytes > available) {
     const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
-    return { ...nothingFits, problem }
+    return noBatches(place, offset, problem)
   }
   if (firstBytes > bytes.length) {
-    if (!minOneBatch) return nothingFits
-    if (firstBytes > firstBatchBytesMax) return { ...nothingFits, neededBytes: firstBytes }
+    if (!minOneBatch) return noBatches(place, offset, null)
+    if (firstBytes > firstBatchBytesMax) return noBatches(place, offset, null, firstBytes)
     bytes = yield stepOf(firstBytes)
   }
-  const run = trim(bytes, segment, offset, offsetEndMax)
-  const { sizeBytes, offsetEnd } = run
-  const found = {
-    buffer: bytes.subarray(0, sizeBytes),
-    offsetEnd,
-    problem: run.problem,
-    readBytes: bytes.length,
-    reachBytes: run.isAtBound ? sizeBytes : bytes.length,
-  }
+  const { sizeBytes, offsetEnd, isAtBound, problem } = trim(bytes, segment, offset, offsetEndMax)
   // Recent appends were checked on their way in and are still in the page cache.
-  if (hot || (sizeBytes === 0 && run.problem !== null)) return found
-  // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
-  const checked = sizeBytes > 0 ? sizeBytes : firstBytes
-  const nextOffset = yield* nextOffsetOf(log, place, bytes, checked)
-  const problem = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
-  return problem === null ? found : { ...nothingFits, problem }
+  if (!hot && (sizeBytes > 0 || problem === null)) {
+    // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
+    const checked = sizeBytes > 0 ? sizeBytes : firstBytes
+    const header = { file, position: position + checked, sizeBytes: BATCH_HEADER_SIZE, hot }
+    const nextOffset = nextOffsetOf(log, place, bytes, checked) ?? baseOffsetAt(yield header, 0)
+    const failure = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
+    if (failure !== null) return noBatches(place, offset, failure)
+  }
+  return {
+    segment,
+    position,
+    buffer: bytes.subarray(0, sizeBytes),
+    offset,
+    offsetEnd,
+    takenBytes: bytes.length,
+    reachBytes: isAtBound ? sizeBytes : bytes.length,
+    isTail: offsetEnd === offsetEndMax,
+    problem,
+  }
+}
+
+function noBatches(
+  { segment, position }: Place,
+  offset: number,
+  problem: string | null,
+  neededBytes?: number,
+): FileRun {
+  const empty = { buffer: NO_BYTES, takenBytes: 0, reachBytes: 0, isTail: false }
+  return { segment, position, offset, offsetEnd: offset, problem, neededBytes, ...empty }
 }
 
 /** Checks batches that may have come from the device. Returns the first problem, or null. */
-function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number): string | null {
+function verifyRun(
+  log: LogState,
+  place: Place,
+  batches: Buffer,
+  nextOffset: number,
+): string | null {
   const { baseOffset, surveyed } = place.segment
   const offsetMin = previousEndOf(place)
   const mayHaveGaps = mayHaveGapsIn(log)
@@ -282,7 +325,7 @@ function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number)
     isStartUnproven: offsetMin === -1 && !surveyed && !mayHaveGaps,
     epochs: log.epochs,
   })
-  return walker.verifyAll(run)?.message ?? null
+  return walker.verifyAll(batches)?.message ?? null
 }
 
 /** The offset where the previous batch ends; -1 if unknown. */
@@ -292,21 +335,19 @@ function previousEndOf({ segment, position, previousEnd }: Place): number {
   return before?.offsetEnd ?? previousEnd
 }
 
-/** The base offset of whatever follows the first `sizeBytes` of `bytes`; -1 if unknown. */
-function* nextOffsetOf(
+/** The base offset of whatever follows the first `sizeBytes` of `bytes`; null if it must be read. */
+function nextOffsetOf(
   log: LogState,
   place: Place,
   bytes: Buffer,
   sizeBytes: number,
-): Steps<number> {
+): number | null {
   const { segment } = place
   const next = place.position + sizeBytes
   const damage = damageFrom(segment, next)
   if (damage?.position === next) return damage.offset
   if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
-  if (bytes.length >= sizeBytes + BATCH_HEADER_SIZE) return baseOffsetAt(bytes, sizeBytes)
-  const file = segment.log
-  return baseOffsetAt(yield { file, position: next, sizeBytes: BATCH_HEADER_SIZE, hot: false }, 0)
+  return bytes.length >= sizeBytes + BATCH_HEADER_SIZE ? baseOffsetAt(bytes, sizeBytes) : null
 }
 
 function sizeOfFirst(bytes: Buffer): number {
@@ -369,31 +410,29 @@ function* readAborted(
   return found
 }
 
-/** Leaves a hint at the log end, because the reader will come back for the next append. */
-function noteEnd(log: LogState): void {
-  const segment = activeSegment(log)
-  const { logEnd } = log.ends
-  if (log.hints?.find(logEnd)) return
-  noteHint(log, { offset: logEnd, segment, position: segment.sizeBytes })
-}
-
-function noteHint(log: LogState, hint: ReadHint): void {
+/**
+ * Notes that the batch at `offset` lies, or will lie, at this position. Returns true if another
+ * read has ended there too.
+ */
+function noteHint(
+  log: LogState,
+  offset: number,
+  segment: Segment,
+  position = segment.sizeBytes,
+): boolean {
   // A segment's first batch needs no lookup.
-  if (hint.position > 0) (log.hints ??= new ReadHints()).note(hint)
+  return position > 0 && (log.hints ??= new ReadHints()).note(offset, segment, position)
 }
 
-function nothing(offset: number, options: ReadOptions): ReadBatches {
-  const abortedTransactions = options.abortedTransactions === true ? [] : null
-  return { kind: 'batches', buffer: NO_BYTES, offsetEnd: offset, abortedTransactions }
+function resultOf(
+  { buffer, offsetEnd, neededBytes, isPlain }: Run,
+  options: ReadOptions,
+  aborted: readonly AbortedTransaction[] = NO_ITEMS,
+): ReadBatches {
+  const abortedTransactions = options.abortedTransactions === true ? aborted : null
+  return { kind: 'batches', buffer, offsetEnd, neededBytes, isPlain, abortedTransactions }
 }
 
-/** Turns a read error into a result, or throws if it is neither damage nor a removed segment. */
-function asResult(log: LogState, offset: number, error: unknown): ReadResult {
-  const { logStart, logEnd } = log.ends
-  // Its segment was removed while it was read.
-  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
-  const isDamage =
-    error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
-  if (!isDamage) throw log.env.health.failed(error)
-  return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
+function outOfRange({ ends }: LogState): ReadResult {
+  return { kind: 'outOfRange', logStart: ends.logStart, logEnd: ends.logEnd }
 }

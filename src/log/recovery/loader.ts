@@ -131,6 +131,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     lock: new LogLock(),
     hot: null,
     hints: null,
+    tailCache: null,
     compaction: new CompactionState(
       env.checkpoints.offsetOf(name, 'cleanEnd'),
       env.clock.wallMs() + config.deleteRetentionMs,

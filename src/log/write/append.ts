@@ -67,7 +67,7 @@ export function appendLeader(
   const nowMs = log.env.clock.monotonicMs()
   writeBatches(log, segment, buffer, nowMs, options.mayGather)
   enterBatch(log, segment, header, baseOffset, buffer, null)
-  noteDirty(log, baseOffset, buffer.length, nowMs)
+  noteAppended(log, baseOffset, buffer, nowMs)
   return { kind: 'appended', baseOffset, lastOffset }
 }
 
@@ -216,13 +216,14 @@ function appendRun(
   }
   if (sizeBytes > start.sizeBytes) checkRoom(log, sizeBytes)
   const nowMs = log.env.clock.monotonicMs()
-  writeBatches(log, segment, buffer.subarray(start.position, start.position + sizeBytes), nowMs)
+  const bytes = buffer.subarray(start.position, start.position + sizeBytes)
+  writeBatches(log, segment, bytes, nowMs)
   const now = start.baseOffset < pastEnd ? producerTimeOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
     enterBatch(log, segment, header, baseOffset, buffer, baseOffset < pastEnd ? now : null)
   }
-  noteDirty(log, start.baseOffset, sizeBytes, nowMs)
+  noteAppended(log, start.baseOffset, bytes, nowMs)
   return next
 }
 
@@ -340,9 +341,11 @@ function moveEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
   log.ends.appended(offsetEnd)
 }
 
-/** Records that `sizeBytes` were appended from `baseOffset` on and need a flush. */
-function noteDirty(log: LogState, baseOffset: number, sizeBytes: number, nowMs: number): void {
+/** Records that these batches were appended from `baseOffset` on: readers may want them, and they need a flush. */
+function noteAppended(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
   const { env, backlog } = log
+  const sizeBytes = bytes.length
+  log.tailCache?.appended(log, bytes, baseOffset)
   activeSegment(log).appendedMs = Math.ceil(nowMs)
   log.hot ??= new HotRange(baseOffset)
   log.hot.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)

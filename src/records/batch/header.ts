@@ -164,8 +164,8 @@ export function deleteHorizonOf(header: BatchHeader): number | null {
 }
 
 /** Whether any of these whole, checked batches is transactional. It allocates nothing. */
-export function hasTransactionalBatch(batches: Buffer): boolean {
-  for (let position = 0; position < batches.length;) {
+export function hasTransactionalBatch(batches: Buffer, start = 0, end = batches.length): boolean {
+  for (let position = start; position < end;) {
     if ((batches.readInt16BE(position + AT.attributes) & TRANSACTIONAL_BIT) !== 0) return true
     position += BATCH_PREFIX_SIZE + batches.readInt32BE(position + AT.batchLength)
   }

@@ -3,6 +3,7 @@ import { present, ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { FetchSessions } from './fetch-session.ts'
 import type { FetchPlan, FetchSessionRequest } from './fetch-session.ts'
+import { failedFetch } from './partition-read.ts'
 import type { FetchTarget, SessionPartitions } from './session-partitions.ts'
 
 function target(partition: number, fetchOffset = 0): FetchTarget {
@@ -44,13 +45,7 @@ function partitionsOf(plan: FetchPlan): SessionPartitions {
   return present(plan.partitions, 'the plan has a session')
 }
 
-const quiet = {
-  errorCode: 0,
-  highWatermark: 5,
-  logStartOffset: 0,
-  recordBytes: 0,
-  hasNotice: false,
-}
+const quiet = { ...failedFetch(0), highWatermark: 5, logStart: 0 }
 
 describe('FetchSessions', () => {
   test('a sessionless fetch is answered in full', () => {
@@ -77,7 +72,9 @@ describe('FetchSessions', () => {
     expect(partitionsOf(second).mustTell(target(0), quiet)).toBe(false)
     expect(partitionsOf(second).mustTell(target(1), { ...quiet, highWatermark: 6 })).toBe(true)
     expect(partitionsOf(second).mustTell(target(1), { ...quiet, highWatermark: 6 })).toBe(false)
-    expect(partitionsOf(second).mustTell(target(0), { ...quiet, recordBytes: 1 })).toBe(true)
+    expect(partitionsOf(second).mustTell(target(0), { ...quiet, records: Buffer.alloc(1) })).toBe(
+      true,
+    )
 
     const third = planOf(sessions.plan(request(7, 2, [], [1]), 0, () => 8))
     expect(

@@ -1,7 +1,7 @@
 /** Reads a replica's log for a fetch, and detects where the fetcher's log diverges from it. */
 import type { BufferPool } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { LogManager, PartitionLog, ReadResult, SharedReads } from '../../log/index.ts'
+import type { PartitionLog, ReadCache, ReadResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import { arrangeAborted } from './aborted-list.ts'
@@ -20,9 +20,7 @@ export interface FetchSpec {
   /** Where the memory for the records comes from. */
   readonly buffers?: BufferPool
   /** With it, the records must not be written to. */
-  readonly shared?: SharedReads
-  /** Used only for a consumer. */
-  readonly readAhead?: LogManager['readAhead']
+  readonly cache?: ReadCache
 }
 
 export interface FetchOutcome {
@@ -63,14 +61,14 @@ export function readReplica(
       abortedTransactions: isConsumer && spec.readCommitted,
       isConsumer,
       buffers: spec.buffers,
-      shared: spec.shared,
+      cache: spec.cache,
     }
-    const result =
-      isConsumer && spec.readAhead !== undefined
-        ? spec.readAhead.read(log, spec.offset, options)
-        : log.read(spec.offset, options)
+    const result = log.read(spec.offset, options)
     if (result instanceof Promise) {
-      return result.then((late) => fetched(replica, late, offsetEndMax)).catch(storageError)
+      return result.then(
+        (late) => fetchedLate(replica, late, offsetEndMax, isConsumer),
+        storageError,
+      )
     }
     return fetched(replica, result, offsetEndMax)
   } catch (error) {
@@ -107,6 +105,7 @@ export function failedFetch(errorCode: number): FetchOutcome {
     errorCode,
     records: EMPTY,
     hasMore: false,
+    neededBytes: undefined,
     highWatermark: -1,
     lastStableOffset: -1,
     logStart: -1,
@@ -121,18 +120,28 @@ export function storageError(error: unknown): FetchOutcome {
   throw error
 }
 
+/** The log may have failed during the read, or lost committed records to an unclean election. */
+function fetchedLate(
+  replica: LocalReplica,
+  result: ReadResult,
+  offsetEndMax: number,
+  isConsumer: boolean,
+): FetchOutcome {
+  if (!replica.isUsable) return failedFetch(errorCodes.KAFKA_STORAGE_ERROR)
+  if (isConsumer && replica.highWatermark < offsetEndMax) {
+    return failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
+  }
+  return fetched(replica, result, offsetEndMax)
+}
+
 function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number): FetchOutcome {
   switch (result.kind) {
     case 'batches': {
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
       const listed = result.abortedTransactions
-      const aborted =
-        listed === null || result.isPlain === true ? listed : arrangeAborted(listed, result.buffer)
-      return {
-        ...outcomeOf(replica, result.buffer, aborted, null),
-        hasMore,
-        neededBytes: result.neededBytes,
-      }
+      const isAsListed = listed === null || result.isPlain === true
+      const aborted = isAsListed ? listed : arrangeAborted(listed, result.buffer)
+      return outcomeOf(replica, result.buffer, aborted, null, hasMore, result.neededBytes)
     }
     case 'outOfRange':
       return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
@@ -146,11 +155,14 @@ function outcomeOf(
   records: Buffer,
   abortedTransactions: FetchOutcome['abortedTransactions'],
   divergingEpoch: FetchOutcome['divergingEpoch'],
+  hasMore = false,
+  neededBytes?: number,
 ): FetchOutcome {
   return {
     errorCode: 0,
     records,
-    hasMore: false,
+    hasMore,
+    neededBytes,
     highWatermark: replica.highWatermark,
     lastStableOffset: replica.log.lastStableOffset,
     logStart: replica.log.logStart,

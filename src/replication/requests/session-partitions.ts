@@ -8,6 +8,7 @@
 import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { noteArrival, noFetchTimes } from '../leader/follower-progress.ts'
+import type { FetchOutcome } from './partition-read.ts'
 import { DataWaiters } from './waiting.ts'
 import type { DataListener, DataSource } from './waiting.ts'
 
@@ -26,16 +27,6 @@ export interface FetchTarget extends PartitionRef {
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
   readonly partitionMaxBytes: number
-}
-
-/** The part of an answer that decides whether an incremental response must name the partition. */
-export interface FetchNews {
-  readonly errorCode: number
-  readonly highWatermark: number
-  readonly logStartOffset: number
-  readonly recordBytes: number
-  /** True if there is a preferred read replica, a diverging epoch or the like. Always sent. */
-  readonly hasNotice: boolean
 }
 
 /** Subscribes to a replica. Returns null if the partition must stay due. */
@@ -161,22 +152,28 @@ export class SessionPartitions {
     return targets
   }
 
-  /** Returns true if an incremental response must name the partition. Remembers the values sent. */
-  mustTell(target: FetchTarget, news: FetchNews): boolean {
+  /**
+   * Returns true if an incremental response must name the partition. Remembers the values sent.
+   *
+   * @param isRedirected the response sends the consumer to a follower
+   */
+  mustTell(target: FetchTarget, outcome: FetchOutcome, isRedirected = false): boolean {
     const cached = this.#byKey.get(keyOf(target))
     if (cached === undefined) return true
+    const { records, errorCode, highWatermark, logStart } = outcome
     const isNew =
-      news.recordBytes > 0 ||
-      news.hasNotice ||
-      news.errorCode !== 0 ||
+      records.length > 0 ||
+      isRedirected ||
+      outcome.divergingEpoch !== null ||
+      errorCode !== 0 ||
       cached.hadError ||
-      cached.highWatermark !== news.highWatermark ||
-      cached.logStartOffset !== news.logStartOffset
-    cached.highWatermark = news.highWatermark
-    cached.logStartOffset = news.logStartOffset
-    cached.hadError = news.errorCode !== 0
+      cached.highWatermark !== highWatermark ||
+      cached.logStartOffset !== logStart
+    cached.highWatermark = highWatermark
+    cached.logStartOffset = logStart
+    cached.hadError = errorCode !== 0
     // Fairness (KIP-74): a partition that got bytes goes to the end of the line.
-    if (news.recordBytes > 0 && this.#due.delete(cached)) this.#due.add(cached)
+    if (records.length > 0 && this.#due.delete(cached)) this.#due.add(cached)
     return isNew
   }
 

@@ -1,7 +1,7 @@
 /** Tells the requests of nodes from those of clients, which may arrive on the same listener. */
 import { FetchRequest, WriteTxnMarkersRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
-import { fetchingReplica } from '../fetch-reading.ts'
+import { fetchingReplica } from '../fetch/request.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 import type { Caller } from './admission.ts'

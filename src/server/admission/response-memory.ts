@@ -1,5 +1,5 @@
 import type { BufferPool } from '../../base/index.ts'
-import type { SharedMemory } from '../../log/index.ts'
+import type { CacheMemory } from '../../log/index.ts'
 import type { Lease, MemoryBudget, PoolName } from './memory-budget.ts'
 
 /** A response of this size needs no lease: the kernel usually takes it at once. */
@@ -38,6 +38,7 @@ export class ResponseMemory {
     return this.#records?.isWaiting === true ? this.#records.pool.name : null
   }
 
+  /** True once the connection has closed, so that nobody will read the response. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -122,16 +123,16 @@ export class ResponseMemory {
 }
 
 const BUDGET_SHARE = 1 / 16
-const SHARED_BYTES_MAX = 16 * 1024 * 1024
+const CACHE_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * The memory for records that readers share: a lease on the `fetch` pool. It never waits, and does
+ * The memory of the read cache: a lease on the `fetch` pool. It never waits, and does
  * not grow while a response waits.
  */
-export function sharedMemoryOf(budget: MemoryBudget): SharedMemory {
+export function cacheMemoryOf(budget: MemoryBudget): CacheMemory {
   const lease = budget.pool('fetch').open()
   return {
-    sizeBytesMax: Math.min(SHARED_BYTES_MAX, budget.sizeBytesMax * BUDGET_SHARE),
+    sizeBytesMax: Math.min(CACHE_BYTES_MAX, budget.sizeBytesMax * BUDGET_SHARE),
     resize(sizeBytes) {
       if (sizeBytes - lease.sizeBytes > Math.max(0, lease.pool.freeBytes)) return false
       lease.resize(sizeBytes)

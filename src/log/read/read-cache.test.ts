@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { seeds } from '../../../test/harness/depth.ts'
 import { BufferPool } from '../../base/index.ts'
@@ -8,7 +8,7 @@ import { FIRST_SEGMENT, Lives } from '../flush/processes.fixture.ts'
 import { batch, EPOCH, marker, numbered, BY_COORDINATOR } from '../logs.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
-import { SharedReads } from './shared-reads.ts'
+import { ReadCache } from './read-cache.ts'
 
 const KIB = 1024
 
@@ -40,9 +40,9 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
       return true
     },
   }
-  const shared = new SharedReads(lives.machine.process('reader').io.clock, buffers, memory)
-  const fileReads = vi.spyOn(LogFile.prototype, 'readLater')
-  onTestFinished(() => fileReads.mockRestore())
+  const cache = new ReadCache(lives.machine.process('reader').io.clock, buffers, memory)
+  const spies = (['read', 'readLater'] as const).map((name) => vi.spyOn(LogFile.prototype, name))
+  onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
   const optionsOf = (options: Partial<ReadOptions>): ReadOptions => ({
     maxBytes: 128 * KIB,
     offsetEndMax: log.logEnd,
@@ -50,7 +50,7 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
     ...options,
   })
   const begin = async (offset: number, options: Partial<ReadOptions> = {}) =>
-    log.read(offset, { ...optionsOf(options), buffers, shared })
+    log.read(offset, { ...optionsOf(options), buffers, cache })
   const read = (offset: number, options: Partial<ReadOptions> = {}) =>
     world.settle(begin(offset, options)) as Promise<ReadBatches>
   /** The log's readers share from the second read on. */
@@ -66,9 +66,9 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
   }
   /** How many reads of files the work makes. */
   const countReads = async (work: () => Promise<unknown>): Promise<number> => {
-    fileReads.mockClear()
+    for (const spy of spies) spy.mockClear()
     await work()
-    return fileReads.mock.calls.length
+    return spies.reduce((sum, { mock }) => sum + mock.calls.length, 0)
   }
   return { lives, world, log, buffers, memory, begin, read, readTwice, expectSameAsLog, countReads }
 }
@@ -128,13 +128,15 @@ test.each(seeds(2, 10, 200))('readers get what the log itself gives (seed %i)', 
   const { world, log, expectSameAsLog } = await readersOf(() => {}, seed)
   const prng = world.prng('test')
   for (let step = 0; step < 300; step++) {
-    if (log.logEnd < 10 || prng.chance(0.1)) {
+    if (log.logEnd < 10 || prng.chance(0.3)) {
       const draft = { records: prng.int(1, 3), valueBytes: prng.int(0, 1000), mark: step }
       log.append(batch(draft), EPOCH)
     } else if (prng.chance(0.02)) await world.settle(log.truncateTo(log.logEnd - prng.int(1, 9)))
     else if (prng.chance(0.01)) await world.run({ forMs: 3000 })
     const maxBytes = prng.pick([0, 100, 2000, prng.int(0, 9000), 30 * KIB])
-    await expectSameAsLog(prng.int(0, log.logEnd), {
+    // Half of the readers are near the end, where appends are cached.
+    const offsetMin = prng.chance(0.5) ? Math.max(0, log.logEnd - 6) : 0
+    await expectSameAsLog(prng.int(offsetMin, log.logEnd), {
       maxBytes,
       offsetEndMax: prng.pick([Infinity, prng.int(0, log.logEnd)]),
       minOneBatch: prng.chance(0.5),
@@ -189,11 +191,15 @@ test('records that compaction has removed are not served', async () => {
   const scenario = async (): Promise<void> => {
     await rig.start()
     rig.segment('a=1', 'a=2')
-    const read = () =>
-      rig.log.read(0, { maxBytes: KIB, offsetEndMax: 2, minOneBatch: true, shared })
-    const clock = { ...rig.machine.process('reader').io.clock, after: () => ({ cancel() {} }) }
+    const read = () => rig.log.read(0, { maxBytes: KIB, offsetEndMax: 2, minOneBatch: true, cache })
+    const clock = {
+      monotonicMs: () => 0,
+      wallMs: () => 0,
+      after: () => ({ cancel() {} }),
+      soon() {},
+    }
     const memory = { sizeBytesMax: Infinity, resize: () => true }
-    const shared = new SharedReads(clock, new BufferPool(0), memory)
+    const cache = new ReadCache(clock, new BufferPool(0), memory)
     await read()
     const before = textOf(await read())
     await rig.sleep()
@@ -242,17 +248,16 @@ test('a buffer returns to the pool after its last user, and an idle node holds n
   expect(buffers.heldBytes).toBe(128 * KIB)
 })
 
-test('a scan stays within the memory, and leaves the pieces that others share', async () => {
+test('a scan by two readers stays within the memory, and the second reads no file', async () => {
   const { log, memory, read, readTwice, countReads } = await readersOf((one) =>
     append(one, 30, 100 * KIB),
   )
-  await readTwice(29)
-  await read(29)
-  for (let offset = 0; offset < log.logEnd - 1; offset++) {
+  await readTwice(0)
+  for (let offset = 1; offset < log.logEnd; offset++) {
     await read(offset)
+    expect(await countReads(() => read(offset))).toBe(0)
     expect(memory.sizeBytes).toBeLessThanOrEqual(memory.sizeBytesMax)
   }
-  expect(await countReads(() => read(29))).toBe(0)
 })
 
 test('readers that follow the end of a log at different distances leave one piece', async () => {
@@ -286,4 +291,63 @@ test('nothing is kept while responses need the memory', async () => {
   memory.isWanted = true
   buffers.give((await readTwice(0)).buffer)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([0, 128 * KIB])
+})
+
+describe('a reader that waits at the end of the log', () => {
+  async function waitingReader() {
+    const readers = await readersOf(tenBatches)
+    await readers.read(10)
+    return readers
+  }
+
+  test('gets the next appends from memory, together and up to its bound', async () => {
+    const { log, read, countReads, expectSameAsLog } = await waitingReader()
+    append(log, 3, 100)
+    const count = await countReads(async () => {
+      expect(await read(10, { offsetEndMax: 12 })).toMatchObject({ offsetEnd: 12 })
+      append(log, 1, 100)
+      expect(await read(12, { abortedTransactions: true })).toMatchObject({ offsetEnd: 14 })
+    })
+    expect(count).toBe(0)
+    await expectSameAsLog(10)
+  })
+
+  test('gets the bytes that were appended, although the writer has reused its buffer', async () => {
+    const { log, expectSameAsLog } = await waitingReader()
+    for (let offset = 10; offset < 12; offset++) {
+      const appended = batch({ valueBytes: 100 })
+      log.append(appended, EPOCH)
+      appended.buffer.fill(0)
+      await expectSameAsLog(offset)
+    }
+  })
+
+  test('does not get appends that were truncated', async () => {
+    const { world, log, expectSameAsLog } = await waitingReader()
+    append(log, 3, 100)
+    await world.settle(log.truncateTo(11))
+    append(log, 2, 100, 2)
+    await expectSameAsLog(10)
+    await expectSameAsLog(11)
+  })
+
+  test('hears of an aborted transaction that follows plain batches', async () => {
+    const { log, read } = await waitingReader()
+    append(log, 1, 100)
+    await read(10, { abortedTransactions: true })
+    log.append(numbered(7, 0, { transactional: true }), EPOCH)
+    log.append(marker(7, false), BY_COORDINATOR)
+    const { abortedTransactions } = await read(11, { abortedTransactions: true })
+    expect(abortedTransactions).toEqual([{ producerId: 7, firstOffset: 11 }])
+  })
+
+  test('costs no memory until an append, and none soon after it has gone', async () => {
+    const { world, log, memory } = await waitingReader()
+    expect(memory.sizeBytes).toBe(0)
+    append(log, 200, 100)
+    expect(memory.sizeBytes).toBe(4 * KIB)
+    await world.run({ forMs: 1100 })
+    append(log, 1, 100)
+    expect(memory.sizeBytes).toBe(0)
+  })
 })

@@ -1,0 +1,55 @@
+/** What a Fetch request asks for, whatever its version. */
+import type { TopicRef } from '../../leading/index.ts'
+import type { FetchRequest } from '../../protocol/index.ts'
+import type { FetchTarget } from '../../replication/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+
+export type Request = Decoded<typeof FetchRequest>
+
+export const READ_COMMITTED = 1
+/** The first version that identifies topics by id. */
+export const TOPIC_IDS_SINCE = 13
+/** From this version on, a follower sends its broker epoch (KIP-903). */
+const REPLICA_STATE_SINCE = 15
+
+/** The follower that fetches. */
+export interface FetchingReplica {
+  readonly nodeId: number
+  /** -1 if the request has none. */
+  readonly brokerEpoch: number
+}
+
+/** Returns the follower that sent the request, or null for a consumer. */
+export function fetchingReplica(request: Request, apiVersion: number): FetchingReplica | null {
+  const { replicaState } = request
+  const nodeId = apiVersion >= REPLICA_STATE_SINCE ? replicaState.replicaId : request.replicaId
+  if (nodeId < 0) return null
+  const brokerEpoch = apiVersion >= REPLICA_STATE_SINCE ? replicaState.replicaEpoch : -1
+  return { nodeId, brokerEpoch }
+}
+
+/** The partitions that the request names. */
+export function targetsOf(request: Request): FetchTarget[] {
+  const targets: FetchTarget[] = []
+  for (const { topic, topicId, partitions } of request.topics) {
+    for (const part of partitions) {
+      // Copy field by field: a spread costs a microsecond, and there may be tens of thousands.
+      targets.push({
+        topic,
+        topicId,
+        partition: part.partition,
+        currentLeaderEpoch: part.currentLeaderEpoch,
+        fetchOffset: part.fetchOffset,
+        lastFetchedEpoch: part.lastFetchedEpoch,
+        logStartOffset: part.logStartOffset,
+        partitionMaxBytes: part.partitionMaxBytes,
+      })
+    }
+  }
+  return targets
+}
+
+/** How the targets of a request name their topics. */
+export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number): TopicRef {
+  return apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name: topic }
+}
