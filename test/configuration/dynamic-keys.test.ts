@@ -19,12 +19,12 @@ import { storeFiles } from '../harness/tls/pki.ts'
 /** A node reads these only for backups, schemas, groups, scrapes, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
   'http.metrics.max.series',
+  'schema.registry.reserved.ids',
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'backup.archive.begun',
   'backup.archive.stamps',
-  'schema.registry.reserved.ids',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
   'max.broker.share.groups',
