@@ -59,19 +59,28 @@ export class Folder {
     return this.#read(() => this.store.folders())
   }
 
+  /** The names of {@link listWithSizes}. */
+  async *list(subfolder: string, after = ''): AsyncGenerator<string> {
+    for await (const { name } of this.listWithSizes(subfolder, after)) yield name
+  }
+
   /**
-   * The names in a subfolder, in order. It holds one page at a time.
+   * The objects in a subfolder, in order. It holds one page at a time.
    *
    * @param subfolder ends in `/`
    * @param after only names that sort after this
    */
-  async *list(subfolder: string, after = ''): AsyncGenerator<string> {
+  async *listWithSizes(
+    subfolder: string,
+    after = '',
+  ): AsyncGenerator<{ name: string; sizeBytes: number }> {
     const path = this.pathOf(subfolder)
     let cursor: ListCursor | undefined = after === '' ? undefined : { after: path + after }
     do {
       const from: ListCursor | undefined = cursor
       const page: ObjectPage = await this.#read(() => this.store.list(path, from))
-      for (const { key } of page.objects) yield key.slice(path.length)
+      for (const { key, sizeBytes } of page.objects)
+        yield { name: key.slice(path.length), sizeBytes }
       cursor = page.next ?? undefined
     } while (cursor !== undefined)
   }

@@ -49,6 +49,24 @@ describe('damage in the archive is found and mended', () => {
     expect(rig.point.gaps).toEqual([])
   })
 
+  const resizings: Array<[string, (bytes: Buffer) => Buffer]> = [
+    ['is cut short', (bytes) => bytes.subarray(0, bytes.length >> 1)],
+    ['is empty', () => Buffer.alloc(0)],
+    ['has grown', (bytes) => Buffer.concat([bytes, Buffer.from('x')])],
+  ]
+
+  describe.each(resizings)('an object that %s is found by its size', (_, resize) => {
+    it.each(objects)('%s', async (_, keyOf) => {
+      const { rig } = await filled(-1)
+      const key = keyOf(rig)
+      rig.store.plant(key, resize(rig.store.peek(key)))
+      await rig.run(MINUTE_MS)
+      await expectWell(rig)
+      expect(rig.point.gaps).toEqual([])
+      expect([...rig.point.packs.keys()].map((name) => `a/packs/${name}`)).not.toContain(key)
+    })
+  })
+
   it.each(objects)('%s has a flipped bit', async (_, keyOf) => {
     const { rig } = await filled()
     const flippedMs = rig.nowMs
@@ -119,6 +137,19 @@ describe('damage in the archive is found and mended', () => {
 })
 
 describe('the status', () => {
+  it('has no point while a pack is cut short and the source cannot mend it', async () => {
+    const { rig, log } = await filled(-1)
+    const [key, position] = placeOfBatch(rig, 'plain', 2)
+    log.isReachable = false
+    rig.store.plant(key, rig.store.peek(key).subarray(0, position))
+    await rig.finish(rig.archiver.look())
+    expect(rig.archiver.status).toMatchObject({ point: null, condition: 'broken' })
+    expect(rig.archiver.status.troubles[0]).toContain(`it has ${position} bytes`)
+    log.isReachable = true
+    await rig.run(15_000)
+    await expectWell(rig)
+  })
+
   it('has no point once the archive is emptied, as soon as somebody asks', async () => {
     const { rig } = await filled(-1)
     for (const key of rig.store.keys()) rig.store.drop(key)
@@ -239,8 +270,10 @@ describe('once the check has come round, a good status means that the point rest
       await rig.run(500, 40, change)
       for (let left = prng.int(1, 4); left > 0; left--) {
         const key = prng.pick(store.keys().filter((it) => store.peek(it).length > 0))
-        if (prng.chance(0.5)) store.drop(key)
-        else store.flip(key, prng.int(0, store.peek(key).length - 1))
+        const position = prng.int(0, store.peek(key).length - 1)
+        if (prng.chance(0.4)) store.drop(key)
+        else if (prng.chance(0.3)) store.plant(key, store.peek(key).subarray(0, position))
+        else store.flip(key, position)
         await rig.run(500, prng.int(0, 6), change)
         if (prng.chance(0.2)) await rig.restart()
       }

@@ -1,7 +1,8 @@
 /**
  * Makes sure in the background that the newest points can be restored. It does two things in turn:
  *
- * - A *look* lists their objects. It is cheap, and finds what is missing within about a minute.
+ * - A *look* lists their objects. It is cheap, and finds within about a minute what is missing or
+ *   has another size.
  * - A *pass* reads them, the newest pack first, and finds what is damaged. It begins once in each
  *   interval, and is spread out in time.
  *
@@ -19,7 +20,7 @@ import type { Pack, Point } from '../point.ts'
 import { readIdentity } from '../reading/find.ts'
 import { faultOfPack } from '../reading/verify.ts'
 import type { ArchiveWriter } from '../writing/writer.ts'
-import { faultOfChain, placeOfPoint } from './faults.ts'
+import { faultOfChain, faultOfSize, placeOfPoint } from './faults.ts'
 import type { BadPack } from './faults.ts'
 import {
   bytesPerMsOf,
@@ -277,7 +278,11 @@ export class Check {
     const absent = this.#neededPacks()
     for (const name of this.#badPacks.keys()) if (!absent.delete(name)) this.#badPacks.delete(name)
     let listedCount = 0
-    for await (const name of absent.size === 0 ? [] : folder.list(PACKS)) {
+    const resized: Array<[string, BadPack]> = []
+    for await (const { name, sizeBytes } of absent.size === 0 ? [] : folder.listWithSizes(PACKS)) {
+      const writtenBytes = absent.get(name)?.sizeBytes ?? sizeBytes
+      const message = await faultOfSize(folder, PACKS + name, sizeBytes, writtenBytes)
+      if (message !== null) resized.push([name, { message, isReadable: true }])
       absent.delete(name)
       listedCount += 1
       if (this.#answeredMs !== null) this.#answeredMs = this.#clock.monotonicMs()
@@ -285,7 +290,7 @@ export class Check {
     const lost = [...absent.keys()].map((name): [string, BadPack] => {
       return [name, { message: missing(folder.pathOf(PACKS + name)).message, isReadable: false }]
     })
-    await this.#notePacks(lost)
+    await this.#notePacks([...lost, ...resized])
     this.#lookFailures = 0
     if (this.#answeredMs === null) this.#dueMs.look = Infinity
     this.#lookAgainIn(pausesAfterLook(listedCount, this.#options))
@@ -306,7 +311,7 @@ export class Check {
     this.#brokenChains = inUse.filter((chain) => chain !== undefined)
     for (const point of this.#points) {
       if (this.#brokenChainOf(point) !== undefined) continue
-      const fault = await faultOfChain(this.#archive, point, isRead)
+      const fault = await faultOfChain(this.#archive, point, this.#writer.pointSizes, isRead)
       if (fault === null || (fault.isCleaned && !this.#points.includes(point))) continue
       if (await this.#confirmIdentity()) this.#noteChain(point, fault.message)
     }

@@ -1,7 +1,8 @@
 /** Finds out whether the objects that a point needs are what was written. */
 import { present } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
-import { isDamage } from '../errors.ts'
+import { damaged, isDamage } from '../errors.ts'
+import type { Folder } from '../folder.ts'
 import { placeOfId } from '../format/names.ts'
 import type { Point } from '../point.ts'
 import { Catalog, readFloor } from '../reading/catalog.ts'
@@ -26,13 +27,31 @@ export function placeOfPoint({ id }: Point): string {
 }
 
 /**
+ * Says that an object was cut short or has grown, or returns null. A read of its last byte confirms
+ * that, because a store that lists other sizes must not make the archiver copy everything for ever.
+ */
+export async function faultOfSize(
+  folder: Folder,
+  key: string,
+  listedBytes: number,
+  writtenBytes: number,
+): Promise<string | null> {
+  if (listedBytes === writtenBytes) return null
+  const end = await folder.get(key, { position: writtenBytes - 1, sizeBytes: 2 })
+  if (end?.length === 1) return null
+  return damaged(folder.pathOf(key), `it has ${listedBytes} bytes, wanted ${writtenBytes}`).message
+}
+
+/**
  * Null if the store lists the point, its base and the changes between.
  *
+ * @param writtenSizes by place. An earlier writer's points lack one, but were read when this one began
  * @param isRead they must also be readable
  */
 export async function faultOfChain(
   archive: Archive,
   point: Point,
+  writtenSizes: ReadonlyMap<string, number>,
   isRead: boolean,
 ): Promise<ChainFault | null> {
   const { folder } = archive
@@ -43,13 +62,18 @@ export async function faultOfChain(
     first?.isBase === true &&
     first.run === last?.run &&
     chain.length === last.number - first.number + 1
-  let message = `The archive ${archive.identity.id} has lost the point ${point.id}, or one on which it builds`
+  let message = isListed
+    ? null
+    : `The archive ${archive.identity.id} has lost the point ${point.id}, or one on which it builds`
+  for (const { key, place, sizeBytes } of chain) {
+    message ??= await faultOfSize(folder, key, sizeBytes, writtenSizes.get(place) ?? sizeBytes)
+  }
   try {
-    if (isListed && isRead) await new Replay(archive).run(chain)
-    if (isListed) return null
+    if (message === null && isRead) await new Replay(archive).run(chain)
   } catch (error) {
     if (!isDamage(error)) throw error
     message = error.message
   }
+  if (message === null) return null
   return { message, isCleaned: place < (await readFloor(folder)) }
 }

@@ -6,6 +6,10 @@ import type { Folder } from '../folder.ts'
 import { BASES, CHANGES, FLOORS, isPlace, parsePointKey } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 
+interface ListedPoint extends PointName {
+  readonly sizeBytes: number
+}
+
 /** A base and the changes up to the next one. If objects are lost, it has holes or lacks its base. */
 export type Chain = readonly PointName[]
 
@@ -14,10 +18,10 @@ export async function* listPoints(
   folder: Folder,
   subfolder: typeof BASES | typeof CHANGES,
   from = '',
-): AsyncGenerator<PointName> {
-  for await (const name of folder.list(subfolder, from)) {
+): AsyncGenerator<ListedPoint> {
+  for await (const { name, sizeBytes } of folder.listWithSizes(subfolder, from)) {
     const point = parsePointKey(subfolder + name)
-    if (point !== null) yield point
+    if (point !== null) yield { ...point, sizeBytes }
   }
 }
 
@@ -32,9 +36,9 @@ export class Catalog {
   readonly #folder: Folder
   readonly floor: string
   /** From the floor on, oldest first. */
-  readonly bases: readonly PointName[]
+  readonly bases: readonly ListedPoint[]
 
-  private constructor(folder: Folder, floor: string, bases: readonly PointName[]) {
+  private constructor(folder: Folder, floor: string, bases: readonly ListedPoint[]) {
     this.#folder = folder
     this.floor = floor
     this.bases = bases
@@ -42,14 +46,14 @@ export class Catalog {
 
   static async read(folder: Folder): Promise<Catalog> {
     const floor = await readFloor(folder)
-    const bases: PointName[] = []
+    const bases: ListedPoint[] = []
     for await (const base of listPoints(folder, BASES, floor)) bases.push(base)
     return new Catalog(folder, floor, bases)
   }
 
   /** All points, oldest first, a chain at a time. No chain is empty. */
   async *chains(): AsyncGenerator<Chain> {
-    let chain: PointName[] = []
+    let chain: ListedPoint[] = []
     let index = 0
     for await (const change of listPoints(this.#folder, CHANGES, this.floor)) {
       for (
@@ -75,7 +79,7 @@ export class Catalog {
   }
 
   /** @param index of a base, or -1 for the changes before the first one */
-  async chainAt(index: number): Promise<Chain> {
+  async chainAt(index: number): Promise<readonly ListedPoint[]> {
     const base = this.bases[index]
     const placeEnd = this.bases[index + 1]?.place
     const chain = base === undefined ? [] : [base]
@@ -87,7 +91,7 @@ export class Catalog {
   }
 
   /** The chain up to the point at `place`. Null if there is none. */
-  async chainTo(place: string): Promise<Chain | null> {
+  async chainTo(place: string): Promise<readonly ListedPoint[] | null> {
     const index = this.bases.findLastIndex((base) => base.place <= place)
     const base = this.bases[index]
     if (base?.place === place) return [base]

@@ -33,6 +33,7 @@ const SKEW_MS = 60_000
 
 /** The last base and what has followed it. */
 interface OpenChain {
+  readonly basePlace: string
   readonly startedMs: number
   readonly baseBytes: number
   readonly use: PackUse
@@ -57,6 +58,8 @@ export class ArchiveWriter {
   /** A base that sorts after this name is none of this writer's. */
   #basesEnd: string
   #chain: OpenChain | null = null
+  /** By place, for the chains from that of the last exact point on. */
+  readonly #pointSizes = new Map<string, number>()
   /** No point from this number on may build on an earlier one. */
   #chainNumberEnd = 0
   #pendingPacks: ReadonlyMap<string, Pack> = new Map()
@@ -103,6 +106,11 @@ export class ArchiveWriter {
   /** Packs that the last point lacks, and a later one may use. */
   get pendingPacks(): ReadonlyMap<string, Pack> {
     return this.#pendingPacks
+  }
+
+  /** The stored sizes of this writer's newest points and of those on which they build, by place. */
+  get pointSizes(): ReadonlyMap<string, number> {
+    return this.#pointSizes
   }
 
   get identity(): ArchiveIdentity {
@@ -179,9 +187,10 @@ export class ArchiveWriter {
     const sizeBytes = await putBody(this.#archive, name.key, body)
 
     this.#warnOfJump(point.timeMs)
-    if (name.isBase) this.#beginChain(sizeBytes, use)
+    if (name.isBase) this.#beginChain(name, sizeBytes, use)
     else this.#extendChain(sizeBytes, delta)
     if (name.isBase) this.#basesEnd = name.key.slice(BASES.length)
+    this.#noteSize(name, sizeBytes)
     this.#pendingPacks = pendingPacks
     this.#lastName = name
     this.#last = point
@@ -299,8 +308,18 @@ export class ArchiveWriter {
     )
   }
 
-  #beginChain(baseBytes: number, use: PackUse): void {
+  #noteSize({ place, isExact }: PointName, sizeBytes: number): void {
+    this.#pointSizes.set(place, sizeBytes)
+    const { basePlace } = present(this.#chain, 'a point is in a chain')
+    for (const earlier of isExact ? this.#pointSizes.keys() : []) {
+      if (earlier >= basePlace) break
+      this.#pointSizes.delete(earlier)
+    }
+  }
+
+  #beginChain({ place }: PointName, baseBytes: number, use: PackUse): void {
     this.#chain = {
+      basePlace: place,
       startedMs: this.#archive.folder.deps.clock.monotonicMs(),
       baseBytes,
       use,

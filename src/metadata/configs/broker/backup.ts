@@ -26,7 +26,7 @@ export const backupConfigs = {
     ...OWN,
     min: 100,
     or: -1,
-    doc: 'The archiver reads all that the newest point needs once in this time, and copies damaged records again. A store may charge for those reads. With -1 it only lists the objects, which finds the missing ones.',
+    doc: 'The archiver reads all that the newest point needs once in this time, and copies damaged records again. A store may charge for those reads. With -1 it only lists the objects, which finds those that are missing or cut short.',
   }),
   'backup.encryption.key': {
     ...password({
