@@ -4,7 +4,12 @@
  * @module-tag ci
  */
 import { expect, test } from 'vitest'
-import { alterConfigs, describeConfigs } from '../../client/admin/index.ts'
+import {
+  alterConfigs,
+  createTopic,
+  deleteTopics,
+  describeConfigs,
+} from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
 import type { ArchiverReport } from '../../http/index.ts'
 import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
@@ -90,6 +95,34 @@ test('a dead store holds up no producer and no stop, and its failure and a gap a
   const beforeMs = node.io.clock.monotonicMs()
   await node.stop()
   expect(node.io.clock.monotonicMs() - beforeMs).toBeLessThan(4_000)
+})
+
+test('topics that come and go raise no alarm, but a partition that stays offline does', async () => {
+  const nodes = await cluster([BOTH, 'broker'], { ...BACKUP, 'backup.interval.ms': '100' })
+  const [node, other] = nodes as [TestNode, TestNode]
+  storeFor(...nodes)
+  await node.start()
+  await other.start()
+  // The leader of a new topic hears of it later than the archiver does.
+  for (let count = 0; count < 3; count++) {
+    const name = `t${count}`
+    other.process.freeze()
+    await settle(node, createTopic(clientOf(node), { name, assignments: [[2]] }))
+    await node.pass(1_500)
+    other.process.thaw()
+    await node.pass(500)
+    await settle(node, deleteTopics(clientOf(node), [{ name }]))
+  }
+  await settle(node, createTopic(clientOf(node), { name: 't', assignments: [[2]] }))
+  other.kill()
+  await node.pass(5_000)
+  expect((await reportOf(node)).troubles.join()).toContain('Cannot read partition t-0')
+  expect(eventsOf(node)).toEqual(['elected', 'working'])
+
+  await node.pass(30_000)
+  await other.start()
+  await node.pass(3_000)
+  expect(eventsOf(node)).toEqual(['elected', 'working', 'failing', 'recovered'])
 })
 
 test('a clean stop archives the last records', async () => {

@@ -8,6 +8,11 @@ import type { BackupEvent, BackupStatus } from './link.ts'
 
 /** A round that finds nothing new has no event, so the status is looked at this often. */
 const LOOK_MS = 1_000
+/**
+ * A round gives no exact point while a topic is created or deleted, or a leader changes. Nobody needs
+ * to act on that unless it lasts for this long.
+ */
+const PATIENCE_MS = 30_000
 const HOW_TO_BEGIN =
   'All brokers must see the same folder. To begin a new archive there, run: highwater config delete broker default backup.archive.begun'
 
@@ -20,6 +25,8 @@ export class StatusReporter {
   #isFailureNew = false
   /** Null until the first round has ended: the point that the archiver finds proves nothing. */
   #isWorking: boolean | null = null
+  /** By the monotonic clock. Null while there are no troubles. */
+  #troubledSinceMs: number | null = null
 
   constructor(
     clock: Clock,
@@ -67,11 +74,14 @@ export class StatusReporter {
 
   #look(): void {
     this.#timer = this.#clock.after(LOOK_MS, () => this.#look())
-    const { point } = this.#archiver.status
+    const { point, condition } = this.#archiver.status
     const troubles = this.#troubles()
-    if (troubles.length > 0) {
-      this.#isWorking = false
-      this.#emit({ kind: 'troubles', troubles })
+    const nowMs = this.#clock.monotonicMs()
+    this.#troubledSinceMs = troubles.length > 0 ? (this.#troubledSinceMs ?? nowMs) : null
+    if (this.#troubledSinceMs !== null) {
+      const isFailure = this.#isFailureNew || condition !== 'whole'
+      if (isFailure || nowMs - this.#troubledSinceMs >= PATIENCE_MS) this.#isWorking = false
+      if (this.#isWorking === false) this.#emit({ kind: 'troubles', troubles })
     } else if (this.#isFailureNew) {
       // A cleaning has failed, or a round that the next one has made up for.
       this.#emit({ kind: 'warning', message: this.#lastFailure?.message ?? '' })
@@ -82,6 +92,7 @@ export class StatusReporter {
   #works(pointId: string): void {
     if (this.#isWorking !== true) this.#emit({ kind: 'exact', pointId })
     this.#isWorking = true
+    this.#troubledSinceMs = null
   }
 }
 
