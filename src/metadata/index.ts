@@ -31,7 +31,10 @@ export {
   documentationOf,
 } from './configs/describe.ts'
 export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'
+export { hinderedOnBroker, hinderedOnTopic } from './configs/hindered.ts'
 export {
+  joinNotes,
+  noteOnHindered,
   noteOnIneffective,
   reasonInDocumentation,
   whyIneffectiveOnBroker,

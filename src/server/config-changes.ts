@@ -1,7 +1,11 @@
 /** What a broker does with AlterConfigs and IncrementalAlterConfigs, before and after the controller. */
-import { definitionOf, errorFields } from '../controller/index.ts'
+import { definitionOf, errorFields, withChanges } from '../controller/index.ts'
 import {
   configResourceTypes,
+  hinderedOnBroker,
+  hinderedOnTopic,
+  joinNotes,
+  noteOnHindered,
   noteOnIneffective,
   whyIneffectiveOnBroker,
   whyIneffectiveOnTopic,
@@ -65,6 +69,8 @@ function noteOn<R extends Resource>(
   change: ConfigChange<R>,
 ): string | null {
   const { resourceType, resourceName } = resource
+  const { BROKER, TOPIC } = configResourceTypes
+  if (resourceType !== TOPIC && resourceType !== BROKER) return null
   const current = services.image().configs.of(resourceType, resourceName)
   const changes = change.changesOf(resource, current)
   if ('code' in changes) return null
@@ -73,12 +79,37 @@ function noteOn<R extends Resource>(
   const values = [...changes]
     .filter(([key, text]) => text !== null || isMistyped(key))
     .map(([key, text]) => [key, text ?? ''] as const)
-  if (resourceType === configResourceTypes.TOPIC) {
-    return noteOnIneffective(values, whyIneffectiveOnTopic)
-  }
-  if (resourceType !== configResourceTypes.BROKER) return null
   const broker = resourceName === '' ? null : services.brokerSettings()
-  return noteOnIneffective(values, (key) => whyIneffectiveOnBroker(key, broker))
+  const why =
+    resourceType === TOPIC
+      ? whyIneffectiveOnTopic
+      : (key: string) => whyIneffectiveOnBroker(key, broker)
+  const before = hinderedWith(services, resource, current)
+  const after = hinderedWith(services, resource, withChanges(current, changes))
+  return joinNotes(
+    noteOnIneffective(values, why),
+    // The change of one key may also hinder the value of another.
+    noteOnHindered(after, (key) => changes.has(key) || !before.has(key)),
+  )
+}
+
+/** What would be hindered if the topic or the broker had these values of its own. */
+function hinderedWith(
+  services: NodeServices,
+  { resourceType, resourceName }: Resource,
+  values: ReadonlyMap<string, string>,
+): Map<string, string> {
+  const { topics, configs } = services.image()
+  const broker = services.brokerSettings()
+  if (resourceType === configResourceTypes.TOPIC) {
+    const replicas = topics.byName(resourceName)?.partitions[0]?.replicas
+    return hinderedOnTopic(values, broker, replicas?.length)
+  }
+  return hinderedOnBroker(
+    resourceName === ''
+      ? broker.withDynamic(new Map(), values)
+      : broker.withDynamic(values, configs.ofDefaultBroker()),
+  )
 }
 
 // A change to one broker's configuration must be sent to that broker, because only it knows what it

@@ -202,3 +202,35 @@ test("a quota's client-id comes before its user", async () => {
     expect(entries?.[0]?.entity.map(({ entityType }) => entityType)).toEqual(['client-id', 'user'])
   }
 })
+
+test('the commands, the log and doctor say that a value is hindered by another', async () => {
+  const NOTE = 'Without effect because of other settings:'
+  const WHOLE = '(only whole segments are deleted, so a partition can grow beyond segment.bytes'
+  const SIZE = `retention.bytes ${WHOLE}, 1073741824)`
+  const AGE = 'retention.ms (cleanup.policy lacks delete)'
+  const week = '-c segment.ms=7d'
+  expect(await hw(`topic create small ${week} -c retention.bytes=5MiB -c segment.bytes=1MiB`)).toBe(
+    "0: Created topic 'small'\n",
+  )
+  expect(await hw(`topic create large ${week} -c retention.bytes=5MiB`)).toContain(
+    `${NOTE} ${SIZE}`,
+  )
+  expect(await hw('topic create aged -c retention.ms=1d')).not.toContain(NOTE)
+  expect(await hw('config set topic aged cleanup.policy=compact')).toContain(`${NOTE} ${AGE}`)
+  expect(await hw('config set topic aged flush.ms=5')).not.toContain(NOTE)
+  expect(await hw('config set topic small min.insync.replicas=2')).toContain('factor is 1')
+  const DEFAULT = `${NOTE} log.${SIZE}`
+  expect(await hw('config set broker 1 log.roll.ms=7d log.retention.bytes=5MiB')).toContain(DEFAULT)
+
+  const report = await hw('doctor --format json')
+  expect(report).toContain(`topic large: ${SIZE}`)
+  expect(report).toContain(`topic aged: ${AGE}`)
+  expect(report).not.toContain('topic small: retention.bytes')
+  expect(warnings().filter((line) => line.includes(NOTE))).toEqual([
+    `warn config.ignored: ${NOTE} ${SIZE}, set on topic large`,
+    `warn config.ignored: ${NOTE} ${AGE}, set on topic aged`,
+    expect.stringContaining('factor is 1'),
+    `warn config.ignored: ${DEFAULT}`,
+  ])
+  await hw('config delete broker 1 log.roll.ms log.retention.bytes')
+})

@@ -38,7 +38,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'backup.elected': ["This broker now archives the cluster's backup."],
   'backup.failing': [
-    'The backup gets no new exact point, or its newest one is broken, unconfirmed, or lacks damaged records. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
+    'The backup cannot write, has got no exact point for 30 s, or its newest one is broken, unconfirmed, or lacks damaged records. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
     'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
   ],
   'backup.forked': [
@@ -73,7 +73,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A timeout that is set turns off a part of the [failure detector](../operations/cluster.md#when-a-node-falls-silent). Logged at each start.',
   ],
   'config.ignored': [
-    'A setting is unknown or has no effect here. Logged at each start, and when the value is set.',
+    'A setting is unknown, has no effect here, or cannot take effect because of another. Logged at each start, and when the value is set.',
     'Correct or remove the setting.',
   ],
   'config.log_levels': [

@@ -56,6 +56,18 @@ export function editConfigs(
   return changes
 }
 
+export function withChanges(
+  current: ReadonlyMap<string, string>,
+  changes: ConfigChanges,
+): Map<string, string> {
+  const values = new Map(current)
+  for (const [key, value] of changes) {
+    if (value === null) values.delete(key)
+    else values.set(key, value)
+  }
+  return values
+}
+
 /** Undefined for a key that this version does not know. */
 export function definitionOf(resourceType: number, name: string): ConfigDefinition | undefined {
   if (resourceType === configResourceTypes.TOPIC) return topicConfig(name)

@@ -24,7 +24,7 @@ import type {
 import { cordonChangeError } from '../brokers/cordon.ts'
 import { ELR_FEATURE, MIN_IN_SYNC_REPLICAS } from './activation.ts'
 import { clearEligible } from '../partitions/partition-change.ts'
-import { definitionOf, editConfigs } from './config-edits.ts'
+import { definitionOf, editConfigs, withChanges } from './config-edits.ts'
 import type { ConfigChanges } from './config-edits.ts'
 import { errorFields, noError, splitRepeated } from '../decision.ts'
 import type {
@@ -202,7 +202,7 @@ function topicError(
     const message = `Cannot set ${RESTORE_KEY}: only a new topic can be restored`
     return { code: errorCodes.INVALID_CONFIG, message }
   }
-  return configError(checkTopicConfigs(changed(current, changes), broker, current))
+  return configError(checkTopicConfigs(withChanges(current, changes), broker, current))
 }
 
 /** The group need not exist, so that its first member already finds its settings. */
@@ -215,16 +215,7 @@ function groupError(
 ): ApiError | null {
   if (name === '') return invalidRequest('There is no default resource for groups')
   const cluster = { broker, shareVersion: features.level(SHARE_VERSION) }
-  return configError(checkGroupConfigs(changed(current, changes), current, cluster))
-}
-
-function changed(current: Values, changes: ConfigChanges): Values {
-  const values = new Map(current)
-  for (const [key, value] of changes) {
-    if (value === null) values.delete(key)
-    else values.set(key, value)
-  }
-  return values
+  return configError(checkGroupConfigs(withChanges(current, changes), current, cluster))
 }
 
 function brokerError(

@@ -9,7 +9,10 @@ import {
   COORDINATOR_TOPICS,
   coordinatorTopics,
   describeTopicConfigs,
+  hinderedOnTopic,
+  joinNotes,
   metadataRecord,
+  noteOnHindered,
   noteOnIneffective,
   RESTORE_KEY,
   restoreMarkOf,
@@ -86,7 +89,7 @@ export function createTopics(
     caseless?.add(topic.name)
     const topicId = context.newUuid()
     records.push(...topicRecords(image, topicId, plan))
-    answers.push(success(topicId, plan, describe(plan.configs)))
+    answers.push(success(topicId, plan, describe(plan.configs), context.broker))
   }
   return { records: request.validateOnly ? [] : records, response: { topics: answers } }
 }
@@ -235,16 +238,25 @@ function configRows(configs: Configs, broker: BrokerSettings): ConfigRows {
   return rows.sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-function success(topicId: Uuid, { name, configs, assignments }: Plan, rows: ConfigRows): Answer {
+function success(
+  topicId: Uuid,
+  { name, configs, assignments }: Plan,
+  rows: ConfigRows,
+  broker: BrokerSettings,
+): Answer {
+  const replicationFactor = assignments[0]?.length ?? 0
   return {
     name,
     topicId,
     ...errorFields({
       code: errorCodes.NONE,
-      message: noteOnIneffective(configs, whyIneffectiveOnTopic),
+      message: joinNotes(
+        noteOnIneffective(configs, whyIneffectiveOnTopic),
+        noteOnHindered(hinderedOnTopic(configs, broker, replicationFactor)),
+      ),
     }),
     numPartitions: assignments.length,
-    replicationFactor: assignments[0]?.length ?? 0,
+    replicationFactor,
     configs: rows,
   }
 }

@@ -183,7 +183,8 @@ function withoutEffect({ ineffective = [] }: ClusterFacts): Finding[] {
     check: 'settings-without-effect',
     severity: 'note',
     problem: 'These settings are stored, but change nothing',
-    advice: "Do not rely on them. 'highwater config delete' removes them",
+    advice:
+      "Do not rely on them. Change the setting that a reason names, or remove them with 'highwater config delete'",
   })
 }
 

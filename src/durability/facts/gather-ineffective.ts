@@ -38,24 +38,26 @@ async function ofBroker(client: ClusterClient, { id }: Broker): Promise<Ineffect
   })
 }
 
-/** Documentation is long, so this asks for it only when it meets a key for the first time. */
+/** Documentation is long, so this asks for it once for all topics with the same values. */
 async function ofTopics(
   client: ClusterClient,
   topics: readonly string[],
 ): Promise<IneffectiveSetting[]> {
-  const reasons = new Map<string, string | undefined>()
+  const described = new Map<string, readonly ConfigValue[]>()
   const found: IneffectiveSetting[] = []
   for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
     const some = topics.slice(first, first + TOPICS_PER_REQUEST)
     for (const [topic, values] of await describeTopicConfigs(client, some, null)) {
-      const keys = values.filter(isOfTopic).map(({ name }) => name)
-      if (keys.some((key) => !reasons.has(key))) {
-        for (const value of await describeConfigs(client, { kind: 'topic', name: topic }, true)) {
-          reasons.set(value.name, reasonInDocumentation(value.documentation))
-        }
+      const own = values
+        .filter(isOfTopic)
+        .map(({ name, value }) => `${name}=${value}`)
+        .join()
+      if (own !== '' && !described.has(own)) {
+        const all = await describeConfigs(client, { kind: 'topic', name: topic }, true)
+        described.set(own, all.filter(isOfTopic))
       }
-      for (const key of keys) {
-        const reason = reasons.get(key)
+      for (const { name: key, documentation } of described.get(own) ?? []) {
+        const reason = reasonInDocumentation(documentation)
         if (reason !== undefined) found.push({ owner: `topic ${topic}`, key, reason })
       }
     }

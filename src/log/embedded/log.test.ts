@@ -199,10 +199,20 @@ describe('opening', () => {
 })
 
 describe('segments', () => {
+  test.each([
+    [{ retentionBytes: 50_000 }, ['config.ignored']],
+    [{ retentionBytes: 50_000, segmentBytes: 50_000 }, []],
+    [{ retentionBytes: 50_000, segmentMs: 1_000 }, []],
+  ])('a size limit below the size of a segment is warned of: %j', async (options, wanted) => {
+    const events: string[] = []
+    await open(path, { ...options, onEvent: ({ event }) => events.push(event) })
+    expect(events.filter((event) => event.startsWith('config.'))).toEqual(wanted)
+  })
+
   test('roll, and retention by size and by age', async () => {
     const clock = new MovableClock()
     const options = { io: { ...realIo, clock }, retentionMs: 60_000, retentionBytes: 50_000 }
-    await open(path, options)
+    await open(path, { ...options, segmentBytes: 50_000 })
     for (let i = 0; i < 10; i++) {
       log.append('x'.repeat(10_000))
       log.roll()

@@ -2,6 +2,7 @@ import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
+import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
@@ -41,6 +42,7 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
   const journalOptions = journalOptionsOf(options)
   const telemetry = eventsOnly(options.onEvent)
   warnOfWeakFlush(io, options)
+  warnOfLargeSegments(config, options)
   const watchers = new Watchers()
   const snapshots = new SnapshotStore(io.disk, path, options.onEvent)
   const manager = await LogManager.open(
@@ -97,6 +99,14 @@ async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<
 function warnOfWeakFlush({ disk }: LogIo, { onEvent }: OpenLogOptions): void {
   const message = disk.flushWarning
   if (message) insistOn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)
+}
+
+/** Only whole segments are deleted. With `segmentMs`, they may be smaller than `segmentBytes`. */
+function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): void {
+  const { retentionBytes, segmentBytes, segmentMs } = config
+  if (retentionBytes <= 0 || retentionBytes >= segmentBytes || segmentMs < Infinity) return
+  const message = `The log can outgrow retentionBytes, ${retentionBytes}, because only whole segments are deleted: lower segmentBytes, which is ${segmentBytes}`
+  insistOn({ level: 'warn', event: 'config.ignored', message }, onEvent)
 }
 
 // How an embedded log tells its program of events.

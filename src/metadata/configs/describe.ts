@@ -9,7 +9,9 @@ import type { ConfigDefinition, ConfigType } from './definition.ts'
 import { groupConfig, groupConfigNames, groupConfigs } from './group/group-configs.ts'
 import type { GroupConfigDefinition, GroupConfigName } from './group/group-configs.ts'
 import { GroupSettings } from './group/group-settings.ts'
+import { hinderedOnTopic } from './hindered.ts'
 import {
+  documentHindered,
   documentWithReason,
   mayBeTornSecret,
   whyIneffectiveOnBroker,
@@ -81,15 +83,22 @@ export function describeTopicConfigs(
     wanted !== null ||
     source !== configSources.DEFAULT_CONFIG ||
     (topicConfig(name)?.origin !== 'Apache Kafka 4.4' && name !== RESTORE_KEY)
+  const hindered = hinderedOnTopic(overrides, broker)
   const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))
+    .map((row) => withHindrance(row, hindered.get(row.name)))
   const unknown = [...overrides]
     .filter(([name]) => topicConfig(name) === undefined && (wanted === null || wanted.has(name)))
     .map(([name, text]) =>
       unknownRow(name, text, configSources.TOPIC_CONFIG, whyIneffectiveOnTopic),
     )
   return [...known.filter(isListed), ...unknown]
+}
+
+function withHindrance(row: ConfigRow, reason: string | undefined): ConfigRow {
+  if (reason === undefined) return row
+  return { ...row, documentation: documentHindered(row.documentation, reason) }
 }
 
 /** A key that other software has stored. It can be removed, but not set. */

@@ -11,6 +11,8 @@ import { parseConfig } from './value.ts'
 import { isReadOnlyFromFile, whyWithoutEffect } from './without-effect.ts'
 
 const WITHOUT_EFFECT = 'Without effect in this version: '
+/** For the reasons of `hindered.ts`, which differ from topic to topic. */
+const HINDERED = 'Without effect because of other settings: '
 /** The listener name under which the HTTP port finds its TLS settings. */
 const HTTP_LISTENER = 'HTTP'
 /** A suggestion costs a comparison with every key, and a request may name thousands of keys. */
@@ -89,13 +91,37 @@ export function noteOnIneffective(
   return named.length === 0 ? null : WITHOUT_EFFECT + named.join(', ')
 }
 
+/**
+ * One sentence that names hindered values; null if there are none.
+ *
+ * @param reasons by key, after a change
+ * @param isNews says which keys to name
+ */
+export function noteOnHindered(
+  reasons: ReadonlyMap<string, string>,
+  isNews: (key: string) => boolean = () => true,
+): string | null {
+  const named = [...reasons].filter(([key]) => isNews(key)).map(([key, it]) => `${key} (${it})`)
+  return named.length === 0 ? null : HINDERED + named.join(', ')
+}
+
+export function joinNotes(...notes: ReadonlyArray<string | null>): string | null {
+  return notes.filter((note) => note !== null).join('. ') || null
+}
+
+/** Like {@link documentWithReason}, for a hindered value. */
+export function documentHindered(documentation: string, reason: string): string {
+  return `${documentation} ${HINDERED}${reason}.`
+}
+
 /** A key's documentation for DescribeConfigs. It ends with the reason, if there is one. */
 export function documentWithReason(documentation: string, reason: string | undefined): string {
   if (reason === undefined) return documentation
   return `${documentation} ${WITHOUT_EFFECT}${reason}${reason.endsWith('?') ? '' : '.'}`.trim()
 }
 
-/** The reason that {@link documentWithReason} has added. So a client asks the node that knows. */
+/** The reason that one of the two functions above has added. So a client asks the node that knows. */
 export function reasonInDocumentation(documentation: string | null): string | undefined {
-  return documentation?.split(WITHOUT_EFFECT)[1]?.replace(/\.$/, '')
+  const reason = documentation?.split(WITHOUT_EFFECT)[1] ?? documentation?.split(HINDERED)[1]
+  return reason?.replace(/\.$/, '')
 }

@@ -3,11 +3,15 @@ import { someOf } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import {
   configResourceTypes,
+  hinderedOnBroker,
+  hinderedOnTopic,
+  joinNotes,
+  noteOnHindered,
   noteOnIneffective,
   whyIneffectiveOnBroker,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
-import type { BrokerSettings, MetadataDelta } from '../../metadata/index.ts'
+import type { BrokerSettings, MetadataDelta, MetadataImage } from '../../metadata/index.ts'
 
 interface Node {
   readonly id: number
@@ -18,14 +22,18 @@ interface Node {
 type Change = Pick<MetadataDelta, 'before' | 'image' | 'configs'>
 
 /** Logs the new values that concern this node. Topics with the same warning share a line. */
-export function reportIneffectiveSettings({ before, image, configs }: Change, node: Node): void {
+export function reportIneffectiveSettings(change: Change, node: Node): void {
+  const { before, image, configs } = change
   const topicsByNote = new Map<string, string[]>()
   for (const { type, name } of configs) {
     const old = before.configs.of(type, name)
     const values = [...image.configs.of(type, name)].filter(([key, text]) => old.get(key) !== text)
     if (type === configResourceTypes.BROKER) reportBroker(name, values, node)
     if (type !== configResourceTypes.TOPIC) continue
-    const note = noteOnIneffective(values, whyIneffectiveOnTopic)
+    const note = joinNotes(
+      noteOnIneffective(values, whyIneffectiveOnTopic),
+      newlyHinderedOnTopic(change, name, node),
+    )
     if (note === null) continue
     const topics = topicsByNote.get(note) ?? []
     topics.push(name)
@@ -34,6 +42,26 @@ export function reportIneffectiveSettings({ before, image, configs }: Change, no
   for (const [note, topics] of topicsByNote) {
     node.telemetry.log('warn', 'config.ignored', `${note}, set on topic ${someOf(topics)}`)
   }
+  if (configs.some(({ type }) => type === configResourceTypes.BROKER)) reportDefaults(before, node)
+}
+
+/** The cluster chooses the values of its internal topics, so nobody could act on a warning. */
+function newlyHinderedOnTopic({ before, image }: Change, name: string, node: Node): string | null {
+  if (name.startsWith('__')) return null
+  const hinderedIn = ({ configs, topics }: MetadataImage) => {
+    const replicas = topics.byName(name)?.partitions[0]?.replicas
+    return hinderedOnTopic(configs.ofTopic(name), node.settings, replicas?.length)
+  }
+  const old = hinderedIn(before)
+  return noteOnHindered(hinderedIn(image), (key) => !old.has(key))
+}
+
+function reportDefaults({ configs }: MetadataImage, { id, settings, telemetry }: Node): void {
+  const old = hinderedOnBroker(
+    settings.withDynamic(configs.ofBroker(id), configs.ofDefaultBroker()),
+  )
+  const note = noteOnHindered(hinderedOnBroker(settings), (key) => !old.has(key))
+  if (note !== null) telemetry.log('warn', 'config.ignored', note, { broker: String(id) })
 }
 
 function reportBroker(name: string, values: Iterable<[string, string]>, node: Node): void {

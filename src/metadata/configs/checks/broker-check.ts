@@ -5,6 +5,7 @@ import {
   checkLogTimes,
   warnOfAssignors,
   warnOfContradictions,
+  warnOfHindered,
 } from './broker-relations.ts'
 import { BrokerSettings } from '../broker-settings.ts'
 import { isSensitive } from '../definition.ts'
@@ -62,7 +63,11 @@ export function checkBrokerConfigs(
   }
   const isOwn = (key: string): boolean => definitionOf(key) !== undefined
   const others = checkOtherKeys(properties, isOwn, variables)
-  warnings.push(...warnOfContradictions(settings), ...warnOfAssignors(settings))
+  warnings.push(
+    ...warnOfContradictions(settings),
+    ...warnOfHindered(settings),
+    ...warnOfAssignors(settings),
+  )
   const tell = (problem: ConfigProblem): ConfigProblem => {
     return { ...problem, message: nameVariables(problem.message, variables) }
   }

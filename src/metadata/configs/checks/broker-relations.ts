@@ -1,6 +1,8 @@
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import { consumerAssignorOf } from '../broker/groups.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
+import { hinderedOnBroker } from '../hindered.ts'
+import { noteOnHindered } from '../ineffective.ts'
 import type { ConfigProblem } from '../value.ts'
 
 /** Finds values that are valid on their own but contradict each other. */
@@ -109,6 +111,13 @@ export function warnOfContradictions(settings: BrokerSettings): ConfigProblem[] 
     const message = `Starting though ${low} is ${a}, which is more than ${high}, ${b}: ${outcome}`
     return [{ key: low, value: String(a), message }]
   })
+}
+
+/** A startup warning for topics' defaults that cannot take effect. */
+export function warnOfHindered(settings: BrokerSettings): ConfigProblem[] {
+  const reasons = hinderedOnBroker(settings)
+  const message = noteOnHindered(reasons)
+  return message === null ? [] : [{ key: [...reasons.keys()].join(), value: null, message }]
 }
 
 /** Only a warning, because earlier versions started with any value. */
