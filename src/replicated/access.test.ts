@@ -9,8 +9,11 @@ import { buildBatch } from '../records/index.ts'
 import { ReplicatedLog } from './index.ts'
 import { codeOf, failureOf, LogWorld } from './log-world.fixture.ts'
 
+const ci = { tags: 'ci' }
+
 test(
   'a log refuses each setting that could lose records, and says what to change',
+  ci,
   LogWorld.with(1, async (world) => {
     await (await world.openLog()).close()
     for (const [topic, key, wrong, right] of [
@@ -33,6 +36,7 @@ test(
 
 test(
   'a log neither takes over another topic, nor begins anew after its own was deleted',
+  ci,
   LogWorld.with(1, async (world) => {
     await createTopic(world.client(), { name: 'orders' })
     await world.sleep(500)
@@ -54,6 +58,7 @@ test(
 
 test(
   'the rights that the error names are enough for an exclusive writer with snapshots',
+  ci,
   inWorld(async (world) => {
     await ReplicatedLog.open(world.client(), 'log')
     const denied = await failureOf(ReplicatedLog.open(world.client('alice'), 'log'))
@@ -104,6 +109,7 @@ test(
 
 test(
   'conditional commits count against producer_byte_rate',
+  ci,
   inWorld(async (world) => {
     const entity = [{ entityType: 'client-id', entityName: 'test' }]
     const ops = [{ key: 'producer_byte_rate', value: 1_000, remove: false }]

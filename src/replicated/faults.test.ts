@@ -80,6 +80,7 @@ describe('a commit whose answer is lost', () => {
 
   test(
     'is not sent again after the log was trimmed, and says that it may be stored',
+    ci,
     LogWorld.with(1, async (world) => {
       const log = await world.openLog({}, world.client('program'))
       const other = await world.openLog()
@@ -97,6 +98,7 @@ describe('a commit whose answer is lost', () => {
 
 test(
   'the error of a commit says whether it may be stored, after a timeout and after an abort',
+  ci,
   LogWorld.with(1, async (world) => {
     const log = await world.openLog({ timeoutMs: 2_000 }, world.client('program'))
     await log.commit('first')
@@ -122,6 +124,7 @@ test(
 
 test(
   'concurrent commits share a request, and an idle copy sends one every ten seconds',
+  ci,
   LogWorld.with(1, async (world) => {
     const list = await world.openList()
     await list.commit('first')
@@ -183,6 +186,7 @@ describe('an exclusive writer', () => {
 
 test(
   'without AppendAtEnd, ifEnd and exclusive are refused by name, and the rest works',
+  ci,
   LogWorld.with(1, async (world) => {
     actAsApacheKafka()
     const refusal = { code: 'UNSUITABLE', message: expect.stringContaining('ifEnd and exclusive') }

@@ -11,6 +11,8 @@ import { openStore } from './storage/store.ts'
 import { META } from './storage/topics.ts'
 import { crc32c } from '../base/index.ts'
 
+const ci = { tags: 'ci' }
+
 async function endsOf(world: LogWorld, role: keyof typeof META) {
   const ends = await logEnds(world.client(), [{ topic: 'log.meta', partition: META[role] }])
   const [{ start, end } = { start: -1, end: -1 }] = ends.values()
@@ -45,6 +47,7 @@ async function writeSnapshot(world: LogWorld, items: string[], changes: Partial<
 
 test(
   'snapshots larger than a record load whole, also when two copies store theirs at once',
+  ci,
   LogWorld.with(1, async (world) => {
     const [a, b] = [await world.openLog(), await world.openLog()]
     await world.configure('log.meta', 'max.message.bytes', '10000')
@@ -77,6 +80,7 @@ test(
 
 test(
   'a copy stores a snapshot itself if the copy that made it due does not',
+  ci,
   LogWorld.with(1, async (world) => {
     await world.openList({ snapshotBytes: 64 })
     await (await world.openList({ snapshotBytes: Infinity })).commit('x')
@@ -90,7 +94,7 @@ test.each([
   ['lacks its chunks', { chunksStart: 90, chunksEnd: 91 }, ['log.snapshot.damaged']],
   ['lies beyond the end of a restored log', { offset: 3 }, []],
   ['covers records that a restore has replaced', { lastEpoch: 0 }, []],
-])('a snapshot that %s gives way to the one before', (_, changes, events) =>
+])('a snapshot that %s gives way to the one before', ci, (_, changes, events) =>
   LogWorld.with(1, async (world) => {
     const list = await world.openList()
     await list.commit('a')
@@ -106,6 +110,7 @@ test.each([
 
 test(
   'a snapshot does not count if its chunks begin before those of an earlier one',
+  ci,
   LogWorld.with(1, async (world) => {
     const log = await world.openLog()
     await log.commitAll(['"a"', '"b"'])
@@ -119,6 +124,7 @@ test(
 
 test(
   'the log is not trimmed to a damaged snapshot, and does not open without a whole one',
+  ci,
   LogWorld.with(1, async (world) => {
     const list = await world.openList()
     await list.commit('a')
@@ -136,6 +142,7 @@ test(
 
 test(
   'a copy that has fallen behind the start of the log loads a snapshot by itself',
+  ci,
   LogWorld.with(1, async (world) => {
     const behind = await world.openList({}, world.client('program'))
     const [program, node] = [world.machine('program'), world.node(1).machine]
@@ -171,6 +178,7 @@ test(
 
 test(
   'copies do not disagree because their keys are in another order',
+  ci,
   LogWorld.with(1, async (world) => {
     const open = (initial: object) =>
       ReplicatedMachine.open(world.client(), 'log', { initial: () => initial, apply() {} })
@@ -182,6 +190,7 @@ test(
 
 test(
   'after one copy has skipped a change at which apply throws, the others open without the option',
+  ci,
   LogWorld.with(1, async (world) => {
     const apply = (state: List, item: string) =>
       item === 'poison' ? expect.unreachable() : LIST.apply(state, item)
@@ -195,6 +204,7 @@ test(
 
 test(
   'programs that create a log at once agree on where it starts',
+  ci,
   LogWorld.with(1, async (world) => {
     const stores = await Promise.all([5, 7].map((at) => openStore(world.client(), 'log', {}, at)))
     expect(new Set(stores.map(({ records }) => records.start)).size).toBe(1)
