@@ -10,6 +10,7 @@ export {
   INT32_MIN,
   INT64_MAX,
   INT64_MIN,
+  putInt32,
   readInt64,
   writeInt64,
 } from './int64.ts'

@@ -27,10 +27,18 @@ export function writeInt64(buffer: Buffer, value: number, position: number): voi
   else putHalves(buffer, high | 0, (value - high * 0x1_0000_0000) | 0, position)
 }
 
-/** Buffer's own methods check their arguments, which costs more than the writing. */
 function putHalves(buffer: Buffer, high: number, low: number, position: number): void {
-  for (let index = 0, shift = 24; index < 4; index++, shift -= 8) {
-    buffer[position + index] = high >> shift
-    buffer[position + 4 + index] = low >> shift
-  }
+  putInt32(buffer, high, position)
+  putInt32(buffer, low, position + 4)
+}
+
+/**
+ * Writes a big-endian int32 or uint32. The caller must know that it fits the buffer. Buffer's own
+ * methods check their arguments, which costs more than the writing.
+ */
+export function putInt32(buffer: Buffer, value: number, position: number): void {
+  buffer[position] = value >> 24
+  buffer[position + 1] = value >> 16
+  buffer[position + 2] = value >> 8
+  buffer[position + 3] = value
 }

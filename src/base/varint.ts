@@ -117,13 +117,16 @@ export function writeUvarint(buffer: Uint8Array, value: number, position: number
  * The code avoids doubling the value, so the result is exact within ±2^53.
  */
 export function writeVarint(buffer: Uint8Array, value: number, position: number): number {
+  // Most lengths and deltas have one or two bytes, and need no arithmetic with doubles.
+  if (value >= -0x2000 && value < 0x2000) {
+    const zigZag = (value << 1) ^ (value >> 31)
+    if (zigZag >= 0x80) buffer[position++] = zigZag | 0x80
+    buffer[position] = zigZag < 0x80 ? zigZag : zigZag >> 7
+    return position + 1
+  }
   const sign = value >= 0 ? 0 : 1
   const magnitude = sign === 0 ? value : -value - 1
   const low = ((magnitude % 0x40) << 1) | sign
-  if (magnitude < 0x40) {
-    buffer[position++] = low
-    return position
-  }
   buffer[position++] = low | 0x80
   return writeUvarint(buffer, Math.floor(magnitude / 0x40), position)
 }

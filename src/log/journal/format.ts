@@ -37,6 +37,7 @@
 import {
   assert,
   crc32c,
+  putInt32,
   readInt64,
   uuidFromBytes,
   uuidToBytes,
@@ -184,22 +185,22 @@ export function encodeFrame(
     if (entry.kind === 'void') continue
     frame.set(entry.topicId, at)
     writeInt64(frame, entry.segmentBaseOffset, at + 16)
-    frame.writeUInt32BE(entry.position, at + 24)
-    frame.writeUInt32BE(entry.sizeBytes, at + 28)
+    putInt32(frame, entry.position, at + 24)
+    putInt32(frame, entry.sizeBytes, at + 28)
     at += WRITTEN_FIELDS_BYTES
     if (!entry.fill(frame.subarray(at, at + entry.sizeBytes))) return null
     at += entry.sizeBytes
   }
   // A replay would skip any other frame, as it skips a torn one.
   assert(at === sizeBytes && at === frame.length, 'the entries fill their journal frame exactly')
-  frame.writeUInt32BE(FRAME_MAGIC, 0)
-  frame.writeUInt32BE(sizeBytes, SIZE_AT)
+  putInt32(frame, FRAME_MAGIC, 0)
+  putInt32(frame, sizeBytes, SIZE_AT)
   frame.set(id, ID_AT)
   writeInt64(frame, place.number, NUMBER_AT)
   writeInt64(frame, place.previous, PREVIOUS_AT)
   writeInt64(frame, place.oldest, OLDEST_AT)
-  frame.writeUInt32BE(entries.length, COUNT_AT)
-  frame.writeUInt32BE(crc32c(frame, SIZE_AT), CRC_AT)
+  putInt32(frame, entries.length, COUNT_AT)
+  putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
   return frame
 }
 

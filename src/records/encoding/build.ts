@@ -1,5 +1,5 @@
 /** Encodes records into a batch. */
-import { assert, varint, writeInt64 } from '../../base/index.ts'
+import { assert, putInt32, varint, writeInt64 } from '../../base/index.ts'
 import { idOfCodec } from '../compression/codec.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress } from '../compression/compress.ts'
@@ -75,8 +75,8 @@ export function buildBatch(records: readonly RecordDraft[], options: BatchOption
     body.copy(batch, BATCH_HEADER_SIZE)
   }
   stampBatch(batch, 0, options.baseOffset ?? 0, options.leaderEpoch ?? -1)
-  batch.writeInt32BE(batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
-  batch.writeInt8(MAGIC, AT.magic)
+  putInt32(batch, batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
+  batch[AT.magic] = MAGIC
   batch.writeInt16BE(attributesOf(codec, options), AT.attributes)
   batch.writeInt32BE(options.lastOffsetDelta ?? lastDeltaOf(records), AT.lastOffsetDelta)
   writeInt64(batch, baseTimestamp, AT.baseTimestamp)
@@ -85,7 +85,7 @@ export function buildBatch(records: readonly RecordDraft[], options: BatchOption
   writeInt64(batch, options.producerId ?? -1, AT.producerId)
   batch.writeInt16BE(options.producerEpoch ?? -1, AT.producerEpoch)
   batch.writeInt32BE(options.baseSequence ?? -1, AT.baseSequence)
-  batch.writeInt32BE(records.length, AT.recordCount)
+  putInt32(batch, records.length, AT.recordCount)
   sealBatch(batch)
   return batch
 }
@@ -118,16 +118,16 @@ function encodeRecords(
   timestampMs: number,
 ): Buffer {
   let size = BATCH_HEADER_SIZE
-  const lengths = records.map((record, index) => {
-    const delta = (record.timestampMs ?? timestampMs) - baseTimestamp
-    const length = bodySizeOf(record, delta, record.offsetDelta ?? index)
+  for (let index = 0; index < records.length; index++) {
+    const length = bodySizeOf(records[index] as RecordDraft, index, baseTimestamp, timestampMs)
     size += varint.varintSize(length) + length
-    return length
-  })
+  }
   const bytes = Buffer.allocUnsafe(size)
   let position = BATCH_HEADER_SIZE
-  records.forEach((record, index) => {
-    position = varint.writeVarint(bytes, lengths[index] ?? 0, position)
+  for (let index = 0; index < records.length; index++) {
+    const record = records[index] as RecordDraft
+    const length = bodySizeOf(record, index, baseTimestamp, timestampMs)
+    position = varint.writeVarint(bytes, length, position)
     bytes[position++] = 0 // attributes
     const delta = (record.timestampMs ?? timestampMs) - baseTimestamp
     position = varint.writeVarint(bytes, delta, position)
@@ -135,13 +135,19 @@ function encodeRecords(
     position = writeBytes(bytes, record.key, position)
     position = writeBytes(bytes, record.value, position)
     position = writeHeaders(bytes, record.headers ?? NO_HEADERS, position)
-  })
+  }
   assert(position === size, 'the records fill their batch exactly')
   return bytes
 }
 
-function bodySizeOf(record: RecordDraft, timestampDelta: number, offsetDelta: number): number {
-  let size = 1 + varint.varintSize(timestampDelta) + varint.varintSize(offsetDelta)
+function bodySizeOf(
+  record: RecordDraft,
+  index: number,
+  baseTimestamp: number,
+  timestampMs: number,
+): number {
+  const timestampDelta = (record.timestampMs ?? timestampMs) - baseTimestamp
+  let size = 1 + varint.varintSize(timestampDelta) + varint.varintSize(record.offsetDelta ?? index)
   size += sizeOf(record.key) + sizeOf(record.value)
   const headers = record.headers ?? NO_HEADERS
   size += varint.varintSize(headers.length)
@@ -159,7 +165,8 @@ function sizeOf(bytes: Buffer | null): number {
 function writeBytes(target: Buffer, bytes: Buffer | null, position: number): number {
   if (bytes === null) return varint.writeVarint(target, -1, position)
   position = varint.writeVarint(target, bytes.length, position)
-  return position + bytes.copy(target, position)
+  target.set(bytes, position)
+  return position + bytes.length
 }
 
 function writeHeaders(target: Buffer, headers: readonly RecordHeader[], position: number): number {
