@@ -76,14 +76,15 @@ export class HighwaterNode implements Broker {
     return this.#child
   }
 
-  async start(): Promise<void> {
-    this.launch()
+  /** @param main the command of another version of Highwater */
+  async start(main = MAIN): Promise<void> {
+    this.launch(main)
     await this.child.waitForOutput(/^Highwater is ready/m, START_TIMEOUT_MS)
   }
 
   /** Starts the process without waiting for anything. */
-  launch(): void {
-    const command = [process.execPath, MAIN, 'start', ...this.#args]
+  launch(main = MAIN): void {
+    const command = [process.execPath, main, 'start', ...this.#args]
     if (this.#preparations.length > 0) {
       command.unshift('sh', '-c', [...this.#preparations, 'exec "$0" "$@"'].join(' && '))
     }

@@ -1,8 +1,9 @@
-/** A single node dies again and again, under load from librdkafka. */
+/** A single node dies again and again, under load from librdkafka. So does the embedded log. */
 import { test } from 'vitest'
 
 import { byDepth, firstSeed as seed } from '../harness/depth.ts'
 import { killNine } from './kill-nine.ts'
+import { embeddedPowerCut } from './power-cut-embedded.ts'
 import { powerCut } from './power-cut.ts'
 
 const killing = { rounds: byDepth(2, 2, 8), rate: byDepth(500, 500, 3000), seed }
@@ -23,6 +24,9 @@ test.concurrent(
   { tags: 'long' },
   ({ annotate }) => powerCut({ ...cutting, rounds: 3, mode: 'flush', flushMs: 5 }, annotate),
 )
+
+test.concurrent('rounds of a power cut under the embedded log', ({ annotate }) =>
+  embeddedPowerCut({ rounds: byDepth(2, 2, 24), seed }, annotate))
 
 // In 20 rounds something must get lost, which shows that the power was cut.
 test.concurrent('rounds of a power cut, page-cache mode', { tags: 'long' }, ({ annotate }) =>
