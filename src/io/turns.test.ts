@@ -204,6 +204,31 @@ describe('Pace', () => {
     await failed
   })
 
+  test.each(['map', 'finish', 'turn'] as const)(
+    '%s gets its turn among callers that use up every turn as soon as they are resumed',
+    async (how) => {
+      const loop = new Loop()
+      const turns = new Turns(loop, 'requests')
+      const hog = (): void => {
+        loop.nowMs += 50
+        turns.wait(hog)
+      }
+      for (let count = 0; count < 3; count++) turns.wait(hog)
+      loop.nowMs += 50
+      const pace = new Pace(turns)
+      const ways = {
+        map: () => pace.map([1, 2, 3], String),
+        finish: () => pace.finish([undefined, undefined].values()),
+        turn: () => pace.turn(),
+      }
+      let isDone = false
+      void Promise.resolve(ways[how]()).then(() => (isDone = true))
+      // Two rounds end the first turn, each of the others has one, and one is lost to them.
+      for (let count = 0; count < 6; count++) await loop.round()
+      expect(isDone).toBe(true)
+    },
+  )
+
   test('costs nothing while there is time', async () => {
     const loop = new Loop()
     const pace = new Pace(new Turns(loop, 'requests'))

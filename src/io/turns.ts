@@ -85,7 +85,7 @@ export class Turns {
   /** The loop's idle time at the last look, and until when work goes on without a turn. */
   #idleMs = 0
   #freeUntilMs = -Infinity
-  /** Waiters that got no time in the last turn. They go first in the next. */
+  /** Waiters that were resumed in the last turn, and found its time used up. They have the next to themselves. */
   readonly #passedOver: Array<() => void> = []
   readonly #waiting: Array<() => void> = []
 
@@ -152,10 +152,14 @@ export class Turns {
     })
   }
 
-  /** Resumes at least one waiter, so that a jumping clock cannot stop all progress. */
+  /**
+   * Resumes at least one waiter, so that a jumping clock cannot stop all progress.
+   *
+   * A waiter that resolves a promise works only after this loop has ended, and by then those behind
+   * it may have used up the time. If they could do so in the next turn too, it would never get any.
+   */
   #resumeWhile(mayGoOn: () => boolean): void {
-    const queue = this.#passedOver
-    for (const resume of this.#waiting.splice(0)) queue.push(resume)
+    const queue = this.#passedOver.length > 0 ? this.#passedOver : this.#waiting
     // Whoever starts to wait from now on belongs to the next turn.
     const { length } = queue
     let count = 0
@@ -200,6 +204,22 @@ export class Pace {
     this.#hasBegun = true
     do await this.rest()
     while (!this.mayGoOn())
+  }
+
+  /**
+   * Calls `work` in a later turn in which there is time. Unlike the code after {@link turn}, it
+   * runs before the next waiter is resumed, so a crowd of them cannot all find the same time left.
+   */
+  inTurn<T>(work: () => T | Promise<T>): Promise<T> {
+    this.#hasBegun = true
+    return new Promise((resolve) => {
+      const resume = (): void => {
+        // A promise turns an exception into a rejection, which Turns must not see.
+        if (this.mayGoOn()) resolve(new Promise<T>((settle) => settle(work())))
+        else this.#turns.wait(resume, true)
+      }
+      this.#turns.wait(resume)
+    })
   }
 
   /** Runs all `steps`, yielding when needed. Returns no promise if they fit into this turn. */
