@@ -3,6 +3,7 @@
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
 import { INT64_MAX, partitionKey } from '../../../base/index.ts'
+import { Pace } from '../../../io/index.ts'
 import { errorCodes, OffsetCommitApi } from '../../../protocol/index.ts'
 import type { OffsetCommitRequest, TxnOffsetCommitRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
@@ -52,10 +53,14 @@ interface Committing {
   readonly vouchers?: Vouchers | undefined
 }
 
-export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVersion }) => {
+export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVersion, turns }) => {
   const vouchers = vouchForAll(groups, call.topics, apiVersion >= TOPIC_IDS_SINCE)
-  const known = vouchers instanceof Promise ? await vouchers : vouchers
-  return commit(groups, call, apiVersion, null, known)
+  if (!(vouchers instanceof Promise)) return commit(groups, call, apiVersion, null, vouchers)
+  const known = await vouchers
+  const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
+  // One response of a leader ends the wait of hundreds of commits. Together they would block the
+  // event loop, and with it the replication that each of them then waits for.
+  return turns === undefined ? store() : new Pace(turns).inTurn(store)
 })
 
 /** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */
