@@ -45,14 +45,28 @@ export interface RequestContext extends Origin, TopicGates {
   readonly chargeTime?: (spentMs: number) => void
 }
 
-interface HandlerTraits {
+export interface HandlerTraits<Services, Request> {
   /**
    * Nothing refers to the request's bytes once it is answered: the memory of its frame may be used
    * again.
    */
   readonly keepsNoBytes?: boolean
-  /** A small request can have a huge response, so the response is encoded in steps. */
-  readonly answersAtLength?: boolean
+  /**
+   * Estimates how many elements the answer will have: see `answer-sizes.ts`. A long answer is built
+   * only once it has a lease on that much memory. Without this, an answer counts as long as its
+   * request. An append has only the lease of its frame.
+   */
+  readonly answerElements?: (services: Services, request: Request, apiVersion: number) => number
+  /**
+   * For how long the client lets the request wait, where it can choose that freely. A client that
+   * keeps memory from others in this way is cut.
+   */
+  readonly pollMs?: (request: Request) => number
+  /**
+   * Equal requests for a long answer may share one. Serving the request twice must have no more
+   * effect than serving it once, and the answer must not depend on the client id or the connection.
+   */
+  readonly sharesAnswers?: boolean
 }
 
 /**
@@ -67,7 +81,7 @@ type Answer<Services, Request, Response> = (
 
 export type Handled<Response> = Response | null | Promise<Response | null>
 
-interface HandlerSpec<Services, Request, Response> extends HandlerTraits {
+interface HandlerSpec<Services, Request, Response> extends HandlerTraits<Services, Request> {
   /** Who may ask for what. `rights.ts` has the kinds of rules. */
   readonly rights: Rights<Request, Response>
   readonly handle: Answer<Services, Request, Response>
@@ -78,7 +92,10 @@ interface HandlerSpec<Services, Request, Response> extends HandlerTraits {
  * without a handler is not advertised. A handler that needs only {@link NodeServices} can be listed
  * for both brokers and controllers.
  */
-export interface Handler<in Services extends NodeServices = Broker> extends HandlerTraits {
+export interface Handler<in Services extends NodeServices = Broker> extends HandlerTraits<
+  Services,
+  unknown
+> {
   readonly api: Api
   /** Checks the caller's rights first. */
   readonly handle: Answer<Services, unknown, unknown>
@@ -106,5 +123,5 @@ export function defineHandler<Request, Response, Services extends NodeServices =
       refuse: (refused, errorCode) => api.refuse(refused, errorCode, errorMessage(errorCode)),
     })
   }
-  return { ...traits, api, handle: guarded as Answer<Services, unknown, unknown> }
+  return { ...traits, api, handle: guarded } as Handler<Services>
 }

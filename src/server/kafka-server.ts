@@ -168,7 +168,7 @@ export class KafkaServer {
   ): Promise<OpenEndpoint> {
     const { listeners, handlers, services, quotas, front = (next) => next } = endpoint
     const { isOfController = false } = endpoint
-    const dispatcher = new Dispatcher(services, handlers, this.#metrics, quotas)
+    const dispatcher = new Dispatcher(services, handlers, this.#metrics, this.admission, quotas)
     const newDispatch = () => (waits ? this.#onceServing(front(dispatcher)) : front(dispatcher))
     const ready = waits ? this.#serving : Promise.resolve()
     const opened = listeners.map((address) =>

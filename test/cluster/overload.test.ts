@@ -1,11 +1,26 @@
 /** Whole nodes in simulated time, with clients that ask for too much. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { ClusterClient } from '../../src/client/index.ts'
 import type { Connection } from '../../src/io/index.ts'
 import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
-import { encodeRequest, errorCodes, FetchRequest, FetchResponse } from '../../src/protocol/index.ts'
+import {
+  encodeRequest,
+  errorCodes,
+  FetchRequest,
+  FetchResponse,
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+  MetadataRequest,
+  MetadataResponse,
+  OffsetCommitRequest,
+  OffsetCommitResponse,
+  ProduceRequest,
+  ProduceResponse,
+} from '../../src/protocol/index.ts'
+import { buildBatch } from '../../src/records/index.ts'
+import { handlers } from '../../src/server/handlers/index.ts'
 import type { Settings } from '../harness/broker.ts'
 import { produce } from '../harness/client.ts'
 import type { Topic } from '../harness/client.ts'
@@ -45,12 +60,35 @@ class Scene extends TestWorld {
 
   async open(replicas: number[]): Promise<Topic> {
     for (const id of replicas) await this.start(id)
+    return this.create('load', [replicas])
+  }
+
+  async create(name: string, assignments: number[][]): Promise<Topic> {
     const io = { ...this.io, fetchJson: () => Promise.reject(new Error('No HTTP here')) }
     const client = new ClusterClient(io, [{ host: 'm1', port: 9092 }], 30_000, 'test')
-    const { topicId } = await createTopic(client, { name: 'load', assignments: [replicas] })
+    const { topicId } = await createTopic(client, { name, assignments })
     await this.sleep(1_000)
     await client.close()
-    return { name: 'load', topicId }
+    return { name, topicId }
+  }
+
+  connectMany(count: number) {
+    return Promise.all(Array.from({ length: count }, () => this.connectTo(1)))
+  }
+
+  /** The longest time that a small client waits for the metadata of one topic, until `load` is done. */
+  async longestWaitDuring(load: () => Promise<unknown>): Promise<number> {
+    const node = await this.connectTo(1)
+    const state = { isDone: false, longestMs: 0 }
+    const loaded = load().finally(() => (state.isDone = true))
+    while (!state.isDone) {
+      const startMs = this.io.clock.monotonicMs()
+      await node.send(MetadataRequest, MetadataResponse, { topics: [{ name: 'load' }] })
+      state.longestMs = Math.max(state.longestMs, this.io.clock.monotonicMs() - startMs)
+      await this.sleep(20)
+    }
+    await loaded
+    return state.longestMs
   }
 
   logEndOn(id: number): number | undefined {
@@ -195,5 +233,101 @@ test('a producer does not wait until all consumers at the end of the log have ha
     for (let count = 0; count < RECORDS; count++)
       expect(await produce(producer, topic, 'x')).toBe(0)
     expect(Math.max(...(await counts))).toBeLessThan(RECORDS / 3)
+  })
+})
+
+test.each([
+  ['gzip', 300 * KIB],
+  ['uncompressed', 10 * KIB],
+] as const)(
+  'a small client does not queue behind producers of short %s requests with %i bytes of records',
+  async (codec, sizeBytes) => {
+    const [PRODUCERS, CALL_MS] = [40, 5]
+    const scene = new Scene(16 * MIB, { 'log.flush.before.ack': 'false' })
+    await scene.run(async () => {
+      const topic = await scene.open([1])
+      const records = buildBatch([{ key: null, value: Buffer.alloc(sizeBytes) }], { codec })
+      const topicData = [{ ...topic, partitionData: [{ index: 0, records }] }]
+      const producers = await scene.connectMany(PRODUCERS)
+      const request = { acks: 1, timeoutMs: 60_000, topicData }
+      const round = () =>
+        Promise.all(producers.map((node) => node.send(ProduceRequest, ProduceResponse, request)))
+      await round()
+      const longestMs = await scene.longestWaitDuring(async () => {
+        scene.node(1).process.machine.costs = { callMs: CALL_MS }
+        await round()
+      })
+      expect(scene.logEndOn(1)).toBe(2 * PRODUCERS)
+      expect(longestMs).toBeLessThan((PRODUCERS * CALL_MS) / 2)
+    })
+  },
+)
+
+test('commits that have waited for the same leader take turns with a small client', async () => {
+  const [GROUPS, CALL_MS] = [100, 1]
+  const scene = new Scene(16 * MIB, {
+    'log.flush.before.ack': 'false',
+    'offsets.topic.replication.factor': '1',
+    'offsets.topic.num.partitions': '1',
+  })
+  await scene.run(async () => {
+    await scene.open([1])
+    const consumers = await scene.connectMany(GROUPS)
+    await consumers[0]?.send(FindCoordinatorRequest, FindCoordinatorResponse, {
+      coordinatorKeys: ['g'],
+    })
+    await scene.start(2)
+    const topic = await scene.create(
+      'remote',
+      Array.from({ length: 30 }, () => [2]),
+    )
+    const partitions = Array.from({ length: 30 }, (_, partitionIndex) => ({
+      partitionIndex,
+      committedOffset: 1,
+      committedMetadata: '',
+    }))
+    const commits = () =>
+      Promise.all(
+        consumers.map(async (node, index) => {
+          const { topics } = await node.send(OffsetCommitRequest, OffsetCommitResponse, {
+            groupId: `g${index}`,
+            generationIdOrMemberEpoch: -1,
+            memberId: '',
+            topics: [{ ...topic, partitions }],
+          })
+          expect(topics[0]?.partitions[0]?.errorCode).toBe(0)
+        }),
+      )
+    scene.node(2).process.freeze()
+    const committed = commits()
+    await scene.sleep(200)
+    const longestMs = await scene.longestWaitDuring(() => {
+      scene.node(1).process.machine.costs = { callMs: CALL_MS }
+      scene.node(2).process.thaw()
+      return committed
+    })
+    expect(longestMs).toBeLessThan((GROUPS * CALL_MS) / 2)
+  })
+})
+
+test('clients that ask at once for the metadata of all topics share a few answers', async () => {
+  const CLIENTS = 30
+  const scene = new Scene(MIB)
+  await scene.run(async () => {
+    await scene.open([1])
+    await scene.create(
+      'wide',
+      Array.from({ length: 1_000 }, () => [1]),
+    )
+    const handler = handlers.find(({ api }) => api.key === MetadataRequest.key)
+    const handle = vi.spyOn(present(handler, 'Metadata is served'), 'handle')
+    onTestFinished(() => handle.mockRestore())
+    const clients = await scene.connectMany(CLIENTS)
+    scene.node(1).process.machine.costs = { callMs: 1 }
+    const answers = await Promise.all(
+      clients.map((node) => node.send(MetadataRequest, MetadataResponse, { topics: null })),
+    )
+    expect(new Set(answers.map((one) => JSON.stringify(one))).size).toBe(1)
+    expect(handle.mock.calls.length).toBeLessThan(CLIENTS / 2)
   })
 })

@@ -4,6 +4,7 @@ import { MetricRegistry, Pace } from '../../src/io/index.ts'
 import type { Clock, TurnSource } from '../../src/io/index.ts'
 import * as m from '../../src/protocol/index.ts'
 import { anonymousSession } from '../../src/security/index.ts'
+import { Admission } from '../../src/server/admission/admission.ts'
 import { Dispatcher } from '../../src/server/connections/dispatch.ts'
 import { defineHandler } from '../../src/server/handler.ts'
 import type { Origin } from '../../src/server/handler.ts'
@@ -37,6 +38,7 @@ async function serve(work: (pace: Pace) => unknown, version = 1) {
     services,
     [handler],
     new RequestMetrics(new MetricRegistry()),
+    new Admission(clock, 2 ** 28),
     ledger,
   )
   const throttle = new Throttle(clock, () => {})

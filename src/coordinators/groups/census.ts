@@ -53,6 +53,19 @@ export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> 
   }
 }
 
+/** At least the number of groups. One with both members and offsets counts twice. */
+export function groupCensusSize(groups: GroupCoordinator): number {
+  let count = 0
+  for (const state of groups.states()) for (const _ of state.ids()) count += 1
+  return count
+}
+
+/** The partitions in which a share group has a start offset. */
+export function sharePartitionCount(groups: GroupCoordinator, groupId: string): number {
+  const state = groups.stateBeyondDoubt(groupId)
+  return (state && findGroup(readingStep(groups, state), groupId)?.countPositions?.()) ?? 0
+}
+
 export function countedGroup(groups: GroupCoordinator, groupId: string): CountedGroup | undefined {
   const state = groups.stateBeyondDoubt(groupId)
   return state === null ? undefined : countIn(readingStep(groups, state), groupId)

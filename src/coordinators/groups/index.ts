@@ -1,4 +1,11 @@
-export { consumedTopic, consumedTopics, countedGroup, groupCensus } from './census.ts'
+export {
+  consumedTopic,
+  consumedTopics,
+  countedGroup,
+  groupCensus,
+  groupCensusSize,
+  sharePartitionCount,
+} from './census.ts'
 export type { ConsumedTopic, CountedGroup } from './census.ts'
 export { groupConfig } from './config.ts'
 export { groupCoordinator, inspectGroupRecord, renewSession } from './machine.ts'

@@ -67,6 +67,8 @@ export interface GroupView {
   readonly state: string
   readonly protocolType: string
   readonly memberCount: number
+  /** For a kind that keeps its positions elsewhere: the number of partitions in which it has one. */
+  countPositions?(): number
   /** The value of its GroupMetadata record, if it has one. */
   readonly metadata: Buffer | null
   /** Its entry in a DescribeGroups response. */

@@ -148,6 +148,12 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     return this.#shards.get(this.partitionFor(key))?.isInDoubt ?? false
   }
 
+  /** True while requests wait for the shard of `key` to load, or without a key for any shard. */
+  isLoading(key?: string): boolean {
+    if (key !== undefined) return this.#shards.get(this.partitionFor(key))?.isLoading ?? false
+    return [...this.#shards.values()].some((shard) => shard.isLoading)
+  }
+
   /** The phase of the partition's shard, or null if this node does not lead the partition. */
   phaseOf(partition: number): ShardPhase | null {
     return this.#shards.get(partition)?.phase ?? null

@@ -208,7 +208,7 @@ export class Shard<S extends Step> {
     decide: Decide<S, Answer>,
     holdMsMax = this.#options.commitTimeoutMs,
   ): Promise<Outcome<Answer>> {
-    if (this.#isLoading && holdMsMax > 0) {
+    if (this.isLoading && holdMsMax > 0) {
       return new Promise((resolve) => this.#hold(holdMsMax, () => resolve(this.handle(decide, 0))))
     }
     const pause = holdMsMax > 0 ? this.#log.pause : null
@@ -233,7 +233,7 @@ export class Shard<S extends Step> {
    * this node no longer leads the partition.
    */
   tell(action: Action<S>): void {
-    if (this.#isLoading) this.#queued.push(action)
+    if (this.isLoading) this.#queued.push(action)
     else if (this.#refusal() === 0) this.#decideAlone(action)
   }
 
@@ -284,15 +284,16 @@ export class Shard<S extends Step> {
 
   #releaseHeld(): void {
     // A request can make the shard load again. The others then keep waiting.
-    for (const release of this.#held) if (!this.#isLoading) release()
+    for (const release of this.#held) if (!this.isLoading) release()
   }
 
-  get #isLoading(): boolean {
+  /** True while the log is replayed, or will soon be replayed again. */
+  get isLoading(): boolean {
     return this.#phase === 'loading' || this.#reload !== null
   }
 
   #refusal(): number {
-    if (this.#isLoading) return errorCodes.COORDINATOR_LOAD_IN_PROGRESS
+    if (this.isLoading) return errorCodes.COORDINATOR_LOAD_IN_PROGRESS
     const isLeader = this.#phase === 'active' && this.#log.currentEpoch === this.epoch
     return isLeader ? 0 : errorCodes.NOT_COORDINATOR
   }

@@ -13,6 +13,7 @@ const CAUSES: Readonly<Partial<Record<string, string>>> = {
   'memory-fetch': 'consumers wait until others have read their records',
   'memory-large': 'very large records take turns',
   'memory-requests': 'long requests wait for memory',
+  'memory-lists': 'requests for long lists, such as the metadata of all topics, take turns',
   'memory-responses': 'requests wait until clients have read long responses',
   'memory-nodes': 'long requests of other nodes wait for memory',
 }

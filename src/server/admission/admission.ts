@@ -4,15 +4,20 @@ import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import type { PoolName } from './memory-budget.ts'
 import { ReadAheadPermits } from './read-ahead.ts'
+import { SharedAnswers } from './shared-answers.ts'
+
+/** What is kept for equal requests beside the budget, as a share of it. */
+const SHARED_ANSWERS_SHARE = 1 / 16
 
 /**
  * - `cluster`: connections to a controller's listener, with votes and heartbeats
  * - `replication`: followers, whose fetches free the memory of Produce requests
  * - `light`: clients that have one small request at a time
+ * - `medium`: the same if that has room for dozens of partitions, or for a compressed megabyte
  * - `tailing`: the same if that is a Fetch, as from consumers that follow the end of a log
  * - `heavy`: all other clients
  */
-export type TrafficClass = 'cluster' | 'replication' | 'light' | 'tailing' | 'heavy'
+export type TrafficClass = 'cluster' | 'replication' | 'light' | 'medium' | 'tailing' | 'heavy'
 
 /**
  * Who has sent a request.
@@ -27,6 +32,7 @@ export class Admission {
   readonly budget: MemoryBudget
   readonly saturation: Saturation
   readonly readAhead: ReadAheadPermits
+  readonly sharedAnswers: SharedAnswers
   /** Each class has its own time in every turn of the event loop, so none queues behind another. */
   readonly turns: Readonly<Record<TrafficClass, Turns>>
 
@@ -34,9 +40,17 @@ export class Admission {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new Saturation(clock, this.budget)
     this.readAhead = new ReadAheadPermits(this.budget)
+    this.sharedAnswers = new SharedAnswers(memoryBytesMax * SHARED_ANSWERS_SHARE)
     const turns = (): Turns => new Turns(clock, 'requests')
     const tailing = new Turns(clock, 'tailing')
-    this.turns = { cluster: turns(), replication: turns(), light: turns(), tailing, heavy: turns() }
+    this.turns = {
+      cluster: turns(),
+      replication: turns(),
+      light: turns(),
+      medium: turns(),
+      tailing,
+      heavy: turns(),
+    }
   }
 }
 

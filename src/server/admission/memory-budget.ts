@@ -17,8 +17,10 @@ const SHARES = {
   large: 1 / 16,
   /** Other requests of clients, until they are answered. */
   requests: 1 / 16,
-  /** Long responses other than records, until they are sent. */
-  responses: 1 / 16,
+  /** Answers that list many partitions, groups or the like, from before they are built until they are sent. */
+  lists: 1 / 32,
+  /** Other long responses without records, until they are sent. */
+  responses: 1 / 32,
   /** Requests of nodes, while they arrive. */
   nodes: 1 / 16,
 } as const

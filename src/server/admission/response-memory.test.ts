@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
+import { BufferPool } from '../../base/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
-import { cacheMemoryOf } from './response-memory.ts'
+import { cacheMemoryOf, ResponseMemory } from './response-memory.ts'
 
 test('cached records count in the budget, and give way to a response that waits', () => {
   const budget = new MemoryBudget(1_600)
@@ -9,4 +10,19 @@ test('cached records count in the budget, and give way to a response that waits'
   const response = budget.pool('fetch').take(2_000, () => {})
   expect([response.isWaiting, cache.resize(60), budget.usedBytes]).toEqual([true, false, 50])
   expect([cache.resize(0), response.isWaiting]).toEqual([true, false])
+})
+
+test('a list keeps its lease while it is built, also for a client that has left, but no place in line', async () => {
+  const budget = new MemoryBudget(1_600)
+  const open = () => new ResponseMemory({ budget, buffers: new BufferPool(0), isNode: false })
+  const [building, waiting] = [open(), open()]
+  expect(building.reserveList(800)).toBeNull()
+  const wait = waiting.reserveList(800)
+  expect(waiting.awaitedPool).toBe('lists')
+  building.close()
+  waiting.close()
+  await wait
+  expect([budget.usedBytes, budget.pool('lists').hasWaiters]).toEqual([800, false])
+  building.endBuilding()
+  expect(budget.usedBytes).toBe(0)
 })

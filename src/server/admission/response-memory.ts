@@ -4,6 +4,10 @@ import type { Lease, MemoryBudget, PoolName } from './memory-budget.ts'
 
 /** A response of this size needs no lease: the kernel usually takes it at once. */
 export const FREE_RESPONSE_BYTES = 64 * 1024
+/** Approximate memory used by one element of an answer while that is built and encoded. */
+export const ANSWER_ELEMENT_BYTES = 400
+/** An answer with at most this many elements needs no lease, so it never waits behind long ones. */
+export const FREE_ANSWER_ELEMENTS = 250
 /** One response takes at most this part of the free memory, so that the next ones find some. */
 const FREE_SHARE = 1 / 4
 
@@ -17,6 +21,10 @@ export interface ResponseOwner {
 
 /** The memory of one response, from the first read until the kernel has taken the last byte. */
 export class ResponseMemory {
+  /** The client has asked for a long wait, and the request keeps its lease meanwhile. */
+  isLongPoll = false
+  /** What the request's batches have come to, on whichever thread. */
+  decompressedBytes = 0
   readonly #owner: ResponseOwner
   /** Null until it has records: most responses have none. */
   #buffers: Buffer[] | null = null
@@ -25,6 +33,10 @@ export class ResponseMemory {
   #records: Lease | null = null
   /** For the rest of a long response. */
   #encoded: Lease | null = null
+  /** For a long list: first its estimated size, then its encoded one. */
+  #list: Lease | null = null
+  /** A handler goes on when its client has left, so its lease outlasts the connection. */
+  #isBuilding = false
   #heldBytes = 0
   #endWait: (() => void) | null = null
   #isClosed = false
@@ -33,9 +45,14 @@ export class ResponseMemory {
     this.#owner = owner
   }
 
-  /** The pool for which {@link reserveBatch} waits. */
+  /** The pool for which {@link reserveBatch} or {@link reserveList} waits. */
   get awaitedPool(): PoolName | null {
-    return this.#records?.isWaiting === true ? this.#records.pool.name : null
+    const lease = this.#list ?? this.#records
+    return lease?.isWaiting === true ? lease.pool.name : null
+  }
+
+  get isForNode(): boolean {
+    return this.#owner.isNode
   }
 
   /** True once the connection has closed, so that nobody will read the response. */
@@ -45,7 +62,28 @@ export class ResponseMemory {
 
   /** See {@link Lease.contendedBytes}. */
   get contendedBytes(): number {
-    return (this.#records?.contendedBytes ?? 0) + (this.#encoded?.contendedBytes ?? 0)
+    return (
+      (this.#records?.contendedBytes ?? 0) + ((this.#list ?? this.#encoded)?.contendedBytes ?? 0)
+    )
+  }
+
+  /**
+   * Reserves the memory in which a long list is built. Returns null if it is granted at once. The
+   * promise also resolves when the connection closes. Call {@link endBuilding} in every case.
+   */
+  reserveList(sizeBytes: number): Promise<void> | null {
+    if (this.#isClosed) return null
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#endWait = resolve
+    this.#isBuilding = true
+    this.#list = this.#owner.budget.pool('lists').take(sizeBytes, resolve)
+    return this.#list.isWaiting ? promise : null
+  }
+
+  /** The list is encoded, or has failed. */
+  endBuilding(): void {
+    this.#isBuilding = false
+    if (this.#isClosed) this.#release()
   }
 
   /**
@@ -93,6 +131,7 @@ export class ResponseMemory {
   /** Counts the encoded response. Its size was not known before, so it may overdraw its pool. */
   countEncoded(sizeBytes: number): void {
     const neededBytes = sizeBytes - this.#heldBytes - FREE_RESPONSE_BYTES
+    if (this.#list !== null) return this.#list.resize(Math.max(0, neededBytes))
     if (neededBytes <= 0 || this.#owner.isNode || this.#isClosed) return
     this.#encoded = this.#owner.budget.pool('responses').open()
     this.#encoded.resize(neededBytes)
@@ -119,6 +158,9 @@ export class ResponseMemory {
     this.#records?.release()
     this.#encoded?.release()
     this.#records = this.#encoded = null
+    if (this.#isBuilding && this.#list?.isWaiting === false) return
+    this.#list?.release()
+    this.#list = null
   }
 }
 

@@ -123,6 +123,7 @@ function serve(
       const body = frame.toString().replace(PRODUCE, 'p')
       started.push(body)
       slots.set(body, slot)
+      slot.memory.isLongPoll = body.startsWith('wait')
       if (body === '!') throw new Error('bad request')
       if (body === 'late!') return { response: Promise.reject(new Error('bad request')) }
       if (body === 'slow') nowMs += 10
@@ -429,16 +430,19 @@ describe('ClientConnection, when memory is short', () => {
     expect([other.started, admission.budget.usedBytes]).toEqual([['now'], 0])
   })
 
-  test('blames a client for its unfinished frame or long poll, not for its wait for replicas', () => {
+  test('blames a client for its unfinished frame or long poll, not for its wait for replicas or for the node', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const [sending, waiting, polling] = [serve(admission), serve(admission), serve(admission)]
     sending.connection.data(frames(produce('a')).subarray(0, 18_000))
     waiting.connection.data(frames(produce('b')))
-    polling.connection.data(frames('x'.repeat(3_000)))
-    const withheld = () => [sending, waiting, polling].map(({ client }) => client.withheldBytes)
-    expect(withheld()).toEqual([0, 0, 0])
+    polling.connection.data(frames('wait'.padEnd(3_000)))
+    const served = serve(admission)
+    served.connection.data(frames('x'.repeat(3_000)))
+    const withheld = () =>
+      [sending, waiting, polling, served].map(({ client }) => client.withheldBytes)
+    expect(withheld()).toEqual([0, 0, 0, 0])
     for (const name of ['produce', 'requests'] as const)
       admission.budget.pool(name).take(1e6, () => {})
-    expect(withheld()).toEqual([20_000, 0, 3_000])
+    expect(withheld()).toEqual([20_000, 0, 3_000, 0])
   })
 })

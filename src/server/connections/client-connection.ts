@@ -27,6 +27,10 @@ import { Slot } from './slot.ts'
 const OVERLAPPING_MAX = 64
 /** Reading ahead into a longer frame would save few calls, and cost a second copy of its start. */
 const SHORT_FRAME_BYTES = 64 * 1024
+/** Enough for a heartbeat, a short record, or a commit of twenty offsets. */
+const LIGHT_FRAME_BYTES = 512
+/** A short frame can hold megabytes of compressed records. This much takes less than a millisecond. */
+const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
 /** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
 const LOGIN_SPARE_BYTES = 32 * 1024
 const LOGIN_QUEUE_MAX = 16
@@ -102,9 +106,10 @@ export class ClientConnection implements ResponseOwner {
   #writtenBytes = 0
   /** The last request was a follower's. */
   #isFollower = false
-  /** The last request or its response was large, or another request was queued behind it. */
+  /** The last request, its records or its response were large, or another request was queued behind it. */
   #wasHeavy = false
   #wasFetch = false
+  #lastFrameBytes = 0
   #isPaused = false
   #pausedMs = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
@@ -187,8 +192,7 @@ export class ClientConnection implements ResponseOwner {
       this.throttle.isHolding ||
       this.#unsentBytes > FREE_RESPONSE_BYTES
     const last = this.#slots.at(-1)
-    const isPolling =
-      last !== undefined && !isAppend(last.apiKey) && last.memory.awaitedPool === null
+    const isPolling = last?.memory.isLongPoll === true && last.memory.awaitedPool === null
     return (
       (isClientsTurn ? this.#memory.contendedBytes : 0) +
       (isPolling ? (last.lease?.contendedBytes ?? 0) : 0) +
@@ -352,7 +356,8 @@ export class ClientConnection implements ResponseOwner {
     if (this.#isFollower) return 'replication'
     const isPipelining = this.#slots.length > 0 || this.#queue.length > 1
     if (this.#wasHeavy || isPipelining || this.#isGrowing) return 'heavy'
-    return this.#wasFetch ? 'tailing' : 'light'
+    if (this.#wasFetch) return 'tailing'
+    return (this.#queue[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES ? 'medium' : 'light'
   }
 
   /** Pumps again in a later turn of the event loop. */
@@ -370,6 +375,7 @@ export class ClientConnection implements ResponseOwner {
     this.#wasHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
     this.#wasFetch = isFetch(apiKey)
+    this.#lastFrameBytes = frame.length
     const memory = new ResponseMemory(this)
     const slot = new Slot(apiKey, this.#memory.start(), memory, this.#slots.at(-1))
     let exchange: Exchange
@@ -413,6 +419,7 @@ export class ClientConnection implements ResponseOwner {
     answered.tookEffect()
     if (this.#isOver) return
     answered.response = response
+    this.#wasHeavy ||= answered.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
     answered.memory.countEncoded(response === null ? 0 : sizeOf(response))
     for (let slot = this.#slots[0]; slot?.response !== undefined; slot = this.#slots[0]) {
       this.#slots.shift()

@@ -2,6 +2,8 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../../protocol/index.ts'
+import { Admission } from '../admission/admission.ts'
+import { noLease } from '../answer-sizes.ts'
 import { everybody } from '../rights.ts'
 import { Dispatcher } from './dispatch.ts'
 import { defineHandler } from '../handler.ts'
@@ -43,13 +45,14 @@ function frame(partitions: number, name: string): Buffer {
 function dispatch(partitions: number, topic = 't') {
   const log: string[] = []
   const handler = defineHandler(ListOffsetsApi, {
+    answerElements: noLease,
     rights: everybody,
     handle() {
       log.push('handled')
       return { throttleTimeMs: 0, topics: [] }
     },
   })
-  const dispatcher = new Dispatcher(services, [handler], metrics)
+  const dispatcher = new Dispatcher(services, [handler], metrics, new Admission(clock, 2 ** 28))
   const origin = { turns: new Turns(clock, 'requests'), identify: () => {} } as unknown as Origin
   const { response } = dispatcher.start(frame(partitions, topic), origin)
   if (response instanceof Promise) void response.then(() => log.push('answered'))

@@ -17,9 +17,14 @@ import { refusalAtDoor } from '../door.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { QuotaLedger } from '../../security/quotas/index.ts'
+import type { Admission, Caller } from '../admission/admission.ts'
 import { callerOf } from '../admission/caller.ts'
 import { ELEMENT_BYTES } from '../admission/request-memory.ts'
+import { ANSWER_ELEMENT_BYTES, FREE_ANSWER_ELEMENTS } from '../admission/response-memory.ts'
+import { questionOf, withCorrelationId } from '../admission/shared-answers.ts'
+import type { BuiltAnswer } from '../admission/shared-answers.ts'
 import { Meter } from '../quotas/meter.ts'
+import { isAppend } from '../quotas/throttle.ts'
 import type { NodeServices } from '../services.ts'
 
 /** Shorter frames have few elements, so they are decoded in one step. */
@@ -31,6 +36,8 @@ const FEW_ELEMENTS = 200
  * in its own event loop turns.
  */
 const LARGE_ELEMENTS = 4_000
+/** If a request that may wait less than this takes long, that is the node's fault. */
+const LONG_POLL_MS = 5_000
 
 /** Starts the request in a frame; throws {@link WireError}. */
 export interface Dispatch {
@@ -41,6 +48,7 @@ export interface Dispatch {
 interface Shared<Services> {
   readonly services: Services
   readonly metrics: RequestMetrics
+  readonly admission: Admission
   readonly quotas: QuotaLedger | undefined
 }
 
@@ -52,10 +60,11 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     services: Services,
     handlers: readonly Handler<Services>[],
     metrics: RequestMetrics,
+    admission: Admission,
     quotas?: QuotaLedger,
   ) {
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
-    this.#shared = { services, metrics, quotas }
+    this.#shared = { services, metrics, admission, quotas }
   }
 
   /**
@@ -78,12 +87,16 @@ class Call<Services extends NodeServices> {
   readonly #shared: Shared<Services>
   readonly #handler: Handler<Services>
   readonly #request: RequestFrame
-  readonly #context: RequestContext
+  /** Where the body begins in the frame. */
+  readonly #bodyPosition: number
+  #context: RequestContext
   readonly #startedMs: number
   readonly #meter: Meter | null
-  readonly #pace: Pace
+  #pace: Pace
+  /** The request or its answer has {@link LARGE_ELEMENTS}. */
   #isLarge = false
   #decoded: unknown
+  #caller: Caller = 'client'
 
   constructor(
     shared: Shared<Services>,
@@ -96,6 +109,7 @@ class Call<Services extends NodeServices> {
     this.#shared = shared
     this.#handler = handler
     this.#request = request
+    this.#bodyPosition = request.body.position
     this.#context = contextOf(origin, request)
     this.#startedMs = clock.monotonicMs()
     this.#meter =
@@ -109,34 +123,113 @@ class Call<Services extends NodeServices> {
     const { message, elementCount, reader } = decodeBody(this.#request, this.#pace)
     const decodedBytes = elementCount * ELEMENT_BYTES
     this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
-    if (this.#isLarge) return { decodedBytes, response: this.#inTurns(message, reader) }
-    return { decodedBytes, response: this.#answerOnceReady(this.#handle(message, reader)) }
+    const response = this.#isLarge ? this.#inTurns(message, reader) : this.#respond(message, reader)
+    return { decodedBytes, response }
   }
 
-  /** Runs the handler in a later turn than the decoding, and encodes in a later turn again. */
+  /** Runs the handler in a later turn than the decoding. */
   async #inTurns(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
     const decoded = await message
-    await this.#pace.turn()
-    const response = await this.#handle(decoded, reader)
-    await this.#pace.turn()
-    return this.#answer(response)
+    return this.#pace.inTurn(() => this.#respond(decoded, reader))
   }
 
-  #handle(decoded: unknown, reader: Reader): Handled {
+  #respond(decoded: unknown, reader: Reader): Answer {
+    const leaseBytes = this.#accept(decoded, reader)
+    if (leaseBytes > 0) return this.#answerWithLease(leaseBytes, reader)
+    const handled = this.#handle(reader)
+    if (!this.#isLarge) return this.#answerOnceReady(handled)
+    return Promise.resolve(handled).then((draft) => this.#pace.inTurn(() => this.#answer(draft)))
+  }
+
+  /** Notes the decoded request and its caller. Returns the size of the lease that its answer needs, or 0. */
+  #accept(decoded: unknown, reader: Reader): number {
+    const { services } = this.#shared
+    const { answerElements, pollMs } = this.#handler
     const context = this.#context
-    const { api, body } = this.#request
-    const caller = callerOf(this.#shared.services, api.key, decoded, context)
-    context.identify(caller)
     this.#decoded = decoded
-    if (this.#meter === null || caller !== 'client') return this.#serve(decoded, reader, context)
-    return this.#meter.run(body.buffer.length, context, (metered) =>
-      this.#serve(decoded, reader, metered),
-    )
+    this.#caller = callerOf(services, this.#request.api.key, decoded, context)
+    context.identify(this.#caller)
+    if (isAppend(this.#request.api.key)) return 0
+    if (pollMs !== undefined && pollMs(decoded) >= LONG_POLL_MS) context.memory.isLongPoll = true
+    const elementCount =
+      answerElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
+    if (elementCount <= FREE_ANSWER_ELEMENTS) return 0
+    this.#isLarge ||= elementCount >= LARGE_ELEMENTS
+    // A node must not wait: it may ask for a client that holds a lease over there.
+    if (this.#caller !== 'client' || context.memory.isForNode) return 0
+    return elementCount * ANSWER_ELEMENT_BYTES
   }
 
-  #serve(decoded: unknown, reader: Reader, context: RequestContext): Handled {
-    const refusal = refusalAtDoor(this.#request.api, decoded, reader)
-    return refusal ?? this.#handler.handle(this.#shared.services, decoded, context)
+  /** Waits for the memory of a long answer, and keeps it at least until the answer is encoded. */
+  async #answerWithLease(sizeBytes: number, reader: Reader): Promise<readonly Buffer[] | null> {
+    const { sharedAnswers } = this.#shared.admission
+    const { memory } = this.#context
+    const arrival = sharedAnswers.arrive()
+    const answer = () => (memory.isClosed ? null : this.#buildOrShare(arrival, sizeBytes, reader))
+    try {
+      const granted = memory.reserveList(sizeBytes)
+      if (granted === null && !this.#isLarge) return await answer()
+      await granted
+      this.#joinHeavyClients()
+      return await this.#pace.inTurn(answer)
+    } finally {
+      sharedAnswers.leave()
+      memory.endBuilding()
+    }
+  }
+
+  /** Takes the answer of an equal request, if there is one that is new enough. */
+  async #buildOrShare(
+    arrival: number,
+    sizeBytes: number,
+    reader: Reader,
+  ): Promise<readonly Buffer[]> {
+    const { services, admission } = this.#shared
+    const { sharedAnswers } = admission
+    const build = (): Promise<BuiltAnswer> => this.#build(reader)
+    // Quotas charge each request for its own work, and put its own delay into its response.
+    if (this.#handler.sharesAnswers !== true || this.#meter !== null) return (await build()).frame
+    const { session } = this.#context
+    const question = questionOf(
+      this.#request,
+      this.#bodyPosition,
+      session,
+      Boolean(services.authorizer),
+    )
+    const equal = sharedAnswers.find(arrival, question)
+    if (equal === undefined) return (await sharedAnswers.build(question, sizeBytes, build)).frame
+    const { draft, frame } = await equal
+    this.#conclude(draft)
+    return withCorrelationId(frame, this.#request.header.correlationId)
+  }
+
+  /** A short request looks light, but one with a long answer must not delay those that are. */
+  #joinHeavyClients(): void {
+    const turns = this.#shared.admission.turns.heavy
+    if (this.#meter !== null) this.#meter.time.turns = turns
+    this.#context = { ...this.#context, turns }
+    this.#pace = new Pace(this.#meter?.time ?? turns)
+  }
+
+  async #build(reader: Reader): Promise<BuiltAnswer> {
+    const response = await this.#handle(reader)
+    const finish = async (): Promise<BuiltAnswer> => {
+      const draft = this.#conclude(response)
+      return { draft, frame: await this.#encode(draft) }
+    }
+    return this.#isLarge ? this.#pace.inTurn(finish) : finish()
+  }
+
+  #handle(reader: Reader): Handled {
+    const context = this.#context
+    if (this.#meter === null || this.#caller !== 'client') return this.#serve(reader, context)
+    const frameBytes = this.#request.body.buffer.length
+    return this.#meter.run(frameBytes, context, (metered) => this.#serve(reader, metered))
+  }
+
+  #serve(reader: Reader, context: RequestContext): Handled {
+    const refusal = refusalAtDoor(this.#request.api, this.#decoded, reader)
+    return refusal ?? this.#handler.handle(this.#shared.services, this.#decoded, context)
   }
 
   #answerOnceReady(handled: unknown): Answer {
@@ -146,21 +239,29 @@ class Call<Services extends NodeServices> {
   }
 
   #answer(handled: unknown): Answer {
+    const draft = this.#conclude(handled)
+    return draft === null ? null : this.#encode(draft)
+  }
+
+  /** Counts the request in quotas and metrics. Returns the response with its throttle time. */
+  #conclude(handled: unknown): unknown {
     const { services, metrics } = this.#shared
-    const { api, version, header, body } = this.#request
-    const meter = this.#meter
-    const response = meter === null ? handled : meter.finish(handled)
+    const { api, version, body } = this.#request
+    const response = this.#meter === null ? handled : this.#meter.finish(handled)
     const elapsedMs = services.io.clock.monotonicMs() - this.#startedMs
     const hasError = metrics.observe(api, version, response, elapsedMs)
     if (hasError) this.#context.refusedWrites.note(this.#context, api, this.#decoded, response)
     if (this.#handler.keepsNoBytes === true) this.#context.memory.holdFrame(body.buffer)
-    if (response === null) return null
+    return response
+  }
+
+  #encode(draft: unknown): Buffer[] | Promise<Buffer[]> {
+    const { api, version, header } = this.#request
     const { correlationId } = header
-    const encoded =
-      this.#isLarge || this.#handler.answersAtLength === true
-        ? this.#pace.finish(encodeResponseInSteps(api.response, version, correlationId, response))
-        : encodeResponse(api.response, version, correlationId, response)
-    return meter === null ? encoded : meter.chargeEncoding(encoded)
+    const encoded = this.#isLarge
+      ? this.#pace.finish(encodeResponseInSteps(api.response, version, correlationId, draft))
+      : encodeResponse(api.response, version, correlationId, draft)
+    return this.#meter === null ? encoded : this.#meter.chargeEncoding(encoded)
   }
 }
 

@@ -20,7 +20,6 @@ interface Wish extends TopicPartition {
 }
 
 export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
-  answersAtLength: true,
   rights: onCluster('ALTER'),
   async handle(broker, { dirs }, { turns }) {
     // As in Apache Kafka, the last log dir that names a partition counts.

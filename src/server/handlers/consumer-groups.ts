@@ -5,6 +5,7 @@ import {
   ConsumerGroupHeartbeatApi,
   errorCodes,
 } from '../../protocol/index.ts'
+import { describedGroups, noLease } from '../answer-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
@@ -13,6 +14,7 @@ import { readGroup, serveAllowed, topicGate } from '../rights.ts'
 export const consumerGroupHandlers: readonly Handler[] = [
   // A member joins, stays, learns its partitions, or leaves.
   defineHandler(ConsumerGroupHeartbeatApi, {
+    answerElements: noLease,
     rights(request, { access, serve, refuse }) {
       let errorCode = readGroup(access, request)
       for (const name of request.subscribedTopicNames ?? []) {
@@ -42,7 +44,8 @@ export const consumerGroupHandlers: readonly Handler[] = [
 
   // Epochs, members, and what each member has and shall have.
   defineHandler(ConsumerGroupDescribeApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
     async rights(request, guard) {
       const { access, refuse } = guard
       const { groups } = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>

@@ -2,11 +2,12 @@
  * Handlers for the requests that go to the controller unchanged. Each answers when the resulting
  * records are committed and applied on this node.
  */
-import { controllerRequests } from '../../controller/index.ts'
+import { controllerRequests, isReassigning } from '../../controller/index.ts'
 import type { ControllerRequest } from '../../controller/index.ts'
 import { BrokerHeartbeatApi, BrokerRegistrationApi } from '../../protocol/index.ts'
+import { countPartitions, sumOf } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
-import type { Handler } from '../handler.ts'
+import type { Handler, HandlerTraits } from '../handler.ts'
 import { askWithinQuota } from '../quotas/mutations.ts'
 import { onCluster } from '../rights.ts'
 import type { Rights } from '../rights.ts'
@@ -15,8 +16,10 @@ import type { ControllerServices, NodeServices } from '../services.ts'
 export function decided<Request, Response>(
   what: ControllerRequest<Request, Response>,
   rights: Rights<NoInfer<Request>, NoInfer<Response>>,
+  traits: HandlerTraits<NodeServices, NoInfer<Request>> = {},
 ): Handler<NodeServices> {
   return defineHandler(what, {
+    ...traits,
     rights,
     handle: (services: NodeServices, request, context) =>
       askWithinQuota(services, what, request, context),
@@ -25,14 +28,24 @@ export function decided<Request, Response>(
 
 /** Requests of administrators. Brokers accept these too, and forward them. */
 export const clusterAdminHandlers: readonly Handler<NodeServices>[] = [
-  decided(controllerRequests.listPartitionReassignments, onCluster('DESCRIBE')),
+  decided(controllerRequests.listPartitionReassignments, onCluster('DESCRIBE'), {
+    sharesAnswers: true,
+    answerElements: (services) => countPartitions(services.image(), isReassigning),
+  }),
   decided(controllerRequests.alterPartitionReassignments, onCluster('ALTER')),
-  decided(controllerRequests.electLeaders, onCluster('ALTER')),
+  decided(controllerRequests.electLeaders, onCluster('ALTER'), {
+    answerElements: (services, { topicPartitions }) =>
+      topicPartitions === null
+        ? countPartitions(services.image(), ({ leader, replicas }) => leader !== replicas[0])
+        : sumOf(topicPartitions, ({ partitions }) => partitions.length),
+  }),
   decided(controllerRequests.updateFeatures, onCluster('ALTER')),
   decided(controllerRequests.unregisterBroker, onCluster('ALTER')),
   decided(controllerRequests.unregisterController, onCluster('ALTER')),
   decided(controllerRequests.createAcls, onCluster('ALTER')),
-  decided(controllerRequests.deleteAcls, onCluster('ALTER')),
+  decided(controllerRequests.deleteAcls, onCluster('ALTER'), {
+    answerElements: (services, { filters }) => filters.length + services.image().acls.byId.size,
+  }),
   decided(controllerRequests.alterUserScramCredentials, onCluster('ALTER')),
   decided(controllerRequests.alterClientQuotas, onCluster('ALTER_CONFIGS')),
 ]

@@ -16,6 +16,7 @@ import { DescribeConfigsApi, errorCodes, errorMessage } from '../../protocol/ind
 import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
 import type { Access, Operation } from '../../security/acls/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import { sumOf, TOPIC_CONFIG_ELEMENTS } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { describeLoggers } from '../loggers.ts'
 import { resourceKeyOf } from '../resource-order.ts'
@@ -26,7 +27,11 @@ type Request = Decoded<typeof DescribeConfigsRequest>
 type Resource = Request['resources'][number]
 type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 
+const BROKER_CONFIG_ELEMENTS = 500
+
 export const describeConfigs = defineHandler(DescribeConfigsApi, {
+  sharesAnswers: true,
+  answerElements: (_services: NodeServices, { resources }) => sumOf(resources, elementsOf),
   rights: (request, guard) =>
     serveAllowed(request, guard, ['resources', 'results'], (resource) =>
       checkResource(guard.access, 'DESCRIBE_CONFIGS', resource),
@@ -38,6 +43,14 @@ export const describeConfigs = defineHandler(DescribeConfigsApi, {
     return { results: await pace.map([...resources], (it) => describe(services, request, it)) }
   },
 })
+
+function elementsOf({ resourceType, configurationKeys }: Resource): number {
+  const { BROKER, BROKER_LOGGER } = configResourceTypes
+  const isOfBroker = resourceType === BROKER || resourceType === BROKER_LOGGER
+  const all = isOfBroker ? BROKER_CONFIG_ELEMENTS : TOPIC_CONFIG_ELEMENTS
+  // Each key may come with a synonym.
+  return configurationKeys?.length ? Math.min(all, 1 + 2 * configurationKeys.length) : all
+}
 
 /** Topics and groups have rights of their own. All other resources belong to the cluster. */
 export function checkResource(

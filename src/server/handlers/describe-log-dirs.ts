@@ -7,6 +7,7 @@ import { directoryIds } from '../../metadata/index.ts'
 import { DescribeLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { sumOf } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { onCluster } from '../rights.ts'
 import type { Broker } from '../services.ts'
@@ -15,7 +16,11 @@ type DirAnswer = Draft<typeof DescribeLogDirsResponse>['results'][number]
 type PartitionAnswer = DirAnswer['topics'][number]['partitions'][number]
 
 export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
-  answersAtLength: true,
+  sharesAnswers: true,
+  answerElements: (broker, { topics }) =>
+    topics === null
+      ? broker.image().topics.partitionCount
+      : sumOf(topics, ({ partitions }) => partitions.length),
   rights: onCluster('DESCRIBE'),
   async handle(broker, { topics }) {
     const asked: Asked =

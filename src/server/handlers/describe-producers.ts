@@ -8,6 +8,7 @@ import type { FoundPartition } from '../../leading/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeProducersResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { sumOf } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { gated, topicGate } from '../rights.ts'
 import { NamedPartitions } from '../topic-names.ts'
@@ -15,7 +16,13 @@ import { NamedPartitions } from '../topic-names.ts'
 type TopicAnswer = Draft<typeof DescribeProducersResponse>['topics'][number]
 type Answer = TopicAnswer['partitions'][number]
 
+/** A partition with the usual few producers. */
+const PARTITION_ELEMENTS = 4
+
 export const describeProducers = defineHandler(DescribeProducersApi, {
+  sharesAnswers: true,
+  answerElements: (_broker, { topics }) =>
+    sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
   rights: gated((asking) => topicGate(asking, 'READ')),
   async handle(broker, request, { turns, useGate }) {
     const pace = new Pace(turns)

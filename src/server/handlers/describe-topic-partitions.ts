@@ -9,6 +9,7 @@ import type {
   DescribeTopicPartitionsResponse,
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import { sumOf } from '../answer-sizes.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
@@ -20,6 +21,20 @@ type Response = Draft<typeof DescribeTopicPartitionsResponse>
 type TopicAnswer = Response['topics'][number]
 
 export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi, {
+  sharesAnswers: true,
+  answerElements(broker, { topics: asked, responsePartitionLimit }) {
+    const { topics } = broker.image()
+    const partitionCount =
+      asked.length === 0
+        ? topics.partitionCount
+        : sumOf(asked, ({ name }) => topics.byName(name)?.partitions.length ?? 0)
+    const pageSize = Math.min(
+      broker.settings.describedPartitionsMax,
+      Math.max(1, responsePartitionLimit),
+    )
+    // A partition has twice as many lists here as in Metadata.
+    return asked.length + 2 * Math.min(partitionCount, pageSize)
+  },
   async rights(request, guard) {
     const response = await guard.serve(request, { useGate: describeGate(guard, request.topics) })
     const topics = response.topics.map((topic) => withOperations(guard.access, topic))

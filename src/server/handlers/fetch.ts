@@ -5,6 +5,7 @@
 import { NO_ITEMS } from '../../base/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
 import { isQuestion } from '../../replication/index.ts'
+import { noLease } from '../answer-sizes.ts'
 import { ConsumerReader } from '../fetch/consumer-reader.ts'
 import { Fetching } from '../fetch/fetching.ts'
 import { FollowerReader } from '../fetch/follower-reader.ts'
@@ -18,6 +19,8 @@ import type { Broker } from '../services.ts'
 const AS_CONSUMER = { replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 } }
 
 export const fetch = defineHandler(FetchApi, {
+  pollMs: ({ maxWaitMs }) => maxWaitMs,
+  answerElements: noLease,
   rights(request, guard) {
     const { access, apiVersion, serve } = guard
     if (fetchingReplica(request, apiVersion) === null) {

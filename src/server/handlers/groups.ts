@@ -9,6 +9,7 @@ import {
   ListGroupsApi,
   SyncGroupApi,
 } from '../../protocol/index.ts'
+import { allGroups, describedGroups, noLease } from '../answer-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
@@ -17,6 +18,8 @@ import { needs, readGroup, serveAllowed } from '../rights.ts'
 export const groupHandlers: readonly Handler[] = [
   // A member joins; answered when the rebalance has gathered the members.
   defineHandler(JoinGroupApi, {
+    pollMs: () => Infinity,
+    answerElements: noLease,
     rights: needs(readGroup),
     handle: (broker, request, context) =>
       broker.groups.ask(groupRequests.joinGroup, request, context),
@@ -24,6 +27,8 @@ export const groupHandlers: readonly Handler[] = [
 
   // The leader hands in the assignment, everybody gets their part.
   defineHandler(SyncGroupApi, {
+    pollMs: () => Infinity,
+    answerElements: noLease,
     rights: needs(readGroup),
     handle: (broker, request, context) =>
       broker.groups.ask(groupRequests.syncGroup, request, context),
@@ -45,6 +50,8 @@ export const groupHandlers: readonly Handler[] = [
 
   // State and members of groups.
   defineHandler(DescribeGroupsApi, {
+    sharesAnswers: true,
+    answerElements: (broker, { groups }) => describedGroups(broker, groups),
     async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(request, guard, ['groups', 'groups'], (groupId) =>
@@ -68,7 +75,8 @@ export const groupHandlers: readonly Handler[] = [
 
   // The groups that this broker coordinates.
   defineHandler(ListGroupsApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements: allGroups,
     async rights(request, { access, serve }) {
       const response = await serve(request)
       if (access.has('DESCRIBE', 'CLUSTER')) return response

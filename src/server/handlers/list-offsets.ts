@@ -43,6 +43,7 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
 ])
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
+  sharesAnswers: true,
   rights: gated((asking) => (isArchiver(asking) ? () => 0 : topicGate(asking, 'DESCRIBE'))),
   handle: answerAll,
 })

@@ -17,6 +17,7 @@ import {
   TOPIC_OPERATIONS,
   withClusterOperations,
 } from '../authorized-operations.ts'
+import { sumOf } from '../answer-sizes.ts'
 import { untilKnown } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
@@ -34,7 +35,8 @@ type TopicAnswer = Draft<typeof MetadataResponse>['topics'][number]
 const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataApi, {
-  answersAtLength: true,
+  sharesAnswers: true,
+  answerElements,
   async rights(request, guard) {
     const { access, serve } = guard
     const response = await serve(request, {
@@ -82,6 +84,17 @@ export const metadata = defineHandler(MetadataApi, {
     }
   },
 })
+
+function answerElements(broker: Broker, { topics: asked }: Request, apiVersion: number): number {
+  const { topics } = broker.image()
+  const all = topics.size + topics.partitionCount
+  if (asked === null || (apiVersion === 0 && asked.length === 0)) return all
+  const named = sumOf(asked, ({ name, topicId }) => {
+    const topic = topicId === ZERO_UUID ? topics.byName(name ?? '') : topics.byId(topicId)
+    return topic?.partitions.length ?? 0
+  })
+  return asked.length + Math.min(named, all)
+}
 
 /** Adds each topic's authorized operations if the client asked for them. */
 function authorized(request: Request, topics: readonly TopicAnswer[]): readonly TopicAnswer[] {

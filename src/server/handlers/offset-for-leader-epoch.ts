@@ -19,6 +19,7 @@ type Asked = Decoded<typeof OffsetForLeaderEpochRequest>['topics'][number]['part
 type Answer = Draft<typeof OffsetForLeaderEpochResponse>['topics'][number]['partitions'][number]
 
 export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
+  sharesAnswers: true,
   rights: gated((asking) =>
     asking.access.has('CLUSTER_ACTION', 'CLUSTER') ? () => 0 : topicGate(asking, 'DESCRIBE'),
   ),

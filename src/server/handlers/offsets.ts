@@ -12,6 +12,7 @@ import {
 } from '../../protocol/index.ts'
 import type { OffsetFetchResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { committedOffsets, sumOf } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import {
@@ -105,7 +106,15 @@ export const offsetHandlers: readonly Handler[] = [
 
   // How far groups have read.
   defineHandler(OffsetFetchApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements(broker, request, apiVersion) {
+      const groups = apiVersion >= MANY_GROUPS_SINCE ? request.groups : [request]
+      const whole = groups.filter(({ topics }) => topics === null).map(({ groupId }) => groupId)
+      const named = sumOf<(typeof groups)[number]>(groups, ({ topics }) =>
+        sumOf(topics ?? [], ({ partitionIndexes }) => partitionIndexes.length),
+      )
+      return groups.length + named + committedOffsets(broker, whole)
+    },
     async rights(request, guard) {
       const check = ({ groupId }: { groupId: string }): number =>
         guard.access.check('DESCRIBE', 'GROUP', groupId)

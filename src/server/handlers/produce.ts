@@ -20,7 +20,7 @@ import {
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
-import type { ProduceRules, Refusal } from '../../records/index.ts'
+import type { ProduceRules, Refusal, Survey } from '../../records/index.ts'
 import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
@@ -314,6 +314,7 @@ class Producing {
     const survey = this.#surveys?.byRecords.get(data.records)
     const checked = checkProduced(data.records, this.#rulesOf(found), survey)
     this.#turnBytes += checked.decompressedBytes
+    this.#context.memory.decompressedBytes += decompressedSizeOf(checked, survey)
     if (!checked.ok) {
       const { kind, message, recordErrors } = checked.refusal
       result.recordErrors = recordErrors.map((error) => ({
@@ -381,6 +382,15 @@ function completeRules(
     nowMs,
     zstdAllowed,
   } satisfies Record<keyof ProduceRules, unknown>
+}
+
+/** Roughly what was decompressed for a batch, by this thread or by another. */
+function decompressedSizeOf(checked: ReturnType<typeof checkProduced>, survey?: Survey): number {
+  if (!checked.ok)
+    return checked.refusal.kind === 'messageTooLarge' ? Infinity : checked.decompressedBytes
+  if (survey === undefined) return checked.decompressedBytes
+  const [, , largestRecordBytes] = survey
+  return largestRecordBytes * checked.batch.header.recordCount
 }
 
 function emptyResult({ name, topicId }: TopicData): TopicResult {

@@ -6,6 +6,7 @@ import type { ShareAnswer } from '../../leading/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
 import { ShareAcknowledgeApi, ShareFetchApi } from '../../protocol/index.ts'
 import { LoadSharePartitionsApi } from '../../protocol/own/index.ts'
+import { noLease } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
@@ -18,6 +19,8 @@ const NO_ERROR = { errorCode: 0, errorMessage: null }
 const UNKNOWN_LEADER = { leaderId: -1, leaderEpoch: -1 }
 
 const shareFetch = defineHandler(ShareFetchApi, {
+  pollMs: ({ maxWaitMs }) => maxWaitMs,
+  answerElements: noLease,
   rights: readGroupAndTopics,
   async handle(broker, request, context) {
     const answers = await broker.shares.fetch(request, context)
@@ -44,6 +47,7 @@ const loadSharePartitions = defineHandler(LoadSharePartitionsApi, {
 })
 
 const shareAcknowledge = defineHandler(ShareAcknowledgeApi, {
+  answerElements: noLease,
   rights: readGroupAndTopics,
   async handle(broker, request, context) {
     const answers = await broker.shares.acknowledge(request, context)

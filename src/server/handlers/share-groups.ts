@@ -10,10 +10,14 @@ import {
   ShareGroupDescribeApi,
   ShareGroupHeartbeatApi,
 } from '../../protocol/index.ts'
+import { describedGroups, noLease, shareOffsets, sumOf } from '../answer-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { needs, readGroup, serveAllowed, split } from '../rights.ts'
+
+/** Each offset takes calls to the share coordinator and to the partition's leader. */
+const SHARE_OFFSET_ELEMENTS = 5
 
 const { TOPIC_AUTHORIZATION_FAILED } = errorCodes
 const DENIED = {
@@ -23,6 +27,7 @@ const DENIED = {
 
 export const shareGroupHandlers: readonly Handler[] = [
   defineHandler(ShareGroupHeartbeatApi, {
+    answerElements: noLease,
     rights: needs((access, request) => {
       const names = request.subscribedTopicNames ?? []
       const isDenied = (name: string): boolean => access.check('DESCRIBE', 'TOPIC', name) !== 0
@@ -34,7 +39,8 @@ export const shareGroupHandlers: readonly Handler[] = [
 
   // A group that is assigned a topic which the caller may not see is refused as a whole.
   defineHandler(ShareGroupDescribeApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
     async rights(request, guard) {
       const { access, refuse } = guard
       const response = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>
@@ -57,7 +63,14 @@ export const shareGroupHandlers: readonly Handler[] = [
 
   // Topics that the caller may not see are refused if it names them, and else left out.
   defineHandler(DescribeShareGroupOffsetsApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements(broker, { groups }) {
+      const whole = groups.filter(({ topics }) => topics === null).map(({ groupId }) => groupId)
+      const named = sumOf(groups, ({ topics }) =>
+        sumOf(topics ?? [], ({ partitions }) => partitions.length),
+      )
+      return groups.length + (named + shareOffsets(broker, whole)) * SHARE_OFFSET_ELEMENTS
+    },
     async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(request, guard, ['groups', 'groups'], ({ groupId }) =>

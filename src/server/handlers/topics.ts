@@ -4,6 +4,7 @@ import { errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { CreateTopicsResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
+import { TOPIC_CONFIG_ELEMENTS } from '../answer-sizes.ts'
 import type { Handler } from '../handler.ts'
 import { createTopic, serveAllowed, topicName } from '../rights.ts'
 import type { Asking, NamedTopic } from '../rights.ts'
@@ -15,13 +16,17 @@ type Created = Draft<typeof CreateTopicsResponse>['topics'][number]
 const REFUSED = errorCodes.TOPIC_AUTHORIZATION_FAILED
 
 export const topicHandlers: readonly Handler<NodeServices>[] = [
-  decided(controllerRequests.createTopics, async (request, guard) => {
-    const { access } = guard
-    const response = await serveAllowed(request, guard, ['topics', 'topics'], ({ name }) =>
-      createTopic(access, name),
-    )
-    return { ...response, topics: response.topics.map((it) => visiblePart(access, it)) }
-  }),
+  decided(
+    controllerRequests.createTopics,
+    async (request, guard) => {
+      const { access } = guard
+      const response = await serveAllowed(request, guard, ['topics', 'topics'], ({ name }) =>
+        createTopic(access, name),
+      )
+      return { ...response, topics: response.topics.map((it) => visiblePart(access, it)) }
+    },
+    { answerElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS },
+  ),
 
   decided(controllerRequests.deleteTopics, async (request, guard) => {
     const { access, serve, refuse } = guard

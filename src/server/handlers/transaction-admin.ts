@@ -4,6 +4,7 @@ import type { Re2Pattern } from '../../base/index.ts'
 import { STATES, transactionRequests } from '../../coordinators/transactions/index.ts'
 import { Pace } from '../../io/index.ts'
 import { DescribeTransactionsApi, errorCodes, ListTransactionsApi } from '../../protocol/index.ts'
+import { allTransactions } from '../answer-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { serveAllowed } from '../rights.ts'
@@ -12,11 +13,15 @@ import { serveAllowed } from '../rights.ts'
 const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
 /** For one id: other requests get their turn only between two. `.*` takes five for a character. */
 const MATCH_STEPS_MAX = 300_000
+/** A transaction with the usual few topics. */
+const TRANSACTION_ELEMENTS = 4
 
 export const transactionAdminHandlers: readonly Handler[] = [
   // The state and the partitions of transactions (KIP-664).
   defineHandler(DescribeTransactionsApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements: (_broker, { transactionalIds }) =>
+      transactionalIds.length * TRANSACTION_ELEMENTS,
     async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(
@@ -59,7 +64,8 @@ export const transactionAdminHandlers: readonly Handler[] = [
 
   // The transactional ids that this node coordinates (KIP-664, 994, 1152).
   defineHandler(ListTransactionsApi, {
-    answersAtLength: true,
+    sharesAnswers: true,
+    answerElements: allTransactions,
     async rights(request, { access, serve }) {
       const response = await serve(request)
       const transactionStates = response.transactionStates.filter(({ transactionalId }) =>

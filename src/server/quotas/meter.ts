@@ -137,13 +137,14 @@ export class Meter {
 class RequestTime implements TurnSource {
   spentMs = 0
   readonly #clock: Clock
-  readonly #turns: TurnSource
+  /** The turns of the request's class. */
+  turns: TurnSource
   /** When the request was last seen running; null while it waits. */
   #seenMs: number | null = null
 
   constructor(clock: Clock, turns: TurnSource) {
     this.#clock = clock
-    this.#turns = turns
+    this.turns = turns
   }
 
   /** Counts the time since the last call, unless the request has waited in between. */
@@ -162,11 +163,11 @@ class RequestTime implements TurnSource {
 
   mayGoOn(): boolean {
     this.tick()
-    return this.#turns.mayGoOn()
+    return this.turns.mayGoOn()
   }
 
   wait(resume: () => void, isPassedOver?: boolean): void {
     this.tick()
-    this.#turns.wait(resume, isPassedOver)
+    this.turns.wait(resume, isPassedOver)
   }
 }

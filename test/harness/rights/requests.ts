@@ -20,7 +20,7 @@ function all(names: string, value: unknown): Fields {
   return Object.fromEntries(names.split(' ').map((name) => [name, value]))
 }
 
-const USUAL: Fields = {
+export const USUAL: Fields = {
   ...all('name topic topicName resourceName', 'topic'),
   ...all('groupId key', 'group'),
   ...all('transactionalId v3AndBelowTransactionalId', 'txn'),

@@ -64,6 +64,8 @@ function viewOf(step: GroupStep, group: ShareGroup): GroupView {
     state: stateOf(group),
     protocolType: TYPE,
     memberCount: members.size,
+    countPositions: () =>
+      [...group.statePartitions.values()].reduce((sum, one) => sum + one.initialized.size, 0),
     metadata: null,
     describe: (apiVersion) => describeMissing(id, apiVersion, 'is not a classic group'),
     checkCommit() {

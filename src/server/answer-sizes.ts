@@ -1,0 +1,80 @@
+/**
+ * Estimates for the `answerElements` of handlers. An *element* is a partition, a group or another
+ * item of a list in the answer. An estimate may be rough, but must grow as the answer does.
+ */
+import { countedGroup, groupCensusSize, sharePartitionCount } from '../coordinators/groups/index.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
+import type { Broker } from './services.ts'
+
+/** The settings of one topic, with their synonyms. */
+export const TOPIC_CONFIG_ELEMENTS = 60
+/** A described member, with its subscription and its assignment. */
+const MEMBER_ELEMENTS = 10
+/** Stands for what a coordinator is still loading. Requests wait for that, and are then all answered at once. */
+const LOADING_ELEMENTS = 10_000
+/** Looking up more groups would cost as much as describing them. */
+const GROUP_SAMPLE_SIZE = 100
+
+/**
+ * For an API that must not wait behind long answers, such as a heartbeat, or that would keep them
+ * waiting, such as a long poll. Its answer must be short, or have a lease of another kind.
+ */
+export function noLease(): number {
+  return 0
+}
+
+export function countPartitions(
+  { topics }: MetadataImage,
+  isCounted: (partition: PartitionImage) => boolean,
+): number {
+  let count = 0
+  for (const { partitions } of topics) for (const one of partitions) if (isCounted(one)) count += 1
+  return count
+}
+
+export function allGroups({ groups }: Broker): number {
+  return groups.isLoading() ? LOADING_ELEMENTS : groupCensusSize(groups)
+}
+
+export function allTransactions({ transactions }: Broker): number {
+  if (transactions.isLoading()) return LOADING_ELEMENTS
+  return sumOf(transactions.states(), ({ stored }) => stored.size)
+}
+
+/** The named groups with their members. */
+export function describedGroups({ groups }: Broker, groupIds: readonly string[]): number {
+  return sumOverGroups(groupIds, (groupId) => {
+    if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
+    return 1 + (countedGroup(groups, groupId)?.memberCount ?? 0) * MEMBER_ELEMENTS
+  })
+}
+
+/** All committed offsets of the named groups. */
+export function committedOffsets({ groups }: Broker, groupIds: readonly string[]): number {
+  return sumOverGroups(groupIds, (groupId) => {
+    if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
+    const topics = groups.stateBeyondDoubt(groupId)?.offsets.committed.get(groupId)
+    return sumOf(topics?.values() ?? [], ({ size }) => 1 + size)
+  })
+}
+
+/** All partitions in which the named share groups have a start offset. */
+export function shareOffsets({ groups }: Broker, groupIds: readonly string[]): number {
+  return sumOverGroups(groupIds, (groupId) =>
+    groups.isLoading(groupId)
+      ? LOADING_ELEMENTS / groupIds.length
+      : sharePartitionCount(groups, groupId),
+  )
+}
+
+export function sumOf<Item>(items: Iterable<Item>, countOf: (item: Item) => number): number {
+  let sum = 0
+  for (const item of items) sum += countOf(item)
+  return sum
+}
+
+/** Assumes that the groups beyond the sample are like those in it. */
+function sumOverGroups(groupIds: readonly string[], countOf: (groupId: string) => number): number {
+  const sample = groupIds.slice(0, GROUP_SAMPLE_SIZE)
+  return Math.ceil((sumOf(sample, countOf) * groupIds.length) / Math.max(1, sample.length))
+}
