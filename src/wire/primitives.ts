@@ -5,7 +5,7 @@
  * grow: as in Apache Kafka (`Readable.readString`), a byte that is not UTF-8 becomes U+FFFD, which
  * has three. A string that outgrows the limit in this way is cut.
  */
-import { assert, ZERO_UUID } from '../base/index.ts'
+import { assert, uuidFromBytes, uuidToBytes, ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { UnwritableError, WireError } from './reader.ts'
 import type { Reader } from './reader.ts'
@@ -80,13 +80,35 @@ export const bool = primitive<boolean>(
   (r) => r.bool(),
   (w, v) => w.bool(v),
 )
-export const uuid = primitive<Uuid>(
-  'uuid',
-  ZERO_UUID,
-  16,
-  (r) => r.uuid(),
-  (w, v) => w.uuid(v),
-)
+
+const UUID_BYTES = 16
+export const uuid: Type<Uuid> = { kind: 'uuid', initial: ZERO_UUID, codec: uuidCodec }
+
+/** Request after request has the same topic id, and converting one takes a call into Node. */
+function uuidCodec(): Codec {
+  let [lastRead, lastWritten] = [ZERO_UUID, ZERO_UUID]
+  const readBytes = new Uint8Array(UUID_BYTES)
+  let writtenBytes: Uint8Array = new Uint8Array(UUID_BYTES)
+  return {
+    sizeMin: UUID_BYTES,
+    read(reader) {
+      const { buffer, position } = reader
+      reader.skip(UUID_BYTES)
+      let isSame = true
+      for (let i = 0; i < UUID_BYTES; i++) {
+        const byte = buffer[position + i] as number
+        isSame &&= byte === readBytes[i]
+        readBytes[i] = byte
+      }
+      return isSame ? lastRead : (lastRead = uuidFromBytes(buffer, position))
+    },
+    write(writer, value) {
+      if (value !== lastWritten) writtenBytes = uuidToBytes(value as Uuid)
+      lastWritten = value as Uuid
+      writer.bytes(writtenBytes)
+    },
+  }
+}
 
 export function notNull<T>(value: T | null, what: string): T {
   if (value === null)

@@ -1,5 +1,4 @@
-import { INT64_MAX, readInt64, uuidFromBytes, varint } from '../base/index.ts'
-import type { Uuid } from '../base/index.ts'
+import { INT64_MAX, readInt64, varint } from '../base/index.ts'
 
 /** The bytes do not have the form that the schema says. Always the sender's fault, never ours. */
 export class WireError extends Error {
@@ -105,10 +104,6 @@ export class Reader {
 
   float64(): number {
     return this.buffer.readDoubleBE(this.#take(8))
-  }
-
-  uuid(): Uuid {
-    return uuidFromBytes(this.buffer, this.#take(16))
   }
 
   uvarint(): number {

@@ -1,5 +1,4 @@
-import { uuidToBytes, varint, writeInt64 } from '../base/index.ts'
-import type { Uuid } from '../base/index.ts'
+import { varint, writeInt64 } from '../base/index.ts'
 
 /** Byte fields from this size on are passed along as they are instead of being copied. */
 const PASS_ALONG_FROM = 4096
@@ -76,11 +75,6 @@ export class Writer {
   float64(value: number): void {
     const at = this.#reserve(8)
     this.#buffer.writeDoubleBE(value, at)
-  }
-
-  uuid(value: Uuid): void {
-    const at = this.#reserve(16)
-    uuidToBytes(value).copy(this.#buffer, at)
   }
 
   uvarint(value: number): void {
