@@ -14,6 +14,7 @@ interface ReadHint {
 /** Where the last few reads ended: consumers read on from there. */
 export class ReadHints {
   #hints: ReadHint[] = []
+  #newest: ReadHint | null = null
   #next = 0
   #countMax = HINTS_MIN
 
@@ -32,9 +33,12 @@ export class ReadHints {
 
   /** Returns true if it has this hint already. */
   note(offset: number, segment: Segment, position: number): boolean {
+    // A reader that waits at the end of the log leaves the same hint with each request.
+    const newest = this.#newest
+    if (newest?.offset === offset && newest.segment === segment) return true
     // Many readers of the same records must not push out the hints of the others.
     if (this.find(offset)?.segment === segment) return true
-    const hint = { offset, segment, position }
+    const hint = (this.#newest = { offset, segment, position })
     if (this.#next < this.#hints.length) this.#hints[this.#next] = hint
     else this.#hints = this.#hints.concat(hint)
     this.#next = (this.#next + 1) % this.#countMax

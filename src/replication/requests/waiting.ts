@@ -115,28 +115,34 @@ export interface DataSource {
 export class DataWaiters implements DataSource {
   /** Counts the calls of {@link notify}, so that a reader can tell that it has missed one. */
   notifications = 0
-  /** Allocated on demand: most lists of most replicas stay empty. */
-  #listeners: Set<DataListener> | null = null
+  /** Most lists stay empty, or have one request at a time. Only a second one makes a Set. */
+  #listeners: DataListener | Set<DataListener> | null = null
 
   get count(): number {
-    return this.#listeners?.size ?? 0
+    const listeners = this.#listeners
+    return listeners instanceof Set ? listeners.size : Number(listeners !== null)
   }
 
   /** Tells `listener` of the bytes that become visible, until it is removed. */
   add(listener: DataListener): this {
-    this.#listeners ??= new Set()
-    this.#listeners.add(listener)
+    const listeners = this.#listeners
+    if (listeners === null) this.#listeners = listener
+    else if (listeners instanceof Set) listeners.add(listener)
+    else this.#listeners = new Set([listeners, listener])
     return this
   }
 
   remove(listener: DataListener): void {
-    this.#listeners?.delete(listener)
+    const listeners = this.#listeners
+    if (listeners === listener) this.#listeners = null
+    else if (listeners instanceof Set) listeners.delete(listener)
   }
 
   notify(newBytes: number, stableBytes = newBytes): void {
+    const listeners = this.#listeners
     this.notifications += 1
-    if (this.#listeners === null || this.#listeners.size === 0) return
-    for (const listener of this.#listeners) listener.notify(newBytes, stableBytes)
+    if (!(listeners instanceof Set)) return listeners?.notify(newBytes, stableBytes)
+    for (const listener of listeners) listener.notify(newBytes, stableBytes)
   }
 }
 
