@@ -323,6 +323,20 @@ describe('Partition', () => {
     })
   })
 
+  test('a consumer gets nothing beyond a high watermark that has fallen during its read', async () => {
+    const partition = await makePartition(false)
+    const { log, replica } = partition
+    for (const value of 'abc') partition.append(batchOf(value), -1)
+    vi.spyOn(log, 'read').mockImplementationOnce(async (offset, options) => {
+      await log.truncateTo(1)
+      replica.resetHighWatermark()
+      log.append(batchOf('uncommitted'), { leaderEpoch: partition.leaderEpoch })
+      return log.read(offset, options)
+    })
+    const { errorCode, records } = await partition.fetch(fromStart)
+    expect([errorCode, records.length]).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER, 0])
+  })
+
   test('a waiting fetch wakes when enough bytes have become visible, or when time is up', async () => {
     const partition = await makePartition(false)
     let woken = false
