@@ -16,7 +16,13 @@ import { Reservation } from './reservation.ts'
 
 type Request = Decoded<typeof AppendAtEndRequest>
 /** What a registry neither sends nor reads. */
-type SinceVersion1 = 'wantsRecords' | 'writerEpoch' | 'fenceId' | 'isAppended' | 'logStart'
+type SinceVersion1 =
+  | 'wantsRecords'
+  | 'writerEpoch'
+  | 'fenceId'
+  | 'logStartMax'
+  | 'baseOffset'
+  | 'logStart'
 export type AppendedAtEnd = Omit<Decoded<typeof AppendAtEndResponse>, SinceVersion1>
 
 const READ_BYTES = 256 * 1024
@@ -38,7 +44,7 @@ export async function appendAtEnd(
   node: LeadingNode,
   request: Request,
 ): Promise<AppendedAtEnd & Draft<typeof AppendAtEndResponse>> {
-  const { topicId, partitionIndex, offset, batch, reservingId, wantsRecords, writerEpoch } = request
+  const { topicId, partitionIndex, batch, reservingId, wantsRecords, writerEpoch } = request
   const partition = await findRecovered(node, { topicId }, partitionIndex, undefined)
   if (typeof partition === 'number') return refusal(partition)
   const { leader } = partition
@@ -47,7 +53,8 @@ export async function appendAtEnd(
   if (leader === null || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
 
   const fence = writerEpoch < 0 ? null : raiseFence(node, leader, writerEpoch)
-  let isAppended = false
+  let baseOffset = -1
+  let hasAppended = false
   if (batch !== null || fence !== null) {
     // Equal offsets do not prove an equal history, so the epochs are compared first.
     const seen = wantsRecords ? await read(partition, request, 0) : null
@@ -60,19 +67,28 @@ export async function appendAtEnd(
     if (fence !== null && writerEpoch < fence.writerEpochMax) {
       return refusal(errorCodes.PRODUCER_FENCED)
     }
-    const hasWon = partition.log.logEnd === offset && (fence?.id ?? ZERO_UUID) === request.fenceId
+    const { logStart, logEnd } = partition.log
+    const fits =
+      request.logStartMax < 0 ? logEnd === request.offset : logStart <= request.logStartMax
+    const hasWon = fits && (fence?.id ?? ZERO_UUID) === request.fenceId
     if (!hasWon && reservingId >= 0) reservation.hold(reservingId, node.io.clock)
-    const won = hasWon ? batch : null
+    const appended = hasWon && batch !== null ? append(node, partition, batch) : -1
+    if (typeof appended !== 'number') return appended
     // The loser waits too, because it needs the winner's records for its next try. So does a new
     // writer, which must see all that the fenced one has appended.
-    const failure = (won && append(node, partition, won)) ?? (await commit(node, partition))
+    const failure = await commit(node, partition)
     if (failure !== null) return failure
-    isAppended = won !== null
+    baseOffset = appended
+    hasAppended = baseOffset >= logEnd
   }
-  const isProven = isAppended || (await leader.lease.confirm(WAIT_MS))
+  const isProven = hasAppended || (await leader.lease.confirm(WAIT_MS))
   if (!isProven || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
+  // An eligible replica outside the ISR (KIP-966) may have a batch of the fenced writer, and lead next.
+  if (fence !== null && !hasAppended && leader.state.isUnderMinIsr) {
+    return refusal(errorCodes.NOT_ENOUGH_REPLICAS)
+  }
   const { highWatermark } = partition
-  const more = { isAppended, logStart: partition.log.logStart, fenceId: fence?.id ?? ZERO_UUID }
+  const more = { baseOffset, logStart: partition.log.logStart, fenceId: fence?.id ?? ZERO_UUID }
   if (wantsRecords) return { ...(await read(partition, request, READ_BYTES)), ...more }
   return { errorCode: 0, errorMessage: null, highWatermark, records: null, ...more }
 }
@@ -87,7 +103,8 @@ function raiseFence({ io }: LeadingNode, leader: object, writerEpoch: number): F
   return fence
 }
 
-function append({ io }: LeadingNode, partition: Partition, batch: Buffer): AppendedAtEnd | null {
+/** Returns the batch's offset, which for a retry is that of the first copy. */
+function append({ io }: LeadingNode, partition: Partition, batch: Buffer): AppendedAtEnd | number {
   const rules = { ...partition.produceRules, nowMs: io.clock.wallMs(), zstdAllowed: true }
   const checked = checkProduced(batch, rules)
   if (!checked.ok) {
@@ -99,7 +116,7 @@ function append({ io }: LeadingNode, partition: Partition, batch: Buffer): Appen
     return refusal(errorCodes.INVALID_RECORD, 'Cannot append: no transaction may write this way')
   }
   const outcome = partition.append(checked.batch, -1)
-  return outcome.ok ? null : refusal(outcome.errorCode, outcome.message)
+  return outcome.ok ? outcome.baseOffset : refusal(outcome.errorCode, outcome.message)
 }
 
 /** Resolves with null when all that the log has now is committed. */
@@ -162,6 +179,7 @@ export class AppendAtEndClient {
       wantsRecords: true,
       writerEpoch: -1,
       fenceId: ZERO_UUID,
+      logStartMax: -1,
     }
     const leader = findTopic(node, request)?.partitions[request.partitionIndex]?.leader ?? -1
     if (leader < 0) return refusal(errorCodes.LEADER_NOT_AVAILABLE)

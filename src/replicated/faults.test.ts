@@ -1,5 +1,7 @@
 /** What the replicated log promises through lost answers, failovers and partitions. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { present } from '../base/index.ts'
+import { Producers } from '../log/producers/producers.ts'
 import { AppendAtEndRequest } from '../protocol/own/index.ts'
 import { Lease } from '../replication/leader/lease.ts'
 import { NodeConnection } from '../rpc/index.ts'
@@ -97,6 +99,64 @@ describe('a commit whose answer is lost', () => {
 })
 
 test(
+  'a delayed request is not appended by a leader that was trimmed, and has forgotten its first copy',
+  LogWorld.with(1, async (world) => {
+    const log = await world.openLog()
+    await log.commit('first')
+    const send = vi.spyOn(NodeConnection.prototype, 'send')
+    await log.commit('once')
+    const [call] = send.mock.calls
+    await log.truncateBefore(2)
+    vi.spyOn(Producers.prototype, 'find').mockReturnValue(undefined)
+    vi.spyOn(Producers.prototype, 'findDuplicate').mockReturnValue(null)
+    vi.spyOn(Producers.prototype, 'check').mockReturnValue(null)
+    await world.client().send(...present(call, 'The commit has sent a request'))
+    expect(await valuesOf(log.iterate())).toEqual([])
+  }),
+)
+
+test(
+  'a commit succeeds although others have trimmed the log beyond the end that it knows',
+  LogWorld.with(1, async (world) => {
+    const [idle, busy] = [await world.openLog(), await world.openLog()]
+    await busy.commitAll(['a', 'b'])
+    await busy.truncateBefore(2)
+    expect(await idle.commit('c')).toBe(2)
+  }),
+)
+
+test(
+  'an exclusive writer does not open while a replica that is out of sync could lead next',
+  ci,
+  LogWorld.with(3, async (world) => {
+    await world.openLog()
+    const leader = world.leaderOf()
+    // Only the log's own partition is then below min.insync.replicas.
+    await world.configure('log', 'min.insync.replicas', '3')
+    await world.node(leader === 1 ? 2 : 1).running.stop()
+    await world.sleep(3_000)
+    const { message } = await failureOf(world.openLog({ exclusive: true, timeoutMs: 3_000 }))
+    expect(message).toContain('NOT_ENOUGH_REPLICAS')
+  }),
+)
+
+test(
+  'on Apache Kafka, sync does not trust two replicas that are cut off from an in-sync third',
+  ci,
+  LogWorld.with(3, async (world) => {
+    actAsApacheKafka()
+    const stale = await world.openLog({ timeoutMs: 5_000 }, world.client('program'))
+    await stale.commit('old')
+    const third = world.leaderOf() === 1 ? 2 : 1
+    const machinesOf = (ids: number[]) => ids.map((id) => world.node(id).machine)
+    const side = [...machinesOf([1, 2, 3].filter((id) => id !== third)), world.machine('program')]
+    // It may take over, and confirm commits alone once an operator lowers min.insync.replicas.
+    world.world.network.partition(side, machinesOf([9, third]))
+    expect(await codeOf(stale.sync())).toBe('UNAVAILABLE')
+  }),
+)
+
+test(
   'the error of a commit says whether it may be stored, after a timeout and after an abort',
   ci,
   LogWorld.with(1, async (world) => {
@@ -131,7 +191,7 @@ test(
     const send = vi.spyOn(NodeConnection.prototype, 'send')
     const sent = (name: string) => send.mock.calls.filter(([it]) => it.name === name).length
     await Promise.all(Array.from({ length: 64 }, (_, index) => list.commit(`item ${index}`)))
-    expect(sent('ProduceRequest')).toBe(1)
+    expect(sent('AppendAtEndRequest')).toBe(1)
     await world.sleep(100)
     send.mockClear()
     await world.sleep(30_000)

@@ -109,6 +109,25 @@ test.each([
 )
 
 test(
+  'a damaged manifest hides neither the snapshots before it nor those after it, and is trimmed away',
+  ci,
+  LogWorld.with(1, async (world) => {
+    const list = await world.openList()
+    const commitAndSnapshot = (item: string) => list.commit(item).then(() => list.snapshot())
+    for (const item of ['a', 'b']) await commitAndSnapshot(item)
+    const { volume } = world.node(1).machine
+    await world.node(1).running.stop()
+    const path = `/data/log.meta-${META.manifests}/00000000000000000000.log`
+    volume.flipBit(path, volume.durableBytes(path).length - 10, 0)
+    await world.start(1)
+    expect((await world.openList()).state.items).toEqual(['a', 'b'])
+    expect(world.events).toMatchObject([{ event: 'log.snapshot.damaged' }])
+    for (const item of ['c', 'd']) await commitAndSnapshot(item)
+    expect([list.log.start, await endsOf(world, 'manifests')]).toEqual([3, { start: 2, end: 4 }])
+  }),
+)
+
+test(
   'a snapshot does not count if its chunks begin before those of an earlier one',
   ci,
   LogWorld.with(1, async (world) => {

@@ -8,6 +8,10 @@
  * Version 1 lets a writer fence earlier ones. The leader keeps the highest `writerEpoch` only in
  * memory, so each leadership has a new `fenceId`. A writer must look up elsewhere that its epoch is
  * still the highest before it uses a new id (`src/replicated/README.md`).
+ *
+ * It also has `logStartMax`, which makes the retries of an idempotent producer safe in a log that is
+ * being trimmed. A replica knows producers from their batches, so it may not know one that has only
+ * written below its log start.
  */
 import {
   bool,
@@ -42,6 +46,8 @@ export const AppendAtEndRequest = message(
     writerEpoch: field(int64, { since: 1, default: -1 }),
     /** With a `writerEpoch`, the batch is appended only if this is the leader's id. */
     fenceId: field(uuid, { since: 1 }),
+    /** Replaces the condition of `offset`: appends at any end, unless the log starts later. -1: none. */
+    logStartMax: field(int64, { since: 1, default: -1 }),
   },
 )
 
@@ -54,8 +60,8 @@ export const AppendAtEndResponse = message(
     highWatermark: int64,
     /** They may end before the high watermark. */
     records,
-    /** This request has appended its batch, which is now committed. */
-    isAppended: field(bool, { since: 1 }),
+    /** Where the batch is committed, be it as an earlier copy. -1 if the condition has failed. */
+    baseOffset: field(int64, { since: 1, default: -1 }),
     logStart: field(int64, { since: 1, default: -1 }),
     /** Only for a request with a `writerEpoch`. */
     fenceId: field(uuid, { since: 1 }),

@@ -25,10 +25,10 @@ export interface Topic {
 /** A partition in one broker's metadata. */
 export type Leadership = Pick<
   TopicMetadata['partitions'][number],
-  'leaderId' | 'leaderEpoch' | 'replicaNodes'
+  'leaderId' | 'leaderEpoch' | 'replicaNodes' | 'isrNodes'
 >
 
-const NO_LEADER: Leadership = { leaderId: -1, leaderEpoch: -1, replicaNodes: [] }
+const NO_LEADER: Leadership = { leaderId: -1, leaderEpoch: -1, replicaNodes: [], isrNodes: [] }
 
 export class Partition {
   readonly client: ClusterClient

@@ -1,12 +1,12 @@
 /**
  * Stores one batch at a time, exactly once, through lost answers and changes of the leader.
  *
- * - A plain batch goes by Produce, from an idempotent producer: the leader knows a retry by its
- *   sequence number, and answers with the first offset.
- * - A conditional or fenced batch goes by AppendAtEnd, which can append it at one offset only. After
- *   a lost answer, the batch at that offset tells who has won.
+ * - A plain batch comes from an idempotent producer: the leader knows a retry by its sequence number,
+ *   and answers with the first offset. That holds only while the first copy is not trimmed.
+ * - A conditional or fenced batch can be appended at one offset only. After a lost answer, the batch
+ *   at that offset tells who has won.
  */
-import { INT32_MAX } from '../../base/index.ts'
+import { INT32_MAX, present } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
@@ -91,7 +91,7 @@ export class Sender {
     const attempt = async (): Promise<void> => {
       const flight = (this.#flight ??= await this.#prepare(delivery))
       if (flight.isStored) return
-      await (isPlain ? this.#produce(flight) : this.#appendAtEnd(flight))
+      await (isPlain ? this.#appendAnywhere(flight) : this.#appendAtEnd(flight))
     }
     try {
       await this.#retry('commit to', attempt, delivery.deadlineMs)
@@ -137,22 +137,33 @@ export class Sender {
     return { producerId, producerEpoch, baseSequence: 0 }
   }
 
-  async #produce(flight: Flight): Promise<void> {
+  async #appendAnywhere(flight: Flight): Promise<void> {
     const partition = this.#partition
-    if (flight.delivery.mayBeStored) {
+    const { delivery, batch } = flight
+    const wasInDoubt = delivery.mayBeStored
+    if (wasInDoubt) {
       // A replica that was rebuilt after the first copy was trimmed would not know the retry.
       await syncOnce(partition)
       if (flight.isStored) return
       if (partition.start > flight.offsetMin) throw this.#trimmedTooEarly()
     }
-    const { client, topic, index, base } = partition
-    const batches = [{ partition: index, batch: flight.batch }]
-    const offset = await this.#sendBatch(flight, async (node) => {
-      const [result] = await sendBatches(node, topic.metadata, batches, -1, client.timeoutMs / 2)
-      checkError(result?.errorCode ?? -1, 'produce', result?.message)
-      return base + (result?.baseOffset ?? NaN)
+    const baseOffset = await this.#sendBatch(flight, async (node) => {
+      if (!servesAppendAtEnd(node)) return this.#produce(node, batch)
+      // The leader repeats that check, because any request may be delayed for long, even the first.
+      const logStartMax = flight.offsetMin - partition.base
+      return (await sendAppendAtEnd(partition, node, { batch, logStartMax })).baseOffset
     })
-    this.#stored(flight, offset)
+    if (baseOffset >= 0) return this.#stored(flight, partition.base + baseOffset)
+    delivery.mayBeStored = wasInDoubt
+    throw new KafkaError(errorCodes.OFFSET_NOT_AVAILABLE, 'append', 'it has just been trimmed')
+  }
+
+  async #produce(node: NodeConnection, batch: Buffer): Promise<number> {
+    const { client, topic, index } = this.#partition
+    const batches = [{ partition: index, batch }]
+    const [result] = await sendBatches(node, topic.metadata, batches, -1, client.timeoutMs / 2)
+    checkError(result?.errorCode ?? -1, 'produce', result?.message)
+    return present(result, 'A result without an error exists').baseOffset
   }
 
   async #appendAtEnd(flight: Flight): Promise<void> {
@@ -174,7 +185,7 @@ export class Sender {
       const wasInDoubt = delivery.mayBeStored
       const send = (node: NodeConnection) => sendAppendAtEnd(partition, node, request)
       const answer = await this.#sendBatch(flight, send, offset)
-      if (answer.isAppended) return this.#stored(flight, offset)
+      if (answer.baseOffset >= 0) return this.#stored(flight, offset)
       delivery.mayBeStored = wasInDoubt
       await this.#fence?.adopt(answer.fenceId)
     } while (partition.client.nowMs() < delivery.deadlineMs)

@@ -52,9 +52,13 @@ export async function sendAppendAtEnd(
 }
 
 /**
- * Apache Kafka has no such proof, so the client collects one. A later leader confirms a record only
- * when `min.insync.replicas` replicas have it, and they all know the later epoch then. So nothing was
- * confirmed in a later epoch if fewer than that many replicas can know of one.
+ * Apache Kafka has no such proof, so the client collects two from the replicas' metadata.
+ *
+ * - A later leader confirms a record only when `min.insync.replicas` replicas know its epoch. So it
+ *   has confirmed none if fewer than that many can know of one. But that setting may have been
+ *   lowered, or the partition reassigned.
+ * - Only an in-sync replica can take over, so none has if they all know no later epoch. But the leader
+ *   may not have heard that a replica has joined them.
  *
  * The leader of our epoch reports no end before it covers that of its predecessor (KIP-207).
  */
@@ -64,41 +68,44 @@ async function readFromQuorum(
   leadership: Leadership,
 ): Promise<void> {
   const { topic, index, end: knownEnd } = partition
-  const { leaderId, leaderEpoch, replicaNodes } = leadership
+  const { leaderId, leaderEpoch } = leadership
   const partitions = [{ topic: topic.name, partition: index, leaderEpoch }]
   const offsetAt = async (timestamp: number): Promise<number> => {
     const [answer] = await sendListOffsets(leader, { partitions, timestamp })
     checkError(answer?.errorCode ?? -1, 'ask its leader')
     return answer?.offset ?? -1
   }
-  const agrees = async (brokerId: number): Promise<boolean> => {
-    const seen = await partition.leadershipAt(brokerId)
-    if (seen === null) return false
-    return seen.leaderEpoch <= leaderEpoch && isSameList(seen.replicaNodes, replicaNodes)
-  }
-  const votes = replicaNodes.filter((id) => id !== leaderId).map(agrees)
   const [start, end] = await Promise.all([
     offsetAt(offsetTimestamps.EARLIEST),
     offsetAt(offsetTimestamps.LATEST),
-    enoughOf(votes, replicaNodes.length - topic.minInsyncReplicas),
+    checkNotReplaced(partition, leaderId, leaderEpoch),
   ])
   noteProvenEnds(partition, knownEnd, start, end)
 }
 
-/** Resolves as soon as `count` votes are for, and rejects at the first one against. */
-function enoughOf(votes: readonly Promise<boolean>[], count: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    let missing = count
-    const fail = (): void => {
-      const detail = 'too few of the replicas confirm it'
-      reject(new KafkaError(errorCodes.NOT_LEADER_OR_FOLLOWER, 'trust its leader', detail))
-    }
-    const counted = votes.map(async (vote) => {
-      if (!(await vote)) fail()
-      else if (--missing === 0) resolve()
+async function checkNotReplaced(
+  partition: Partition,
+  leaderId: number,
+  leaderEpoch: number,
+): Promise<void> {
+  const { minInsyncReplicas } = partition.topic
+  const detail = 'too few of the replicas confirm it'
+  const doubt = () => new KafkaError(errorCodes.NOT_LEADER_OR_FOLLOWER, 'trust its leader', detail)
+  const own = await partition.leadershipAt(leaderId)
+  if (own?.leaderEpoch !== leaderEpoch) throw doubt()
+  const { replicaNodes, isrNodes } = own
+  // Below min.insync.replicas, replicas outside the ISR may be elected too (KIP-966).
+  const eligible = isrNodes.length < minInsyncReplicas ? replicaNodes : isrNodes
+  const unheard = new Set(replicaNodes)
+  await new Promise<void>((resolve, reject) => {
+    const votes = replicaNodes.map(async (id) => {
+      const seen = id === leaderId ? own : await partition.leadershipAt(id)
+      if (seen === null || seen.leaderEpoch > leaderEpoch) return reject(doubt())
+      if (!isSameList(seen.replicaNodes, replicaNodes)) return reject(doubt())
+      unheard.delete(id)
+      if (unheard.size < minInsyncReplicas && !eligible.some((it) => unheard.has(it))) resolve()
     })
-    if (missing <= 0) resolve()
-    void Promise.allSettled(counted).then(fail)
+    void Promise.allSettled(votes).then(() => unheard.size > 0 && reject(doubt()))
   })
 }
 

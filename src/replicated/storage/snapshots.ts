@@ -5,7 +5,7 @@
 import { constants } from 'node:buffer'
 import { crc32c, randomUuid } from '../../base/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
-import type { LogEvent } from '../../log/embedded/machine/index.ts'
+import type { LogEvent, LogRecord } from '../../log/embedded/machine/index.ts'
 import { hasCode } from '../errors.ts'
 import type { Partition } from '../partition/partition.ts'
 import { Reader, recordsOf } from '../partition/reader.ts'
@@ -27,6 +27,8 @@ export interface Snapshot extends Position {
 /** A manifest, and its own offset in the partition of manifests. */
 interface Listed extends Manifest {
   readonly listedAt: number
+  /** False if it might not count for a copy that can read a damaged manifest before it. */
+  readonly isCertain: boolean
 }
 
 export interface SnapshotPartitions {
@@ -42,6 +44,8 @@ export class Snapshots {
   readonly #manifestWriter: Writer
   readonly #chunkWriter: Writer
   readonly #report: (event: LogEvent) => void
+  /** The last damaged manifest that was met. Its chunks lie below `chunksEnd`. */
+  #damaged = { listedAt: -1, chunksEnd: 0 }
 
   constructor(partitions: SnapshotPartitions, report: (event: LogEvent) => void) {
     this.#records = partitions.records
@@ -114,7 +118,7 @@ export class Snapshots {
    */
   async trimTo(offsetMax: number, what: 'snapshots' | 'records too'): Promise<void> {
     const { listed } = await this.#list()
-    const kept = await this.#newestOf(listed.filter(({ offset }) => offset <= offsetMax))
+    const kept = await this.#newestOf(listed.filter((it) => it.isCertain && it.offset <= offsetMax))
     if (kept === null) return
     if (what === 'records too') await this.#records.trim(kept.offset)
     const first = listed.find(({ offset }) => offset >= kept.offset)
@@ -136,17 +140,47 @@ export class Snapshots {
       const { start, end: listedEnd } = manifests
       const listed: Listed[] = []
       try {
-        for await (const record of recordsOf(manifests, start, listedEnd)) {
+        let certainStart = 0
+        for await (const record of this.#manifestRecords(start, listedEnd)) {
+          if (record === 'damaged') {
+            certainStart = this.#damaged.chunksEnd
+            continue
+          }
           const manifest = decodeManifest(record)
           if (manifest === null || manifest.chunksStart < (listed.at(-1)?.chunksStart ?? 0))
             continue
-          listed.push({ ...manifest, listedAt: record.offset })
+          const isCertain = manifest.chunksStart >= certainStart
+          listed.push({ ...manifest, listedAt: record.offset, isCertain })
         }
         return { listed, listedEnd }
       } catch (error) {
         if (!hasCode(error, 'OUT_OF_RANGE')) throw error
       }
     }
+  }
+
+  /** Goes on behind damage, so that the other snapshots can be loaded. */
+  async *#manifestRecords(start: number, end: number): AsyncGenerator<LogRecord | 'damaged'> {
+    for (let offset = start; offset < end;) {
+      try {
+        for await (const record of recordsOf(this.#manifests, offset, end)) {
+          offset = record.offset + 1
+          yield record
+        }
+      } catch (error) {
+        if (!hasCode(error, 'CORRUPT')) throw error
+        await this.#noteDamage(offset++, error as LogError)
+        yield 'damaged'
+      }
+    }
+  }
+
+  async #noteDamage(listedAt: number, cause: LogError): Promise<void> {
+    await sync(this.#chunks)
+    if (listedAt <= this.#damaged.listedAt) return
+    this.#damaged = { listedAt, chunksEnd: this.#chunks.end }
+    const message = `Cannot use a snapshot of '${this.#records.topic.name}': its manifest is damaged. ${cause.message}`
+    this.#report({ level: 'warn', event: 'log.snapshot.damaged', message })
   }
 
   async #awaitManifest(offset: number, signal: AbortSignal): Promise<void> {
