@@ -13,6 +13,7 @@ const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: num
   groups: [0, 8, 80],
   queue: [0, 4, 100],
   registry: [1, 2, 100],
+  replicated: [0, 4, 100],
   slow: [0, 3, 30],
   overload: [0, 3, 80],
   outage: [0, 5, 100],
@@ -40,6 +41,10 @@ const QUEUE_RARE =
   'retried letters, trimmed records, closes with running jobs'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
+const REPLICATED_COMMON = 'commits, syncs, openings from a snapshot'
+const REPLICATED_RARE =
+  'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
+  'changes stored after an error, snapshots loaded by a running copy'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'
@@ -48,6 +53,7 @@ const REACH: Partial<Record<string, readonly string[]>> = {
   groups: byDepth([], [COMMON], [COMMON, RARE]),
   queue: byDepth([], [QUEUE_COMMON], [QUEUE_COMMON, QUEUE_RARE]),
   registry: byDepth([], [REGISTRY], [REGISTRY, 'unanswered requests']),
+  replicated: byDepth([], [REPLICATED_COMMON], [REPLICATED_COMMON, REPLICATED_RARE]),
   requests: byDepth([], [REQUESTS], [REQUESTS]),
   backup: byDepth([], [BACKUP_COMMON], [BACKUP_COMMON, BACKUP_RARE]),
 }

@@ -9,6 +9,7 @@ import type { OverloadProfile } from './overload/profile.ts'
 import type { QueueProfile } from './queue/profile.ts'
 import type { QuorumProfile } from './quorum/profile.ts'
 import type { RegistryProfile } from './registry/profile.ts'
+import type { ReplicatedProfile } from './replicated/profile.ts'
 import type { RequestsProfile } from './requests/profile.ts'
 import type { SecurityProfile } from './security/profile.ts'
 import type { Simulation } from './seeds.ts'
@@ -23,6 +24,7 @@ export interface Profiles {
   groups: GroupsProfile
   queue: QueueProfile
   registry: RegistryProfile
+  replicated: ReplicatedProfile
   slow: SlowProfile
   overload: OverloadProfile
   outage: ClusterProfile
@@ -44,6 +46,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   groups: async () => (await import('./groups/index.ts')).groups,
   queue: async () => (await import('./queue/index.ts')).queue,
   registry: async () => (await import('./registry/index.ts')).registry,
+  replicated: async () => (await import('./replicated/index.ts')).replicated,
   slow: async () => (await import('./cluster/slow.ts')).slow,
   overload: async () => (await import('./overload/index.ts')).overload,
   outage: async () => (await import('./outage/index.ts')).outage,

@@ -2,8 +2,8 @@
  * What a seed decides in the registry profile. No broker flushes by default, so all durability
  * comes from the settings that the registry gives its topic.
  *
- * Faults. Those of the cluster profile, except lost and rotting disks, and those of `mishaps.ts`,
- * which strike the leader of `_schemas`.
+ * Faults. Those of the cluster profile, except lost and rotting disks, and those of
+ * `cluster/leader-faults.ts`, which strike the leader of `_schemas`.
  *
  * Checks. `history.ts` has those of a subject, `ids.ts` those of the ids, and `run.ts` those of progress.
  */

@@ -1,8 +1,12 @@
 /** Runs one seed of the registry profile: requests under faults, and then the scripted trials. */
+import { ZERO_UUID } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
+import { SCHEMAS_TOPIC } from '../../src/metadata/index.ts'
+import * as kafka from '../../src/protocol/index.ts'
 import { failureOf } from '../../src/world/index.ts'
 import type { SimClient } from '../client.ts'
 import { Cluster } from '../cluster/cluster.ts'
+import { partitionOf, strikeLeader } from '../cluster/leader-faults.ts'
 import { Nemesis } from '../cluster/nemesis.ts'
 import { keepRunning } from '../cluster/service-manager.ts'
 import { clientOf } from '../cluster/workload.ts'
@@ -13,7 +17,6 @@ import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { RegistryClient } from './client.ts'
-import { deleteTopic, partitionOf, strikeLeader } from './mishaps.ts'
 import type { Request } from './model.ts'
 import { Ports } from './ports.ts'
 import { SEGMENT_MS, TOMBSTONE_MS } from './profile.ts'
@@ -95,7 +98,7 @@ class RegistryRun {
     for (let faults = 0; faults < this.#profile.faults && !this.#workload.isDone; faults++) {
       await this.#admin.sleep(nemesis.gapMs())
       if (this.#prng.chance(0.6)) nemesis.strike()
-      else await strikeLeader(this.cluster, nemesis, this.#admin, this.#prng)
+      else await strikeLeader(this.cluster, nemesis, this.#admin, this.#prng, SCHEMAS_TOPIC)
     }
     while (!this.#workload.isDone) await this.#admin.sleep(200)
     nemesis.heal()
@@ -104,7 +107,7 @@ class RegistryRun {
   /** The leader's node writes without a pause. It wins every race, above all against a slow node. */
   async #crowd(): Promise<void> {
     const { registryIds, busyClients, network } = this.#profile
-    const { leader, replicas = [] } = partitionOf(this.cluster) ?? {}
+    const { leader, replicas = [] } = partitionOf(this.cluster, SCHEMAS_TOPIC) ?? {}
     // A slow replica would hold up the busy node too.
     const slowNodes = this.cluster.nodes.filter(({ id }) => !replicas.includes(id))
     for (const { machine } of slowNodes) machine.costs = SLOW
@@ -134,7 +137,7 @@ class RegistryRun {
 
   /** Asks a leader that is cut off for what its successor has acknowledged. */
   async #depose(): Promise<void> {
-    const { leader = -1, isr = [] } = partitionOf(this.cluster) ?? {}
+    const { leader = -1, isr = [] } = partitionOf(this.cluster, SCHEMAS_TOPIC) ?? {}
     const otherId = this.#profile.registryIds.find((id) => id !== leader)
     if (isr.length < 3 || otherId === undefined) return
     this.#nemesis.depose(leader)
@@ -209,4 +212,14 @@ class RegistryRun {
       await this.#admin.sleep(200)
     }
   }
+}
+
+/** Resolves with true if the topic is gone. */
+async function deleteTopic(admin: SimClient, nodeId: number): Promise<boolean> {
+  const reply = await admin.send(nodeId, kafka.DeleteTopicsRequest, kafka.DeleteTopicsResponse, {
+    topics: [{ name: SCHEMAS_TOPIC, topicId: ZERO_UUID }],
+    timeoutMs: 4_000,
+  })
+  const errorCode = reply.kind === 'answer' ? reply.answer.responses[0]?.errorCode : undefined
+  return errorCode === 0 || errorCode === kafka.errorCodes.UNKNOWN_TOPIC_OR_PARTITION
 }

@@ -1,20 +1,18 @@
-/** The faults that strike `_schemas`, or a node because it leads that topic. */
-import { ZERO_UUID } from '../../src/base/index.ts'
+/** The faults that strike a node because it leads the first partition of a topic. */
 import type { Prng } from '../../src/base/index.ts'
-import { SCHEMAS_TOPIC } from '../../src/metadata/index.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import type { SimClient } from '../client.ts'
-import type { Cluster } from '../cluster/cluster.ts'
-import type { Nemesis } from '../cluster/nemesis.ts'
+import type { Cluster } from './cluster.ts'
+import type { Nemesis } from './nemesis.ts'
 
 const PREFERRED = 0
 const TIMEOUT_MS = 4_000
 
 /** As the node with the newest metadata knows it. */
-export function partitionOf({ nodes }: Cluster) {
+export function partitionOf({ nodes }: Cluster, topic: string) {
   const views = nodes.flatMap(({ running }) => running?.metadata ?? [])
   const [newest] = views.sort((a, b) => b.offsetLast - a.offsetLast)
-  return newest?.image.topics.byName(SCHEMAS_TOPIC)?.partitions[0]
+  return newest?.image.topics.byName(topic)?.partitions[0]
 }
 
 export async function strikeLeader(
@@ -22,8 +20,9 @@ export async function strikeLeader(
   nemesis: Nemesis,
   admin: SimClient,
   prng: Prng,
+  topic: string,
 ): Promise<void> {
-  const partition = partitionOf(cluster)
+  const partition = partitionOf(cluster, topic)
   const leader = cluster.node(partition?.leader ?? -1)
   if (partition === undefined || leader === null) return
   const kind = prng.pick(['kill', 'pause', 'depose', 'move', 'move'] as const)
@@ -38,34 +37,29 @@ export async function strikeLeader(
     case 'move': {
       const ids = cluster.nodes.map(({ id }) => id)
       const replicas = [...new Set([prng.pick(ids), ...partition.replicas])].slice(0, 3)
-      return move(admin, prng.pick(ids), replicas)
+      return move(admin, prng.pick(ids), topic, replicas)
     }
   }
 }
 
-/** Resolves with true if the topic is gone. */
-export async function deleteTopic(admin: SimClient, nodeId: number): Promise<boolean> {
-  const reply = await admin.send(nodeId, kafka.DeleteTopicsRequest, kafka.DeleteTopicsResponse, {
-    topics: [{ name: SCHEMAS_TOPIC, topicId: ZERO_UUID }],
-    timeoutMs: TIMEOUT_MS,
-  })
-  const errorCode = reply.kind === 'answer' ? reply.answer.responses[0]?.errorCode : undefined
-  return errorCode === 0 || errorCode === kafka.errorCodes.UNKNOWN_TOPIC_OR_PARTITION
-}
-
-async function move(admin: SimClient, nodeId: number, replicas: number[]): Promise<void> {
+async function move(
+  admin: SimClient,
+  nodeId: number,
+  topic: string,
+  replicas: number[],
+): Promise<void> {
   await admin.send(
     nodeId,
     kafka.AlterPartitionReassignmentsRequest,
     kafka.AlterPartitionReassignmentsResponse,
     {
       timeoutMs: TIMEOUT_MS,
-      topics: [{ name: SCHEMAS_TOPIC, partitions: [{ partitionIndex: 0, replicas }] }],
+      topics: [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }],
     },
   )
   await admin.send(nodeId, kafka.ElectLeadersRequest, kafka.ElectLeadersResponse, {
     electionType: PREFERRED,
-    topicPartitions: [{ topic: SCHEMAS_TOPIC, partitions: [0] }],
+    topicPartitions: [{ topic, partitions: [0] }],
     timeoutMs: TIMEOUT_MS,
   })
 }

@@ -1,0 +1,108 @@
+/**
+ * Checks that the calls of all programs are linearizable. The state is the list of all changes, and
+ * `apply` tells each one's offset. So the order is known, and needs no search.
+ */
+import { present } from '../../src/base/index.ts'
+import { Violation } from '../violation.ts'
+
+export interface State {
+  readonly ids: number[]
+}
+
+/** One opening of the log. */
+export interface Writer {
+  readonly name: string
+  /** A later exclusive writer has found the log's end here. */
+  fencedAt: number
+}
+
+export interface Change {
+  readonly id: number
+  readonly writer: Writer
+  readonly ifEnd: number | undefined
+  /** The history's end when the commit was called. */
+  readonly offsetMin: number
+  offset: number | null
+  /** Whether the commit's error said that it may be stored. Null without an error. */
+  mayBeStored: boolean | null
+}
+
+export class History {
+  readonly counts: Record<string, number> = {}
+  readonly #changes: Change[] = []
+  /** By offset. */
+  readonly #ids: number[] = []
+  readonly #exclusiveWriters: Writer[] = []
+
+  /** Some copy has applied each change below this offset. */
+  get end(): number {
+    return this.#ids.length
+  }
+
+  count(what: string): void {
+    this.counts[what] = (this.counts[what] ?? 0) + 1
+  }
+
+  newChange(writer: Writer, ifEnd: number | undefined): Change {
+    const id = this.#changes.length
+    const change = { id, writer, ifEnd, offsetMin: this.end, offset: null, mayBeStored: null }
+    this.#changes.push(change)
+    return change
+  }
+
+  applied(id: number, offset: number): void {
+    const change = present(this.#changes[id], 'Only the programs write to the log')
+    const what = `change ${id} of ${change.writer.name} is at offset ${offset}`
+    if (change.offset === offset) return
+    if (change.offset !== null) {
+      throw new Violation('applied twice', `${what}, and at ${change.offset}`)
+    }
+    if (offset !== this.end) {
+      throw new Violation('disagreement', `${what}, where another copy has ${this.#ids[offset]}`)
+    }
+    if (change.mayBeStored === false) throw new Violation('refused change', what)
+    if (offset !== (change.ifEnd ?? offset)) {
+      throw new Violation('condition', `${what}, but has ifEnd ${change.ifEnd}`)
+    }
+    if (offset >= change.writer.fencedAt) {
+      throw new Violation('fenced writer', `${what}, but was fenced at ${change.writer.fencedAt}`)
+    }
+    if (change.mayBeStored) this.count('changes stored after an error')
+    change.offset = offset
+    this.#ids.push(id)
+  }
+
+  /** @param result what `apply` has returned: the offset */
+  confirmed({ id, offset, offsetMin }: Change, result: number): void {
+    if (result === offset && offset >= offsetMin) return
+    throw new Violation('wrong result', `change ${id} is at offset ${offset}, not at ${result}`)
+  }
+
+  failed(change: Change, mayBeStored: boolean): void {
+    change.mayBeStored = mayBeStored
+    if (mayBeStored || change.offset === null) return
+    throw new Violation('refused change', `change ${change.id} is at offset ${change.offset}`)
+  }
+
+  /** @param endMin the history's end before the call */
+  read(reader: string, { ids }: State, endMin: number): void {
+    if (ids.length < endMin) {
+      throw new Violation('stale read', `${reader} has ${ids.length} of ${endMin} changes`)
+    }
+    const offset = ids.findIndex((id, at) => id !== this.#ids[at])
+    if (offset < 0) return
+    throw new Violation('disagreement', `${reader} has change ${ids[offset]} at offset ${offset}`)
+  }
+
+  /** Call it before an exclusive writer opens the log, and its result with the end that it has found. */
+  beginFencing(writer: Writer): (end: number) => void {
+    const earlier = [...this.#exclusiveWriters]
+    return (end) => {
+      for (const other of earlier) other.fencedAt = Math.min(other.fencedAt, end)
+      this.#exclusiveWriters.push(writer)
+      const late = this.#changes.find((it) => (it.offset ?? -1) >= it.writer.fencedAt)
+      if (late === undefined) return
+      throw new Violation('fenced writer', `change ${late.id} is at offset ${late.offset}`)
+    }
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * What a seed decides in the replicated profile. No broker flushes by default, so all durability
+ * comes from the settings that the log gives its topics.
+ *
+ * Faults. Those of the cluster profile, except lost and rotting disks, those of
+ * `cluster/leader-faults.ts`, and those of `mishaps.ts`, which strike the programs.
+ *
+ * Checks. `history.ts` has those of the changes, and `program.ts` those of the errors.
+ */
+import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
+import type { ClusterProfile } from '../cluster/profile.ts'
+import { World } from '../index.ts'
+import type { ProfileBounds } from '../seeds.ts'
+
+/** Faults strike for `operations` times this long. */
+export const TICK_MS = 100
+
+export interface LogPlan {
+  /** `kafka`: the programs do as if the brokers lacked AppendAtEnd. */
+  readonly mode: 'shared' | 'exclusive' | 'kafka'
+  readonly programs: number
+  readonly snapshotBytes: number
+  readonly timeoutMs: number
+}
+
+export interface ReplicatedProfile extends ClusterProfile {
+  readonly log: LogPlan
+}
+
+export function drawReplicated(seed: number, bounds: ProfileBounds = {}): ReplicatedProfile {
+  const prng = new World({ seed }).prng('replicated profile')
+  const cluster = drawOfSize(seed, prng.pick([1, 1, 1, 2, 3, 3, 3, 4]))
+  const ticks = prng.int(30, 80)
+  const faults = prng.chance(0.05) ? 0 : prng.int(3, 9)
+  const gapMs = (ticks * TICK_MS) / (faults + 1)
+  const possible = [...FAULT_KINDS, ...POWER_FAULT_KINDS].filter((kind) => kind !== 'wipe')
+  const mode = prng.chance(0.25) ? 'exclusive' : prng.chance(0.27) ? 'kafka' : 'shared'
+  return {
+    ...cluster,
+    seed,
+    nodes: cluster.nodes.map((node) => ({
+      ...node,
+      properties: new Map([...node.properties, ['log.flush.before.ack', 'false']]),
+    })),
+    flushBeforeAck: false,
+    deletesTopics: false,
+    preallocates: false,
+    // The callers of each program.
+    clients: prng.pick([1, 2]),
+    thinkMs: prng.pick([400, 800]),
+    operations: Math.min(ticks, bounds.operationsMax ?? Infinity),
+    faultKinds: possible.filter((kind) => prng.chance(kind.startsWith('powerCut') ? 0.5 : 0.2)),
+    faults: Math.min(faults, bounds.faultsMax ?? Infinity),
+    faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
+    log: {
+      mode,
+      programs: prng.int(2, 3),
+      snapshotBytes: prng.pick([400, 1_000, 3_000]),
+      timeoutMs: prng.pick([1_000, 4_000, 30_000]),
+    },
+  }
+}
+
+export function describeReplicated(profile: ReplicatedProfile): string {
+  return `${JSON.stringify(profile.log)} ${describeCluster(profile)}`
+}
