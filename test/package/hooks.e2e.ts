@@ -39,7 +39,7 @@ for (const { version, tags } of [{ version: process.versions.node, tags: [] }, .
     })
 
     const resets = version === process.versions.node ? RESETS : RESETS_ON_OTHER_NODES
-    test(NO_STRAY_BYTES, async () => checkResets(await startOn(await program()), resets))
+    test(NO_STRAY_BYTES, async () => checkResets(await program(), resets))
   })
 }
 
@@ -47,6 +47,6 @@ for (const runtime of OTHER_RUNTIMES) {
   describe(`${runtime.name} ${runtime.version}`, () => {
     const program = async (): Promise<string> => join(await installOtherRuntime(runtime), 'node')
 
-    test(NO_STRAY_BYTES, async () => checkResets(await startOn(await program()), RESETS))
+    test(NO_STRAY_BYTES, async () => checkResets(await program(), RESETS))
   })
 }
