@@ -32,7 +32,7 @@ test('systemd: the unit allows the calls and sockets that a node uses', async ()
   const used = new Set(trace.match(/(?<=^\d+ +)\w+(?=\()/gm))
   assert.ok(used.has('fdatasync'))
   const allowed = await allowedCalls()
-  // SQLite keeps the owner of its files only if it runs as root, as this test may.
+  // A node sets the owner of its lock file only if it runs as root, as this test may.
   if (process.getuid?.() === 0) used.delete('fchown')
   assert.deepEqual(
     [...used].filter((call) => !allowed.has(call)),

@@ -4,7 +4,12 @@ import { flagsFor } from './idle-memory.ts'
 import type { MemorySeen } from './idle-memory.ts'
 
 const MIB = 1024 * 1024
-const IDLE: MemorySeen = { quietMs: Infinity, utilization: 0.01, heapUsedBytes: 100 * MIB }
+const IDLE: MemorySeen = {
+  quietMs: Infinity,
+  utilization: 0.01,
+  heapUsedBytes: 100 * MIB,
+  heldBytes: 120 * MIB,
+}
 
 describe('flagsFor()', () => {
   it('favours memory in an idle node with a large heap, most of all soon after a burst', () => {
@@ -13,12 +18,17 @@ describe('flagsFor()', () => {
     expect(flagsFor({ ...IDLE, quietMs: 30_000 })).toBe(flagsFor(IDLE))
   })
 
-  it.each([{ utilization: 0.1 }, { utilization: null }, { heapUsedBytes: 36 * MIB }])(
-    "keeps V8's defaults with %j",
-    (other) => {
-      expect(flagsFor({ ...IDLE, quietMs: 6_000, ...other })).toMatch(/^--no-opt.*trigger=0$/)
-    },
-  )
+  it('does the same if a burst has left a small heap with many empty pages and dead buffers', () => {
+    expect(flagsFor({ ...IDLE, heapUsedBytes: 20 * MIB })).toBe(flagsFor(IDLE))
+  })
+
+  it.each([
+    { utilization: 0.1 },
+    { utilization: null },
+    { heapUsedBytes: 36 * MIB, heldBytes: 60 * MIB },
+  ])("keeps V8's defaults with %j", (other) => {
+    expect(flagsFor({ ...IDLE, quietMs: 6_000, ...other })).toMatch(/^--no-opt.*trigger=0$/)
+  })
 })
 
 /** V8's version tag changes with its flags. Prints whether they are still those of an idle process. */

@@ -1,7 +1,7 @@
 /**
- * Lets an idle node with a large heap, such as one with thousands of replicas, return the memory of
- * a burst. By itself V8 puts that collection off (src/heap/memory-reducer.cc). With the flags of
- * this file it collects soon, and in steps, so that the event loop goes on.
+ * Lets an idle node return the memory of a burst. By itself V8 puts that collection off
+ * (src/heap/memory-reducer.cc). With the flags of this file it collects soon, and in steps, so that
+ * the event loop goes on.
  */
 import { performance } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
@@ -16,8 +16,12 @@ const IDLE_MAX = 0.05
  */
 const BURST_MIN = 0.25
 const AFTER_BURST_MS = 5_000
-/** A smaller heap has too little to return. */
+/**
+ * Below both of these there is too little to return. The second is for a burst that leaves few
+ * objects, but a grown young generation and dead buffers, as short connections do.
+ */
 const USED_BYTES_MIN = 40 * 1024 * 1024
+const HELD_BYTES_MIN = 64 * 1024 * 1024
 /** V8's defaults. */
 const USUAL_FLAGS = '--no-optimize-for-size --incremental-marking-hard-trigger=0'
 /** Long enough for an idle node to allocate something, at which V8 looks at its trigger. */
@@ -29,6 +33,8 @@ export interface MemorySeen {
   /** Event-loop utilization since the last check, from 0 to 1; null if it is not measured. */
   readonly utilization: number | null
   readonly heapUsedBytes: number
+  /** The heap's resident pages, used or not, and the buffers outside it, live or not. */
+  readonly heldBytes: number
 }
 
 /**
@@ -36,9 +42,9 @@ export interface MemorySeen {
  * starts only if the heap has grown much, so for a while after a burst V8 must also begin to mark
  * at a twentieth of the usual garbage.
  */
-export function flagsFor({ quietMs, utilization, heapUsedBytes }: MemorySeen): string {
+export function flagsFor({ quietMs, utilization, heapUsedBytes, heldBytes }: MemorySeen): string {
   const isIdle = utilization !== null && utilization <= IDLE_MAX
-  if (!isIdle || heapUsedBytes < USED_BYTES_MIN) return USUAL_FLAGS
+  if (!isIdle || (heapUsedBytes < USED_BYTES_MIN && heldBytes < HELD_BYTES_MIN)) return USUAL_FLAGS
   const isDue = quietMs >= AFTER_BURST_MS && quietMs < AFTER_BURST_MS + MARKING_MS
   return `--optimize-for-size --incremental-marking-hard-trigger=${isDue ? 5 : 0}`
 }
@@ -72,8 +78,13 @@ export function returnMemoryWhenIdle(): void {
     const nowMs = performance.now()
     if (utilization !== null && utilization > BURST_MIN) burstMs = nowMs
     // Not process.memoryUsage(), which opens a file and throws when no descriptor is left.
-    const heapUsedBytes = getHeapStatistics().used_heap_size
-    const seen = { quietMs: nowMs - burstMs, utilization, heapUsedBytes }
+    const heap = getHeapStatistics()
+    const seen = {
+      quietMs: nowMs - burstMs,
+      utilization,
+      heapUsedBytes: heap.used_heap_size,
+      heldBytes: heap.total_physical_size + heap.external_memory,
+    }
     setFlags(nowMs < expectedUntilMs ? USUAL_FLAGS : flagsFor(seen))
   }, CHECK_MS).unref()
 }
