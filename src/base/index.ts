@@ -12,6 +12,7 @@ export {
   INT64_MIN,
   putInt32,
   readInt64,
+  setInt64,
   writeInt64,
 } from './int64.ts'
 export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, trimmed } from './lists.ts'

@@ -27,6 +27,13 @@ export function writeInt64(buffer: Buffer, value: number, position: number): voi
   else putHalves(buffer, high | 0, (value - high * 0x1_0000_0000) | 0, position)
 }
 
+/** {@link writeInt64} for a DataView. */
+export function setInt64(view: DataView, position: number, value: number): void {
+  const high = Math.floor(value / 0x1_0000_0000)
+  view.setInt32(position, Math.max(INT32_MIN, Math.min(high, INT32_MAX)))
+  view.setInt32(position + 4, high > INT32_MAX ? -1 : high < INT32_MIN ? 0 : value)
+}
+
 function putHalves(buffer: Buffer, high: number, low: number, position: number): void {
   putInt32(buffer, high, position)
   putInt32(buffer, low, position + 4)

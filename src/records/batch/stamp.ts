@@ -1,5 +1,5 @@
 /** Writes the header fields that are filled in last: base offset, leader epoch and CRC. */
-import { crc32c, writeInt64 } from '../../base/index.ts'
+import { crc32c, putInt32, writeInt64 } from '../../base/index.ts'
 import { AT, readBatchHeader } from './header.ts'
 
 /**
@@ -18,7 +18,7 @@ export function stampBatch(
 
 /** Computes and writes the CRC. `batch` holds exactly one batch. */
 export function sealBatch(batch: Buffer): void {
-  batch.writeUInt32BE(crc32c(batch, AT.attributes, batch.length), AT.crc)
+  putInt32(batch, crc32c(batch, AT.attributes, batch.length), AT.crc)
 }
 
 /** Adds `deltaMs` to the timestamps of all records. `batch` holds exactly one batch. */

@@ -1,5 +1,5 @@
 /** Encodes records into a batch. */
-import { assert, putInt32, varint, writeInt64 } from '../../base/index.ts'
+import { assert, setInt64, varint } from '../../base/index.ts'
 import { idOfCodec } from '../compression/codec.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress } from '../compression/compress.ts'
@@ -12,7 +12,7 @@ import {
   MAGIC,
   TRANSACTIONAL_BIT,
 } from '../batch/header.ts'
-import { sealBatch, stampBatch } from '../batch/stamp.ts'
+import { sealBatch } from '../batch/stamp.ts'
 
 /** A key-value header of one record. Headers keep their order, and keys may repeat. */
 export interface RecordHeader {
@@ -57,6 +57,9 @@ export interface BatchOptions {
 }
 
 const NO_HEADERS: readonly RecordHeader[] = []
+/** Each header is put together here and then copied, because a DataView writes a field at once. */
+const HEADER_BYTES = new Uint8Array(BATCH_HEADER_SIZE)
+const HEADER = new DataView(HEADER_BYTES.buffer)
 
 /**
  * Builds a complete batch, including its CRC.
@@ -74,18 +77,20 @@ export function buildBatch(records: readonly RecordDraft[], options: BatchOption
     batch = Buffer.allocUnsafe(BATCH_HEADER_SIZE + body.length)
     body.copy(batch, BATCH_HEADER_SIZE)
   }
-  stampBatch(batch, 0, options.baseOffset ?? 0, options.leaderEpoch ?? -1)
-  putInt32(batch, batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
-  batch[AT.magic] = MAGIC
-  batch.writeInt16BE(attributesOf(codec, options), AT.attributes)
-  batch.writeInt32BE(options.lastOffsetDelta ?? lastDeltaOf(records), AT.lastOffsetDelta)
-  writeInt64(batch, baseTimestamp, AT.baseTimestamp)
   const maxTimestamp = options.logAppendTimeMs ?? maxTimestampOf(records, timestampMs)
-  writeInt64(batch, maxTimestamp, AT.maxTimestamp)
-  writeInt64(batch, options.producerId ?? -1, AT.producerId)
-  batch.writeInt16BE(options.producerEpoch ?? -1, AT.producerEpoch)
-  batch.writeInt32BE(options.baseSequence ?? -1, AT.baseSequence)
-  putInt32(batch, records.length, AT.recordCount)
+  setInt64(HEADER, AT.baseOffset, options.baseOffset ?? 0)
+  HEADER.setInt32(AT.batchLength, batch.length - BATCH_PREFIX_SIZE)
+  HEADER.setInt32(AT.leaderEpoch, options.leaderEpoch ?? -1)
+  HEADER.setInt8(AT.magic, MAGIC)
+  HEADER.setInt16(AT.attributes, attributesOf(codec, options))
+  HEADER.setInt32(AT.lastOffsetDelta, options.lastOffsetDelta ?? lastDeltaOf(records))
+  setInt64(HEADER, AT.baseTimestamp, baseTimestamp)
+  setInt64(HEADER, AT.maxTimestamp, maxTimestamp)
+  setInt64(HEADER, AT.producerId, options.producerId ?? -1)
+  HEADER.setInt16(AT.producerEpoch, options.producerEpoch ?? -1)
+  HEADER.setInt32(AT.baseSequence, options.baseSequence ?? -1)
+  HEADER.setInt32(AT.recordCount, records.length)
+  batch.set(HEADER_BYTES)
   sealBatch(batch)
   return batch
 }
