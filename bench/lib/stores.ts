@@ -69,7 +69,7 @@ function rawRing(isBlocking: boolean): OpenStore {
     const zeros = Buffer.alloc(FILL_STEP_BYTES)
     for (let at = 0; at < RING_BYTES; at += zeros.length) file.write([zeros], at)
     file.syncNow()
-    const direct = file.openDirect?.() ?? null
+    const direct = (await file.openDirect?.()) ?? null
     let end = 0
     const waiting: Buffer[] = []
     const commit = async (): Promise<void> => {

@@ -112,10 +112,11 @@ export interface DiskFile {
   /** {@link close} off the event loop. Absent where closing cannot wait for a server. */
   closeLater?(): Promise<void>
   /**
-   * Opens a faster way to overwrite this file durably. Absent or null where there is none: then
-   * {@link write} and {@link sync}. The file must be writable, and synced in its whole length.
+   * Opens a faster way to overwrite this file durably. Absent or null where there is none: use
+   * {@link write} and {@link sync} then. The file must be open for writing, and have been synced
+   * with its whole length. Never rejects.
    */
-  openDirect?(): DirectFile | null
+  openDirect?(): Promise<DirectFile | null>
 }
 
 /** A direct write begins at a multiple of this, and is padded with zeros up to the next one. */

@@ -140,7 +140,7 @@ function files(make: MakeHarness): void {
     const expected = Buffer.alloc(40 * DIRECT_PAGE_BYTES, 'o')
     file.write([expected], 0)
     await file.sync()
-    const direct = file.openDirect?.() ?? null
+    const direct = (await file.openDirect?.()) ?? null
     // Without direct writes, ordinary ones do the same.
     const write = async (text: string, page: number, isLater: boolean): Promise<void> => {
       const position = page * DIRECT_PAGE_BYTES

@@ -41,7 +41,7 @@ export function diskWithReserve(disk: Disk, reserve: Reserve): Disk {
     syncNow: () => file.syncNow(),
     close: () => file.close(),
     // A direct write is a sync too.
-    openDirect: () => file.openDirect?.() ?? null,
+    openDirect: async () => file.openDirect?.() ?? null,
   })
   return {
     holdsFiles: disk.holdsFiles ?? false,

@@ -134,7 +134,7 @@ describe('a lone commit of the embedded log', () => {
 
   const withoutDirectWrites: Disk = {
     ...realDisk,
-    open: (at, mode) => Object.assign(realDisk.open(at, mode), { openDirect: () => null }),
+    open: (at, mode) => Object.assign(realDisk.open(at, mode), { openDirect: async () => null }),
   }
 
   test.each([

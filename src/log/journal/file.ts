@@ -39,8 +39,8 @@ export function largerJournalPath(dirPath: string): string {
 
 interface Handles {
   readonly file: DiskFile
-  /** Null where the disk has no direct writes. */
-  readonly direct: DirectFile | null
+  /** Null until it is open, and where the disk has no direct writes. */
+  direct: DirectFile | null
 }
 
 /** The journal file that takes frames. */
@@ -90,11 +90,12 @@ export class JournalFile {
     }
     if (writing === null) return done(null)
     const { device, queue } = this.#writer
+    const { added } = queue
     const syncEnded = device.noteSync('inPlace')
     const end = (error: unknown): void => {
       syncEnded()
-      // Wait for queued appends too, so that a killed process leaves whole segments.
-      if (error === null && !queue.isEmpty) queue.drained().then(() => done(null), done)
+      // The frame's bytes must be in the segments too, for a reader that ignores the journal.
+      if (error === null && queue.done < added) queue.drained().then(() => done(null), done)
       else done(error)
     }
     writing.then(() => end(null), end)
@@ -135,7 +136,7 @@ export class JournalFile {
     const { clock, device } = this.#writer
     const sync = (): Promise<void> => file.sync().catch(throwSyncError)
     const nowMs = clock.monotonicMs()
-    if (this.#writer.mustQueue(nowMs)) return file.writeLater([frame], position).then(sync)
+    if (this.#writer.mustQueueBatches(nowMs)) return file.writeLater([frame], position).then(sync)
     device.noteWrite(nowMs, file.write([frame], position))
     return sync()
   }
@@ -144,7 +145,12 @@ export class JournalFile {
     if (this.#isClosed) throw closedError(this.path)
     if (this.#handles !== null) return this.#handles
     const file = this.#writer.files.disk.open(this.path, 'write')
-    return (this.#handles = { file, direct: file.openDirect?.() ?? null })
+    const handles: Handles = { file, direct: null }
+    void file.openDirect?.().then((direct) => {
+      if (this.#handles === handles) handles.direct = direct
+      else direct?.close()
+    })
+    return (this.#handles = handles)
   }
 }
 

@@ -91,7 +91,7 @@ export class SimDiskFile implements DiskFile, Owned {
    * A direct write is a write, and then a sync of only its bytes. So the faults of both calls hit it,
    * and a power cut in between tears it.
    */
-  openDirect(): DirectFile | null {
+  async openDirect(): Promise<DirectFile | null> {
     this.#checkOpen('open', true)
     const { openFiles, volume } = this.#gate
     if (!volume.hasDirectWrites || openFiles >= volume.openFilesMax) return null

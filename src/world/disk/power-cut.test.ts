@@ -144,7 +144,7 @@ describe('file content after a power cut', () => {
       await file.sync()
       await disk.syncDirectory('/d')
       file.write([Buffer.alloc(2 * PAGE_BYTES, 'w')], 0)
-      const direct = file.openDirect?.()
+      const direct = await file.openDirect?.()
       await direct?.writeLater(Buffer.from('d'), PAGE_BYTES)
       void direct?.writeLater(Buffer.from('r'), 2 * PAGE_BYTES)
     }

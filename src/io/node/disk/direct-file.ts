@@ -2,7 +2,8 @@
  * Writes with `O_DIRECT | O_DSYNC` (open(2)). One such call does the work of a write and an
  * fdatasync, with a fifth less CPU time, because it bypasses the page cache and its writeback.
  */
-import { closeSync, constants, openSync, readSync, statfsSync, write, writeSync } from 'node:fs'
+import { closeSync, constants, openSync, read, statfsSync, write, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
 import { assert } from '../../../base/index.ts'
 import { DIRECT_PAGE_BYTES, DiskError } from '../../disk.ts'
 import type { DirectFile } from '../../disk.ts'
@@ -23,8 +24,8 @@ interface Memory {
 /** Only the types of the DOM describe it. */
 declare const WebAssembly: { readonly Memory: new (limits: { initial: number }) => Memory }
 
-/** Opens the file of `fd` a second time. Returns null wherever that does not work. */
-export function openDirect(path: string, fd: number): DirectFile | null {
+/** Opens the file of `fd` a second time. Resolves with null wherever that does not work. */
+export async function openDirect(path: string, fd: number): Promise<DirectFile | null> {
   if (process.platform !== 'linux') return null
   // This link leads to the same file, whatever has happened to its name.
   const link = `/proc/self/fd/${fd}`
@@ -35,7 +36,7 @@ export function openDirect(path: string, fd: number): DirectFile | null {
     const memory = new WebAssembly.Memory({ initial: 1 })
     directFd = openSync(link, constants.O_RDWR | constants.O_DIRECT | constants.O_DSYNC)
     // A device with larger blocks refuses this read, as it would refuse the writes.
-    readSync(directFd, new Uint8Array(memory.buffer), 0, DIRECT_PAGE_BYTES, 0)
+    await promisify(read)(directFd, new Uint8Array(memory.buffer), 0, DIRECT_PAGE_BYTES, 0)
     return new NodeDirectFile(path, directFd, memory)
   } catch {
     // For example: no /proc, no descriptor left, or no WebAssembly (`--jitless`, `ulimit -v`).

@@ -118,7 +118,7 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  openDirect(): DirectFile | null {
+  openDirect(): Promise<DirectFile | null> {
     this.#checkOpen('open')
     return openDirect(this.path, this.#fd)
   }
