@@ -24,7 +24,7 @@ export { FLUSH_BUCKETS_MS } from './flush/flush-times.ts'
 export type { FlushFigures } from './flush/flush-times.ts'
 export { LogManager } from './log-manager.ts'
 export { ReadCache } from './read/read-cache.ts'
-export type { CacheMemory } from './read/read-cache.ts'
+export type { CachedReadOptions, CacheMemory } from './read/read-cache.ts'
 export type {
   CleanerSettings,
   FutureLog,

@@ -246,7 +246,7 @@ export class PartitionLog {
     if (swap !== null && offset < swap.offsetEnd) {
       return swap.done.then(() => this.read(offset, options))
     }
-    return readBatches(this, log, offset, options)
+    return readBatches(this, offset, options)
   }
 
   /** The first record at or after the time, or null. Rejects with LogError UNREADABLE at damage. */

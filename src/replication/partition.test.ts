@@ -344,8 +344,7 @@ describe('Partition', () => {
     const waiting = awaitBytes(
       io.clock,
       [partition.replica.consumerFetches],
-      0,
-      buffer.length + 1,
+      { minBytes: buffer.length + 1 },
       60_000,
       never,
     ).then(() => (woken = true))
@@ -355,9 +354,9 @@ describe('Partition', () => {
     partition.append(batchOf('b'), -1)
     await waiting
     expect(partition.replica.consumerFetches.count).toBe(0)
-    expect(await awaitBytes(io.clock, [partition.replica.consumerFetches], 0, 1, 5, never)).toBe(
-      true,
-    )
+    expect(
+      await awaitBytes(io.clock, [partition.replica.consumerFetches], { minBytes: 1 }, 5, never),
+    ).toBe(true)
     expect(partition.replica.consumerFetches.count).toBe(0)
   })
 
@@ -367,8 +366,7 @@ describe('Partition', () => {
     const waiting = awaitBytes(
       io.clock,
       [partition.replica.consumerFetches],
-      0,
-      1,
+      { minBytes: 1 },
       2 ** 31 - 1,
       (handler) => {
         leave = handler

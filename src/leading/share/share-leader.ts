@@ -125,7 +125,7 @@ export class ShareLeader {
       // A client asks again at once, and the limit will not have changed by then.
       if (session.errorCode === errorCodes.SHARE_SESSION_LIMIT_REACHED) {
         const waitMs = Math.max(0, request.maxWaitMs)
-        await awaitBytes(this.#node.io.clock, [], 0, 1, waitMs, caller.onceGone)
+        await awaitBytes(this.#node.io.clock, [], { minBytes: 1 }, waitMs, caller.onceGone)
       }
       return session
     }

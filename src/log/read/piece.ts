@@ -1,13 +1,10 @@
 /** Checked batches that the `ReadCache` keeps in memory, and the part of them that answers a read. */
-import { countWhile, POOLED_BYTES_MIN } from '../../base/index.ts'
-import {
-  BATCH_HEADER_SIZE,
-  batchSizeAt,
-  hasTransactionalBatch,
-  offsetEndAt,
-} from '../../records/index.ts'
+import { countWhile, NO_ITEMS } from '../../base/index.ts'
+import { BATCH_HEADER_SIZE, batchSizeAt } from '../../records/index.ts'
+import { hasTransactionalBatch, offsetEndAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
-import type { Damage, ReadOptions } from '../results.ts'
+import { noteHint } from './read-hints.ts'
+import type { Damage, ReadBatches, ReadOptions } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /**
@@ -16,57 +13,36 @@ import type { Segment } from '../segments/segment.ts'
  */
 const REST_BYTES_MIN = 64 * 1024
 const REST_SHARE_MIN = 1 / 4
-/** Node cuts small buffers from slabs of up to this size. Each keeps its whole slab alive. */
-export const SLAB_BYTES = 64 * 1024
 
 /** Whole, sound batches that lie side by side in a segment. */
 export interface Extent {
   readonly segment: Segment
   readonly position: number
-  readonly buffer: Buffer
+  /** The batches fill its first `sizeBytes`, and it may have room for more. */
+  readonly block: Buffer
+  readonly sizeBytes: number
   /** The offset that the read asked for, or where the append began. */
   readonly offset: number
   readonly offsetEnd: number
-  /** The buffer is the start of one of this size. */
-  readonly takenBytes: number
   /** No further batch ends within this many bytes of `position`. */
   readonly reachBytes: number
   /** The batches reach up to the end of what the reader could see. */
   readonly isTail: boolean
 }
 
-/** The batches that answer a read. */
-export interface CachedBatches {
-  readonly segment: Segment
-  readonly position: number
-  buffer: Buffer
-  readonly offsetEnd: number
-  /** True if it is known that no batch belongs to a transaction. */
-  readonly isPlain: boolean
-}
-
-/** The memory that a buffer of this size keeps alive. Pooled blocks have sizes that are powers of two. */
-export function blockBytesOf(sizeBytes: number): number {
-  return sizeBytes < POOLED_BYTES_MIN ? SLAB_BYTES : 2 ** (32 - Math.clz32(sizeBytes - 1))
-}
-
 export class Piece {
   readonly log: LogState
   /** `ahead` only until its consumer has come. */
   origin: 'append' | 'read' | 'ahead'
-  readonly offset: number
-  offsetEnd: number
-  /** The batches fill its first `sizeBytes`. Those never change, so views on them stay valid. */
-  readonly block: Buffer
-  sizeBytes: number
+  readonly extent: Extent
+  /** The memory that the block keeps alive. */
   readonly blockBytes: number
-  readonly isTail: boolean
+  /** These bytes of the block never change, so views on them stay valid. */
+  sizeBytes: number
+  offsetEnd: number
   isUsed = false
   /** Monotonic. */
   keptMs = 0
-  readonly #segment: Segment
-  readonly #position: number
-  readonly #reachBytes: number
   readonly #truncations: number
   readonly #swaps: number
   readonly #damage: readonly Damage[]
@@ -75,19 +51,13 @@ export class Piece {
   /** No batch in so many bytes belongs to a transaction; -1 if one does. */
   #plainBytes = 0
 
-  /** @param block begins with the extent's bytes, and may have room for more */
-  constructor(log: LogState, origin: Piece['origin'], extent: Extent, block = extent.buffer) {
+  constructor(log: LogState, origin: Piece['origin'], extent: Extent) {
     this.log = log
     this.origin = origin
-    this.offset = extent.offset
+    this.extent = extent
+    this.blockBytes = extent.block.buffer.byteLength
+    this.sizeBytes = extent.sizeBytes
     this.offsetEnd = extent.offsetEnd
-    this.block = block
-    this.sizeBytes = extent.buffer.length
-    this.blockBytes = blockBytesOf(Math.max(block.length, extent.takenBytes))
-    this.isTail = extent.isTail
-    this.#segment = extent.segment
-    this.#position = extent.position
-    this.#reachBytes = extent.reachBytes
     this.#truncations = log.ends.truncations
     this.#swaps = log.compaction.swaps
     this.#damage = extent.segment.damage
@@ -99,21 +69,23 @@ export class Piece {
    */
   get isCurrent(): boolean {
     const { log } = this
+    const { segment } = this.extent
     return (
       log.phase === 'open' &&
       log.ends.truncations === this.#truncations &&
       log.compaction.swaps === this.#swaps &&
-      !this.#segment.retired &&
-      this.#segment.damage === this.#damage
+      !segment.retired &&
+      segment.damage === this.#damage
     )
   }
 
   /** Copies batches to the end, if they follow in the segment and the block has room. */
   extend(segment: Segment, position: number, buffer: Buffer, offsetEnd: number): boolean {
-    const follows = segment === this.#segment && position === this.#position + this.sizeBytes
-    const fits = this.sizeBytes + buffer.length <= this.block.length
+    const follows =
+      segment === this.extent.segment && position === this.extent.position + this.sizeBytes
+    const fits = this.sizeBytes + buffer.length <= this.extent.block.length
     if (!follows || !fits || !this.isCurrent) return false
-    this.block.set(buffer, this.sizeBytes)
+    this.extent.block.set(buffer, this.sizeBytes)
     this.sizeBytes += buffer.length
     this.offsetEnd = offsetEnd
     return true
@@ -123,10 +95,11 @@ export class Piece {
    * The part that answers a read at an offset of this piece. Null if the log may have a better
    * answer, or no batch fits.
    */
-  partFor(offset: number, options: ReadOptions): CachedBatches | null {
+  partFor(offset: number, options: ReadOptions): ReadBatches | null {
     const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax } = options
-    const { block, sizeBytes } = this
-    const start = offset === this.offset ? 0 : this.#firstEndingAfter(offset, Infinity)
+    const { sizeBytes, extent } = this
+    const { block } = extent
+    const start = offset === extent.offset ? 0 : this.#firstEndingAfter(offset, Infinity)
     const firstBytes = batchSizeAt(block, start)
     // A read must go on past batches that compaction has emptied: see read.ts.
     if (firstBytes === BATCH_HEADER_SIZE) return null
@@ -138,32 +111,30 @@ export class Piece {
     const isAll =
       isCut ||
       this.offsetEnd === offsetEndMax ||
-      start + maxBytes <= this.#reachBytes ||
+      start + maxBytes <= extent.reachBytes ||
       (options.isConsumer === true &&
         end - start >= Math.max(REST_BYTES_MIN, maxBytes * REST_SHARE_MIN))
     if (!isAll) return null
-    return {
-      segment: this.#segment,
-      position: this.#position + start,
-      buffer: end - start === block.length ? block : block.subarray(start, end),
-      offsetEnd: isCut ? this.#offsetEndBefore(end) : this.offsetEnd,
-      isPlain: options.abortedTransactions === true && this.#isPlain(),
-    }
+    const buffer = end - start === block.length ? block : block.subarray(start, end)
+    const offsetEnd = isCut ? this.#offsetEndBefore(end) : this.offsetEnd
+    noteHint(this.log, offsetEnd, extent.segment, extent.position + end)
+    // No aborted transaction concerns batches without one.
+    const isPlain = options.abortedTransactions === true && this.#isPlain()
+    const abortedTransactions = isPlain ? NO_ITEMS : null
+    return { kind: 'batches', buffer, offsetEnd, isPlain, abortedTransactions }
   }
 
   #isPlain(): boolean {
-    const from = this.#plainBytes
-    if (from >= 0 && from < this.sizeBytes) {
-      this.#plainBytes = hasTransactionalBatch(this.block, from, this.sizeBytes)
-        ? -1
-        : this.sizeBytes
-    }
-    return this.#plainBytes >= 0
+    if (this.#plainBytes < 0) return false
+    const isPlain = !hasTransactionalBatch(this.extent.block, this.#plainBytes, this.sizeBytes)
+    this.#plainBytes = isPlain ? this.sizeBytes : -1
+    return isPlain
   }
 
   /** Where the first batch begins that ends after the offset or the position; else the size. */
   #firstEndingAfter(offset: number, position: number): number {
-    const { block, sizeBytes } = this
+    const { sizeBytes } = this
+    const { block } = this.extent
     if (this.offsetEnd <= offset && sizeBytes <= position) return sizeBytes
     const starts = this.#starts
     let last = starts.at(-1) as number
@@ -176,6 +147,9 @@ export class Piece {
   /** The offset after the batch that ends at `end`. */
   #offsetEndBefore(end: number): number {
     const starts = this.#starts
-    return offsetEndAt(this.block, starts[countWhile(starts, (one) => one < end) - 1] as number)
+    return offsetEndAt(
+      this.extent.block,
+      starts[countWhile(starts, (one) => one < end) - 1] as number,
+    )
   }
 }

@@ -9,15 +9,15 @@
  * The piece and each response are users of the buffer, which returns to the pool after the last of
  * them. No reader may write to it.
  */
-import { countWhile } from '../../base/index.ts'
+import { countWhile, POOLED_BYTES_MIN } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { activeSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { blockBytesOf, Piece, SLAB_BYTES } from './piece.ts'
-import type { CachedBatches, Extent } from './piece.ts'
-import type { ReadOptions, ReadResult } from '../results.ts'
+import { Piece } from './piece.ts'
+import type { Extent } from './piece.ts'
+import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 
 /**
  * A piece goes after at most this long, however much it is used. So an idle node holds none, and
@@ -27,11 +27,12 @@ const KEEP_MS = 1_000
 const SWEEP_MS = 250
 /** A response counts only its own bytes, so it may keep at most this many times as much alive. */
 const VIEW_WASTE_MAX = 4
+/** Node cuts small buffers from slabs of up to this size. Each keeps its whole slab alive. */
+const SLAB_BYTES = 64 * 1024
 /** After two readers of a log have wanted the same bytes, so many more of its reads are kept. */
 const CREDIT_READS = 16
 /** Copying a larger append costs about as much as reading it back from the page cache. */
 const APPEND_BYTES_MAX = 16 * 1024
-const APPEND_BLOCK_BYTES_MIN = 4 * 1024
 /** After a smaller read, a consumer would gain too little from reading ahead. */
 const AHEAD_BYTES_MIN = 128 * 1024
 
@@ -54,22 +55,19 @@ export interface CachedReadOptions extends ReadOptions {
 /** A `PartitionLog`. */
 export interface ReadableLog {
   readonly isUsable: boolean
+  readonly state: LogState
   read(offset: number, options: CachedReadOptions): ReadResult | Promise<ReadResult>
-}
-
-/** A read that waits for the disk. */
-interface Reading {
-  readonly ended: Promise<unknown>
-  readonly isBulk: boolean
-  isAwaited: boolean
 }
 
 /** What the cache has of one log. */
 class Entry {
   /** Ascending by offset. */
   readonly pieces: Piece[] = []
-  /** By offset. */
-  readings: Map<number, Reading> | null = null
+  /** The reads that wait for the disk, by offset. */
+  readonly readings = new Map<
+    number,
+    { ended: Promise<void>; isBulk: boolean; isAwaited: boolean }
+  >()
   /** How many more reads are kept, unless a piece proves useful meanwhile. */
   credit = 0
 }
@@ -94,19 +92,15 @@ export class ReadCache {
   }
 
   /** Answers a read from memory, or returns null. The caller gives the buffer to the pool. */
-  find(
-    source: ReadableLog,
-    log: LogState,
-    offset: number,
-    options: CachedReadOptions,
-  ): CachedBatches | null {
-    const entry = this.#entries.get(log)
+  find(source: ReadableLog, offset: number, options: ReadOptions): ReadBatches | null {
+    const entry = this.#entries.get(source.state)
     const piece = entry === undefined ? null : this.#pieceAt(entry, offset)
-    const part = piece?.partFor(offset, options) ?? null
+    let part = piece?.partFor(offset, options) ?? null
     if (entry === undefined || piece === null || part === null) return null
-    if (piece.blockBytes <= Math.max(SLAB_BYTES, part.buffer.length * VIEW_WASTE_MAX)) {
-      this.#buffers.share(part.buffer)
-    } else part.buffer = this.#copyOf(part.buffer, part.buffer.length)
+    const { buffer } = part
+    const isView = piece.blockBytes <= Math.max(SLAB_BYTES, buffer.length * VIEW_WASTE_MAX)
+    if (isView) this.#buffers.share(buffer)
+    else part = { ...part, buffer: this.#copyOf(buffer, buffer.length) }
     piece.isUsed = true
     if (piece.origin === 'read') entry.credit = CREDIT_READS
     if (piece.origin !== 'ahead') return part
@@ -114,7 +108,7 @@ export class ReadCache {
     piece.origin = 'read'
     // A lone reader is a sixth faster with the same few buffers, which stay in the processor's cache.
     if (entry.credit === 0 && part.offsetEnd === piece.offsetEnd) this.#drop(piece)
-    this.#readAheadAfter(source, log, part, options)
+    this.#readAheadAfter(source, part, options)
     return part
   }
 
@@ -124,29 +118,22 @@ export class ReadCache {
    */
   appended(log: LogState, buffer: Buffer, offset: number): void {
     const segment = activeSegment(log)
-    const { length } = buffer
-    const position = segment.sizeBytes - length
+    const sizeBytes = buffer.length
+    const position = segment.sizeBytes - sizeBytes
     const offsetEnd = log.ends.logEnd
     const last = this.#entries.get(log)?.pieces.at(-1)
     if (last?.extend(segment, position, buffer, offsetEnd) === true) return
-    if (length > APPEND_BYTES_MAX || (last?.origin === 'append' && !last.isUsed)) {
+    if (sizeBytes > APPEND_BYTES_MAX || (last?.origin === 'append' && !last.isUsed)) {
       log.tailCache = null
       return
     }
     // Blocks grow while they fill before they expire.
-    const wantedBytes = Math.max(APPEND_BLOCK_BYTES_MIN, 4 * length, 4 * (last?.sizeBytes ?? 0))
+    const wantedBytes = Math.max(POOLED_BYTES_MIN, 4 * sizeBytes, 4 * (last?.sizeBytes ?? 0))
     const block = this.#copyOf(buffer, blockBytesOf(Math.min(wantedBytes, SLAB_BYTES)))
-    const extent = {
-      segment,
-      position,
-      buffer,
-      offset,
-      offsetEnd,
-      takenBytes: 0,
-      reachBytes: 0,
-      isTail: true,
-    }
-    this.#keep(new Piece(log, 'append', extent, block))
+    const place = { segment, position, offset, offsetEnd }
+    this.#keep(
+      new Piece(log, 'append', { ...place, block, sizeBytes, reachBytes: 0, isTail: true }),
+    )
     this.#buffers.give(block)
   }
 
@@ -158,7 +145,7 @@ export class ReadCache {
   offer(log: LogState, extent: Extent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
     if (options.isAhead === true) return this.#keep(new Piece(log, 'ahead', extent))
-    const isShared = isRepeated || entry?.readings?.get(extent.offset)?.isAwaited === true
+    const isShared = isRepeated || entry?.readings.get(extent.offset)?.isAwaited === true
     const credit = isShared ? CREDIT_READS : (entry?.credit ?? 0) - 1
     if (credit < 0) return
     this.#keep(new Piece(log, 'read', extent))
@@ -166,33 +153,31 @@ export class ReadCache {
   }
 
   /**
-   * Resolves when the read that is under way at this offset has ended; null if there is none. Only
-   * a bulk read waits for another one, which may stand in a long queue.
+   * Calls `read`, unless the same offset is being read from the disk: then it waits for that, and
+   * asks the log again. Only a bulk read waits for another one, which may stand in a long queue.
    */
-  join(log: LogState, offset: number, isBulk: boolean): Promise<unknown> | null {
-    const reading = this.#entries.get(log)?.readings?.get(offset)
-    if (reading === undefined || (reading.isBulk && !isBulk)) return null
-    reading.isAwaited = true
-    return reading.ended
-  }
-
-  /** Notes a read that waits for the disk, for {@link join}. Reads ahead when it has ended. */
-  noteReading(
+  readOrJoin(
     source: ReadableLog,
-    log: LogState,
-    { offset, isBulk }: { offset: number; isBulk: boolean },
+    offset: number,
     options: CachedReadOptions,
-    result: Promise<ReadResult>,
-  ): void {
-    const readings = (this.#entryOf(log).readings ??= new Map<number, Reading>())
-    if (readings.has(offset)) return
-    const forget = (): void => void readings.delete(offset)
-    const ended = result.then((late) => {
-      forget()
-      if (late.kind !== 'batches' || options.isAhead === true) return
-      this.#readAheadAfter(source, log, late, options)
-    }, forget)
-    readings.set(offset, { ended, isBulk, isAwaited: false })
+    isBulk: boolean,
+    read: () => ReadResult | Promise<ReadResult>,
+  ): ReadResult | Promise<ReadResult> {
+    const earlier = this.#entries.get(source.state)?.readings.get(offset)
+    // Wait only once: if that read leaves nothing here, all who have waited read side by side.
+    if (earlier !== undefined && options.hasWaited !== true && (isBulk || !earlier.isBulk)) {
+      earlier.isAwaited = true
+      return earlier.ended.then(() => source.read(offset, { ...options, hasWaited: true }))
+    }
+    const result = read()
+    if (earlier !== undefined || !(result instanceof Promise)) return result
+    const { readings } = this.#entryOf(source.state)
+    const end = (late: ReadResult | null): void => {
+      readings.delete(offset)
+      if (late?.kind === 'batches' && !options.isAhead) this.#readAheadAfter(source, late, options)
+    }
+    readings.set(offset, { ended: result.then(end, () => end(null)), isBulk, isAwaited: false })
+    return result
   }
 
   /** Drops all pieces. */
@@ -207,34 +192,25 @@ export class ReadCache {
    * Old records must pass the thread pool and their checks before a response can leave, which takes
    * milliseconds. A consumer asks for more only when it has used up the last response.
    */
-  #readAheadAfter(
-    source: ReadableLog,
-    log: LogState,
-    { buffer, offsetEnd }: Pick<Extent, 'buffer' | 'offsetEnd'>,
-    options: CachedReadOptions,
-  ): void {
-    const isLarge = options.isConsumer === true && buffer.length >= AHEAD_BYTES_MIN
-    if (!isLarge || offsetEnd >= options.offsetEndMax) return
+  #readAheadAfter(source: ReadableLog, last: ReadBatches, options: ReadOptions): void {
+    const isLarge = options.isConsumer === true && last.buffer.length >= AHEAD_BYTES_MIN
+    if (!isLarge || last.offsetEnd >= options.offsetEndMax) return
     // The response goes first.
-    this.#clock.soon(() => void this.#readAhead(source, log, offsetEnd, options))
+    this.#clock.soon(() => void this.#readAhead(source, last.offsetEnd, options))
   }
 
-  async #readAhead(
-    source: ReadableLog,
-    log: LogState,
-    offset: number,
-    { maxBytes, offsetEndMax, buffers }: CachedReadOptions,
-  ): Promise<void> {
-    const entry = this.#entryOf(log)
-    if (!source.isUsable || entry.readings?.has(offset) || this.#pieceAt(entry, offset)) return
-    const roomBytes = blockBytesOf(maxBytes)
+  async #readAhead(source: ReadableLog, offset: number, last: ReadOptions): Promise<void> {
+    if (!source.isUsable) return
+    const entry = this.#entryOf(source.state)
+    if (entry.readings.has(offset) || this.#pieceAt(entry, offset) !== null) return
+    const roomBytes = blockBytesOf(last.maxBytes)
     // What is read ahead in vain holds its room until it expires, which bounds such reads.
     if (this.#aheadBytes + roomBytes > this.#memory.sizeBytesMax / 2) return
     if (!this.#makeRoom(roomBytes)) return
     this.#aheadBytes += roomBytes
     try {
-      const options = { maxBytes, offsetEndMax, buffers, minOneBatch: false, isConsumer: true }
-      const result = await source.read(offset, { ...options, cache: this, isAhead: true })
+      const own = { minOneBatch: false, abortedTransactions: false, cache: this, isAhead: true }
+      const result = await source.read(offset, { ...last, ...own })
       if (result.kind === 'batches') this.#buffers.give(result.buffer)
     } catch (error) {
       // The consumer's own read will meet the same failure.
@@ -269,12 +245,12 @@ export class ReadCache {
   #keep(piece: Piece): void {
     if (piece.blockBytes > this.#memory.sizeBytesMax / 2) return
     const { pieces } = this.#entryOf(piece.log)
-    this.#dropReplacedBy(piece, pieces)
+    this.#dropReplacedBy(piece.extent, pieces)
     if (!this.#makeRoom(piece.blockBytes)) return
-    pieces.splice(countBefore(pieces, piece.offset), 0, piece)
+    pieces.splice(countBefore(pieces, piece.extent.offset), 0, piece)
     piece.keptMs = this.#clock.monotonicMs()
     this.#pieces.add(piece)
-    this.#buffers.share(piece.block)
+    this.#buffers.share(piece.extent.block)
     if (piece.origin === 'ahead') this.#aheadBytes += piece.blockBytes
   }
 
@@ -282,10 +258,10 @@ export class ReadCache {
    * Drops the pieces whose offsets a new one has too, and a former tail of the log that it continues:
    * that is now too short for its readers.
    */
-  #dropReplacedBy({ offset, offsetEnd }: Piece, pieces: readonly Piece[]): void {
+  #dropReplacedBy({ offset, offsetEnd }: Extent, pieces: readonly Piece[]): void {
     let index = countBefore(pieces, offset)
     const before = pieces[index - 1]
-    if (before?.isTail === true && before.offsetEnd > offset) index -= 1
+    if (before?.extent.isTail === true && before.offsetEnd > offset) index -= 1
     for (let old = pieces[index]; old && old.offsetEnd <= offsetEnd; old = pieces[index]) {
       this.#drop(old)
     }
@@ -311,7 +287,7 @@ export class ReadCache {
       this.#drop(piece)
     }
     for (const [log, { pieces, readings }] of this.#entries) {
-      if (pieces.length === 0 && !readings?.size) this.#entries.delete(log)
+      if (pieces.length === 0 && readings.size === 0) this.#entries.delete(log)
     }
     const isEmpty = this.#entries.size === 0
     this.#sweep = isEmpty ? null : this.#clock.after(SWEEP_MS, () => this.#dropExpired())
@@ -325,7 +301,7 @@ export class ReadCache {
     pieces.splice(pieces.indexOf(piece), 1)
     this.#pieces.delete(piece)
     this.#free(piece.blockBytes)
-    this.#buffers.give(piece.block)
+    this.#buffers.give(piece.extent.block)
   }
 
   #free(sizeBytes: number): void {
@@ -335,5 +311,10 @@ export class ReadCache {
 }
 
 function countBefore(pieces: readonly Piece[], offset: number): number {
-  return countWhile(pieces, (piece) => piece.offset < offset)
+  return countWhile(pieces, (piece) => piece.extent.offset < offset)
+}
+
+/** The pool's blocks have sizes that are powers of two. */
+function blockBytesOf(sizeBytes: number): number {
+  return 2 ** (32 - Math.clz32(sizeBytes - 1))
 }

@@ -45,3 +45,18 @@ export class ReadHints {
     return false
   }
 }
+
+/**
+ * Notes that the batch at `offset` lies, or will lie, at this position. Returns true if another
+ * read has ended there too. A segment's first batch needs no hint.
+ */
+export function noteHint(
+  log: HasHints,
+  offset: number,
+  segment: Segment,
+  position: number,
+): boolean {
+  return position > 0 && (log.hints ??= new ReadHints()).note(offset, segment, position)
+}
+
+type HasHints = { hints: ReadHints | null }

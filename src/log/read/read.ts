@@ -21,9 +21,8 @@ import {
 } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
-import type { Extent } from './piece.ts'
 import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
-import { ReadHints } from './read-hints.ts'
+import { noteHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { run } from '../disk/steps.ts'
@@ -33,60 +32,39 @@ const NO_BYTES = Buffer.alloc(0)
 /** A consumer that reads no more than this does not queue behind those with a backlog. */
 const SMALL_READ_BYTES = 16 * 1024
 
+type Result = ReadResult | Promise<ReadResult>
+/** `problem`: what follows the batches cannot be right. */
+type Run = ReadBatches & { readonly problem?: string }
+
 /**
  * Reads as the options say; `outOfRange` and `corrupt` are values. Returns a promise only if it
  * has to wait for the disk.
  *
  * @param source is asked anew if the log changes during that wait
  */
-export function readBatches(
-  source: ReadableLog,
-  log: LogState,
-  offset: number,
-  asked: CachedReadOptions,
-): ReadResult | Promise<ReadResult> {
+export function readBatches(source: ReadableLog, offset: number, asked: CachedReadOptions): Result {
+  const log = source.state
   const { logStart, logEnd } = log.ends
-  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
-  const { cache, abortedTransactions } = asked
+  if (offset < logStart || offset > logEnd) return outOfRange(log)
+  const { cache } = asked
   if (offset >= Math.min(asked.offsetEndMax, logEnd)) {
     // The reader will come back for the next append.
     if (cache !== undefined) log.tailCache = cache
-    if (offset === logEnd) noteHint(log, logEnd, activeSegment(log))
-    return resultOf({ buffer: NO_BYTES, offsetEnd: offset }, asked)
+    const segment = activeSegment(log)
+    if (offset === logEnd) noteHint(log, logEnd, segment, segment.sizeBytes)
+    return batchesOf(NO_BYTES, offset, asked.abortedTransactions === true ? NO_ITEMS : null)
   }
   const options = asked.offsetEndMax <= logEnd ? asked : { ...asked, offsetEndMax: logEnd }
-  const cached = cache?.find(source, log, offset, options) ?? null
-  if (cached === null) return readStored(source, log, offset, options, null)
-  noteHint(log, cached.offsetEnd, cached.segment, cached.position + cached.buffer.length)
-  if (abortedTransactions !== true || cached.isPlain) return resultOf(cached, options)
-  return readStored(source, log, offset, options, cached)
-}
-
-/** Reads the batches, unless they are `cached`, and their aborted transactions. */
-function readStored(
-  source: ReadableLog,
-  log: LogState,
-  offset: number,
-  options: CachedReadOptions,
-  cached: Run | null,
-): ReadResult | Promise<ReadResult> {
-  const cache = cached === null ? options.cache : undefined
-  const bulk = isBulk(options, options.maxBytes)
-  // Wait only once: if that read leaves nothing in the cache, all who have waited read side by side.
-  const earlier = options.hasWaited === true ? null : cache?.join(log, offset, bulk)
-  if (earlier) return earlier.then(() => source.read(offset, { ...options, hasWaited: true }))
+  const cached = cache?.find(source, offset, options) ?? null
+  if (cached !== null && (options.abortedTransactions !== true || cached.isPlain)) return cached
   const { truncations } = log.ends
   const { swaps } = log.compaction
   // After a truncation, a compaction or a move, the positions that the steps have found are wrong.
-  const result = run(readSteps(log, offset, options, cached), () =>
-    log.ends.truncations === truncations && log.compaction.swaps === swaps
-      ? null
-      : source.read(offset, { ...options, hasWaited: true }),
-  )
-  if (result instanceof Promise) {
-    cache?.noteReading(source, log, { offset, isBulk: bulk }, options, result)
-  }
-  return result
+  const isOutdated = () => log.ends.truncations !== truncations || log.compaction.swaps !== swaps
+  const restart = () => (isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null)
+  const read = () => run(readSteps(log, offset, options, cached), restart)
+  if (cache === undefined || cached !== null) return read()
+  return cache.readOrJoin(source, offset, options, isBulk(options, options.maxBytes), read)
 }
 
 /** True if a read of this size waits in the queue for large reads of consumers. */
@@ -94,6 +72,7 @@ function isBulk(options: ReadOptions, sizeBytes: number): boolean {
   return options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
 }
 
+/** Reads the batches, unless they are `cached`, and their aborted transactions. */
 function* readSteps(
   log: LogState,
   offset: number,
@@ -107,8 +86,8 @@ function* readSteps(
       found = yield* readPastEmpty(log, offset, found, options, hot)
     }
     if (found === null) return outOfRange(log)
-    if (options.abortedTransactions !== true) return resultOf(found, options)
-    return resultOf(found, options, yield* readAborted(log, offset, found.offsetEnd, hot))
+    if (options.abortedTransactions !== true) return found
+    return { ...found, abortedTransactions: yield* readAborted(log, offset, found.offsetEnd, hot) }
   } catch (error) {
     // Its segment was removed while it was read.
     if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
@@ -125,8 +104,6 @@ function isHot(log: LogState, offset: number): boolean {
   // The kernel may have dropped a page after all. On a stalled device that would block the loop.
   return log.hot?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
 }
-
-type Run = Pick<ReadBatches, 'buffer' | 'offsetEnd' | 'neededBytes' | 'isPlain'>
 
 /**
  * Compaction can leave empty batches. Some clients (kafkajs) never get past a response without a
@@ -151,7 +128,7 @@ function* readPastEmpty(
       return { ...next, offsetEnd: offset, neededBytes: buffer.length + next.neededBytes }
     }
     if (next === null || next.buffer.length === 0) break
-    found = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
+    found = batchesOf(Buffer.concat([buffer, next.buffer]), next.offsetEnd)
   }
   return found
 }
@@ -172,24 +149,15 @@ function* readRun(
 ): Steps<Run | null> {
   for (let isSecond = false; ; isSecond = true) {
     const place = hintedPlace(log, offset, hot) ?? (yield* searchPlace(log, offset, hot))
-    if (place === null) return { buffer: NO_BYTES, offsetEnd: offset }
+    if (place === null) return batchesOf(NO_BYTES, offset)
     const { segment, position } = place
     if (segment.retired) return null
     const found = yield* readAt(log, place, offset, options, hot)
     if (segment.retired) return null
-    const { buffer, offsetEnd, problem } = found
-    if (problem !== null && !isSecond) {
-      // Examine the segment once, so that all readers know its damaged ranges.
-      yield* examine(log, segment)
-      continue
-    }
-    if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
-    // After an empty read, `offsetEnd` may lie inside the batch at this position.
-    if (buffer.length > 0) {
-      const isRepeated = noteHint(log, offsetEnd, segment, position + buffer.length)
-      options.cache?.offer(log, found, options, isRepeated)
-    }
-    return found
+    if (found.problem === undefined || (isSecond && found.buffer.length > 0)) return found
+    if (isSecond) throw new DamagedLog(offset, position, found.problem)
+    // Examine the segment once, so that all readers know its damaged ranges.
+    yield* examine(log, segment)
   }
 }
 
@@ -236,28 +204,24 @@ function* searchPlace(log: LogState, offset: number, hot: boolean): Steps<Place 
   }
 }
 
-/** What one read of a segment's file has found. */
-interface FileRun extends Extent, Pick<Run, 'neededBytes'> {
-  readonly problem: string | null
-}
-
 /** The whole batches there that fit and are sound. */
 function* readAt(
   log: LogState,
   place: Place,
   offset: number,
-  options: ReadOptions,
+  options: CachedReadOptions,
   hot: boolean,
-): Steps<FileRun> {
+): Steps<Run> {
   const { segment, position } = place
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const available = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
+  const nothing = batchesOf(NO_BYTES, offset)
   if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
-    return noBatches(place, offset, null, place.sizeBytes)
+    return { ...nothing, neededBytes: place.sizeBytes }
   }
   const wanted = minOneBatch ? Math.max(maxBytes, place.sizeBytes, BATCH_HEADER_SIZE) : maxBytes
-  if (wanted < BATCH_HEADER_SIZE) return noBatches(place, offset, null)
+  if (wanted < BATCH_HEADER_SIZE) return nothing
 
   const stepOf = (sizeBytes: number): ReadStep => {
     const queue = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReads : undefined
@@ -267,11 +231,11 @@ function* readAt(
   const firstBytes = sizeOfFirst(bytes)
   if (firstBytes > available) {
     const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
-    return noBatches(place, offset, problem)
+    return { ...nothing, problem }
   }
   if (firstBytes > bytes.length) {
-    if (!minOneBatch) return noBatches(place, offset, null)
-    if (firstBytes > firstBatchBytesMax) return noBatches(place, offset, null, firstBytes)
+    if (!minOneBatch) return nothing
+    if (firstBytes > firstBatchBytesMax) return { ...nothing, neededBytes: firstBytes }
     bytes = yield stepOf(firstBytes)
   }
   const { sizeBytes, offsetEnd, isAtBound, problem } = trim(bytes, segment, offset, offsetEndMax)
@@ -282,29 +246,18 @@ function* readAt(
     const header = { file, position: position + checked, sizeBytes: BATCH_HEADER_SIZE, hot }
     const nextOffset = nextOffsetOf(log, place, bytes, checked) ?? baseOffsetAt(yield header, 0)
     const failure = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
-    if (failure !== null) return noBatches(place, offset, failure)
+    if (failure !== null) return { ...nothing, problem: failure }
   }
-  return {
-    segment,
-    position,
-    buffer: bytes.subarray(0, sizeBytes),
-    offset,
-    offsetEnd,
-    takenBytes: bytes.length,
-    reachBytes: isAtBound ? sizeBytes : bytes.length,
-    isTail: offsetEnd === offsetEndMax,
-    problem,
-  }
-}
-
-function noBatches(
-  { segment, position }: Place,
-  offset: number,
-  problem: string | null,
-  neededBytes?: number,
-): FileRun {
-  const empty = { buffer: NO_BYTES, takenBytes: 0, reachBytes: 0, isTail: false }
-  return { segment, position, offset, offsetEnd: offset, problem, neededBytes, ...empty }
+  const block = bytes.subarray(0, sizeBytes)
+  if (problem !== null) return { ...batchesOf(block, offsetEnd), problem }
+  // After an empty read, `offsetEnd` may lie inside the batch at this position.
+  if (sizeBytes === 0 || segment.retired) return nothing
+  const isRepeated = noteHint(log, offsetEnd, segment, position + sizeBytes)
+  const reachBytes = isAtBound ? sizeBytes : bytes.length
+  const isTail = offsetEnd === offsetEndMax
+  const extent = { segment, position, offset, offsetEnd, block, sizeBytes, reachBytes, isTail }
+  options.cache?.offer(log, extent, options, isRepeated)
+  return batchesOf(block, offsetEnd)
 }
 
 /** Checks batches that may have come from the device. Returns the first problem, or null. */
@@ -410,28 +363,11 @@ function* readAborted(
   return found
 }
 
-/**
- * Notes that the batch at `offset` lies, or will lie, at this position. Returns true if another
- * read has ended there too.
- */
-function noteHint(
-  log: LogState,
-  offset: number,
-  segment: Segment,
-  position = segment.sizeBytes,
-): boolean {
-  // A segment's first batch needs no lookup.
-  return position > 0 && (log.hints ??= new ReadHints()).note(offset, segment, position)
+function batchesOf(buffer: Buffer, offsetEnd: number, aborted: Aborted = null): ReadBatches {
+  return { kind: 'batches', buffer, offsetEnd, isPlain: false, abortedTransactions: aborted }
 }
 
-function resultOf(
-  { buffer, offsetEnd, neededBytes, isPlain }: Run,
-  options: ReadOptions,
-  aborted: readonly AbortedTransaction[] = NO_ITEMS,
-): ReadBatches {
-  const abortedTransactions = options.abortedTransactions === true ? aborted : null
-  return { kind: 'batches', buffer, offsetEnd, neededBytes, isPlain, abortedTransactions }
-}
+type Aborted = ReadBatches['abortedTransactions']
 
 function outOfRange({ ends }: LogState): ReadResult {
   return { kind: 'outOfRange', logStart: ends.logStart, logEnd: ends.logEnd }

@@ -1,26 +1,19 @@
 /** Reads a replica's log for a fetch, and detects where the fetcher's log diverges from it. */
-import type { BufferPool } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { PartitionLog, ReadCache, ReadResult } from '../../log/index.ts'
+import type { CachedReadOptions, PartitionLog, ReadResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import { arrangeAborted } from './aborted-list.ts'
 
-export interface FetchSpec {
+type Limits = 'maxBytes' | 'minOneBatch' | 'firstBatchBytesMax' | 'buffers' | 'cache'
+
+export interface FetchSpec extends Pick<CachedReadOptions, Limits> {
   readonly offset: number
-  readonly maxBytes: number
-  readonly minOneBatch: boolean
-  /** A first batch above this size is not read: see {@link FetchOutcome.neededBytes}. */
-  readonly firstBatchBytesMax?: number
   readonly readCommitted: boolean
   /** -1: unchecked. */
   readonly currentLeaderEpoch: number
   /** -1: unchecked (KIP-595 truncation detection). */
   readonly lastFetchedEpoch: number
-  /** Where the memory for the records comes from. */
-  readonly buffers?: BufferPool
-  /** With it, the records must not be written to. */
-  readonly cache?: ReadCache
 }
 
 export interface FetchOutcome {

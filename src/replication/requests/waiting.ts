@@ -147,23 +147,20 @@ export class DataWaiters implements DataSource {
 }
 
 /**
- * Waits until `minBytes` are available across all lists, or `maxWaitMs` has passed. Reads nothing.
+ * Waits until `minBytes` more have become visible across all lists, or `maxWaitMs` has passed. Reads nothing.
  *
- * @param bytesReady bytes that are already available
  * @param onceGone registers a handler for the client's disconnect; returns a function to remove it
  * @returns false if the client has disconnected
  */
 export function awaitBytes(
   clock: Clock,
   lists: readonly DataWaiters[],
-  bytesReady: number,
-  minBytes: number,
+  { minBytes, isReadCommitted }: { minBytes: number; isReadCommitted?: boolean },
   maxWaitMs: number,
   onceGone: (handler: () => void) => () => void,
-  isReadCommitted = false,
 ): Promise<boolean> {
   return new Promise((resolve) => {
-    let bytes = bytesReady
+    let bytes = 0
     let stopWatching = (): void => {}
     const finish = (isWanted: boolean): void => {
       timer.cancel()

@@ -79,7 +79,7 @@ const broker = {
 } as unknown as Broker
 
 /** A consumer's request that names the one partition `count` times. */
-function send(count: number, minBytes = 1, isNode = false) {
+function send(count: number, minBytes = 1, isNode = false, turns = new Turns(clock, 'requests')) {
   const part = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1e9 }
   const request = {
     replicaId: -1,
@@ -100,7 +100,7 @@ function send(count: number, minBytes = 1, isNode = false) {
   const context = {
     session: { principal: 'User:a' },
     apiVersion: 12,
-    turns: new Turns(clock, 'requests'),
+    turns,
     memory: memory,
     onceGone: (handler: () => void) => {
       leave = handler
@@ -183,4 +183,17 @@ describe('the memory of a Fetch', () => {
     for (let i = 0; i < 5; i++) await readOnce()
     expect(allowed).toHaveLength(1)
   })
+})
+
+test('a woken Fetch that must wait for its turn reads within that turn', async () => {
+  const turns = new Turns(clock, 'requests')
+  const { sizes } = send(1, 1e6, false, turns)
+  turns.mayGoOn = () => false
+  wake(1e6)
+  await readOnce()
+  expect(allowed).toHaveLength(1)
+  // Work after the callback would not count, and all who wait would get the same turn.
+  turns.finish()
+  expect(allowed).toHaveLength(2)
+  expect(await sizes()).toEqual([200])
 })

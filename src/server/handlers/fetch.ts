@@ -2,16 +2,17 @@
  * Fetch (1): reads whole batches. This file checks the rights and updates the sender's session
  * (KIP-227), in which only partitions with news are read. `../fetch/` reads, waits and responds.
  */
-import { NO_ITEMS } from '../../base/index.ts'
+import { Pace } from '../../io/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
 import { isQuestion } from '../../replication/index.ts'
 import { noLease } from '../answer-sizes.ts'
-import { ConsumerReader } from '../fetch/consumer-reader.ts'
-import { Fetching } from '../fetch/fetching.ts'
-import { FollowerReader } from '../fetch/follower-reader.ts'
+import { consumer } from '../fetch/consumer.ts'
+import { readFrom } from '../fetch/fetching.ts'
+import { followerOf } from '../fetch/follower.ts'
 import { fetchingReplica, targetsOf, TOPIC_IDS_SINCE } from '../fetch/request.ts'
 import type { FetchingReplica, Request } from '../fetch/request.ts'
-import { VettingReader } from '../fetch/vetting-reader.ts'
+import { Read } from '../fetch/state.ts'
+import type { Reader } from '../fetch/state.ts'
 import { defineHandler } from '../handler.ts'
 import { isArchiver, topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
@@ -52,7 +53,9 @@ export const fetch = defineHandler(FetchApi, {
         usesTopicIds: apiVersion >= TOPIC_IDS_SINCE,
         followerId: follower?.nodeId ?? null,
         targets: named,
-        forgotten: forgottenOf(request),
+        forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
+          partitions.map((partition) => ({ topic, topicId, partition })),
+        ),
       },
       nowMs,
       () => 1 + Math.floor(entropy.random() * 0x7fff_fffe),
@@ -60,26 +63,38 @@ export const fetch = defineHandler(FetchApi, {
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
     plan.partitions?.arrive(session, nowMs, circumstancesOf(broker, request, apiVersion, follower))
-    const reader =
-      follower === null
-        ? new (named.some(isQuestion) ? VettingReader : ConsumerReader)(broker, request, context)
-        : new FollowerReader(broker, follower, context)
-    return new Fetching(broker, request, context, { plan, named, reader }).readOn()
+    const client = named.some(isQuestion) ? vetting : consumer
+    const state = {
+      broker,
+      request,
+      context,
+      plan,
+      reader: follower === null ? client : followerOf(follower),
+      pace: new Pace(context.turns),
+      image: broker.image(),
+      reads: (plan.partitions?.takeDue() ?? named).map((target) => new Read(target)),
+      readBytes: 0,
+      hasWaited: false,
+      confirmEndMs: null,
+    }
+    return readFrom(state, 0)
   },
 })
+
+/** An elected replica asks where this node's logs end, and may read other partitions as a consumer. */
+const vetting: Reader = {
+  ...consumer,
+  read: (state, read, led) =>
+    led === errorCodes.NOT_LEADER_OR_FOLLOWER && isQuestion(read.target)
+      ? state.broker.partitions.answer(read.target)
+      : consumer.read(state, read, led),
+}
 
 /** True if a broker only asks what this node's logs hold. It reads no record, so it needs no READ. */
 function isVetting({ topics, sessionEpoch }: Request): boolean {
   const asksOnly =
     topics.length > 0 && topics.every(({ partitions }) => partitions.every(isQuestion))
   return asksOnly && sessionEpoch === -1
-}
-
-function forgottenOf({ forgottenTopicsData }: Request) {
-  if (forgottenTopicsData.length === 0) return NO_ITEMS
-  return forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
-    partitions.map((partition) => ({ topic, topicId, partition })),
-  )
 }
 
 /** What can change the answer for a partition although neither it nor its target has changed. */
