@@ -300,6 +300,20 @@ describe('ClientConnection', () => {
     expect(first.connection.isPaused).toBe(false)
   })
 
+  test('does not pause for one request that waits for its turn, and runs it even if its client leaves', () => {
+    const admission = new Admission(clock, BUDGET_BYTES)
+    serve(admission).connection.data(frames('slow'))
+    const [leaving, eager] = [serve(admission), serve(admission)]
+    for (const { connection } of [leaving, eager]) connection.data(frames('none'))
+    eager.connection.data(frames('now'))
+    expect([leaving.connection.isPaused, eager.connection.isPaused]).toEqual([false, true])
+    leaving.connection.close()
+    expect([leaving.started, leaving.closed()]).toEqual([[], 0])
+    settle()
+    expect([leaving.started, leaving.closed()]).toEqual([['none'], 1])
+    expect(eager.started).toEqual(['none', 'now'])
+  })
+
   test('lets no vote, follower or small client queue behind heavy clients', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const heavy = Array.from({ length: 10 }, () => serve(admission))

@@ -115,6 +115,7 @@ export class ClientConnection implements ResponseOwner {
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
   #isOver = false
   #isClosed = false
+  #hasClientLeft = false
   #awaitsTurn = false
   #holdsAppends = false
 
@@ -131,7 +132,11 @@ export class ClientConnection implements ResponseOwner {
     this.#startRequest = options.newStart(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
-    options.connection.onClose(() => this.#onClose())
+    options.connection.onClose(() => {
+      // A request that waits for its turn still runs, because with acks=0 a client need not stay.
+      if (this.#queue.length > 0 && !this.#isPaused) this.#hasClientLeft = true
+      else this.#onClose()
+    })
   }
 
   get session(): Session {
@@ -296,10 +301,11 @@ export class ClientConnection implements ResponseOwner {
       this.#start(this.#queue.shift() as Buffer)
     }
     if (this.#isOver) return
+    if (this.#hasClientLeft && this.#queue.length === 0) return this.#onClose()
     if (this.#problem !== null && this.#queue.length === 0 && this.#slots.length === 0) {
       return this.#close(this.#problem)
     }
-    const wantsPause = this.#queue.length > 0 || this.#problem !== null || !this.#mayReceive()
+    const wantsPause = this.#problem !== null || !this.#mayReceive()
     if (wantsPause === this.#isPaused) return
     this.#isPaused = wantsPause
     const nowMs = this.#options.clock.monotonicMs()
@@ -340,6 +346,11 @@ export class ClientConnection implements ResponseOwner {
    * kernel's buffers push back on the client.
    */
   #mayReceive(): boolean {
+    if (this.#queue.length > 0) {
+      // To pause and resume costs system calls, and most clients send no more before their answer.
+      const isLone = this.#queue.length === 1 && !this.#reader.isInsideFrame
+      return this.#awaitsTurn && isLone && (this.#queue[0] as Buffer).length <= FREE_REQUEST_BYTES
+    }
     if (!this.#isGrowing) return true
     if (!this.#mayStart(this.#reader.frameStart, this.#reader.frameLength)) return false
     this.#reader.expectWholeFrame()
