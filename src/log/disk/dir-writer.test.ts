@@ -205,3 +205,18 @@ test('a failed sync is not retried, because the kernel reports lost data only on
   await expect(a.sync()).rejects.toThrow(NO_SPACE)
   expect(syncs).toBe(1)
 })
+
+test('a lone append after an idle time needs no macrotask, and the next one still shares its turn', () => {
+  let idleMs = 0
+  const macrotasks: Array<() => void> = []
+  const soon = (callback: () => void): void => void macrotasks.push(callback)
+  const writer = writerOn(realDisk, { clock: { ...realIo.clock, soon, idleMs: () => idleMs } })
+  const turnAfterIdling = (): number => {
+    idleMs += 1
+    return writer.currentTurn()
+  }
+  expect([turnAfterIdling(), turnAfterIdling(), macrotasks.length]).toEqual([1, 2, 0])
+  expect([writer.currentTurn(), writer.currentTurn(), macrotasks.length]).toEqual([2, 2, 1])
+  macrotasks.pop()?.()
+  expect(writer.currentTurn()).toBe(3)
+})

@@ -60,7 +60,8 @@ export class DirWriter {
   #gatheredCount = 0
   #gathering: Promise<void> | null = null
   #turn = 0
-  #isTurnCounted = false
+  #turnState: 'open' | 'ending' | 'over' = 'over'
+  #idleMs = 0
 
   constructor(options: DirWriterOptions) {
     const { disk, clock } = options
@@ -90,12 +91,20 @@ export class DirWriter {
     return !this.#writesNow && this.budget.isCovered(sizeBytes)
   }
 
-  /** A number that is the same for all calls in one turn of the loop, and for no others. */
+  /**
+   * A number that is the same for all calls in one turn of the loop. To see a turn end takes a
+   * macrotask, which the first call after an idle time saves. Its number lasts until the loop is
+   * idle again, or until the end of the next call's turn.
+   */
   currentTurn(): number {
-    if (this.#isTurnCounted) return this.#turn
-    this.#isTurnCounted = true
-    this.clock.soon(() => (this.#isTurnCounted = false))
-    return ++this.#turn
+    if (this.#turnState === 'ending') return this.#turn
+    const idleMs = this.clock.idleMs?.() ?? 0
+    const wasIdle = idleMs !== this.#idleMs
+    this.#idleMs = idleMs
+    if (wasIdle || this.#turnState === 'over') this.#turn += 1
+    this.#turnState = wasIdle ? 'open' : 'ending'
+    if (!wasIdle) this.clock.soon(() => (this.#turnState = 'over'))
+    return this.#turn
   }
 
   /**

@@ -1,3 +1,4 @@
+import { POOLED_BYTES_MIN } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { CacheMemory } from '../../log/index.ts'
 import type { Lease, MemoryBudget, PoolName } from './memory-budget.ts'
@@ -125,7 +126,7 @@ export class ResponseMemory {
 
   /** Also reuses the request's frame after the response is sent. The frame has its own lease. */
   holdFrame(frame: Buffer): void {
-    this.#frame = frame
+    if (frame.length >= POOLED_BYTES_MIN) this.#frame = frame
   }
 
   /** Counts the encoded response. Its size was not known before, so it may overdraw its pool. */
