@@ -37,31 +37,3 @@ export class ReadAheadPermits {
     this.#freeCount += 1
   }
 }
-
-/** Decides how much one connection's next read may bring. */
-export class ReadAhead {
-  readonly #permits: ReadAheadPermits
-  #hasPermit = false
-  #isNextWide = false
-
-  constructor(permits: ReadAheadPermits) {
-    this.#permits = permits
-  }
-
-  /** Call it after each read. Returns true if the next one may bring {@link READ_AHEAD_BYTES}. */
-  widens(isWanted: boolean): boolean {
-    const isUseful = isWanted && this.#permits.areUseful
-    if (isUseful) this.#hasPermit ||= this.#permits.take()
-    return (this.#isNextWide = isUseful && this.#hasPermit)
-  }
-
-  /** Nothing that was read ahead waits any more. */
-  caughtUp(): void {
-    if (!this.#isNextWide) this.close()
-  }
-
-  close(): void {
-    if (this.#hasPermit) this.#permits.give()
-    this.#hasPermit = false
-  }
-}

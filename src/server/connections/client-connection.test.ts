@@ -330,14 +330,14 @@ describe('ClientConnection', () => {
     const { connection, client } = serve(admission)
     const long = frames('x'.repeat(60_000))
     connection.data(long.subarray(0, 20_000))
-    expect([connection.isPaused, client.frameStartedMs]).toEqual([false, 0])
+    expect([connection.isPaused, client.stream.frameStartedMs]).toEqual([false, 0])
     nowMs += 9
     connection.data(long.subarray(20_000, 40_000))
-    expect([connection.isPaused, client.frameStartedMs]).toEqual([true, null])
+    expect([connection.isPaused, client.stream.frameStartedMs]).toEqual([true, null])
     nowMs += 5
     nextTurn()
     nextTurn()
-    expect([connection.isPaused, client.frameStartedMs]).toEqual([false, 5])
+    expect([connection.isPaused, client.stream.frameStartedMs]).toEqual([false, 5])
     const short = serve(admission).connection
     nowMs += 9
     short.data(frames('y'.repeat(10_000)).subarray(0, 5_000))
@@ -399,7 +399,11 @@ describe('ClientConnection, when memory is short', () => {
     const [a, b] = [serve(admission), serve(admission)]
     a.connection.data(frames(produce('a')).subarray(0, 18_000))
     b.connection.data(frames(produce('b')))
-    expect([a.connection.isPaused, a.client.frameStartedMs, b.started]).toEqual([true, null, []])
+    expect([a.connection.isPaused, a.client.stream.frameStartedMs, b.started]).toEqual([
+      true,
+      null,
+      [],
+    ])
     expect([a.client.awaitedResource, a.client.withheldBytes]).toEqual(['memory-produce', 0])
     free()
     settle()

@@ -8,32 +8,27 @@
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
-import type { Clock, Connection, Turns } from '../../io/index.ts'
+import type { Connection, Turns } from '../../io/index.ts'
 import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
-import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
 import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
-import type { Admission, Caller, Resource, TrafficClass } from '../admission/admission.ts'
+import type { Caller, Resource, TrafficClass } from '../admission/admission.ts'
 import { ResponseMemory, FREE_RESPONSE_BYTES } from '../admission/response-memory.ts'
 import type { ResponseOwner } from '../admission/response-memory.ts'
 import type { MemoryBudget } from '../admission/memory-budget.ts'
-import { READ_AHEAD_BYTES, ReadAhead } from '../admission/read-ahead.ts'
 import { FREE_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
+import { RequestStream } from './request-stream.ts'
+import type { StreamOptions } from './request-stream.ts'
 import { Slot } from './slot.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const OVERLAPPING_MAX = 64
-/** Reading ahead into a longer frame would save few calls, and cost a second copy of its start. */
-const SHORT_FRAME_BYTES = 64 * 1024
 /** Enough for a heartbeat, a short record, or a commit of twenty offsets. */
 const LIGHT_FRAME_BYTES = 512
 /** A short frame can hold megabytes of compressed records. This much takes less than a millisecond. */
 const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
-/** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
-const LOGIN_SPARE_BYTES = 32 * 1024
-const LOGIN_QUEUE_MAX = 16
 /** Stands in for a problem when the authenticator ends the connection. */
 const FINISHED = new WireError('The login has failed or expired')
 /** The same when the node stops. */
@@ -41,10 +36,7 @@ const STOPPED = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface Exchange {
-  /**
-   * The encoded response frame, or null when none is due (acks=0). A rejection closes the
-   * connection.
-   */
+  /** The encoded frame, or null when none is due (acks=0). A rejection closes the connection. */
   readonly response: readonly Buffer[] | null | Promise<readonly Buffer[] | null>
   /** Memory that the decoded request uses until it is answered, in addition to its frame. */
   readonly decodedBytes?: number
@@ -53,23 +45,15 @@ export interface Exchange {
 /** Starts one request of a connection. Throws when the connection must be closed. */
 type StartRequest = (frame: Buffer, slot: Slot) => Exchange
 
-export interface ClientConnectionOptions {
-  readonly connection: Connection
+export interface ClientConnectionOptions extends StreamOptions {
   /** Who the client is before any SASL exchange. */
   readonly session: Session
   /** Only on SASL listeners. */
   readonly authenticate?: ((connection: Guarded) => Authenticator) | null | undefined
-  readonly clock: Clock
-  readonly admission: Admission
   /** The connection came in on a controller's listener. */
   readonly isToController: boolean
-  readonly buffers: BufferPool
-  readonly frameBytesMax: number
   readonly newStart: (client: ClientConnection) => StartRequest
-  /**
-   * The stream or a request was bad, or a handler failed: logged here, then the connection is
-   * closed.
-   */
+  /** The stream or a request was bad, or a handler failed. The connection then closes. */
   onProblem(client: ClientConnection, problem: FrameProblem | Error): void
   onClosed(client: ClientConnection): void
 }
@@ -78,21 +62,16 @@ export class ClientConnection implements ResponseOwner {
   readonly remoteHost: string
   readonly remotePort: number
   readonly throttle: Throttle
+  readonly stream: RequestStream
   /** Monotonic time of the last byte in either direction. */
   lastActiveMs: number
-  #frameStartedMs = 0
   readonly #options: ClientConnectionOptions
   readonly #connection: Connection
-  readonly #reader: FrameReader
   readonly #startRequest: StartRequest
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
-  readonly #readAhead: ReadAhead
-  #readBytesMax = FREE_REQUEST_BYTES
   /** Requests under way, oldest first. */
   readonly #slots: Slot[] = []
-  /** Whole frames that may not start yet. */
-  readonly #queue: Buffer[] = []
   /**
    * Not a Set: the tables that one outgrows keep their entries, and with them whole requests, until
    * the next full garbage collection.
@@ -110,8 +89,6 @@ export class ClientConnection implements ResponseOwner {
   #wasHeavy = false
   #wasFetch = false
   #lastFrameBytes = 0
-  #isPaused = false
-  #pausedMs = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
   #isOver = false
   #isClosed = false
@@ -123,18 +100,17 @@ export class ClientConnection implements ResponseOwner {
     this.#options = options
     this.#connection = options.connection
     this.#memory = new RequestMemory(options.admission.budget, () => this.#awaitTurn())
-    this.#readAhead = new ReadAhead(options.admission.readAhead)
+    this.stream = new RequestStream(options)
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
     this.throttle = new Throttle(options.clock, () => this.#pump())
-    this.#reader = new FrameReader(options.frameBytesMax, options.buffers, FREE_REQUEST_BYTES)
     this.#startRequest = options.newStart(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => {
       // A request that waits for its turn still runs, because with acks=0 a client need not stay.
-      if (this.#queue.length > 0 && !this.#isPaused) this.#hasClientLeft = true
+      if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasClientLeft = true
       else this.#onClose()
     })
   }
@@ -148,19 +124,9 @@ export class ClientConnection implements ResponseOwner {
     return this.#authenticator?.isOpen === false
   }
 
-  /** Monotonic start time of the incomplete frame. Null if there is none or reading is paused. */
-  get frameStartedMs(): number | null {
-    return this.#reader.isInsideFrame && !this.#isPaused ? this.#frameStartedMs : null
-  }
-
-  /** Bytes received so far of the incomplete frame. */
-  get frameBytes(): number {
-    return this.#reader.frameBytes
-  }
-
   /** Bytes that have moved in either direction. */
   get movedBytes(): number {
-    return this.#reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
+    return this.stream.reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
   }
 
   get budget(): MemoryBudget {
@@ -193,9 +159,7 @@ export class ClientConnection implements ResponseOwner {
    */
   get withheldBytes(): number {
     const isClientsTurn =
-      this.frameStartedMs !== null ||
-      this.throttle.isHolding ||
-      this.#unsentBytes > FREE_RESPONSE_BYTES
+      this.stream.frameStartedMs !== null || this.throttle.isHolding || this.#isBackedUp
     const last = this.#slots.at(-1)
     const isPolling = last?.memory.isLongPoll === true && last.memory.awaitedPool === null
     return (
@@ -224,10 +188,8 @@ export class ClientConnection implements ResponseOwner {
     }
   }
 
-  /** Applies the memory limits for a client that is logging in, or the usual ones for null. */
   limitFrames(sizeBytesMax: number | null): void {
-    this.#reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
-    this.#reader.spareBytesMax = sizeBytesMax === null ? Infinity : LOGIN_SPARE_BYTES
+    this.stream.limitFrames(sizeBytesMax)
   }
 
   /** Starts no more requests, and closes after the pending responses. */
@@ -267,62 +229,29 @@ export class ClientConnection implements ResponseOwner {
 
   #onData(chunk: Buffer): void {
     if (this.#isOver || this.#problem !== null) return
-    const now = this.#options.clock.monotonicMs()
-    this.lastActiveMs = now
-    if (!this.#reader.isInsideFrame) this.#frameStartedMs = now
-    const framesMax = this.isLoggingIn ? LOGIN_QUEUE_MAX - this.#queue.length : Infinity
-    const onFrame = (frame: Buffer): void => {
-      this.#frameStartedMs = now
-      this.#queue.push(frame)
-    }
-    this.#problem = this.#reader.push(chunk, onFrame, framesMax)
+    this.lastActiveMs = this.#options.clock.monotonicMs()
+    this.#problem = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
     this.#pump()
-    if (!this.#isOver) this.#limitNextRead(chunk.length)
-  }
-
-  #limitNextRead(lastBytes: number): void {
-    const reader = this.#reader
-    // A full read has probably left more behind.
-    const isPipelining =
-      lastBytes >= this.#readBytesMax &&
-      reader.frameLength <= SHORT_FRAME_BYTES &&
-      !this.isLoggingIn
-    const isWide = this.#readAhead.widens(isPipelining && !this.#isPaused)
-    if (!this.#isPaused) this.#readAhead.caughtUp()
-    // The rest of a large frame is read only once it has a lease. What follows it has none yet.
-    const restBytes = this.#isGrowing ? reader.frameLength - reader.frameBytes : 0
-    this.#readBytesMax = isWide ? READ_AHEAD_BYTES : restBytes + FREE_REQUEST_BYTES
-    this.#connection.limitReads?.(this.#readBytesMax)
+    if (!this.#isOver) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #pump(): void {
-    while (!this.#isOver && this.#queue.length > 0 && this.#mayStart(this.#queue[0] as Buffer)) {
-      this.#start(this.#queue.shift() as Buffer)
+    const { frames } = this.stream
+    while (!this.#isOver && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
+      this.#start(frames.shift() as Buffer)
     }
     if (this.#isOver) return
-    if (this.#hasClientLeft && this.#queue.length === 0) return this.#onClose()
-    if (this.#problem !== null && this.#queue.length === 0 && this.#slots.length === 0) {
+    if (this.#hasClientLeft && (frames.length === 0 || this.#isBackedUp)) return this.#onClose()
+    if (this.#problem !== null && frames.length === 0 && this.#slots.length === 0) {
       return this.#close(this.#problem)
     }
-    const wantsPause = this.#problem !== null || !this.#mayReceive()
-    if (wantsPause === this.#isPaused) return
-    this.#isPaused = wantsPause
-    const nowMs = this.#options.clock.monotonicMs()
-    if (wantsPause) {
-      this.#pausedMs = nowMs
-      this.#connection.pause()
-    } else {
-      // Time spent paused does not count against the client's deadline for the frame.
-      this.#frameStartedMs += nowMs - this.#pausedMs
-      this.#readAhead.caughtUp()
-      this.#connection.resume()
-    }
+    this.stream.setPaused(this.#problem !== null || !this.#mayReceive())
   }
 
   /** @param frame all of the next request, or the part that has arrived */
   #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
-    if (this.#awaitsTurn || this.#unsentBytes > FREE_RESPONSE_BYTES) return false
+    if (this.#awaitsTurn || this.#isBackedUp) return false
     const last = this.#slots.at(-1)
     const apiKey = apiKeyOf(frame)
     if (last !== undefined && !this.#mayOverlap(last, apiKey)) return false
@@ -346,29 +275,32 @@ export class ClientConnection implements ResponseOwner {
    * kernel's buffers push back on the client.
    */
   #mayReceive(): boolean {
-    if (this.#queue.length > 0) {
+    const { frames, reader, isGrowing } = this.stream
+    if (frames.length > 0) {
       // To pause and resume costs system calls, and most clients send no more before their answer.
-      const isLone = this.#queue.length === 1 && !this.#reader.isInsideFrame
-      return this.#awaitsTurn && isLone && (this.#queue[0] as Buffer).length <= FREE_REQUEST_BYTES
+      const isLone = frames.length === 1 && !reader.isInsideFrame
+      return this.#awaitsTurn && isLone && (frames[0] as Buffer).length <= FREE_REQUEST_BYTES
     }
-    if (!this.#isGrowing) return true
-    if (!this.#mayStart(this.#reader.frameStart, this.#reader.frameLength)) return false
-    this.#reader.expectWholeFrame()
+    if (!isGrowing) return true
+    if (!this.#mayStart(reader.frameStart, reader.frameLength)) return false
+    reader.expectWholeFrame()
     return true
   }
 
-  /** True while a frame is arriving that has used up what it gets without a lease. */
-  get #isGrowing(): boolean {
-    return this.#reader.isInsideFrame && this.#reader.frameBytes >= FREE_REQUEST_BYTES
+  /** True while the client does not read its responses. */
+  get #isBackedUp(): boolean {
+    return this.#unsentBytes > FREE_RESPONSE_BYTES
   }
 
   get #trafficClass(): TrafficClass {
     if (this.#options.isToController) return 'cluster'
     if (this.#isFollower) return 'replication'
-    const isPipelining = this.#slots.length > 0 || this.#queue.length > 1
-    if (this.#wasHeavy || isPipelining || this.#isGrowing) return 'heavy'
+    const isPipelining = this.#slots.length > 0 || this.stream.frames.length > 1
+    if (this.#wasHeavy || isPipelining || this.stream.isGrowing) return 'heavy'
     if (this.#wasFetch) return 'tailing'
-    return (this.#queue[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES ? 'medium' : 'light'
+    return (this.stream.frames[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
+      ? 'medium'
+      : 'light'
   }
 
   /** Pumps again in a later turn of the event loop. */
@@ -382,7 +314,7 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #start(frame: Buffer): void {
-    const isHeavy = frame.length > FREE_REQUEST_BYTES || this.#queue.length > 0
+    const isHeavy = frame.length > FREE_REQUEST_BYTES || this.stream.frames.length > 0
     this.#wasHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
     this.#wasFetch = isFetch(apiKey)
@@ -412,7 +344,7 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #closeAfterAnswers(problem: FrameProblem | Error): void {
-    this.#queue.length = 0
+    this.stream.frames.length = 0
     this.#problem = problem
   }
 
@@ -448,12 +380,12 @@ export class ClientConnection implements ResponseOwner {
     this.#unsentBytes += sizeBytes
     this.#unsent.push(memory)
     const onSent = (): void => {
-      const wasHeldUp = this.#isPaused && this.#unsentBytes > FREE_RESPONSE_BYTES
+      const wasHeldUp = this.stream.isPaused && this.#isBackedUp
       this.#unsentBytes -= sizeBytes
       this.#unsent.shift()?.drop()
       if (wasHeldUp) this.#awaitTurn()
     }
-    this.#connection.write(response, onSent, this.#slots.length + this.#queue.length === 0)
+    this.#connection.write(response, onSent, this.#slots.length + this.stream.frames.length === 0)
   }
 
   /** Ends the connection; what is written already still goes out. */
@@ -474,10 +406,10 @@ export class ClientConnection implements ResponseOwner {
   #end(): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#queue.length = 0
+    this.stream.frames.length = 0
     this.throttle.close()
     this.#memory.close()
-    this.#readAhead.close()
+    this.stream.releasePermit()
     for (const slot of this.#slots.splice(0)) slot.drop()
     for (const handler of this.#closeHandlers.splice(0)) handler()
   }

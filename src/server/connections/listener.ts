@@ -332,11 +332,11 @@ export class Listener {
   /** Returns why the connection must close (empty if it is just idle), or null to keep it. */
   #overdue(client: ClientConnection, now: number, stall: Stall | null): string | null {
     const { limits } = this.#options
-    const { frameStartedMs } = client
+    const { frameStartedMs, reader } = client.stream
     if (frameStartedMs !== null) {
       const elapsedMs = now - frameStartedMs
       const expectedBytes = (elapsedMs / 1000) * FRAME_BYTES_PER_SECOND_MIN
-      if (elapsedMs > FRAME_MS_MAX && client.frameBytes < expectedBytes) {
+      if (elapsedMs > FRAME_MS_MAX && reader.frameBytes < expectedBytes) {
         return 'its frame takes too long'
       }
     }

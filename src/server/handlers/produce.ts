@@ -68,6 +68,12 @@ interface UnackedAppend extends PendingAck {
 
 const NO_RECORD_ERRORS: PartitionResult['recordErrors'] = []
 
+/** By a topic's own rules: one copy, in which each request sets the fields that depend on it. */
+const reusedRules = new WeakMap<
+  object,
+  { -readonly [Key in keyof ProduceRules]: ProduceRules[Key] }
+>()
+
 /** zstd is refused below this version (KIP-110). */
 const ZSTD_SINCE = 7
 /** The first version that identifies topics by id. */
@@ -131,8 +137,8 @@ class Producing {
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
   #checkTransaction = withoutTransactionalId
-  /** The last partition's rules, with the wall clock of this turn. A topic's partitions share them. */
-  #rules: { readonly ofTopic: Partition['produceRules']; readonly all: ProduceRules } | null = null
+  /** The wall clock in this turn. */
+  #nowMs = 0
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
@@ -173,7 +179,7 @@ class Producing {
   /** Appends the partitions that have no result yet. Returns a promise if it must wait on the way. */
   #appendRest(): Promise<void> | null {
     this.#turnBytes = 0
-    this.#rules = null
+    this.#nowMs = this.#broker.io.clock.wallMs()
     for (; this.#topicIndex < this.#responses.length; this.#topicIndex++) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
@@ -198,7 +204,7 @@ class Producing {
     if (found !== undefined) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
-      this.#rules = null
+      this.#nowMs = this.#broker.io.clock.wallMs()
       results.push(
         this.#resultOf(topic, topic.partitionData[results.length] as PartitionData, found),
       )
@@ -244,13 +250,15 @@ class Producing {
     return this.#context.apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name }
   }
 
+  /** Valid until the next call of any request. */
   #rulesOf({ produceRules }: Partition): ProduceRules {
-    if (this.#rules?.ofTopic !== produceRules) {
-      const nowMs = this.#broker.io.clock.wallMs()
-      const zstdAllowed = this.#context.apiVersion >= ZSTD_SINCE
-      this.#rules = { ofTopic: produceRules, all: completeRules(produceRules, nowMs, zstdAllowed) }
+    let rules = reusedRules.get(produceRules)
+    if (rules === undefined) {
+      reusedRules.set(produceRules, (rules = { ...produceRules, nowMs: 0, zstdAllowed: false }))
     }
-    return this.#rules.all
+    rules.nowMs = this.#nowMs
+    rules.zstdAllowed = this.#context.apiVersion >= ZSTD_SINCE
+    return rules
   }
 
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
@@ -361,27 +369,6 @@ class Producing {
     this.#refuse(result, errorCode)
     this.#rememberRefused(topic, data, errorCode)
   }
-}
-
-/** Field by field, because V8 is slow to add fields to a spread. */
-function completeRules(
-  ofTopic: Partition['produceRules'],
-  nowMs: number,
-  zstdAllowed: boolean,
-): ProduceRules {
-  return {
-    maxMessageBytes: ofTopic.maxMessageBytes,
-    maxDecompressedMessageBytes: ofTopic.maxDecompressedMessageBytes,
-    segmentBytes: ofTopic.segmentBytes,
-    timestampType: ofTopic.timestampType,
-    timestampBeforeMaxMs: ofTopic.timestampBeforeMaxMs,
-    timestampAfterMaxMs: ofTopic.timestampAfterMaxMs,
-    compacted: ofTopic.compacted,
-    compressionType: ofTopic.compressionType,
-    compressionLevel: ofTopic.compressionLevel,
-    nowMs,
-    zstdAllowed,
-  } satisfies Record<keyof ProduceRules, unknown>
 }
 
 /** Roughly what was decompressed for a batch, by this thread or by another. */
