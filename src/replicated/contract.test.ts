@@ -49,7 +49,9 @@ function inCluster(world: LogWorld): Opener {
     log: (settings) => world.openLog(settings),
     machine: (it) => ReplicatedMachine.open(world.client(), 'log', { ...it, onEvent() {} }),
     async beginAt(state) {
-      await using log = new ReplicatedLog(await openStore(world.client(), 'log', {}, state.offset))
+      await using log = new ReplicatedLog(
+        await openStore(world.client(), 'log', {}, { base: state.offset }),
+      )
       await log.saveSnapshot(state)
     },
   }

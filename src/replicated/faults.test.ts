@@ -2,29 +2,12 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { present } from '../base/index.ts'
 import { Producers } from '../log/producers/producers.ts'
-import { AppendAtEndRequest } from '../protocol/own/index.ts'
-import { Lease } from '../replication/leader/lease.ts'
 import { NodeConnection } from '../rpc/index.ts'
-import { codeOf, failureOf, LogWorld, valuesOf } from './log-world.fixture.ts'
+import { actAsApacheKafka, codeOf, failureOf, LogWorld, valuesOf } from './log-world.fixture.ts'
 
 const ci = { tags: 'ci' }
 
 afterEach(() => void vi.restoreAllMocks())
-
-/** The brokers then lack AppendAtEnd, and a leader that is cut off goes on answering. */
-function actAsApacheKafka(): void {
-  vi.spyOn(Lease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
-  vi.spyOn(Lease.prototype, 'confirm').mockReturnValue(true)
-  // oxlint-disable-next-line unbound-method -- it is called with `this` below
-  const { versionOf } = NodeConnection.prototype
-  vi.spyOn(NodeConnection.prototype, 'versionOf').mockImplementation(function (
-    this: NodeConnection,
-    request,
-    max,
-  ) {
-    return request.key === AppendAtEndRequest.key ? null : versionOf.call(this, request, max)
-  })
-}
 
 /** The leader gets what `commit` sends, and its answer is lost. `meanwhile` runs before the retry. */
 async function withLostAnswer<T>(

@@ -1,10 +1,14 @@
 /** Replicated logs on simulated nodes. Node 1 is the controller, and all are brokers. */
+import { vi } from 'vitest'
 import { alterConfigs } from '../client/admin/index.ts'
 import { ClusterClient } from '../client/index.ts'
 import type { Io } from '../io/index.ts'
 import { LogError } from '../log/embedded/index.ts'
 import type { LogEvent, LogRecord } from '../log/embedded/index.ts'
 import { CLUSTER_ID, sourceOf, TestWorld } from '../node/test-world.fixture.ts'
+import { AppendAtEndRequest } from '../protocol/own/index.ts'
+import { Lease } from '../replication/leader/lease.ts'
+import { NodeConnection } from '../rpc/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
 
@@ -75,9 +79,13 @@ export class LogWorld extends TestWorld {
     return ReplicatedLog.open(client, 'log', { onEvent: (it) => this.events.push(it), ...settings })
   }
 
-  openList(settings: Partial<MachineSettings<List, string, number>> = {}, client = this.client()) {
+  openList(
+    settings: Partial<MachineSettings<List, string, number>> = {},
+    client = this.client(),
+    name = 'log',
+  ) {
     const onEvent = (event: LogEvent) => this.events.push(event)
-    return ReplicatedMachine.open(client, 'log', { ...LIST, onEvent, ...settings })
+    return ReplicatedMachine.open(client, name, { ...LIST, onEvent, ...settings })
   }
 
   /** As the controller knows it. */
@@ -116,4 +124,19 @@ export async function failureOf(call: Promise<unknown>): Promise<LogError> {
 
 export async function codeOf(call: Promise<unknown>): Promise<string> {
   return (await failureOf(call)).code
+}
+
+/** The brokers then lack AppendAtEnd, and a leader that is cut off goes on answering. */
+export function actAsApacheKafka(): void {
+  vi.spyOn(Lease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
+  vi.spyOn(Lease.prototype, 'confirm').mockReturnValue(true)
+  // oxlint-disable-next-line unbound-method -- it is called with `this` below
+  const { versionOf } = NodeConnection.prototype
+  vi.spyOn(NodeConnection.prototype, 'versionOf').mockImplementation(function (
+    this: NodeConnection,
+    request,
+    max,
+  ) {
+    return request.key === AppendAtEndRequest.key ? null : versionOf.call(this, request, max)
+  })
 }

@@ -225,7 +225,9 @@ test(
   'programs that create a log at once agree on where it starts',
   ci,
   LogWorld.with(1, async (world) => {
-    const stores = await Promise.all([5, 7].map((at) => openStore(world.client(), 'log', {}, at)))
+    const stores = await Promise.all(
+      [5, 7].map((at) => openStore(world.client(), 'log', {}, { base: at })),
+    )
     expect(new Set(stores.map(({ records }) => records.start)).size).toBe(1)
   }),
 )

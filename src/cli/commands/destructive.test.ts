@@ -46,7 +46,7 @@ const HARMLESS = {
   feature: 'list upgrade',
   backup: 'list restore status verify',
   explain: 'durability',
-  log: 'verify',
+  log: 'move verify',
   context: 'list set use',
 }
 

@@ -122,7 +122,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'log',
-    summary: 'Check log directories, also of Apache Kafka',
+    summary: 'Check log directories, also of Apache Kafka; move an embedded log',
     load: () => import('./log.ts'),
   },
   {

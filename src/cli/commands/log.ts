@@ -7,6 +7,7 @@ import type { Finding } from '../../log/index.ts'
 import { examples, failPartly, printJson, printText, withFormat } from '../command-kit.ts'
 import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { registerMove } from './log-move.ts'
 import { registerStrays } from './log-strays.ts'
 
 interface VerifyOptions extends FormatOptions {
@@ -27,6 +28,7 @@ export function register(program: Command): void {
     .addHelpText('after', HELP)
     .action((dirs: string[], options: VerifyOptions) => verify(dirs, options))
   registerStrays(log)
+  registerMove(log)
 }
 
 const HELP = `

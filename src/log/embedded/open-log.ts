@@ -1,7 +1,7 @@
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import type { Telemetry } from '../../io/index.ts'
+import type { Disk, Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
@@ -9,6 +9,7 @@ import type { Log } from './contracts.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
+import { refuseMoved } from './move-mark.ts'
 import { configOf, DEFAULTS, journalOptionsOf } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
 import { finishRestart, SnapshotStore } from './snapshot-store.ts'
@@ -37,6 +38,24 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
       `Cannot open a log: its path is ${typeof path === 'string' ? 'empty' : typeof path}, need text`,
     )
   }
+  const log = await openDespiteMove(path, options)
+  try {
+    // Only now that we have the lock, because a move writes its mark under that lock.
+    refuseMoved((options.io ?? machineIo).disk, path)
+    return log
+  } catch (error) {
+    await log.close()
+    throw error
+  }
+}
+
+/** Throws DiskError. */
+export function hasLog(disk: Disk, path: string): boolean {
+  return disk.stat(`${path}/${TOPIC}-${PARTITION}`) !== null
+}
+
+/** For `highwater log move`. */
+export async function openDespiteMove(path: string, options: OpenLogOptions): Promise<Log> {
   const io = options.io ?? machineIo
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)

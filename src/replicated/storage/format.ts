@@ -9,7 +9,23 @@ export interface Header {
   readonly format: number
   /** The log's offset of the topic's offset 0. Above 0 for a log that has moved here. */
   readonly base: number
+  /** The first step, if the log comes from a directory. */
+  readonly move?: Move
 }
+
+/** A step of a move between a directory and the cluster. Programs may use the log only if it is `here`. */
+export type Move =
+  | { readonly state: 'arriving' | 'here' | 'cancelled'; readonly id: string }
+  | {
+      readonly state: 'left'
+      readonly id: string
+      readonly path: string
+      /** The topic's `max.message.bytes` before the move. */
+      readonly batchBytesMax: number
+    }
+
+/** It counts only at the offset `at`, so that a delayed request cannot undo a later step. */
+type MoveStep = Move & { readonly at: number }
 
 /** Says that a snapshot is complete, and where its chunks are. */
 export interface Manifest {
@@ -30,6 +46,10 @@ export interface Manifest {
 
 export function decodeHeader(record: LogRecord): Header | null {
   return withIntegers<Header>(record, ['format', 'base'])
+}
+
+export function decodeMoveStep(record: LogRecord): MoveStep | null {
+  return withIntegers<MoveStep>(record, ['at'])
 }
 
 export function decodeManifest(record: LogRecord): Manifest | null {

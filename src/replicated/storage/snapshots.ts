@@ -60,10 +60,10 @@ export class Snapshots {
    * The newest undamaged snapshot from which the log continues; null if the log is whole without
    * one. Rejects with LogError, such as CORRUPT.
    */
-  async load(): Promise<Snapshot | null> {
+  async load(offsetMax = Infinity): Promise<Snapshot | null> {
     for (;;) {
       const { listed, listedEnd } = await this.#list()
-      const found = await this.#newestOf(listed)
+      const found = await this.#newestOf(listed.filter(({ offset }) => offset <= offsetMax))
       if (found !== null || this.#records.start === 0) return found
       // Another copy may have replaced them all meanwhile.
       await sync(this.#manifests)

@@ -1,0 +1,94 @@
+/** Copies the records and snapshots of one log to another, whichever of them is on a cluster. */
+import { isDeepStrictEqual } from 'node:util'
+import { LogError } from '../../log/embedded/machine/index.ts'
+import type { LogRecord, RecordInput, StateAt } from '../../log/embedded/machine/index.ts'
+
+/** Records are written in groups of about this size, which fit the default batch size of both logs. */
+const GROUP_BYTES = 512 * 1024
+/** At least what a record takes in a batch, beside its key, value and headers. */
+const RECORD_OVERHEAD_BYTES = 64
+
+/** One side of a move. */
+export interface Side {
+  readonly log: {
+    readonly start: number
+    readonly end: number
+    iterate(offset: number): AsyncGenerator<LogRecord, void, undefined>
+    saveSnapshot(state: StateAt): Promise<void>
+  }
+  /** Commits the records, of which the first must get this offset. */
+  append(records: readonly RecordInput[], offset: number): Promise<unknown>
+  /** The newest undamaged snapshot up to that offset. */
+  snapshotUpTo(offsetMax: number): Promise<StateAt | null>
+}
+
+export interface Copied {
+  readonly start: number
+  readonly end: number
+  readonly snapshotOffsets: readonly number[]
+}
+
+/**
+ * Goes on at the target's end, which must lie within the source. Then reads both again and compares
+ * them, because an earlier run may have written that part. Rejects with LogError.
+ */
+export async function copyLog(source: Side, target: Side): Promise<Copied> {
+  let offset = target.log.end
+  for await (const group of inGroups(source.log.iterate(offset))) {
+    await target.append(group.map(inputOf), offset)
+    offset += group.length
+  }
+  const snapshots: StateAt[] = []
+  for (let max = source.log.end; ;) {
+    const snapshot = await source.snapshotUpTo(max)
+    if (snapshot === null) break
+    snapshots.unshift(snapshot)
+    max = snapshot.offset - 1
+  }
+  for (const snapshot of snapshots) await target.log.saveSnapshot(snapshot)
+  await compare(source, target)
+  const { start, end } = target.log
+  const [newest = null] = snapshots.slice(-1)
+  const stored = await target.snapshotUpTo(end)
+  if (newest !== null && Buffer.compare(newest.data, stored?.data ?? Buffer.alloc(0)) !== 0) {
+    throw differs(newest.offset)
+  }
+  return { start, end, snapshotOffsets: snapshots.map((it) => it.offset) }
+}
+
+async function* inGroups(records: AsyncIterable<LogRecord>): AsyncGenerator<LogRecord[]> {
+  let group: LogRecord[] = []
+  let groupBytes = 0
+  for await (const record of records) {
+    const sizeBytes = [record, ...record.headers].reduce(
+      (sum, { key, value }) =>
+        sum + RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0),
+      0,
+    )
+    if (group.length > 0 && groupBytes + sizeBytes > GROUP_BYTES) {
+      yield group
+      group = []
+      groupBytes = 0
+    }
+    group.push(record)
+    groupBytes += sizeBytes
+  }
+  if (group.length > 0) yield group
+}
+
+function inputOf({ key, value, headers, timestampMs }: LogRecord): RecordInput {
+  return { key, value, headers, timestampMs }
+}
+
+async function compare({ log: source }: Side, { log: target }: Side): Promise<void> {
+  const copies = target.iterate(source.start)
+  for await (const record of source.iterate(source.start)) {
+    if (!isDeepStrictEqual(record, (await copies.next()).value)) throw differs(record.offset)
+  }
+  if ((await copies.next()).done !== true) throw differs(source.end)
+}
+
+function differs(offset: number): LogError {
+  const message = `Cannot finish the move: the copy differs at offset ${offset}. Run the command again. If that fails too, run it with --cancel, remove the copy, and begin anew`
+  return new LogError('FAILED', message)
+}

@@ -1,0 +1,75 @@
+/** What a move does to the directory, and to the log in the cluster. */
+import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
+import { KafkaError } from '../../client/index.ts'
+import { insistOn, SnapshotStore } from '../../log/embedded/machine/index.ts'
+import type { EmbeddedLog, LogIo } from '../../log/embedded/machine/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { hasCode } from '../errors.ts'
+import { ReplicatedLog } from '../log.ts'
+import { sync } from '../partition/sync.ts'
+import { Writer } from '../partition/writer.ts'
+import type { Store } from '../storage/store.ts'
+import type { Side } from './copy.ts'
+
+export function directorySide(log: EmbeddedLog, io: LogIo): Side {
+  return {
+    log,
+    // One by one, so that `truncateFrom` can split them. They still share a write and a flush.
+    append: (records) => Promise.all(records.map((record) => log.commit(record))),
+    snapshotUpTo: async (offsetMax) => snapshotsOf(log, io).read(log.start, offsetMax),
+  }
+}
+
+/** Lets a log that ends below `start` begin there, without a snapshot. */
+export async function beginAt(log: EmbeddedLog, io: LogIo, start: number): Promise<void> {
+  if (log.end < start) {
+    await log.saveSnapshot({ offset: start, data: Buffer.alloc(0) }, { truncate: true })
+  }
+  // An earlier run may have left that empty snapshot too. The real ones come after the records.
+  await snapshotsOf(log, io).dropAbove(-1)
+}
+
+function snapshotsOf({ path }: EmbeddedLog, { disk }: LogIo): SnapshotStore {
+  const snapshots = new SnapshotStore(disk, path, (event) => insistOn(event, undefined))
+  snapshots.open()
+  return snapshots
+}
+
+export function clusterSide(store: Store): Side {
+  // Only the topic limits this writer's batches, so that a user can raise the limit for a large record.
+  const log = new ReplicatedLog({ ...store, writer: new Writer(store.records) })
+  return {
+    log,
+    // With the condition, a delayed request of an interrupted run cannot store a group again.
+    append: (records, ifEnd) =>
+      log.commitAll(records, { ifEnd }).catch(onApacheKafka(() => log.commitAll(records))),
+    snapshotUpTo: (offsetMax) =>
+      store.snapshots.load(offsetMax).catch((error: unknown) => {
+        if (hasCode(error, 'CORRUPT')) return null
+        throw error
+      }),
+  }
+}
+
+/** Makes the leader refuse the commits of copies that still run, and waits for those that it has taken. */
+export async function stopCommits(store: Store): Promise<void> {
+  await limitBatches(store, 0)
+  await store.fenceOthers().catch(onApacheKafka(() => sync(store.records)))
+}
+
+/** Resolves when the leader has the new limit. A later leader learns of it before its election. */
+export async function limitBatches({ records }: Store, bytesMax: number): Promise<void> {
+  const topic = { kind: 'topic', name: records.topic.name } as const
+  const change = { name: 'max.message.bytes', value: String(bytesMax) }
+  await records.retry(`set ${change.name} of`, async () => {
+    await alterConfigs(records.client, topic, [change], false)
+    const configs = await records.atLeader('read', (node) => describeConfigsAt(node, topic))
+    if (configs.find(({ name }) => name === change.name)?.value === change.value) return
+    throw new KafkaError(errorCodes.REQUEST_TIMED_OUT, 'see the new value at the leader')
+  })
+}
+
+/** Handles the refusal of a call that needs Highwater. */
+function onApacheKafka<T>(otherwise: () => Promise<T>): (error: unknown) => Promise<T> {
+  return (error) => (hasCode(error, 'UNSUITABLE') ? otherwise() : Promise.reject(error))
+}
