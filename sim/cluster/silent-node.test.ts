@@ -125,6 +125,7 @@ class SimulatedStage implements Stage {
 const ONE_OF_EACH = [
   'cut-off/leader+controller',
   'full-disk/leader',
+  'full-disk/follower',
   'cut-pair/leader',
   'flapping/leader',
   'slow/pauses/leader+controller',

@@ -6,7 +6,7 @@
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import type { Telemetry, Turns } from '../io/index.ts'
-import { LogError } from '../log/index.ts'
+import { isDiskFull, LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
 import { OpenQueue } from './open-queue.ts'
@@ -29,6 +29,7 @@ interface PartitionOwner {
   readonly logCalls: Turns
   isOpen(topicId: Uuid, index: number): boolean
   add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
+  onDiskFull(topicId: Uuid, index: number): void
 }
 
 /** A replica that this node should have, but whose log it cannot create or open. */
@@ -148,7 +149,9 @@ export class Opener {
   }
 
   /** Clients hear only KAFKA_STORAGE_ERROR, and try again. The log says why, once for each cause. */
-  #noteUnopened(topic: TopicImage, partition: number, { code, message: problem }: LogError): void {
+  #noteUnopened(topic: TopicImage, partition: number, error: LogError): void {
+    const { code, message: problem } = error
+    if (isDiskFull(error)) this.#owner.onDiskFull(topic.id, partition)
     const key = partitionKey(topic.id, partition)
     if (code === 'CLOSED' || this.#unopened.get(key)?.problem === problem) return
     this.#unopened.set(key, { topic: topic.name, partition, problem })

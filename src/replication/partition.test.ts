@@ -41,6 +41,7 @@ const env: LeaderEnv = {
   unfencedMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
   propose: () => {},
+  onDiskFull: () => {},
 }
 
 async function makePartition(

@@ -28,6 +28,7 @@ import type {
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
+import { FullDiskWithdrawals } from './full-disk-driver.ts'
 import { checkPartition, checkRole } from './invariants.ts'
 import { IsrChanges } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
@@ -91,6 +92,7 @@ export class Partitions {
   readonly #fetchers: Fetchers
   readonly #isrChanges: IsrChanges
   readonly #directories: ReplicaDirectories
+  readonly #fullDisk: FullDiskWithdrawals
   readonly #opener: Opener
   readonly #repairs: Repairs
   readonly #refused: RefusedTopics
@@ -130,11 +132,17 @@ export class Partitions {
     this.#repairs = new Repairs(options)
     this.#refused = new RefusedTopics(options)
     this.#directories = new ReplicaDirectories(options, this.#refused, () => this.onDirFailure())
+    this.#fullDisk = new FullDiskWithdrawals(options, {
+      peek: (topicId, index) => this.peek(topicId, index),
+      hasControllerLease: () => this.hasControllerLease,
+      declareFull: (topicId, index) => this.#directories.declareFull(topicId, index),
+    })
     this.#opener = new Opener(options, {
       refused: this.#refused,
       logCalls: this.#logCalls,
       isOpen: (topicId, index) => this.peek(topicId, index) !== undefined,
       add: (log, topicId, image) => this.#add(log, topicId, image),
+      onDiskFull: (topicId, index) => this.#fullDisk.onDiskFull(topicId, index),
     })
     this.#vetting = new Vetting(options, {
       current: (topicId, index) => this.#current(topicId, index),
@@ -164,6 +172,7 @@ export class Partitions {
       leaseMs: detector.timing.leaseMs,
       unfencedMs: () => options.unfencedMs(),
       propose: (leader, proposal) => this.#isrChanges.propose(leader, proposal),
+      onDiskFull: this.#onDiskFull,
     }
   }
 
@@ -363,6 +372,7 @@ export class Partitions {
     this.#timer?.cancel()
     this.#isrChanges.close()
     this.#vetting.close()
+    this.#fullDisk.close()
     this.#directories.close()
     const closing = Array.from(this.active(), (partition) => partition.close())
     await Promise.all([this.#fetchers.close(), this.#repairs.close(), ...closing])
@@ -509,7 +519,8 @@ export class Partitions {
     else {
       // Whoever has forced this election has given the missing records up.
       if (image.leaderRecovering) this.#forgetLoss(partition.replica)
-      const options = { leaderId: leader, leaderEpoch, telemetry, onCaughtUp: this.#caughtUp }
+      const listeners = { onCaughtUp: this.#caughtUp, onDiskFull: this.#onDiskFull }
+      const options = { leaderId: leader, leaderEpoch, telemetry, ...listeners }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
@@ -518,6 +529,9 @@ export class Partitions {
     this.#forgetLoss(replica)
     this.#vetting.forget(replica.topicId, replica.index)
   }
+
+  readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
+    this.#fullDisk.onDiskFull(topicId, index)
 
   #forgetLoss(replica: LocalReplica): void {
     if (replica.knownEnd === 0) return
@@ -558,6 +572,7 @@ export class Partitions {
     if (partition !== undefined) this.#outdated.delete(partition)
     this.#opener.withdraw(topic, index)
     this.#vetting.forget(topic.id, index)
+    this.#fullDisk.forget(topic.id, index)
     void partition?.close()
     return partition
   }

@@ -49,6 +49,12 @@ export class ReplicaDirectories {
     this.#assignments.note(topicId, index, directoryIds.SHORT)
   }
 
+  /** Takes the replica out of the ISR. Unlike {@link declareShort}, it casts no doubt on the log. */
+  declareFull(topicId: Uuid, index: number): void {
+    if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
+    this.#assignments.note(topicId, index, directoryIds.FULL)
+  }
+
   /** Reports the log dir even if the image names it, which makes the controller try an election. */
   offer({ topicId, index, log }: Partition): void {
     const directoryId = this.#idOf(log.logDir)

@@ -407,6 +407,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'replica.directories.failed': [
     'The broker could not tell the controller which log directories hold its replicas, and tries again.',
   ],
+  'replica.disk.full': [
+    'A replica leaves its in-sync set, because its disk has no room for the next record. It joins again when it has caught up.',
+  ],
   'replica.fetch.error': [
     'A leader answers a follower with an error that does not pass by itself, such as for records in tiered storage.',
     "Look up the error in the message, and read that leader's log.",

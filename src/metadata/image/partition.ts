@@ -42,6 +42,8 @@ export const directoryIds = {
    * broker registers this id, so every controller counts it as offline.
    */
   SHORT: 'highwater-short-log-AA',
+  /** Our own, and offline too: the replica's disk has no room for more records. */
+  FULL: 'highwater-full-disk-AA',
 } as const
 
 const NO_LEADER_CHANGE = -2

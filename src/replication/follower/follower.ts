@@ -5,7 +5,7 @@
  */
 import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
-import { keepAside, LogError } from '../../log/index.ts'
+import { isDiskFull, keepAside, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
@@ -44,6 +44,8 @@ export interface FollowerOptions {
   readonly telemetry: Telemetry
   /** Called once, when the leader first has nothing more to send. */
   readonly onCaughtUp?: (replica: LocalReplica) => void
+  /** Called each time that a full disk keeps the follower from storing what it has fetched. */
+  readonly onDiskFull?: (replica: LocalReplica) => void
 }
 
 export interface FollowerListener {
@@ -73,6 +75,7 @@ export class Follower {
   readonly #telemetry: Telemetry
   #busy: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
+  readonly #onDiskFull: FollowerOptions['onDiskFull']
   #isOver = false
   #isFailed = false
   #loggedErrorCode = 0
@@ -84,6 +87,7 @@ export class Follower {
     this.flushBeforeAck = replica.log.config.flushBeforeAck
     this.#telemetry = options.telemetry
     this.#onCaughtUp = options.onCaughtUp
+    this.#onDiskFull = options.onDiskFull
     this.#occupy(this.#prepare())
   }
 
@@ -180,7 +184,10 @@ export class Follower {
       return 'busy'
     } catch (error) {
       // Nothing was appended. Later the full disk may have space again, or the pause may be over.
-      if (error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code)) return 'later'
+      if (error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code)) {
+        if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
+        return 'later'
+      }
       this.#failed(error)
       return 'failed'
     }
@@ -428,6 +435,7 @@ export class Follower {
     if (!(error instanceof LogError)) throw error
     // A flush that a truncation has cancelled is not a failure of the log.
     if (error.code === 'TRUNCATED' || this.#isOver) return
+    if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
     this.#isFailed = true
     this.moved()
     this.replica.failWaiters('storageFailed')

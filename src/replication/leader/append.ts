@@ -96,10 +96,7 @@ export function notEnoughReplicas({ replica, state }: Leader): AppendOutcome {
 /** Takes what an append has thrown. A leader whose disk is full hands the partition over. */
 export function storageFailure(leader: Leader, error: unknown): AppendOutcome {
   if (!(error instanceof LogError)) throw error
-  const { detector, clock } = leader.env
-  if (isDiskFull(error) && detector.timing.watchesFollowers) {
-    leader.propose(leader.state.withoutLeader(clock.monotonicMs()))
-  }
+  if (isDiskFull(error)) leader.onDiskFull()
   return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }
 }
 

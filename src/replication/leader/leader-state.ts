@@ -320,6 +320,11 @@ export class LeaderState {
     return mayLead ? this.#handOver(dead, nowMs) : null
   }
 
+  /** False once the controller has shown that it knows no handover. */
+  get canHandOver(): boolean {
+    return this.#handoverMs < Infinity
+  }
+
   /** Proposes that the other members of the ISR go on without this leader, if they are enough. */
   withoutLeader(nowMs: number): IsrProposal | null {
     const others = this.isr.committed.filter((id) => id !== this.nodeId)

@@ -32,6 +32,8 @@ export interface LeaderEnv extends WatchEnv {
   readonly throttle: ReplicationThrottle
   /** Asks the controller for an ISR change. {@link Leader.answered} receives the response. */
   propose(leader: Leader, proposal: IsrProposal): void
+  /** Leaves the ISR without a handover: see `../full-disk-driver.ts`. */
+  onDiskFull(replica: LocalReplica): void
 }
 
 export class Leader {
@@ -220,6 +222,16 @@ export class Leader {
     this.propose(this.state.maybeShrinkIsr(logEnd, nowMs, this.env.lagMsMax()))
     // A follower that stalled just before joining no longer holds back the high watermark.
     this.advanceHighWatermark()
+  }
+
+  /** Lets another member of the ISR take over, if the others are enough. */
+  onDiskFull(): void {
+    const { env, state } = this
+    if (!env.detector.timing.watchesFollowers) return
+    const nowMs = env.clock.monotonicMs()
+    if (state.canHandOver) return this.propose(state.withoutLeader(nowMs))
+    // Such a controller does not check that the followers are alive either.
+    if (state.undisputedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
   }
 
   /** For the lease, which needs each follower's next fetch. */

@@ -8,6 +8,7 @@ const SILENT_CONTROLLER_MS_MAX = 4_500
 /** Only the leader sees such a fault, and nobody confirms its suspicion. */
 const UNCONFIRMED_MS_MAX = 7_500
 const RESTART_MS_MAX = 2_000
+const FULL_DISK_MS_MAX = 2_000
 /** A fault that nobody reacts to lasts longer than a broker's session of 9 s: the stall may begin only then. */
 const UNNOTICED_MS = 12_000
 /** Longer than `replica.lag.time.max.ms` and a half, the slowest of Apache Kafka's reactions. */
@@ -145,8 +146,8 @@ export const CASES: readonly Case[] = [
   ),
   ...casesOf(
     'full-disk',
-    [LEADER, LEADING_CONTROLLER],
-    SILENT,
+    PARTS,
+    { silentMs: FULL_DISK_MS_MAX },
     lasting((stage, { victim }) => stage.fillDisk(victim)),
   ),
   ...casesOf(
