@@ -48,7 +48,10 @@ export function onVoteAsked(turn: Turn, token: number, request: VoteRequestCore)
     return turn.answer(token, { kind: 'vote', errorCode, isGranted: false })
   }
   if (request.epoch > turn.state.epoch) becomeUnattached(turn, request.epoch)
-  const isGranted = mayGrant(turn.state, request)
+  const isGranted = mayGrant(turn, request)
+  // The candidate's log is too short, so the election waits for this node.
+  if (!isGranted && request.preVote && missesLeader(turn))
+    turn.setRole('follower', { fetchTimeoutAtMs: turn.nowMs })
   if (isGranted && !request.preVote && turn.state.votedFor === null) {
     becomeUnattached(turn, turn.state.epoch, turn.nowMs + randomTimeoutMs(turn))
     turn.set({ votedFor: request.candidate })
@@ -82,15 +85,25 @@ function sameDirectory(a: ReplicaKey, b: ReplicaKey): boolean {
   )
 }
 
-function mayGrant(state: QuorumState, request: VoteRequestCore): boolean {
-  const { role, votedFor, leader, log } = state
+/**
+ * True for a follower that has not given up its silent leader only because its own slowness has
+ * stretched the fetch timeout. Another voter's pre-vote confirms the silence, and ends that patience.
+ */
+function missesLeader({ state, nowMs }: Turn): boolean {
+  const { role, leaderHeardMs, timings } = state
+  if (role.name !== 'follower' || !role.hasFetched || role.isLost) return false
+  return nowMs - leaderHeardMs >= timings.fetchTimeoutMs
+}
+
+function mayGrant(turn: Turn, request: VoteRequestCore): boolean {
+  const { role, votedFor, leader, log } = turn.state
   const { candidate, preVote, lastEpoch, lastOffset } = request
   const own = lastEpochOf(log)
   const isUpToDate = lastEpoch > own || (lastEpoch === own && lastOffset >= log.end)
   if (preVote) {
     if (role.name === 'leader' || role.name === 'failed') return false
     const hasLeader = role.name === 'follower' && role.hasFetched && !role.isLost
-    return isUpToDate && !hasLeader
+    return isUpToDate && (!hasLeader || missesLeader(turn))
   }
   if (role.name === 'leader' || role.name === 'resigned' || role.name === 'failed') return false
   if (votedFor !== null) return votedFor.id === candidate.id && sameDirectory(votedFor, candidate)

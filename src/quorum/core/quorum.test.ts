@@ -320,6 +320,36 @@ describe('an election', () => {
     }).state
     expect(run(heard, asked).effects).toMatchObject([{ reply: { isGranted: false } }])
   })
+
+  it.each([
+    ['grants the pre-vote', 5, true, 'follower'],
+    ['stands itself if its log is longer', 4, false, 'prospective'],
+  ])(
+    'that is slow %s once another voter confirms the silence of the leader',
+    (_, lastOffset, isGranted, role) => {
+      const at = (nowMs: number, state: QuorumState, event: QuorumEvent): Step =>
+        step(state, event, { nowMs, random: 0, slowdown: 4 })
+      const log = { ...withBatch(emptyLog, 1, 5), durableEnd: 5 }
+      const begin = { epoch: 1, leaderId: 3, voter: self, endpoints: [endpoint] }
+      const { state: fetching } = run(
+        replica({ voters: [own, second, third], log }),
+        fresh,
+        { kind: 'beginEpochAsked', token: 1, request: begin },
+        { kind: 'tick' },
+      )
+      const nothing = { highWatermark: null, diverging: null, snapshot: null, payload: null }
+      const answer = { ...NO_NEWS, epoch: 1, leaderId: 3, ...nothing }
+      const heard = at(0, fetching, { kind: 'fetchAnswered', id: fetching.fetchId, answer }).state
+      const request = { epoch: 1, candidate: second, voter: self, lastEpoch: 1, lastOffset }
+      const asked = { kind: 'voteAsked', token: 2, request: { ...request, preVote: true } } as const
+      const { fetchTimeoutMs } = heard.timings
+      const replyAt = (nowMs: number) => at(nowMs, heard, asked).effects.find((it) => 'reply' in it)
+      expect(replyAt(fetchTimeoutMs - 1)).toMatchObject({ reply: { isGranted: false } })
+      expect(replyAt(fetchTimeoutMs)).toMatchObject({ reply: { isGranted } })
+      const ticked = at(fetchTimeoutMs, at(fetchTimeoutMs, heard, asked).state, { kind: 'tick' })
+      expect(at(fetchTimeoutMs, ticked.state, { kind: 'tick' }).state.role.name).toBe(role)
+    },
+  )
 })
 
 describe('a leader of three', () => {
