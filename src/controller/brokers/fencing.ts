@@ -16,14 +16,23 @@ import type { Returned } from './leaderships.ts'
 /**
  * Fences a broker that asks for it or shuts down. It loses its leaderships and leaves every ISR
  * that has another member. For a dead broker, see {@link fenceTogether}.
+ *
+ * @param isStopping the metadata then shows a controlled shutdown, even if the broker had nothing to
+ *   hand over. By that every node tells a planned stop from a failure.
  */
 export function* fence(
   image: MetadataImage,
   settings: BrokerSettings,
-  { id, epoch }: BrokerImage,
+  { id, epoch, inControlledShutdown }: BrokerImage,
+  isStopping = false,
 ): Generator<MetadataRecord> {
   if (!isAlone(image, id)) yield* partitionChanges(image, settings, id, 'left')
-  yield metadataRecord('brokerRegistrationChange', { brokerId: id, brokerEpoch: epoch, fenced: 1 })
+  yield metadataRecord('brokerRegistrationChange', {
+    brokerId: id,
+    brokerEpoch: epoch,
+    fenced: 1,
+    inControlledShutdown: isStopping && !inControlledShutdown ? 1 : 0,
+  })
 }
 
 /**

@@ -90,7 +90,7 @@ function stateRecords(
     return isKnown ? [] : beginShutdown(image, settings, broker)
   }
   if (state === 'alive') return broker.fenced ? unfence(image, settings, broker) : []
-  return broker.fenced ? [] : fence(image, settings, broker)
+  return broker.fenced ? [] : fence(image, settings, broker, state === 'gone')
 }
 
 /** Removes the replicas in failed directories from their ISRs, and records cordoned directories. */

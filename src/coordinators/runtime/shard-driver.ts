@@ -160,7 +160,8 @@ export class Shard<S extends Step> {
       if (incarnation !== this.#incarnation) return
       this.#reset('failed')
       const message = error instanceof Error ? error.message : String(error)
-      telemetry.log('error', 'coordinator.load.failed', `Cannot load ${name}: ${message}`, {
+      const level = isLeaderChange(error) ? 'info' : 'error'
+      telemetry.log(level, 'coordinator.load.failed', `Cannot load ${name}: ${message}`, {
         shard: name,
         epoch: this.epoch,
       })
@@ -416,7 +417,8 @@ export class Shard<S extends Step> {
   #refused(logErrorCode: number, why: string): number {
     const { name, telemetry } = this.#options
     const fields = { shard: name, epoch: this.epoch, errorCode: logErrorCode }
-    telemetry.log('warn', 'coordinator.append.failed', `Cannot append to ${name}: ${why}`, fields)
+    const level = logErrorCode === errorCodes.NOT_LEADER_OR_FOLLOWER ? 'info' : 'warn'
+    telemetry.log(level, 'coordinator.append.failed', `Cannot append to ${name}: ${why}`, fields)
     return coordinatorError(logErrorCode)
   }
 
@@ -445,7 +447,8 @@ export class Shard<S extends Step> {
   #commitFailed(error: unknown): void {
     const { name, telemetry } = this.#options
     const message = error instanceof Error ? error.message : String(error)
-    telemetry.log('error', 'coordinator.commit.failed', `${name} lost its log: ${message}`, {
+    const level = isLeaderChange(error) ? 'info' : 'error'
+    telemetry.log(level, 'coordinator.commit.failed', `${name} lost its log: ${message}`, {
       shard: name,
       epoch: this.epoch,
     })
@@ -505,4 +508,9 @@ export class Shard<S extends Step> {
     for (const resolve of unanswered) resolve({ ok: false, errorCode: errorCodes.NOT_COORDINATOR })
     this.#state = this.#machine.blank()
   }
+}
+
+/** Every planned restart can cause this, and the next leader takes over. */
+function isLeaderChange(error: unknown): boolean {
+  return error instanceof ShardLogError && error.errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER
 }

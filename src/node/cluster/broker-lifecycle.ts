@@ -9,7 +9,7 @@ import type { ClusterController, RequestOf } from '../../controller/index.ts'
 import { sleep } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
-import { errorCodes, errorName } from '../../protocol/index.ts'
+import { errorCodes, errorName, isRetriable } from '../../protocol/index.ts'
 import type { BrokerHeartbeatResponse, BrokerRegistrationRequest } from '../../protocol/index.ts'
 import type { ResponseOf } from '../../controller/index.ts'
 import type { MetadataFollower } from './metadata-follower.ts'
@@ -44,6 +44,9 @@ const LEAVING_MS_MAX = 60_000
 /** By default the controller waits a little longer, with Kafka's timeouts as with our own rules. */
 const IN_TOUCH_HEARTBEATS = 4
 
+/** A change of controller causes retriable errors for a moment. They are a warning only after this long. */
+const RETRIABLE_MS_MAX = 10_000
+
 /** Errors that no retry can fix. A duplicate id is retried, because the other broker may stop. */
 const FINAL: ReadonlySet<number> = new Set([
   errorCodes.INCONSISTENT_CLUSTER_ID,
@@ -61,7 +64,10 @@ export class BrokerLifecycle {
   #isClosed = false
   #timer: Timer | null = null
   #onAnswer: (answer: Answer) => void = () => {}
-  #lastError = 0
+  /** The last error code that was logged, and at which level. */
+  #lastReport = ''
+  /** Since when all answers have been errors; null after a success. */
+  #failingSinceMs: number | null = null
   #unfencedMs = -Infinity
 
   constructor(options: LifecycleOptions) {
@@ -257,11 +263,15 @@ export class BrokerLifecycle {
 
   /** Logs an error code unless it repeats the previous one. */
   #report(what: string, errorCode: number): void {
-    const isNew = errorCode !== this.#lastError
-    this.#lastError = errorCode
+    const { clock, telemetry } = this.#options
+    const nowMs = clock.monotonicMs()
+    this.#failingSinceMs = errorCode === 0 ? null : (this.#failingSinceMs ?? nowMs)
+    const isBrief = nowMs - (this.#failingSinceMs ?? nowMs) < RETRIABLE_MS_MAX
+    const level = isBrief && isRetriable(errorCode) ? 'info' : 'warn'
+    const isNew = this.#lastReport !== `${level} ${errorCode}`
+    this.#lastReport = `${level} ${errorCode}`
     if (errorCode === 0 || !isNew) return
-    const message = `${what}: ${errorName(errorCode)}`
-    this.#options.telemetry.log('warn', 'broker.lifecycle', message, { errorCode })
+    telemetry.log(level, 'broker.lifecycle', `${what}: ${errorName(errorCode)}`, { errorCode })
   }
 
   #sleep(delayMs: number): Promise<void> {

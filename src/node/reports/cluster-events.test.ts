@@ -64,6 +64,13 @@ test('a broker that is fenced, and who leads instead', () => {
   ])
 })
 
+test('a broker that is fenced at the end of its controlled shutdown is no warning', () => {
+  const leaving = { brokerId: 1, brokerEpoch: 5, inControlledShutdown: 1 }
+  expect(eventsOf([metadataRecord('brokerRegistrationChange', leaving), fenced])).toEqual([
+    'info broker.fenced: Broker 1 is fenced',
+  ])
+})
+
 test('a partition without a leader', () => {
   expect(eventsOf([leads(-1)])).toEqual(['warn partition.offline: t-0 has no leader any more'])
 })

@@ -13,7 +13,7 @@ export function reportChange(delta: MetadataDelta, telemetry: Telemetry): void {
     const now = delta.image.cluster.broker(id)
     const what = changeOf(before, now)
     if (what === null) continue
-    const level = what === 'fenced' ? 'warn' : 'info'
+    const level = what === 'fenced' && now?.inControlledShutdown === false ? 'warn' : 'info'
     telemetry.log(level, `broker.${what}`, `Broker ${id} is ${what}`, { broker: id })
   }
   reportLeaders(delta, telemetry)

@@ -10,17 +10,20 @@ import type { NodeCore } from '../node-core.ts'
 const FIRST_REPORT_MS = 3_000
 const REPORT_EVERY_MS = 10_000
 
-/** Logs the reason at regular times until `work` has settled. */
+/**
+ * Logs the reason at regular times until `work` has settled. The first line is no warning, because
+ * the nodes of a cluster seldom start in the same second.
+ */
 export async function reportWhileWaiting<T>(
   { clock, telemetry }: Pick<Io, 'clock' | 'telemetry'>,
   reason: () => string,
   work: Promise<T>,
 ): Promise<T> {
-  const report = (): void => {
-    telemetry.log('warn', 'node.waiting', `Not ready yet: ${reason()}`)
-    timer = clock.after(REPORT_EVERY_MS, report)
+  const report = (isFirst: boolean): void => {
+    telemetry.log(isFirst ? 'info' : 'warn', 'node.waiting', `Not ready yet: ${reason()}`)
+    timer = clock.after(REPORT_EVERY_MS, () => report(false))
   }
-  let timer = clock.after(FIRST_REPORT_MS, report)
+  let timer = clock.after(FIRST_REPORT_MS, () => report(true))
   try {
     return await work
   } finally {

@@ -126,7 +126,7 @@ function becomeEmpty(step: GroupStep, group: Group): void {
 function onEmptyWritten(step: GroupStep, groupId: string, errorCode: number): void {
   if (errorCode === 0) return
   const message = `Group '${groupId}' is empty, unwritten`
-  step.note('warn', 'group.empty.unwritten', message, { group: groupId, errorCode })
+  step.note('info', 'group.empty.unwritten', message, { group: groupId, errorCode })
 }
 
 function startSyncPhase(step: GroupStep, group: Group): void {
