@@ -5,6 +5,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import * as kafka from '../../src/protocol/index.ts'
+import { buildBatch } from '../../src/records/index.ts'
 import type { Message } from '../../src/wire/index.ts'
 import type { ClusterNode } from './cluster.ts'
 import { CONTROLLER_PORT } from './profile.ts'
@@ -152,6 +153,29 @@ describe('a partition leader', () => {
       cutOff(scene, leader)
       expect(await fetchAt(scene, leader, 5)).toBe(NOT_LEADER_OR_FOLLOWER)
       expect(await fetchAt(scene, leader, 0)).toBe(0)
+    }))
+
+  test('that is cut off disconnects a producer whose write times out, so that it asks other nodes', () =>
+    play({ nodes: 3, hasDefaultTimeouts: true }, async (scene) => {
+      await scene.read(FIRST)
+      const old = scene.leaderOf(FIRST)
+      const { client } = scene.router
+      const write = async (timeoutMs: number) => {
+        const timestampMs = client.process.io.clock.wallMs()
+        const records = buildBatch([{ key: null, value: Buffer.from('x'), timestampMs }])
+        const topicData = [{ name: TOPIC, partitionData: [{ index: FIRST.partition, records }] }]
+        const api = [kafka.ProduceRequest, kafka.ProduceResponse] as const
+        const request = { acks: -1, timeoutMs, topicData }
+        const reply = await client.send(old.id, ...api, request, { version: 12 })
+        if (reply.kind !== 'answer') return 'no answer'
+        return reply.answer.responses[0]?.partitionResponses[0]?.errorCode
+      }
+      cutOff(scene, old)
+      expect(await write(300), 'before any doubt').toBe(kafka.errorCodes.REQUEST_TIMED_OUT)
+      const startMs = scene.world.nowMs
+      expect(await write(3_000)).toBe('no answer')
+      expect(scene.world.nowMs - startMs).toBeLessThan(3_100)
+      expect(await write(3_000), 'its retry').toBe(NOT_LEADER_OR_FOLLOWER)
     }))
 
   test('that may be deposed serves its records, but answers OFFSET_NOT_AVAILABLE at the log end', () =>

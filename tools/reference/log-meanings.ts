@@ -61,7 +61,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'backup.working': ['The broker that has taken over has an exact point, and no troubles.'],
   'broker.lifecycle': [
-    "The controller refused this broker's registration or heartbeat.",
+    "The controller refused this broker's registration or heartbeat. An error that passes by itself, as after a change of controller, is a warning only after 10 s.",
     'If the broker does not become ready, look up the error in the message, and run `highwater quorum describe`.',
   ],
   'broker.shutdown': [
@@ -98,16 +98,19 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'controller.wrote': [
     'The controller wrote metadata for a request. `name` is the API or the task, and `principal` who asked.',
   ],
+  'connection.leader_in_doubt': [
+    "A write has timed out on a node that hears neither its followers nor the controller. The node closes the producer's connection, so that it asks the other nodes who leads.",
+  ],
   'coordinator.append.failed': [
-    'A coordinator could not write to its partition of an internal topic. Clients get an error.',
+    'A coordinator could not write to its partition of an internal topic. Clients get an error. At level info another node leads now.',
     'If it repeats, check the in-sync replicas and the disk of that partition.',
   ],
   'coordinator.commit.failed': [
-    "A coordinator's records were not committed. It drops its state, and loads it again if it still leads.",
-    'Nothing after a change of leader. Otherwise check the replicas of that partition.',
+    "A coordinator's records were not committed. It drops its state, and loads it again if it still leads. At level info another node leads now.",
+    'Check the replicas of that partition.',
   ],
   'coordinator.load.failed': [
-    'A coordinator cannot read its partition, so those groups or transactions are not served. After an error of the log it tries again.',
+    'A coordinator cannot read its partition, so those groups or transactions are not served. After an error of the log it tries again. At level info another node leads now.',
     'Look for `log.damaged` or `log.dir.failed`.',
   ],
   'coordinator.loaded': [
@@ -123,8 +126,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'group.empty': ['The last member has left a group.'],
   'group.empty.unwritten': [
-    'The coordinator could not record that a group is empty.',
-    'Nothing: after a failover the former members time out.',
+    'The coordinator could not record that a group is empty. After a failover the former members time out.',
   ],
   'group.foreign.deleted': [
     'A group of a newer protocol, left by Apache Kafka, was deleted or goes on as a classic group.',
@@ -134,7 +136,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'The coordinator deleted records that an earlier group of Apache Kafka had left under the same id.',
   ],
   'group.member.failed': [
-    'A member was removed, because it sent no heartbeat, or did not do its part of a rebalance, in time.',
+    'A member was removed, because it sent no heartbeat, or did not do its part of a rebalance, in time; or because its group has read records that are lost.',
   ],
   'group.offsets.expired': ['The coordinator deleted expired offsets and empty groups.'],
   'group.rebalance': ['A group begins to rebalance. The message says why.'],
@@ -317,7 +319,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Check the limits on memory, threads and open files.',
   ],
   'node.waiting': [
-    'The node is not ready yet. Every ten seconds it says what it waits for.',
+    'The node is not ready yet. Every ten seconds it says what it waits for, the first time at level info.',
     'Start a majority of the controllers, and check the addresses in the message.',
   ],
   'partition.leader': ['A partition has a new leader.'],
@@ -520,9 +522,9 @@ export const FAMILIES: Readonly<Record<string, Family<string>>> = {
     unfenced: [['info'], 'A broker has caught up, and may lead.'],
     leaving: [['info'], 'A broker is stopping, and hands over its leaderships.'],
     fenced: [
-      ['warn'],
-      'A broker has stopped or does not answer. It leads nothing.',
-      'Unless you stopped it, check that node and its network.',
+      ['warn', 'info'],
+      'A broker has died or does not answer, and leads nothing. At level info it has stopped in order.',
+      'Check that node and its network.',
     ],
     unregistered: [['info'], 'A broker was removed from the cluster.'],
   } satisfies Family<BrokerChange>,

@@ -55,10 +55,14 @@ export class FollowerWatch {
    * True if the controller and an in-sync follower are both gone, so that another node probably
    * leads. That is a reason to refuse new records, but never to fail those in the log: they may yet
    * be committed, and their producer would send them again.
+   *
+   * Once a producer has given up waiting, the doubt alone is enough. Its retry would only be stored
+   * once more, and keep it from the new leader for another timeout.
    */
   isLeaderCutOff(): boolean {
-    const { env, lease, state } = this.#leader
+    const { env, lease, state, replica } = this.#leader
     if (!env.detector.timing.watchesFollowers || !lease.isInDoubt) return false
+    if (replica.abandoned?.isAnyUncommitted(replica.highWatermark) === true) return true
     return state.followers.some(
       (it) => state.isr.committed.includes(it.nodeId) && this.#statesOf(it).fetching === 'dead',
     )

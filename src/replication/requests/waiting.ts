@@ -198,7 +198,11 @@ export class AbandonedAppends {
     this.#sizeBytes += sizeBytes
   }
 
+  isAnyUncommitted(highWatermark: number): boolean {
+    return highWatermark < this.#offsetEnd
+  }
+
   isOverLimit(highWatermark: number): boolean {
-    return this.#sizeBytes > ABANDONED_BYTES_MAX && highWatermark < this.#offsetEnd
+    return this.#sizeBytes > ABANDONED_BYTES_MAX && this.isAnyUncommitted(highWatermark)
   }
 }

@@ -10,6 +10,7 @@ import type { ListenerSecurity } from '../../security/index.ts'
 import { UnwritableError, WireError } from '../../wire/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
+import { LeaderInDoubt } from './leader-in-doubt.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Admission, Caller } from '../admission/admission.ts'
 import {
@@ -283,6 +284,8 @@ export class Listener {
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
+    if (problem instanceof LeaderInDoubt)
+      return this.#log.log('info', 'connection.leader_in_doubt', message, { listener: this.name })
     const isBadInput = problem instanceof WireError && !(problem instanceof UnwritableError)
     if (problem instanceof Error && !isBadInput) {
       const { stack = '' } = problem

@@ -25,6 +25,7 @@ import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import { LeaderInDoubt } from '../connections/leader-in-doubt.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handled, RequestContext } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
@@ -136,6 +137,7 @@ class Producing {
   #turnBytes = 0
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
+  #hasTimedOutInDoubt = false
   #checkTransaction = withoutTransactionalId
   /** The wall clock in this turn. */
   #nowMs = 0
@@ -227,6 +229,7 @@ class Producing {
     const stopWatching = context.onceGone(() => pending.giveUp())
     return pending.settled(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       stopWatching()
+      if (this.#hasTimedOutInDoubt) throw new LeaderInDoubt()
       return this.#response()
     })
   }
@@ -362,6 +365,7 @@ class Producing {
   #refuseLate(append: UnackedAppend, errorCode: number): void {
     const { partition, acks, offsetEnd, topic, data, result } = append
     if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
+      this.#hasTimedOutInDoubt ||= partition.isInDoubt
       const { replica } = partition
       replica.abandoned ??= new AbandonedAppends()
       replica.abandoned.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
