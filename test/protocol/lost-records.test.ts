@@ -13,7 +13,7 @@ const LAYOUT = {
   jobs: [[2, 3]],
   settings: { 'unclean.leader.election.enable': 'true', 'offsets.topic.num.partitions': '1' },
 }
-const { COORDINATOR_LOAD_IN_PROGRESS } = kafka.errorCodes
+const { COORDINATOR_LOAD_IN_PROGRESS, UNKNOWN_MEMBER_ID } = kafka.errorCodes
 
 const partitionOf = (queue: Queue) => queue.topic().partitions[0]
 
@@ -216,6 +216,104 @@ describe('after an unclean election', () => {
     }, LAYOUT),
   )
 })
+
+/** The only member of the group `g`. Each method resolves with an error code. */
+async function join(queue: Queue, protocol: 'classic' | 'consumer') {
+  const ids = { groupId: 'g', memberId: protocol === 'classic' ? '' : 'a', epoch: 0 }
+  const heartbeat = () =>
+    queue.send(1, async (to) => {
+      if (protocol === 'classic') {
+        const request = { ...ids, generationId: ids.epoch }
+        return (await to.send(kafka.HeartbeatRequest, kafka.HeartbeatResponse, request)).errorCode
+      }
+      const api = [
+        kafka.ConsumerGroupHeartbeatRequest,
+        kafka.ConsumerGroupHeartbeatResponse,
+      ] as const
+      const subscription = { subscribedTopicNames: ['jobs'], rebalanceTimeoutMs: 1_000 }
+      const request = { ...ids, memberEpoch: ids.epoch }
+      const first = ids.epoch === 0 && { ...subscription, topicPartitions: [] }
+      const { errorCode, memberEpoch } = await to.send(...api, { ...request, ...first })
+      if (errorCode === 0) ids.epoch = memberEpoch
+      return errorCode
+    })
+  if (protocol === 'consumer') await heartbeat()
+  else {
+    await queue.send(1, async (to) => {
+      // A subscription of version 0 to `jobs`, without user data.
+      const metadata = Buffer.from('00000000000100046a6f6273ffffffff', 'hex')
+      const protocols = [{ name: 'range', metadata }]
+      const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 5_000 }
+      const request = { ...ids, ...timeouts, protocolType: 'consumer', protocols }
+      const api = [kafka.JoinGroupRequest, kafka.JoinGroupResponse] as const
+      const { memberId, generationId } = await to.send(...api, request, { version: 3 })
+      Object.assign(ids, { memberId, epoch: generationId })
+      const sync = { ...ids, generationId, assignments: [] }
+      await to.send(kafka.SyncGroupRequest, kafka.SyncGroupResponse, sync, { version: 3 })
+    })
+  }
+  const commit = (committedOffset: number) =>
+    queue.send(1, async (to) => {
+      const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }]
+      const topics = [{ name: 'jobs', partitions }]
+      const request = { ...ids, generationIdOrMemberEpoch: ids.epoch, topics }
+      const api = [kafka.OffsetCommitRequest, kafka.OffsetCommitResponse] as const
+      return (await to.send(...api, request, { version: 9 })).topics[0]?.partitions[0]?.errorCode
+    })
+  return { heartbeat, commit }
+}
+
+describe.each(['classic', 'consumer'] as const)(
+  'a member of a %s group',
+  { tags: 'ci' },
+  (protocol) => {
+    type Member = Awaited<ReturnType<typeof join>>
+    it.each([
+      ['sends a heartbeat', (member: Member) => member.heartbeat()],
+      ['commits what it has read since', (member: Member) => member.commit(24)],
+      ['commits a reset, as kafkajs does beyond the end', (member: Member) => member.commit(-1)],
+    ])('that has lived through a cut must join again, once, when it %s', (_, act) =>
+      Queue.play(async (queue) => {
+        await leaveBehind(queue)
+        const member = await join(queue, protocol)
+        expect(await member.commit(10)).toBe(0)
+        await loseTail(queue)
+        await queue.produce(20)
+        expect(await act(member)).toBe(UNKNOWN_MEMBER_ID)
+        const again = await join(queue, protocol)
+        expect(await committed(queue, 'g')).toBe('4/-1')
+        expect([await again.heartbeat(), await again.commit(24)]).toEqual([0, 0])
+        expect(await committed(queue, 'g')).toBe('24/-1')
+      }, LAYOUT),
+    )
+
+    it('stays if the partition has lost only records that the group had not read', () =>
+      Queue.play(async (queue) => {
+        await leaveBehind(queue)
+        const member = await join(queue, protocol)
+        await member.commit(4)
+        await loseTail(queue)
+        await queue.produce(20)
+        expect([await member.heartbeat(), await member.commit(24)]).toEqual([0, 0])
+      }, LAYOUT))
+  },
+)
+
+it(
+  'a producer that names no member cannot commit for a consumer from before a cut',
+  { tags: 'ci' },
+  () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await (await join(queue, 'classic')).commit(10)
+      await loseTail(queue)
+      await queue.produce(20)
+      await commitInTransaction(queue, 'g', 24)
+      expect(await committed(queue, 'g')).toBe('4/-1')
+      await commitInTransaction(queue, 'g', 24)
+      expect(await committed(queue, 'g')).toBe('24/-1')
+    }, LAYOUT),
+)
 
 describe('while a leader does not answer', { tags: 'ci' }, () => {
   it('a consumer waits for it only once and briefly, and anew in the next outage', () =>

@@ -98,6 +98,9 @@ export interface GroupView {
   /** Called before the kind `type` writes a record under its id. Deletes a group of another kind. */
   makeWayFor(type: string): void
 
+  /** Removes all members, as if their sessions had ended. A kind has this if its members commit. */
+  removeMembers?(reason: string): void
+
   /** Starts a member's session anew. A kind has this if its heartbeats do more than that. */
   renewSession?(memberId: string): void
 

@@ -3,6 +3,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { Api } from '../../protocol/index.ts'
 import type { RequestId } from '../runtime/index.ts'
 import type { CallContext, GroupOptions, GroupRequest, GroupStep } from './kind.ts'
+import { checkAllPositions } from './offsets/stale-members.ts'
 
 /** A request as a step sees it. */
 export interface Asked<Request, Response> {
@@ -51,6 +52,15 @@ export function routed<Request, Response>(
   serve: NoInfer<GroupRequest<Request, Response>>,
 ): GroupRequest<Request, Response> {
   return serve
+}
+
+/** For the requests with which a consumer joins or stays: see `offsets/stale-members.ts`. */
+export function afterPositionCheck<Request extends { readonly groupId: string }, Response>(
+  serve: GroupRequest<Request, Response>,
+): GroupRequest<Request, Response> {
+  return (groups, call, context) =>
+    checkAllPositions(groups, call.groupId)?.then(() => serve(groups, call, context)) ??
+    serve(groups, call, context)
 }
 
 /** The `check` that most requests need. */

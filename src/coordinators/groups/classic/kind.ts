@@ -8,9 +8,10 @@
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Commit, DescribedGroup, GroupKind, GroupStep, GroupView } from '../kind.ts'
 import { groupTombstone, readGroupMetadata } from '../records.ts'
+import { afterPositionCheck } from '../request.ts'
 import { metadataOf, NO_BYTES, usesConsumerProtocol } from './group.ts'
 import type { Group, Member } from './group.ts'
-import { heartbeat, leaveGroup } from './heartbeat.ts'
+import { heartbeat, leaveGroup, onLeave } from './heartbeat.ts'
 import { checkGroups } from './invariants.ts'
 import { joinGroup } from './join.ts'
 import { validateMember } from './members.ts'
@@ -19,7 +20,12 @@ import { classicGroup, ClassicGroups } from './stored.ts'
 import { syncGroup } from './sync.ts'
 
 export const classic = {
-  requests: { joinGroup, syncGroup, heartbeat, leaveGroup },
+  requests: {
+    joinGroup: afterPositionCheck(joinGroup),
+    syncGroup,
+    heartbeat: afterPositionCheck(heartbeat),
+    leaveGroup,
+  },
   apply: (state, record) => state.of(ClassicGroups).apply(record),
   loaded,
   *ids(state) {
@@ -73,6 +79,15 @@ function viewOf(step: GroupStep, group: Group): GroupView {
       if (type === 'classic') return
       step.append(groupTombstone(groupId))
       step.afterAppend((next) => dissolve(next, group))
+    },
+    removeMembers(reason) {
+      const members = [...group.members.values()]
+      const leaving = members.map(({ memberId, groupInstanceId }) => ({
+        memberId,
+        groupInstanceId,
+        reason,
+      }))
+      onLeave(step, groupId, leaving)
     },
     classic: {
       generation: group.generationId,

@@ -9,12 +9,13 @@ import { errorCodes } from '../../../protocol/index.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import { describeMissing } from '../kind.ts'
 import type { Commit, GroupKind, GroupStep, GroupView } from '../kind.ts'
+import { afterPositionCheck } from '../request.ts'
 import { consumerGroupDescribe } from './describe.ts'
 import { PROTOCOL_TYPE } from './consumer-protocol.ts'
 import type { ConsumerGroup, Member } from './group.ts'
 import { consumerGroupHeartbeat } from './heartbeat.ts'
 import { checkGroups } from './invariants.ts'
-import { awaitRevocation, startSession } from './members.ts'
+import { awaitRevocation, removeMembers, startSession } from './members.ts'
 import { classicHost } from './classic-members.ts'
 import { groupTombstones, layouts } from './records.ts'
 import { consumerGroup, ConsumerGroups } from './stored.ts'
@@ -24,7 +25,10 @@ const MEMBER_EPOCH_SINCE = 9
 
 export const consumer = {
   layouts,
-  requests: { consumerGroupHeartbeat, consumerGroupDescribe },
+  requests: {
+    consumerGroupHeartbeat: afterPositionCheck(consumerGroupHeartbeat),
+    consumerGroupDescribe,
+  },
   apply: (state, record) => state.of(ConsumerGroups).apply(record),
   /** Members are given their full time to find their new coordinator. */
   loaded(step) {
@@ -75,6 +79,18 @@ function viewOf(step: GroupStep, group: ConsumerGroup): GroupView {
     admits: (type) => type === 'consumer' || (type === 'classic' && isEmpty),
     makeWayFor(type) {
       if (type !== 'consumer') remove()
+    },
+    removeMembers(reason) {
+      for (const { memberId, current } of members.values()) {
+        const fields = { group: groupId, epoch: current.epoch, member: memberId }
+        step.note(
+          'info',
+          'group.member.failed',
+          `Member '${memberId}' is removed: ${reason}`,
+          fields,
+        )
+      }
+      removeMembers(step, group, [...members.values()])
     },
     renewSession(memberId) {
       const member = members.get(memberId)

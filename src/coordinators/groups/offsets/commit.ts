@@ -15,6 +15,7 @@ import { offsetCommitRecord } from '../records.ts'
 import { routed } from '../request.ts'
 import { historyEpochOf, vouchFor } from './history.ts'
 import type { Vouched } from './history.ts'
+import { awaitsFetch, checkReplacedPositions } from './stale-members.ts'
 import type { StoredOffset } from './stored.ts'
 
 /** From this version on, a missing group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
@@ -54,7 +55,8 @@ interface Committing {
 }
 
 export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVersion, turns }) => {
-  const vouchers = vouchForAll(groups, call.topics, apiVersion >= TOPIC_IDS_SINCE)
+  const isMember = call.generationIdOrMemberEpoch >= 0
+  const vouchers = prepare(groups, call, apiVersion >= TOPIC_IDS_SINCE, isMember)
   if (!(vouchers instanceof Promise)) return commit(groups, call, apiVersion, null, vouchers)
   const known = await vouchers
   const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
@@ -66,10 +68,10 @@ export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVe
 /** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */
 export function vouchForTxnOffsets(
   groups: GroupCoordinator,
-  { topics }: TxnOffsetCommit,
+  call: TxnOffsetCommit,
   { apiVersion }: CallContext,
 ): Vouchers | Promise<Vouchers> {
-  return vouchForAll(groups, topics, apiVersion >= TXN_TOPIC_IDS_SINCE)
+  return prepare(groups, call, apiVersion >= TXN_TOPIC_IDS_SINCE, true)
 }
 
 /** Appends the offsets before it returns, so the caller's verification is still valid then. */
@@ -86,16 +88,30 @@ export function txnOffsetCommit(
   return commit(groups, { ...call, retentionTimeMs: -1 }, likeVersion, producer, vouchers)
 }
 
-/** Returns a promise only if a leader must be asked. */
+/**
+ * Asks the partitions' logs about the new offsets and, for a consumer, about those that they replace.
+ * Returns a promise only if that takes time.
+ */
+function prepare(
+  groups: GroupCoordinator,
+  call: Pick<OffsetCommit, 'groupId' | 'topics'>,
+  isById: boolean,
+  isConsumer: boolean,
+): Vouchers | Promise<Vouchers> {
+  const known = groups.options.topics()
+  const topics = call.topics.map((topic) => lookUp(known, topic, isById))
+  const checking = isConsumer ? checkReplacedPositions(groups, call.groupId, topics) : null
+  const vouchers = vouchForAll(groups, topics)
+  return checking === null ? vouchers : Promise.all([vouchers, checking]).then(([all]) => all)
+}
+
 function vouchForAll(
   { options }: GroupCoordinator,
-  topics: readonly Topic[],
-  isById: boolean,
+  topics: readonly CommittingTopic[],
 ): Vouchers | Promise<Vouchers> {
   const vouchers = new Map<string, Vouched>()
   const questions: Array<Promise<unknown>> = []
-  for (const topic of topics) {
-    const { topicId, partitions } = lookUp(options.topics(), topic, isById)
+  for (const { topicId, partitions } of topics) {
     for (const one of partitions) {
       if (one.refusal !== 0) continue
       const id = { topicId, partition: one.partitionIndex }
@@ -169,7 +185,7 @@ function failedCommit(topics: readonly CommittingTopic[], errorCode: number) {
 }
 
 export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Committing): void {
-  const errorCode = checkCommitter(step, event)
+  const errorCode = checkCommitter(step, event) || checkAnonymousProducer(step, event)
   step.producer = event.producer
   const isConsumer = event.call.generationIdOrMemberEpoch >= 0 || event.producer !== null
   const topics = event.topics.map(({ name, topicId, partitions }) => ({
@@ -230,6 +246,16 @@ function checkOffset({ committedOffset }: CommittingPartition): number {
 function checkMetadata(step: GroupStep, { committedMetadata }: CommittingPartition): number {
   const length = committedMetadata?.length ?? 0
   return length > step.config.offsetMetadataLengthMax ? errorCodes.OFFSET_METADATA_TOO_LARGE : 0
+}
+
+/** A producer need not name its consumer, so the removal of that member alone does not fence it. */
+function checkAnonymousProducer(step: GroupStep, event: Committing): number {
+  if (event.producer === null || event.call.generationIdOrMemberEpoch >= 0) return 0
+  const offsets = step.state.offsets.committed.get(event.call.groupId)
+  const isStale = event.topics.some(({ name, partitions }) =>
+    partitions.some(({ partitionIndex }) => awaitsFetch(offsets?.get(name)?.get(partitionIndex))),
+  )
+  return isStale ? errorCodes.UNKNOWN_MEMBER_ID : 0
 }
 
 /** Returns 0 if the caller may commit, otherwise an error code. */

@@ -13,6 +13,7 @@ import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import { findCuts } from './history.ts'
 import type { Claim } from './history.ts'
+import { noteFetched } from './stale-members.ts'
 import type { StoredOffset } from './stored.ts'
 
 /** From this version on, the response has a top-level error code. */
@@ -110,6 +111,7 @@ async function fetchGroup(
     const cuts = await findCuts(groups.options, groupId, claims, group.topics !== null)
     const errorCode = errorCodes.COORDINATOR_LOAD_IN_PROGRESS
     if (cuts === null) return { groupId, topics: [], errorCode }
+    if (group.topics !== null) noteFetched(claims)
     if (cuts.size > 0) topics = topics.map((topic) => rewound(topic, cuts))
   }
   if (group.topics !== null || apiVersion < TOPIC_IDS_SINCE) return { groupId, topics }
