@@ -49,6 +49,8 @@ export class Partition {
    * other replicas, because then it may have grown elsewhere.
    */
   endWhileClosed: number | null
+  /** The leader epoch in which this replica last began to lead with a log that may have lost records. */
+  vettedEpoch = -1
   #policy: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null

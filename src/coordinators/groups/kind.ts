@@ -35,8 +35,8 @@ export interface GroupKind {
   readonly requests: Readonly<Record<string, GroupRequest<never, unknown>>>
   /** Sees every record that is not an offset, and skips those that do not concern it. */
   apply(state: GroupsState, record: LoggedRecord): void
-  /** Sets the kind's timers when the whole log has been applied. */
-  loaded(step: GroupStep): void
+  /** Sets the kind's timers when the whole log has been applied. See `Machine.loaded`. */
+  loaded(step: GroupStep, mayHaveLostRecords: boolean): void
   /** Called when `step.topics` has lost some. */
   topicsDeleted?(step: GroupStep): void
   /** Called at each check for expired offsets, if the kind's groups expire by a rule of its own. */

@@ -26,8 +26,8 @@ export function groupMachine(options: Pick<GroupOptions, 'config' | 'topics'>): 
     },
     applyMarker: ({ offsets }, marker) => offsets.applyMarker(marker),
     step: (state, nowMs) => new GroupStep(state, nowMs, options.config, options.topics()),
-    loaded(step) {
-      for (const kind of step.state.kinds) kind.loaded(step)
+    loaded(step, mayHaveLostRecords = false) {
+      for (const kind of step.state.kinds) kind.loaded(step, mayHaveLostRecords)
       scheduleExpiry(step)
       // Topics may have been deleted while this partition had no leader.
       deleteOrphanedOffsets(step)

@@ -86,8 +86,12 @@ export interface Machine<S extends Step> {
   applyMarker?(state: S['state'], marker: TransactionMarker): void
   /** Begins a step. */
   step(state: S['state'], nowMs: number): S
-  /** Called once when the whole log has been applied. */
-  loaded(step: S): void
+  /**
+   * Called once when the whole log has been applied.
+   *
+   * @param mayHaveLostRecords a power cut may have taken the end of the log
+   */
+  loaded(step: S, mayHaveLostRecords?: boolean): void
   topicsDeleted?(step: S, topics: readonly KnownTopic[]): void
   /** Throws AssertionError if the state contradicts itself. Too costly for production. */
   checkInvariants(state: S['state']): void

@@ -194,7 +194,7 @@ export class Shard<S extends Step> {
     // too.
     if (this.#committedEnd < offsetEnd)
       this.#awaitCommit(this.#incarnation, offsetEnd, this.#log.whenCommitted(offsetEnd))
-    this.#decide((step) => this.#machine.loaded(step))
+    this.#decide((step) => this.#machine.loaded(step, this.#log.mayHaveLostRecords))
     for (const action of this.#queued.splice(0)) this.tell(action)
   }
 

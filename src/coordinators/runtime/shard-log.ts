@@ -14,6 +14,8 @@ export interface ShardLog {
   readonly currentEpoch: number
   /** True if the partition may have a newer leader that this node has not heard of. */
   readonly isInDoubt: boolean
+  /** True if no replica has run without a break, and acknowledged records may not have been on disk. */
+  readonly mayHaveLostRecords?: boolean
   /** Set while appends would be refused for a moment. Resolves within seconds. */
   readonly pause?: Promise<void> | null
   /**

@@ -44,6 +44,11 @@ export class PartitionShardLog implements ShardLog {
     return this.#opened?.isInDoubt ?? false
   }
 
+  get mayHaveLostRecords(): boolean {
+    const { vettedEpoch, policy } = this.#partition
+    return vettedEpoch === this.currentEpoch && !policy.log.flushBeforeAck
+  }
+
   get pause(): Promise<void> | null {
     return this.#opened?.log.pause ?? null
   }

@@ -67,8 +67,6 @@ export class Vetting {
   readonly #owner: PartitionOwner
   readonly #handovers: Handovers
   readonly #cases = new Map<string, Case>()
-  /** The leader epoch in which a partition has passed. */
-  readonly #passed = new WeakMap<Partition, number>()
   readonly #connections = new Map<number, NodeConnection>()
   /** Until {@link start}: any log may have lost records without a trace. */
   #isAllUnproven = false
@@ -147,12 +145,18 @@ export class Vetting {
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topicId, index, replica, log, leader, policy } = partition
-    if (leader !== null || this.#passed.get(partition) === image.leaderEpoch) return true
+    if (leader !== null || partition.vettedEpoch === image.leaderEpoch) return true
     const isSuspect =
       log.logEnd < replica.knownEnd ||
       image.leaderRecovering ||
       (this.#cases.size > 0 && this.#suspect(topicId, index) !== undefined)
-    if (!isSuspect) return true
+    if (!isSuspect) {
+      // The only replica has nobody to compare with, so it passes whatever an unclean stop has taken.
+      const isFirstRole = partition.leaderEpoch < 0
+      if (isFirstRole && image.replicas.length === 1 && !this.#isStopProven)
+        partition.vettedEpoch = image.leaderEpoch
+      return true
+    }
     const found = this.#open(topicId, index)
     found.suspect.knownEnd = Math.max(found.suspect.knownEnd, replica.knownEnd)
     // A restore sends again what a new leader lacks.
@@ -347,7 +351,7 @@ export class Vetting {
     if (isCertain && log.logEnd < suspect.knownEnd)
       this.#reportLoss(replica.name, log.logEnd, suspect)
     this.#owner.forgetLoss(partition)
-    this.#passed.set(partition, leaderEpoch)
+    partition.vettedEpoch = leaderEpoch
     this.forget(topicId, index)
   }
 

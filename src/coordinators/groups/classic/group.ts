@@ -75,6 +75,8 @@ export interface Group {
   state: GroupState
   /** The current rebalance began with an empty group, so it waits for the full initial delay. */
   isInitialRebalance: boolean
+  /** Members of this generation may hold positions in records that are lost, and must not commit. */
+  staleGenerationId: number | null
   /** A member joined during the initial delay, so the delay may be extended. */
   newMemberAdded: boolean
   /** Wall-clock time of the last state change; null if loaded from an old record that lacks it. */
@@ -107,6 +109,7 @@ export function newGroup(groupId: string, nowMs: number): Group {
     groupId,
     state: 'Empty',
     isInitialRebalance: false,
+    staleGenerationId: null,
     newMemberAdded: false,
     stateSinceMs: nowMs,
     protocolType: null,

@@ -41,7 +41,7 @@ export const classic = {
 } satisfies GroupKind
 
 /** Members are given a full session to find their new coordinator. */
-function loaded(step: GroupStep): void {
+function loaded(step: GroupStep, mayHaveLostRecords: boolean): void {
   for (const [groupId, value] of step.state.of(ClassicGroups).metadata) {
     const group = classicGroup(step, groupId)
     if (group === null) continue
@@ -52,7 +52,23 @@ function loaded(step: GroupStep): void {
       // It was a consumer group, and nobody has the partitions of the member that left last.
       prepareRebalance(step, group, 'no member has led it yet')
     }
+    if (mayHaveLostRecords) refetchOffsets(step, group)
   }
+}
+
+/**
+ * A power cut may have taken both the end of a partition and the commits that would show that the
+ * group had read it. Consumers that commit leader epochs check their own positions (KIP-320). The
+ * others, such as kafkajs, fetch their offsets again after each rebalance. No loss is certain here,
+ * so the members stay, unlike in `offsets/stale-members.ts`.
+ */
+function refetchOffsets(step: GroupStep, group: Group): void {
+  if (group.members.size === 0 || !usesConsumerProtocol(group)) return
+  const topics = [...(step.state.offsets.committed.get(group.groupId)?.values() ?? [])]
+  const offsets = topics.flatMap((partitions) => [...partitions.values()])
+  if (offsets.length === 0 || offsets.some(({ leaderEpoch }) => leaderEpoch >= 0)) return
+  group.staleGenerationId = group.generationId
+  if (group.state === 'Stable') prepareRebalance(step, group, 'its last commits may be lost')
 }
 
 function viewOf(step: GroupStep, group: Group): GroupView {
@@ -152,7 +168,8 @@ function checkCommit(step: GroupStep, group: Group, commit: Commit): number {
   if (typeof member === 'number') return member
   // A producer may commit during a rebalance, and is no sign that the consumer is alive.
   if (commit.isTransactional) return 0
-  if (group.state === 'CompletingRebalance') return errorCodes.REBALANCE_IN_PROGRESS
+  const isStale = member !== null && group.generationId === group.staleGenerationId
+  if (isStale || group.state === 'CompletingRebalance') return errorCodes.REBALANCE_IN_PROGRESS
   if (member !== null) scheduleSession(step, group, member)
   return 0
 }
