@@ -54,6 +54,22 @@ export class RealStage implements Stage {
     return new RealStage(network, cluster)
   }
 
+  get bootstrap(): string {
+    return this.#cluster.bootstrap
+  }
+
+  /** Starts a program where clients are. */
+  startClient(command: readonly string[]): Child {
+    const [file = '', ...args] = [...this.#network.clients, ...command]
+    return new Child(file, args)
+  }
+
+  /** Neither nodes nor clients reach the node. */
+  async unplug(id: number): Promise<Undo> {
+    await this.#network.isolate(id)
+    return () => this.#network.heal()
+  }
+
   pause(id: number): Undo {
     const { child } = this.#cluster.node(id)
     child.kill('SIGSTOP')
