@@ -90,7 +90,8 @@ test('a cut-off leader lets the records in its log wait, and refuses further one
       followers.map(({ machine }) => machine),
     )
     expect([await produce(scene, leader), await produce(scene, leader)]).toEqual([
-      { errorCode: kafka.errorCodes.REQUEST_TIMED_OUT, isQuick: false },
+      // It closes the connection when the first write times out.
+      { errorCode: undefined, isQuick: false },
       { errorCode: kafka.errorCodes.NOT_LEADER_OR_FOLLOWER, isQuick: true },
     ])
   }))
