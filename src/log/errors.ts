@@ -24,6 +24,7 @@
  * - FAILED: also that a state machine's `apply` has thrown, or its format cannot read what is stored.
  * - INVALID: also an invalid option or argument.
  * - TOO_LARGE: also data that exceeds the limit for one append.
+ * - NOT_FOUND: also that a directory has no log that could be opened with `readOnly`.
  * - OUT_OF_RANGE: the offset is outside the log.
  * - CORRUPT: stored records are damaged.
  * - INSIDE_BATCH: the offset would split records that were appended together.

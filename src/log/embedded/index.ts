@@ -18,4 +18,10 @@ export type { Serializer, StateMachine, StateMachineOptions } from './machine/co
 export { openStateMachine } from './machine/state-machine.ts'
 export { machineIo, openLog } from './open-log.ts'
 export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
+export type {
+  ReadOnlyLog,
+  ReadOnlyMachineOptions,
+  ReadOnlyOptions,
+  ReadOnlyStateMachine,
+} from './read-only/contracts.ts'
 export type { DamagedRange, LogRecord } from './reading.ts'

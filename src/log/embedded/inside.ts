@@ -2,12 +2,19 @@
  * What `highwater/log/backup` knows of an embedded log. That is another bundle with its own copy of
  * each class, so it tells the errors that come from here by their `code`.
  */
+import type { Disk } from '../../io/index.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Cuts } from './cuts.ts'
 import type { LogIo } from './options.ts'
 
 /** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
 export const EMBEDDED_TOPIC = 'log'
+
+/** Throws DiskError. */
+export function hasLog(disk: Disk, path: string): boolean {
+  return disk.stat(`${path}/${EMBEDDED_TOPIC}-0`) !== null
+}
+
 /**
  * An embedded log belongs to no cluster. With these ids, it and a broker refuse each other's
  * directories.

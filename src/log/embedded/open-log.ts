@@ -1,7 +1,7 @@
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import type { Disk, Telemetry } from '../../io/index.ts'
+import type { Telemetry } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
@@ -10,8 +10,10 @@ import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
 import { refuseMoved } from './move-mark.ts'
-import { configOf, DEFAULTS, journalOptionsOf } from './options.ts'
+import { configOf, DEFAULTS, journalOptionsOf, unknownOptionsIn } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
+import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
+import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishRestart, SnapshotStore } from './snapshot-store.ts'
 import { Watchers } from './reader.ts'
 
@@ -23,6 +25,13 @@ const POOL_BYTES = 1024 * 1024
 export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nodeEntropy }
 
 /**
+ * Opens the log in the directory `path` for reading, whether or not another process is writing it.
+ *
+ * Rejects with LogError INVALID (options), NOT_FOUND, UNREADABLE, BUSY (a writer must recover it
+ * first), CORRUPT, FAILED.
+ */
+export function openLog(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog>
+/**
  * Opens the log in the directory `path`, which is made if it is missing, and recovers it: what lies
  * above the last flush is verified, and a torn end is cut off. {@link Log.recovery} reports what it
  * found and did. The remaining records survive a power cut when the promise resolves. One process
@@ -31,13 +40,43 @@ export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nod
  * Rejects with LogError INVALID (options), LOCKED, WRONG_IDENTITY (a broker's directory),
  * UNREADABLE, FAILED, SNAPSHOT_FAILED, NO_SPACE.
  */
-export async function openLog(path: string, options: OpenLogOptions = {}): Promise<Log> {
+export function openLog(path: string, options?: OpenLogOptions): Promise<Log>
+export async function openLog(
+  path: string,
+  options: OpenLogOptions | ReadOnlyOptions = {},
+): Promise<Log | ReadOnlyLog> {
+  checkOpening(path, options)
+  return options.readOnly === true ? openForReading(path, options) : openForWriting(path, options)
+}
+
+/** Throws LogError INVALID, and warns of options that neither the log nor the caller knows. */
+export function checkOpening(
+  path: string,
+  options: OpenLogOptions | ReadOnlyOptions,
+  alsoKnown: readonly string[] = [],
+): void {
   if (typeof path !== 'string' || path === '') {
     throw new LogError(
       'INVALID',
       `Cannot open a log: its path is ${typeof path === 'string' ? 'empty' : typeof path}, need text`,
     )
   }
+  const { readOnly = false } = options
+  if (typeof readOnly !== 'boolean') {
+    const message = `Cannot open a log: readOnly is ${String(readOnly)}, need true or false`
+    throw new LogError('INVALID', message)
+  }
+  for (const name of unknownOptionsIn(options).filter((it) => !alsoKnown.includes(it))) {
+    const message = `The option '${name}' has no effect on the log ${path}`
+    insistOn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
+  }
+}
+
+export function openForReading(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog> {
+  return OpenedReadOnlyLog.open(path, options.io ?? machineIo, options.onEvent)
+}
+
+export async function openForWriting(path: string, options: OpenLogOptions): Promise<Log> {
   const log = await openDespiteMove(path, options)
   try {
     // Only now that we have the lock, because a move writes its mark under that lock.
@@ -47,11 +86,6 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
     await log.close()
     throw error
   }
-}
-
-/** Throws DiskError. */
-export function hasLog(disk: Disk, path: string): boolean {
-  return disk.stat(`${path}/${TOPIC}-${PARTITION}`) !== null
 }
 
 /** For `highwater log move`. */

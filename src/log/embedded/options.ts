@@ -79,6 +79,30 @@ export interface OpenLogOptions {
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */
   readonly io?: LogIo
+  /** With `true`, you get a log that can only be read: see `ReadOnlyOptions`. */
+  readonly readOnly?: false
+}
+
+const KNOWN: Readonly<Record<keyof OpenLogOptions, true>> = {
+  segmentBytes: true,
+  segmentMs: true,
+  retentionMs: true,
+  retentionBytes: true,
+  retentionCheckMs: true,
+  batchBytesMax: true,
+  flushMs: true,
+  blockingFlush: true,
+  journalBytes: true,
+  compression: true,
+  snapshot: true,
+  onEvent: true,
+  io: true,
+  readOnly: true,
+}
+
+export function unknownOptionsIn(options: object): string[] {
+  const given = Object.entries(options).filter(([, value]) => value !== undefined)
+  return given.map(([name]) => name).filter((name) => !Object.hasOwn(KNOWN, name))
 }
 
 const MIB = 1024 * 1024

@@ -59,7 +59,7 @@ export async function readChunk(
   for (const header of wholeBatches(result.buffer)) {
     if (header.baseOffset >= offsetEnd) break
     const problem = verifyBatch(result.buffer, header.position, result.buffer.length)
-    const batch = problem === null ? open(result.buffer, header) : problem.message
+    const batch = problem === null ? recordsIn(result.buffer, header) : problem.message
     if (typeof batch === 'string') {
       // Return the records before the damage first. The next call begins at the damage.
       if (reached > offset) break
@@ -85,7 +85,11 @@ export function corrupt(path: string, { offset, offsetEnd, reason }: DamagedRang
   return new LogError('CORRUPT', message)
 }
 
-function open(buffer: Buffer, header: ReturnType<typeof readBatchHeader>): LogRecord[] | string {
+/** Returns the problem instead, if there is one. */
+export function recordsIn(
+  buffer: Buffer,
+  header: ReturnType<typeof readBatchHeader>,
+): LogRecord[] | string {
   try {
     return readRecords(buffer, header)
   } catch (error) {

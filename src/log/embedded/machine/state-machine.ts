@@ -9,25 +9,46 @@ import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
 import type { Log } from '../contracts.ts'
-import { insistOn, openLog } from '../open-log.ts'
+import { checkOpening, insistOn, openForReading, openForWriting } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
+import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
+import { ReadOnlyMachine } from '../read-only/state-machine.ts'
 import type { StateMachine, StateMachineOptions } from './contracts.ts'
 import { Definition } from './definition.ts'
 
+const MACHINE_OPTIONS = ['initial', 'apply', 'changeFormat', 'stateFormat', 'snapshotBytes']
+
+/** Loads the state without a lock, and writes nothing. Another process may be the writer. */
+export function openStateMachine<State extends object, Change, Result = void>(
+  path: string,
+  options: ReadOnlyMachineOptions<State, Change, Result>,
+): Promise<ReadOnlyStateMachine<State>>
 /**
- * Opens the log in the directory `path` as {@link openLog} does. Then loads its newest undamaged
+ * Opens the log in the directory `path` as `openLog` does. Then loads its newest undamaged
  * snapshot, and applies the changes after it.
  *
  * Rejects with the errors of `openLog`, with LogError CORRUPT if damage hides a part of the state,
  * and with FAILED if `apply` or a format throws at what is stored. Nothing is removed then.
  */
-export async function openStateMachine<State extends object, Change, Result = void>(
+export function openStateMachine<State extends object, Change, Result = void>(
   path: string,
   options: StateMachineOptions<State, Change, Result>,
-): Promise<StateMachine<State, Change, Result>> {
+): Promise<StateMachine<State, Change, Result>>
+export async function openStateMachine<State extends object, Change, Result>(
+  path: string,
+  options:
+    | StateMachineOptions<State, Change, Result>
+    | ReadOnlyMachineOptions<State, Change, Result>,
+): Promise<StateMachine<State, Change, Result> | ReadOnlyStateMachine<State>> {
   const definition = new Definition(path, options)
   const initial = definition.initial()
-  const log = await openLog(path, options)
+  checkOpening(path, options, MACHINE_OPTIONS)
+  if (options.readOnly === true) {
+    const machine = new ReadOnlyMachine(await openForReading(path, options), definition, initial)
+    await machine.sync()
+    return machine
+  }
+  const log = await openForWriting(path, options)
   try {
     const machine = new OpenedMachine(log, definition, initial, options.onEvent)
     await machine.replay()

@@ -1,0 +1,65 @@
+/** An embedded log and its state machine, as a program sees them that only reads. */
+import type { ReadOptions } from '../contracts.ts'
+import type { MachineOptions } from '../machine/contracts.ts'
+import type { OpenLogOptions, StateAt } from '../options.ts'
+import type { LogRecord } from '../reading.ts'
+
+/** The writer's options may be passed too, so that both can share them. */
+export interface ReadOnlyOptions extends Omit<OpenLogOptions, 'readOnly'> {
+  /** Takes no lock and writes nothing, so that another process may write meanwhile. */
+  readonly readOnly: true
+}
+
+export interface ReadOnlyMachineOptions<State extends object, Change, Result>
+  extends ReadOnlyOptions, MachineOptions<State, Change, Result> {}
+
+/**
+ * Shows the records that the writer has written to its files, which are those that survive a crash
+ * of its process. It has every commit that has resolved. It may also have records that are not flushed
+ * yet, which a power cut can take back.
+ *
+ * If the writer removes records from the end that this log has seen, every later call rejects with
+ * LogError OUT_OF_RANGE: open it again. Other errors are CORRUPT, FAILED (the disk) and CLOSED.
+ */
+export interface ReadOnlyLog extends AsyncDisposable {
+  readonly path: string
+  /** Offset of the first record, as of the last {@link sync}. */
+  readonly start: number
+  /** The offset after the last record, as of the last {@link sync}. */
+  readonly end: number
+  /** Updates `start` and `end`. Each of the other calls begins with that. */
+  sync(): Promise<void>
+  /** Records from `offset` on, about `maxBytes` of them; none at the end of the log. */
+  read(offset: number, options?: ReadOptions): Promise<LogRecord[]>
+  /** The records from `offset` (default: the start) to the end as it is now. */
+  iterate(
+    offset?: number,
+    options?: ReadOptions & { readonly offsetEnd?: number },
+  ): AsyncGenerator<LogRecord, void, undefined>
+  /**
+   * The records from `offset` (default: the end), then each new one, until the signal fires or the log
+   * closes. It looks for new ones every 50 ms, and keeps the process alive meanwhile.
+   */
+  tail(
+    offset?: number,
+    options?: ReadOptions & { readonly signal?: AbortSignal },
+  ): AsyncGenerator<LogRecord, void, undefined>
+  /** The newest undamaged snapshot from which the log continues; null if it is whole without one. */
+  loadSnapshot(): Promise<StateAt | null>
+  /** Ends the tails. */
+  close(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** The state of a machine that another process may be writing. It changes only during {@link sync}. */
+export interface ReadOnlyStateMachine<State extends object> extends AsyncDisposable {
+  /** Do not keep the object: if the writer has removed changes that it lacks, a snapshot replaces it. */
+  readonly state: Readonly<State>
+  /** The state includes exactly the changes below this offset. */
+  readonly appliedEnd: number
+  readonly log: ReadOnlyLog
+  /** Resolves when `state` has every change whose commit had resolved before the call. */
+  sync(): Promise<void>
+  close(): Promise<void>
+  [Symbol.asyncDispose](): Promise<void>
+}

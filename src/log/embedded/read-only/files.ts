@@ -1,0 +1,192 @@
+/**
+ * Reads the files of an embedded log while another process may change them. The engine cannot do
+ * that: it repairs what it opens, and trusts what it has read before. Here no file stays open, and no
+ * index is used, because the writer keeps the end of each in memory.
+ */
+import { DiskError } from '../../../io/index.ts'
+import type { Disk } from '../../../io/index.ts'
+import {
+  BATCH_HEADER_SIZE,
+  offsetEndOf,
+  readBatchHeader,
+  verifyBatch,
+  wholeBatches,
+} from '../../../records/index.ts'
+import type { BatchHeader } from '../../../records/index.ts'
+import { decodeOffsets } from '../../dirs/checkpoint-text.ts'
+import { LogError } from '../../errors.ts'
+import { journalPath } from '../../journal/file.ts'
+import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
+import {
+  LOG_STARTS,
+  LOG_SUFFIX,
+  offsetFileName,
+  offsetOfFileName,
+  RECOVERY_POINTS,
+} from '../../names.ts'
+import { EMBEDDED_TOPIC } from '../inside.ts'
+import type { StateAt } from '../options.ts'
+import { decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
+
+const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
+
+/** Where a batch begins, or will begin. */
+export interface Cursor {
+  readonly offset: number
+  /** The base offset of its segment. */
+  readonly segment: number
+  readonly position: number
+  /** The batch before it in that segment. If that changes, the writer has truncated the log. */
+  readonly previous: { readonly position: number; readonly header: Buffer } | null
+}
+
+export interface Batches {
+  readonly buffer: Buffer
+  readonly headers: readonly BatchHeader[]
+  readonly next: Cursor
+}
+
+/** Its methods throw DiskError. */
+export class LogFiles {
+  readonly #disk: Disk
+  readonly #path: string
+
+  constructor(disk: Disk, path: string) {
+    this.#disk = disk
+    this.#path = path
+  }
+
+  start(): number {
+    return Math.max(this.#checkpoint(LOG_STARTS), this.#segments()[0] ?? 0)
+  }
+
+  /** The records below it were flushed, so a batch that cannot be read there is damaged. */
+  recoveryPoint(): number {
+    return this.#checkpoint(RECOVERY_POINTS)
+  }
+
+  /** The beginning of the segment that has this offset. */
+  cursorBefore(offset: number): Cursor {
+    return beginningOf(this.#segments().findLast((base) => base <= offset) ?? offset)
+  }
+
+  /**
+   * The undamaged batches from the cursor on that begin below `offsetEnd`: about `maxBytes`, and at
+   * least one if there is one. Null if the batch before the cursor has been truncated.
+   */
+  async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<Batches | null> {
+    const { segment, position, previous } = cursor
+    let buffer = await this.#bytes(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
+    const firstBytes = buffer.length < BATCH_HEADER_SIZE ? 0 : readBatchHeader(buffer, 0).sizeBytes
+    if (firstBytes > buffer.length) buffer = await this.#bytes(segment, position, firstBytes)
+    // After the read, so that it also finds a truncation during it.
+    if (previous !== null) {
+      const header = await this.#bytes(segment, previous.position, BATCH_HEADER_SIZE)
+      if (!header.equals(previous.header) && segment >= (this.#segments()[0] ?? 0)) return null
+    }
+    const headers: BatchHeader[] = []
+    let { offset } = cursor
+    for (const header of wholeBatches(buffer)) {
+      if (header.baseOffset !== offset || offset >= offsetEnd) break
+      if (verifyBatch(buffer, header.position, buffer.length) !== null) break
+      headers.push(header)
+      offset = offsetEndOf(header)
+    }
+    const last = headers.at(-1)
+    if (last !== undefined) {
+      const at = position + last.position
+      const header = Buffer.from(buffer.subarray(last.position, last.position + BATCH_HEADER_SIZE))
+      const next = { offset, segment, position: at + last.sizeBytes }
+      return { buffer, headers, next: { ...next, previous: { position: at, header } } }
+    }
+    const following =
+      offset > segment && (await this.read(beginningOf(offset), maxBytes, offsetEnd))
+    // The cursor stays behind a batch, so that it can notice a truncation.
+    return following && following.headers.length > 0 ? following : { buffer, headers, next: cursor }
+  }
+
+  /** The highest first. */
+  snapshotOffsets(): number[] {
+    const offsets = this.#disk.list(this.#path).map(({ name }) => snapshotOffsetOf(name))
+    return offsets.filter((offset) => offset !== null).sort((a, b) => b - a)
+  }
+
+  /** Null if it is damaged, or has just been removed. */
+  snapshot(offset: number): StateAt | null {
+    const bytes = this.#file(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
+    return bytes && decodeSnapshot(bytes, offset)
+  }
+
+  /**
+   * A commit is flushed to the journal before its segment is. So after a power cut the segments may
+   * lack commits until a writer has replayed the journal. Rejects with LogError BUSY until then.
+   */
+  async checkRecovered(): Promise<void> {
+    const isRestarting = this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
+    // A running writer may truncate between our reads of the journal and the segment. So look twice.
+    if (!isRestarting && ((await this.#hasJournaledBytes()) || (await this.#hasJournaledBytes())))
+      return
+    const message = `Cannot read ${this.#path} yet: a writer must first finish what a crash has interrupted. Open it once without readOnly, or try again`
+    throw new LogError('BUSY', message)
+  }
+
+  async #hasJournaledBytes(): Promise<boolean> {
+    const journal = this.#file(journalPath(this.#path))
+    const reading = journal && decodeHeader(journal)
+    if (journal === null || reading?.kind !== 'header') return reading?.kind !== 'version'
+    const { writes } = planReplay(readFrames(journal, reading.header))
+    const bySegment = Map.groupBy(writes.get(PARTITION_DIR) ?? [], (it) => it.segmentBaseOffset)
+    for (const [segment, entries] of bySegment) {
+      for (const { position, bytes } of entries) {
+        if (bytes.equals(await this.#bytes(segment, position, bytes.length))) continue
+        if (this.#segments().includes(segment)) return false
+        break
+      }
+    }
+    return true
+  }
+
+  /** Their base offsets, ascending. */
+  #segments(): number[] {
+    const entries = this.#disk.list(`${this.#path}/${PARTITION_DIR}`)
+    const offsets = entries.map(({ name }) => offsetOfFileName(name, LOG_SUFFIX))
+    return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
+  }
+
+  #checkpoint(name: string): number {
+    const text = this.#file(`${this.#path}/${name}`)?.toString() ?? ''
+    return decodeOffsets(text)?.get(PARTITION_DIR) ?? 0
+  }
+
+  #file(path: string): Buffer | null {
+    return unlessMissing(() => this.#disk.readFile(path))
+  }
+
+  /** Fewer at the end of the segment, and none if it is missing. */
+  async #bytes(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
+    const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
+    const file = unlessMissing(() => this.#disk.open(path, 'read'))
+    if (file === null) return Buffer.alloc(0)
+    try {
+      const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
+      return buffer.length === 0
+        ? buffer
+        : buffer.subarray(0, await file.readLater(buffer, position))
+    } finally {
+      file.close()
+    }
+  }
+}
+
+function beginningOf(segment: number): Cursor {
+  return { offset: segment, segment, position: 0, previous: null }
+}
+
+function unlessMissing<T>(work: () => T): T | null {
+  try {
+    return work()
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'NOT_FOUND') return null
+    throw error
+  }
+}

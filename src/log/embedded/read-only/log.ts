@@ -1,0 +1,249 @@
+/** Implements {@link ReadOnlyLog}, where the members are documented. */
+import { DiskError, keepingAlive, sleep } from '../../../io/index.ts'
+import { offsetEndOf } from '../../../records/index.ts'
+import { LogError } from '../../errors.ts'
+import { refuseUnfinishedRestore } from '../../restore/log-dir.ts'
+import { SharedTask } from '../../tasks/shared-task.ts'
+import type { ReadOptions } from '../contracts.ts'
+import { hasLog } from '../inside.ts'
+import { refuseMoved } from '../move-mark.ts'
+import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
+import { corrupt, outOfRange, recordsIn } from '../reading.ts'
+import type { LogRecord } from '../reading.ts'
+import type { ReadOnlyLog } from './contracts.ts'
+import { LogFiles } from './files.ts'
+import type { Cursor } from './files.ts'
+
+const READ_BYTES = 1024 * 1024
+const POLL_MS = 50
+const WRITES = [
+  'append',
+  'appendAll',
+  'commit',
+  'commitAll',
+  'flush',
+  'retain',
+  'roll',
+  'saveSnapshot',
+  'truncateBefore',
+  'truncateFrom',
+]
+
+export class OpenedReadOnlyLog implements ReadOnlyLog {
+  readonly path: string
+  readonly #io: LogIo
+  readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #files: LogFiles
+  readonly #syncs = new SharedTask(() => this.#call(() => this.#findEnds()))
+  #start = 0
+  #end: Cursor | null = null
+  /** Where the last read has ended. The next one mostly begins there, and need not search its segment. */
+  #lastRead: Cursor | null = null
+  /** Why no call can succeed any more. */
+  #failure: LogError | null = null
+
+  private constructor(path: string, io: LogIo, onEvent: OpenLogOptions['onEvent']) {
+    this.path = path
+    this.#io = io
+    this.#onEvent = onEvent
+    this.#files = new LogFiles(io.disk, path)
+    refuseWrites(this, WRITES)
+  }
+
+  /** Rejects with LogError NOT_FOUND, UNREADABLE, BUSY, CORRUPT, FAILED. */
+  static async open(
+    path: string,
+    io: LogIo,
+    onEvent: OpenLogOptions['onEvent'],
+  ): Promise<OpenedReadOnlyLog> {
+    const log = new OpenedReadOnlyLog(path, io, onEvent)
+    await log.#call(async () => {
+      refuseUnfinishedRestore(io.disk, path)
+      if (!hasLog(io.disk, path))
+        throw new LogError('NOT_FOUND', `Cannot read ${path}: it has no log`)
+      await log.#files.checkRecovered()
+    })
+    await log.sync()
+    return log
+  }
+
+  get start(): number {
+    return this.#start
+  }
+
+  get end(): number {
+    return this.#end?.offset ?? 0
+  }
+
+  sync(): Promise<void> {
+    return this.#syncs.request()
+  }
+
+  async read(offset: number, { maxBytes }: ReadOptions = {}): Promise<LogRecord[]> {
+    await this.sync()
+    this.#checkOffset(offset)
+    return offset === this.end ? [] : this.#readBelow(this.end, offset, maxBytes)
+  }
+
+  async *iterate(
+    offset?: number,
+    options: ReadOptions & { readonly offsetEnd?: number } = {},
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    await this.sync()
+    let next = offset ?? this.start
+    this.#checkOffset(next)
+    const offsetEnd = Math.min(options.offsetEnd ?? Infinity, this.end)
+    while (next < offsetEnd) {
+      const records = await this.#readBelow(offsetEnd, next, options.maxBytes)
+      next += records.length
+      yield* records
+    }
+  }
+
+  tail(
+    offset = this.end,
+    options: ReadOptions & { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    return this.#tail(offset, options)
+  }
+
+  async *#tail(
+    offset: number,
+    { signal, ...options }: ReadOptions & { readonly signal?: AbortSignal },
+  ): AsyncGenerator<LogRecord, void, undefined> {
+    const isOver = (): boolean => signal?.aborted === true || this.#failure?.code === 'CLOSED'
+    for (let next = offset; !isOver();) {
+      const records = await this.read(next, options).catch((error: unknown) => {
+        if (isOver()) return []
+        throw error
+      })
+      next += records.length
+      for (const record of records) if (!isOver()) yield record
+      if (records.length === 0) await keepingAlive(() => sleep(this.#io.clock, POLL_MS))
+    }
+  }
+
+  loadSnapshot(): Promise<StateAt | null> {
+    return this.#call(async () => {
+      const files = this.#files
+      for (;;) {
+        // First, so that no snapshot of the list lies beyond the end.
+        const offsets = files.snapshotOffsets()
+        await this.sync()
+        for (const offset of offsets.filter((it) => it >= this.start && it <= this.end)) {
+          const state = files.snapshot(offset)
+          if (state !== null) return state
+          if (!files.snapshotOffsets().includes(offset)) continue
+          const message = `Cannot use the snapshot of ${this.path} at offset ${offset}: it is damaged`
+          this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
+        }
+        // The writer may have replaced them meanwhile.
+        if (files.snapshotOffsets().join() !== offsets.join()) continue
+        if (this.start === 0) return null
+        const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no whole snapshot covers what was before`
+        throw new LogError('CORRUPT', message)
+      }
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#failure = new LogError('CLOSED', `Cannot read ${this.path}: it is closed`)
+    await this.#syncs.idle()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** The log ends where a recovery would cut it: at the first batch that is not whole. */
+  async #findEnds(): Promise<void> {
+    const files = this.#files
+    refuseMoved(this.#io.disk, this.path)
+    for (let start = files.start(); ; start = files.start()) {
+      const flushedEnd = files.recoveryPoint()
+      let end = this.#end
+      if (end === null || end.offset < start)
+        end = files.cursorBefore(Math.max(start, flushedEnd - 1))
+      for (;;) {
+        const batches = await files.read(end, READ_BYTES)
+        if (batches === null) throw this.#truncated()
+        if (batches.headers.length === 0) break
+        end = batches.next
+      }
+      // The writer may have removed the segments that we were about to read.
+      if (end.offset < files.start() && files.start() > start) continue
+      if (end.offset < Math.min(flushedEnd, files.recoveryPoint())) throw this.#damaged(end.offset)
+      this.#start = Math.min(start, end.offset)
+      this.#end = end
+      return
+    }
+  }
+
+  /** At least one record. `offset` must be below `offsetEnd`, and that within the known log. */
+  #readBelow(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
+    return this.#call(async () => {
+      if (Number.isNaN(Math.trunc(maxBytes))) {
+        throw new LogError('INVALID', `Cannot read: maxBytes is ${String(maxBytes)}, need a number`)
+      }
+      let cursor = this.#files.cursorBefore(offset)
+      const last = this.#lastRead
+      if (last !== null && last.offset <= offset && last.offset > cursor.offset) cursor = last
+      for (;;) {
+        const batches = await (cursor.offset < offset
+          ? this.#files.read(cursor, READ_BYTES, offset)
+          : this.#files.read(cursor, Math.trunc(maxBytes), offsetEnd))
+        // The bytes count only if the end that we know is still there.
+        await this.sync()
+        this.#checkOffset(offset)
+        if (batches === null) throw this.#truncated()
+        if (batches.headers.length === 0) throw this.#damaged(cursor.offset)
+        this.#lastRead = cursor = batches.next
+        if (cursor.offset <= offset) continue
+        const wanted = batches.headers.filter((header) => offsetEndOf(header) > offset)
+        const records = wanted.flatMap((header) => {
+          const found = recordsIn(batches.buffer, header)
+          if (typeof found === 'string') throw this.#damaged(header.baseOffset)
+          return found
+        })
+        return records.filter((record) => record.offset >= offset && record.offset < offsetEnd)
+      }
+    })
+  }
+
+  async #call<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#failure !== null) throw this.#failure
+    try {
+      return await work()
+    } catch (error) {
+      throw error instanceof DiskError ? new LogError('FAILED', error.message, error) : error
+    }
+  }
+
+  #checkOffset(offset: number): void {
+    if (Number.isSafeInteger(offset) && offset >= this.start && offset <= this.end) return
+    throw outOfRange(offset, this.start, this.end)
+  }
+
+  #truncated(): LogError {
+    const message = `Cannot read on in ${this.path}: the writer has removed records below offset ${this.end}. Open it again`
+    return (this.#failure ??= new LogError('OUT_OF_RANGE', message))
+  }
+
+  #damaged(offset: number): LogError {
+    return corrupt(this.path, {
+      offset,
+      offsetEnd: offset + 1,
+      reason: 'they are damaged or missing',
+    })
+  }
+}
+
+/** The types hide these calls. A program without types gets a clear error instead of a TypeError. */
+export function refuseWrites(target: object, names: readonly string[]): void {
+  for (const name of names) {
+    const value = (): never => {
+      throw new LogError('INVALID', `Cannot call ${name}: the log was opened with readOnly`)
+    }
+    Object.defineProperty(target, name, { value })
+  }
+}
