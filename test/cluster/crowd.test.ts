@@ -14,12 +14,10 @@ import { Crowd, crowdApis } from '../harness/crowd/crowd.ts'
 import { crowdSettings } from '../harness/crowd/setup.ts'
 
 const CLIENTS = 12
-const SIZES = { topics: 20, partitionsPerTopic: 30, ownTopics: 1, groups: 900 }
+const SIZES = { topics: 20, partitionsPerTopic: 30, ownTopics: 1, fetchedTopics: 1, groups: 900 }
 const BUDGET_BYTES = 1024 * 1024
 /** A handler's estimate may be too low by this factor. */
 const TOLERANCE = 2
-/** The lease of the request covers its partitions. A long poll would keep other lists waiting. */
-const WITHOUT_LEASE = new Set(['Fetch'])
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -75,8 +73,7 @@ test(
         const building = watchBuilding(api, world.node(1).process.io.clock)
         const { first } = await crowd.ask(api, CLIENTS, CLIENTS)
         const elementCount = elementsIn(first)
-        if (elementCount <= TOLERANCE * FREE_ANSWER_ELEMENTS || WITHOUT_LEASE.has(api.name))
-          continue
+        if (elementCount <= TOLERANCE * FREE_ANSWER_ELEMENTS) continue
         long.push(api.name)
         const leastBytes = (elementCount * ANSWER_ELEMENT_BYTES) / TOLERANCE
         expect

@@ -4,10 +4,11 @@
  * states. Prints the time and the memory for each API.
  *
  *     node test/soak/crowd.ts [--clients 1000] [--topics 100] [--partitions 100] [--groups 10000]
- *                             [--own-topics 3] [--variants 50] [--only Metadata,ListGroups]
+ *                             [--own-topics 3] [--fetched-topics 10] [--variants 50] [--only Metadata]
  *
- * Requests that only read name all topics or groups. Those that write name `--own-topics`. Equal
- * requests may share an answer, so the crowd sends `--variants` different ones.
+ * Requests that describe or list name all topics or groups. A Fetch names `--fetched-topics`, and a
+ * request that writes `--own-topics`. Equal requests may share an answer, so the crowd sends
+ * `--variants` different ones.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -86,6 +87,7 @@ if (import.meta.main) {
       partitions: numberFlag(100),
       groups: numberFlag(10_000),
       'own-topics': numberFlag(3),
+      'fetched-topics': numberFlag(10),
       variants: numberFlag(50),
       only: { type: 'string' },
     },
@@ -96,6 +98,7 @@ if (import.meta.main) {
     partitionsPerTopic: countOf(values, 'partitions'),
     groups: countOf(values, 'groups'),
     ownTopics: countOf(values, 'own-topics'),
+    fetchedTopics: countOf(values, 'fetched-topics'),
     variants: countOf(values, 'variants'),
     only: values.only?.split(','),
   }

@@ -23,6 +23,12 @@ test('compaction keeps committed offsets small, and the next coordinator has the
 test('for every API, a crowd of clients is answered within the memory that the manual states', ({
   annotate,
 }) => {
-  const sizes = { topics: 40, partitionsPerTopic: 100, ownTopics: 1, groups: 4_000 }
+  const sizes = {
+    topics: 40,
+    partitionsPerTopic: 100,
+    ownTopics: 1,
+    fetchedTopics: 10,
+    groups: 4_000,
+  }
   return crowdOfEveryApi({ ...sizes, clients: 1_000, variants: 50 }, annotate)
 })

@@ -16,13 +16,16 @@ import type { Population, Question } from './requests.ts'
 import { connect, namesOf, Setup, TIMEOUT_MS } from './setup.ts'
 import type { Sizes, Target } from './setup.ts'
 
-/** Every API of a broker. Quotas come last, because they keep equal requests from sharing an answer. */
+/**
+ * Every API of a broker. Fetch comes first, because its time would otherwise go into reading what the
+ * crowd has produced. Quotas come last, because they keep equal requests from sharing an answer.
+ */
 export const crowdApis: readonly Api[] = handlers
   .map(({ api }) => api)
-  .toSorted((a, b) => Number(isAboutQuotas(a)) - Number(isAboutQuotas(b)))
+  .toSorted((a, b) => rankOf(a) - rankOf(b))
 
-function isAboutQuotas({ name }: Api): boolean {
-  return name.endsWith('ClientQuotas')
+function rankOf({ name }: Api): number {
+  return name === 'Fetch' ? -1 : Number(name.endsWith('ClientQuotas'))
 }
 
 export interface Answers {

@@ -16,6 +16,8 @@ export interface Population {
   readonly partitionsPerTopic: number
   /** The topics that one client writes to, or changes. */
   readonly ownTopics: readonly Topic[]
+  /** The topics that one consumer reads. */
+  readonly fetchedTopics: readonly Topic[]
   readonly groups: Readonly<Record<'classic' | 'consumer' | 'share', readonly string[]>>
   /** Of all kinds. */
   readonly groupIds: readonly string[]
@@ -33,8 +35,8 @@ export const WIDE_SHARE_GROUP = 'wide-share'
 export interface Question {
   /** Values by field name, at any depth. */
   readonly fields?: Fields
-  /** The request names all topics. Default: only `ownTopics`. */
-  readonly isAboutAll?: boolean
+  /** The topics that the request names. Default: `ownTopics`. */
+  readonly names?: 'topics' | 'fetchedTopics'
   /** The errors that a list in the answer may have. */
   readonly errors?: readonly ErrorName[]
 }
@@ -48,7 +50,7 @@ const NO_FILTER = { resourceNameFilter: null, principalFilter: null, hostFilter:
 /** By the name of the API. */
 export function questionsOf(node: Population, client: number): Record<string, Question> {
   const { groups, transactionalIds, producer } = node
-  const all = (fields: Fields = {}): Question => ({ isAboutAll: true, fields })
+  const all = (fields: Fields = {}): Question => ({ names: 'topics', fields })
   const member = { memberId: `m${client}`, memberEpoch: 0, groupId: `crowd-${client}` }
   const subscribedTopicNames = node.ownTopics.map(({ name }) => name)
   const committer = { groupId: WIDE_GROUP, generationIdOrMemberEpoch: -1, committedOffset: 1 }
@@ -62,7 +64,7 @@ export function questionsOf(node: Population, client: number): Record<string, Qu
     DescribeProducers: all(),
     ListOffsets: all(),
     OffsetForLeaderEpoch: all(),
-    Fetch: all({ maxWaitMs: 0, sessionEpoch: -1, maxBytes: 100_000 }),
+    Fetch: { names: 'fetchedTopics', fields: { maxWaitMs: 0, sessionEpoch: -1 } },
     Produce: { fields: { transactionalId: null, records: RECORDS } },
     ElectLeaders: { ...all(), errors: ['ELECTION_NOT_NEEDED'] },
     ListPartitionReassignments: { fields: { topics: null } },
@@ -160,7 +162,7 @@ function newTopic(name: string): Fields {
 
 /** Lists of topics and partitions are filled from the node. Each other list gets one element. */
 export function draftOf({ request }: Api, node: Population, question: Question): Fields {
-  const topics = question.isAboutAll === true ? node.topics : node.ownTopics
+  const topics = node[question.names ?? 'ownTopics']
   const indexes = Array.from({ length: node.partitionsPerTopic }, (_, index) => index)
   const given = question.fields ?? {}
 

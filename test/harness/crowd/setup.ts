@@ -3,6 +3,7 @@ import { present } from '../../../src/base/index.ts'
 import { sleep } from '../../../src/io/index.ts'
 import type { Io } from '../../../src/io/index.ts'
 import { errorName } from '../../../src/protocol/index.ts'
+import { buildBatch } from '../../../src/records/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import { singleNodeSettings } from '../broker.ts'
 import type { Settings } from '../broker.ts'
@@ -15,6 +16,8 @@ const HOUR_MS = 3_600_000
 /** It only ends what hangs. */
 export const TIMEOUT_MS = 600_000
 const SETUP_CONNECTIONS = 20
+/** Every Fetch gets one record of this size, which is enough to need a lease. */
+const RECORD_BYTES = 100_000
 
 /** The node checks rights, and its members stay without heartbeats. */
 export const crowdSettings: Settings = {
@@ -37,6 +40,8 @@ export interface Sizes {
   readonly partitionsPerTopic: number
   /** How many topics one client writes to, or changes. */
   readonly ownTopics: number
+  /** How many topics one consumer reads. */
+  readonly fetchedTopics: number
   /** Of groups, and also of transactional ids and ACLs. A tenth as many users have a password and a quota. */
   readonly groups: number
 }
@@ -75,6 +80,7 @@ export class Setup {
     this.#node = {
       topics: [],
       ownTopics: [],
+      fetchedTopics: [],
       partitionsPerTopic: sizes.partitionsPerTopic,
       groups,
       groupIds: Object.values(groups).flat(),
@@ -113,9 +119,17 @@ export class Setup {
       const [topicId] = valuesIn(await this.#send('CreateTopics', { fields }), /^topicId$/)
       if (name !== 'small') topics.push({ name, topicId: String(topicId) })
     }
-    this.#node = { ...this.#node, topics, ownTopics: topics.slice(0, this.#sizes.ownTopics) }
+    this.#node = {
+      ...this.#node,
+      topics,
+      ownTopics: topics.slice(0, this.#sizes.ownTopics),
+      fetchedTopics: topics.slice(0, this.#sizes.fetchedTopics),
+    }
     // This opens every log.
-    await this.#send('ListOffsets', { isAboutAll: true })
+    await this.#send('ListOffsets', { names: 'topics' })
+    const records = buildBatch([{ key: null, value: Buffer.alloc(RECORD_BYTES) }])
+    const topicData = [{ ...topics[0], partitionData: [{ index: 0, records }] }]
+    await this.#send('Produce', { fields: { transactionalId: null, topicData } })
     for (const keyType of [0, 1]) {
       await this.#send('FindCoordinator', { fields: { keyType, coordinatorKeys: ['any'] } })
     }
