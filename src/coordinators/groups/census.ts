@@ -53,10 +53,14 @@ export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> 
   }
 }
 
-/** At least the number of groups. One with both members and offsets counts twice. */
+/** Roughly the number of groups. One with both members and offsets counts twice. */
 export function groupCensusSize(groups: GroupCoordinator): number {
   let count = 0
-  for (const state of groups.states()) for (const _ of state.ids()) count += 1
+  for (const state of groups.states()) {
+    count += state.offsets.committed.size
+    // V8 copies the keys of a Map much faster than `state.ids()` yields them.
+    for (const kind of state.kinds) count += [...kind.ids(state)].length
+  }
   return count
 }
 
