@@ -28,7 +28,7 @@ function malformedFrames(): Buffer[] {
   return frames
 }
 
-test('an idle node frees what short connections with malformed requests have left', async () => {
+test('short connections with malformed requests leak no memory', async () => {
   const node = await startOn(process.execPath, '--import', REPORTER)
   const held = (): number[] => node.process.stdout.match(/(?<=^held )\d+$/gm)?.map(Number) ?? []
   const frames = malformedFrames()

@@ -32,12 +32,12 @@ describe('flagsFor()', () => {
 })
 
 /** V8's version tag changes with its flags. Prints whether they are still those of an idle process. */
-const WAKING = `
+const waking = (ballast: string): string => `
   import { cachedDataVersionTag } from 'node:v8'
   import { expectWork, returnMemoryWhenIdle } from ${JSON.stringify(new URL('idle-memory.ts', import.meta.url).href)}
   let check
   globalThis.setInterval = (callback) => ((check = callback), { unref() {} })
-  globalThis.kept = new Array(8_000_000).fill(0.5)
+  globalThis.kept = ${ballast}
   performance.now = () => 0
   performance.eventLoopUtilization = () => ({ idle: 1, utilization: 0 })
   returnMemoryWhenIdle()
@@ -47,7 +47,17 @@ const WAKING = `
   console.log([expectWork, check, later].map((step) => (step(), cachedDataVersionTag() === idle)).join())
 `
 
-it('expectWork() ends the flags of an idle process at once, and for a while', () => {
-  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', WAKING])
-  expect(output.toString().trim()).toBe('false,false,true')
-})
+it.each([
+  ['a large heap', 'new Array(8_000_000).fill(0.5)'],
+  ['many buffers', 'Buffer.alloc(80_000_000)'],
+])(
+  'an idle process with %s sets the flags, and expectWork() ends them for a while',
+  (_, ballast) => {
+    const output = execFileSync(process.execPath, [
+      '--input-type=module',
+      '--eval',
+      waking(ballast),
+    ])
+    expect(output.toString().trim()).toBe('false,false,true')
+  },
+)
