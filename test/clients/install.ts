@@ -52,10 +52,12 @@ async function installPython(client: string): Promise<Installed> {
 /** The Go program with franz-go's checks. */
 export const installFranzGo = once(() => buildGo('franz-go'))
 export const installFranzGoSerializers = once(() => buildGo('schema-registry/franz-go'))
+/** No client: it judges whether a history is linearizable. */
+export const installPorcupine = once(() => buildGo('../soak/porcupine'))
 
 async function buildGo(module: string): Promise<Installed> {
   if (!(await hasProgram('go'))) return { missing: 'no go here' }
-  const folder = await folderOfRun(module.replace('/', '-'), (into) =>
+  const folder = await folderOfRun(module.replaceAll(/\W+/g, '-'), (into) =>
     runOk('go', ['build', '-mod=readonly', '-buildvcs=false', '-o', join(into, 'checks'), '.'], {
       cwd: join(import.meta.dirname, module),
       env: { CGO_ENABLED: '0' },

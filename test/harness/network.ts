@@ -144,7 +144,7 @@ function newTag(): string {
   return `hw${process.pid}-${randomInt(1_000_000)}`
 }
 
-function bothWays(a: number, b: number): Loss[] {
+export function bothWays(a: number, b: number): Loss[] {
   return [
     { from: a, to: b },
     { from: b, to: a },

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { ApacheNode, newClusterId } from '../../harness/apache.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
+import type { Child } from '../../harness/processes.ts'
 
 /** One node; it keeps its ports and its data over restarts. */
 export interface Node {
@@ -57,6 +58,10 @@ class ApacheClusterNode implements Node {
     this.#node = node
   }
 
+  get child(): Child {
+    return this.#node.child
+  }
+
   launch(): void {
     this.#node.launch()
   }
@@ -75,7 +80,9 @@ class ApacheClusterNode implements Node {
 }
 
 /** Three nodes of Apache Kafka, formatted, not started. */
-export async function apacheCluster(settings: Settings): Promise<Cluster> {
+export async function apacheCluster(
+  settings: Settings,
+): Promise<Omit<Cluster, 'nodes'> & { readonly nodes: readonly ApacheClusterNode[] }> {
   const ids = [1, 2, 3]
   const ports = await freePorts(2 * ids.length)
   const clients = ids.map((_, index) => `127.0.0.1:${ports[index]}`)
