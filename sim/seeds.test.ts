@@ -44,7 +44,7 @@ const REGISTRY =
 const REPLICATED_COMMON = 'commits, syncs, openings from a snapshot'
 const REPLICATED_RARE =
   'conditional commits, CONFLICT errors, FENCED errors, UNAVAILABLE errors, ABORTED errors, ' +
-  'changes stored after an error, snapshots loaded by a running copy'
+  'changes stored after an error, snapshots loaded by a running copy, deposed leaders'
 const REQUESTS =
   'passes through all APIs and versions, appends, classic assignments, consumer assignments, ' +
   'share deliveries, ended transactions'

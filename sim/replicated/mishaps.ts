@@ -1,4 +1,4 @@
-/** The faults that strike a program. Each ends by itself. */
+/** The faults that strike a program. */
 import type { Prng } from '../../src/base/index.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { partitionOf } from '../cluster/leader-faults.ts'
@@ -6,39 +6,17 @@ import type { Machine, World } from '../index.ts'
 import { LOG_NAME } from './program.ts'
 import type { Program } from './program.ts'
 
-const KINDS = [
-  'kill',
-  'pause',
-  'isolate',
-  'loseAnswers',
-  'delayRequests',
-  'cutOffWithLeader',
-] as const
+const KINDS = ['kill', 'pause', 'isolate', 'loseAnswers', 'delayRequests'] as const
 
+/** Each fault ends by itself. */
 export function strikeProgram(world: World, cluster: Cluster, program: Program, prng: Prng): void {
   const { machine, process } = program
   const { network } = world
   const all = cluster.nodes.map((node) => node.machine)
-  const leader =
-    cluster.node(partitionOf(cluster, LOG_NAME)?.leader ?? -1)?.machine ?? prng.pick(all)
+  const leader = leaderOf(cluster) ?? prng.pick(all)
   const kind = prng.pick(KINDS)
   const forMs = prng.int(50, prng.pick([2_000, 6_000]))
-  const later = (undo: () => void, afterMs = forMs): void =>
-    void world.schedule(afterMs, 'nemesis: enough', undo)
-  const separate = (
-    side: readonly Machine[],
-    others: readonly Machine[],
-    afterMs?: number,
-  ): void => {
-    const pairs = side.flatMap((a) => others.map((b) => [a, b] as const))
-    network.partition(side, others)
-    later(() => {
-      for (const [a, b] of pairs) {
-        network.unblock(a, b)
-        network.unblock(b, a)
-      }
-    }, afterMs)
-  }
+  const later = (undo: () => void): void => void world.schedule(forMs, 'nemesis: enough', undo)
   world.note(`nemesis: ${kind} ${machine.name}`)
   switch (kind) {
     case 'kill':
@@ -47,7 +25,13 @@ export function strikeProgram(world: World, cluster: Cluster, program: Program, 
       process.freeze()
       return later(() => process.thaw())
     case 'isolate':
-      return separate([machine], all)
+      network.partition([machine], all)
+      return later(() => {
+        for (const node of all) {
+          network.unblock(machine, node)
+          network.unblock(node, machine)
+        }
+      })
     case 'loseAnswers':
       network.block(leader, machine)
       return later(() => {
@@ -56,12 +40,18 @@ export function strikeProgram(world: World, cluster: Cluster, program: Program, 
       })
     case 'delayRequests':
       return network.stall(machine, leader, forMs)
-    case 'cutOffWithLeader':
-      // Long enough for the others to elect a successor.
-      return separate(
-        [machine, leader],
-        all.filter((it) => it !== leader),
-        4_000 + forMs,
-      )
   }
+}
+
+/** Until the network is healed, neither of the two can learn that another node has taken over. */
+export function cutOffWithLeader(world: World, cluster: Cluster, { machine }: Program): void {
+  const leader = leaderOf(cluster)
+  if (leader === undefined) return
+  world.note(`nemesis: cut off ${machine.name} with ${leader.name}`)
+  const others = cluster.nodes.map((node) => node.machine).filter((it) => it !== leader)
+  world.network.partition([machine, leader], others)
+}
+
+function leaderOf(cluster: Cluster): Machine | undefined {
+  return cluster.node(partitionOf(cluster, LOG_NAME)?.leader ?? -1)?.machine
 }

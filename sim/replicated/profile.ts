@@ -21,6 +21,8 @@ export interface LogPlan {
   readonly programs: number
   readonly snapshotBytes: number
   readonly timeoutMs: number
+  /** After the faults, a program is cut off with the leader until its successor has confirmed a commit. */
+  readonly deposesLeader: boolean
 }
 
 export interface ReplicatedProfile extends ClusterProfile {
@@ -45,9 +47,9 @@ export function drawReplicated(seed: number, bounds: ProfileBounds = {}): Replic
     flushBeforeAck: false,
     deletesTopics: false,
     preallocates: false,
-    // The callers of each program.
+    // The writers of each program, beside one reader.
     clients: prng.pick([1, 2]),
-    thinkMs: prng.pick([400, 800]),
+    thinkMs: prng.pick([600, 1_200]),
     operations: Math.min(ticks, bounds.operationsMax ?? Infinity),
     faultKinds: possible.filter((kind) => prng.chance(kind.startsWith('powerCut') ? 0.5 : 0.2)),
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
@@ -57,6 +59,7 @@ export function drawReplicated(seed: number, bounds: ProfileBounds = {}): Replic
       programs: prng.int(2, 3),
       snapshotBytes: prng.pick([400, 1_000, 3_000]),
       timeoutMs: prng.pick([1_000, 4_000, 30_000]),
+      deposesLeader: faults > 0 && cluster.nodes.length >= 3 && prng.chance(0.4),
     },
   }
 }

@@ -70,9 +70,11 @@ export class Program {
       await sleep(process.io.clock, this.#prng.int(1, this.#profile.thinkMs))
       const copy = await this.#open(process).catch((error: unknown) => this.#check(error))
       if (copy === undefined) continue
-      await Promise.all(
-        Array.from({ length: this.#profile.clients }, () => this.#keepCalling(copy)),
+      const writing = Array.from({ length: this.#profile.clients }, () =>
+        this.#keepCalling(copy, (signal) => this.#write(copy, signal)),
       )
+      // The reader goes on while the writers wait for a leader that is cut off.
+      await Promise.all([...writing, this.#keepCalling(copy, (signal) => this.#read(copy, signal))])
       await copy.machine.close()
     }
     this.hasEnded = true
@@ -117,33 +119,35 @@ export class Program {
     return Object.assign(writer, { process, machine, shallClose: false })
   }
 
-  async #keepCalling(copy: Copy): Promise<void> {
+  async #keepCalling(copy: Copy, call: (signal: AbortSignal) => Promise<void>): Promise<void> {
     const prng = this.#prng
     const { clock } = copy.process.io
     while (!copy.shallClose && !this.#isOver) {
       const stop = new AbortController()
       if (prng.chance(0.05)) clock.after(prng.pick([1, 5, 500]), () => stop.abort())
-      await this.#call(copy, stop.signal).catch((error: unknown) => this.#check(error))
+      await call(stop.signal).catch((error: unknown) => this.#check(error))
       await sleep(clock, prng.chance(0.3) ? 0 : prng.int(1, this.#profile.thinkMs))
     }
   }
 
-  async #call(copy: Copy, signal: AbortSignal): Promise<void> {
-    const prng = this.#prng
+  async #read({ name, machine }: Copy, signal: AbortSignal): Promise<void> {
     const history = this.#history
+    const endMin = history.end
+    await machine.sync({ signal })
+    history.read(name, machine.state, endMin)
+    history.count('syncs')
+  }
+
+  async #write(copy: Copy, signal: AbortSignal): Promise<void> {
+    const prng = this.#prng
     const { machine } = copy
     const chance = prng.float()
-    if (chance < 0.55) {
+    if (chance < 0.9) {
       const isConditional = this.#profile.log.mode !== 'kafka' && prng.chance(0.25)
       const length = prng.pick([1, 1, 1, 3])
       const ifEnd = isConditional ? machine.appliedEnd : undefined
       await Promise.all(Array.from({ length }, () => this.#commit(copy, ifEnd, signal)))
-    } else if (chance < 0.95) {
-      const endMin = history.end
-      await machine.sync({ signal })
-      history.read(copy.name, machine.state, endMin)
-      history.count('syncs')
-    } else if (chance < 0.98) {
+    } else if (chance < 0.96) {
       await machine.snapshot({ signal })
     } else {
       copy.shallClose = true

@@ -1,7 +1,8 @@
 /** Runs one seed of the replicated profile: programs work during faults, and a last copy checks the log. */
 import { failureOf } from '../../src/world/index.ts'
+import type { SimClient } from '../client.ts'
 import { Cluster } from '../cluster/cluster.ts'
-import { strikeLeader } from '../cluster/leader-faults.ts'
+import { partitionOf, strikeLeader } from '../cluster/leader-faults.ts'
 import { Nemesis } from '../cluster/nemesis.ts'
 import { keepRunning } from '../cluster/service-manager.ts'
 import { clientOf } from '../cluster/workload.ts'
@@ -12,7 +13,7 @@ import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { History } from './history.ts'
-import { strikeProgram } from './mishaps.ts'
+import { cutOffWithLeader, strikeProgram } from './mishaps.ts'
 import { TICK_MS } from './profile.ts'
 import type { ReplicatedProfile } from './profile.ts'
 import { LOG_NAME, Program } from './program.ts'
@@ -45,9 +46,8 @@ async function scenario(
   const admin = clientOf(world.machine('inspector').process('admin'))
   const nemesis = new Nemesis(world, cluster, admin, profile)
   const until = async (what: string, isSo: () => boolean): Promise<void> => {
-    for (const endMs = world.nowMs + RECOVERY_MS_MAX; !isSo(); await admin.sleep(50)) {
-      if (world.nowMs > endMs) throw new Violation('liveness', `${what} does not happen`)
-    }
+    if (await waitFor(admin, RECOVERY_MS_MAX, isSo)) return
+    throw new Violation('liveness', `${what} does not happen`)
   }
 
   for (const node of nodes) await node.format()
@@ -74,6 +74,16 @@ async function scenario(
   await admin.sleep(Math.max(0, endMs - world.nowMs))
   nemesis.heal()
 
+  if (profile.log.deposesLeader) {
+    await waitFor(admin, 5_000, () => partitionOf(cluster, LOG_NAME)?.isr.length === 3)
+    cutOffWithLeader(world, cluster, prng.pick(programs))
+    await admin.sleep(500)
+    const { end } = history
+    if (await waitFor(admin, 15_000, () => history.end > end)) history.count('deposed leaders')
+    await admin.sleep(profile.thinkMs)
+    nemesis.heal()
+  }
+
   // All nodes lose power when the last program has its commit confirmed.
   let waitingCount = programs.length
   for (const program of programs) {
@@ -88,4 +98,10 @@ async function scenario(
   last.endAfterNextCommit()
   await until('a commit after the power cut', () => last.hasEnded)
   for (const node of nodes) node.kill()
+}
+
+/** False if the time passes first. */
+async function waitFor(admin: SimClient, forMs: number, isSo: () => boolean): Promise<boolean> {
+  for (let waitedMs = 0; waitedMs < forMs && !isSo(); waitedMs += 50) await admin.sleep(50)
+  return isSo()
 }

@@ -81,6 +81,9 @@ import { lateHeartbeatJoinsAgain } from './late-heartbeat-joins-again.ts'
 import { movedGroupIsNotFound } from './moved-group-is-not-found.ts'
 import { registryForgetsHighestId } from './registry-forgets-highest-id.ts'
 import { registryMissesTombstone } from './registry-misses-tombstone.ts'
+import { changeAppliedTwice } from './change-applied-twice.ts'
+import { syncTrustsADeposedLeader } from './sync-trusts-a-deposed-leader.ts'
+import { fencedWriterCommits } from './fenced-writer-commits.ts'
 import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
 import { lockWithoutATimer } from './lock-without-a-timer.ts'
 import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
@@ -200,6 +203,9 @@ export const exhibits: readonly Exhibit[] = [
   redeliveredJobRunsInPlace,
   registryForgetsHighestId,
   registryMissesTombstone,
+  changeAppliedTwice,
+  syncTrustsADeposedLeader,
+  fencedWriterCommits,
   pipeliningPassesTheBudget,
   slowReaderIsCut,
   anybodyIsAFollower,

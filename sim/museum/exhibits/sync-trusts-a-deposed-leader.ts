@@ -1,0 +1,24 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const syncTrustsADeposedLeader: Exhibit = {
+  name: 'sync-trusts-a-deposed-leader',
+  title:
+    'A leader answers `sync` without proving that it still leads, so a copy reads a stale state',
+  source: 'Raft thesis 6.4',
+  profile: 'replicated',
+  needs: ({ log, nodes }) => log.mode === 'shared' && log.deposesLeader && nodes.length === 3,
+  complaint: /^stale read:/,
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/replication/partition.ts',
+      find: 'return this.#leader?.lease.isInDoubt ?? false',
+      replace: 'return false',
+    },
+    {
+      file: 'src/leading/append-at-end.ts',
+      find: 'hasAppended || (await leader.lease.confirm(WAIT_MS))',
+      replace: 'true',
+    },
+  ],
+}
