@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--loads REGEX] [--nodes 1,3] [--warm-seconds N] [--backlog-mb N] [--waiting-jobs N] [--versions N,...] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
+ * npm run bench -- [--only CASE,...] [--apache] [--peers] [--against FOLDER]... [--seconds N] [--rounds N] [--loads REGEX] [--nodes 1,3] [--warm-seconds N] [--backlog-mb N] [--waiting-jobs N] [--state-mb N] [--versions N,...] [--idle-partitions N] [--busy-loops N] [--brief] [--json FILE] [--no-build]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold.
  * bench/README.md explains the options and the rows.
@@ -33,6 +33,7 @@ import { produceCase } from './cases/produce.ts'
 import { queueCase } from './cases/queue.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { registryCase } from './cases/registry.ts'
+import { replicatedCase } from './cases/replicated.ts'
 import { scrapeCase } from './cases/scrape.ts'
 import { shareCase } from './cases/share.ts'
 import { slowElectionCase } from './cases/slow-election.ts'
@@ -64,6 +65,7 @@ const CASES: Readonly<Record<string, Case>> = {
   recovery: recoveryCase,
   open: openCase,
   embedded: embeddedCase,
+  replicated: replicatedCase,
   queue: queueCase,
   registry: registryCase,
   testing: testingCase,
@@ -98,6 +100,7 @@ const SHORT_TURNS: Readonly<Record<string, object>> = {
   embedded: { seconds: 0.2, rounds: 12 },
   limit: { seconds: 1.5, rounds: 4 },
   queue: { seconds: 1 },
+  replicated: { seconds: 1 },
   registry: { seconds: 1, rounds: 4 },
 }
 
@@ -117,6 +120,7 @@ const { values } = parseArgs({
     'warm-seconds': { type: 'string', default: '180' },
     'backlog-mb': { type: 'string', default: '500' },
     'waiting-jobs': { type: 'string', default: '1000000' },
+    'state-mb': { type: 'string', default: '100' },
     versions: { type: 'string', default: '1000,10000' },
     'idle-partitions': { type: 'string', default: '10000' },
     'busy-loops': { type: 'string', default: '0' },
@@ -134,6 +138,7 @@ const options: Omit<BenchOptions, 'rounds' | 'durationMs'> = {
   warmUpMsMax: Number(values['warm-seconds']) * 1000,
   backlogBytes: Number(values['backlog-mb']) * 1e6,
   waitingJobs: Number(values['waiting-jobs']),
+  stateBytes: Number(values['state-mb']) * 1e6,
   versionCounts: values.versions.split(',').map(Number),
 }
 if (options.nodes.some((count) => count !== 1 && count !== 3))
@@ -142,6 +147,8 @@ if (!(options.warmUpMsMax >= 0))
   throw new Error(`--warm-seconds ${values['warm-seconds']}: need a number from 0 on`)
 if (!(options.backlogBytes > 0))
   throw new Error(`--backlog-mb ${values['backlog-mb']}: need a number above 0`)
+if (!(options.stateBytes > 0))
+  throw new Error(`--state-mb ${values['state-mb']}: need a number above 0`)
 if (!Number.isInteger(options.waitingJobs) || options.waitingJobs < 1)
   throw new Error(`--waiting-jobs ${values['waiting-jobs']}: need a whole number from 1 on`)
 if (options.versionCounts.some((count) => !Number.isInteger(count) || count < 1))

@@ -20,6 +20,8 @@ export interface BenchOptions {
   readonly backlogBytes: number
   /** For the case `queue`: the backlog whose memory is measured. */
   readonly waitingJobs: number
+  /** For the case `replicated`: the state that is opened. */
+  readonly stateBytes: number
   /** For the case `registry`: the sizes of its registries. */
   readonly versionCounts: readonly number[]
   readonly rounds: number

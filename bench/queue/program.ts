@@ -2,8 +2,8 @@
  * The process that adds jobs, or the one that works: `program.ts LIBRARY`. It reads one command from
  * each line of stdin, and answers with one line. It lives through all turns, so that it stays warm.
  */
-import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { serveCommands } from '../lib/remote-commands.ts'
 import { LIBRARIES } from './libraries.ts'
 import type { Mail, OpenQueue, Place } from './libraries.ts'
 
@@ -92,8 +92,4 @@ const commands = {
 
 export type Commands = typeof commands
 
-for await (const line of createInterface(process.stdin)) {
-  const [name, ...args] = JSON.parse(line) as [keyof Commands, ...unknown[]]
-  const result = await (commands[name] as (...args: unknown[]) => Promise<unknown>)(...args)
-  console.log(JSON.stringify({ result }))
-}
+await serveCommands(commands)

@@ -4,9 +4,10 @@ import { dirname, join } from 'node:path'
 import { installFromCondaForge, installFromNpm, required } from '../../test/harness/install.ts'
 import { Child, freePorts, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import { ownBytesOf, residentBytesOf } from '../lib/figures.ts'
+import { Remote } from '../lib/remote.ts'
 import { startHighwater } from '../lib/servers.ts'
 import type { LIBRARIES } from './libraries.ts'
-import { Remote } from './remote.ts'
+import type { Commands } from './program.ts'
 
 export const PEER_SERVERS = ['postgresql=18.6', 'redis-server=8.8.0']
 export const PEER_LIBRARIES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0']
@@ -27,8 +28,8 @@ export interface System {
   readonly server: QueueServer
   /** Where its library lies. */
   readonly folder: string
-  readonly adder: Remote
-  readonly worker: Remote
+  readonly adder: Remote<Commands>
+  readonly worker: Remote<Commands>
 }
 
 function system(
@@ -37,7 +38,8 @@ function system(
   folder: string,
   server: QueueServer,
 ): System {
-  return { name, server, folder, adder: new Remote(library), worker: new Remote(library) }
+  const args = [join(import.meta.dirname, 'program.ts'), library]
+  return { name, server, folder, adder: new Remote(args), worker: new Remote(args) }
 }
 
 export async function stopSystem({ adder, worker, server }: System): Promise<void> {
