@@ -9,6 +9,7 @@ import { present } from '../../src/base/index.ts'
 import { folderStore } from '../../src/io/folder-store.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import { readIdentity } from '../../src/quorum/index.ts'
+import { openStateMachine } from '../../src/replicated/package/index.ts'
 import { FolderArchive } from '../harness/archive.ts'
 import { highwater } from '../harness/cli.ts'
 import { fetchValues, TestClient } from '../harness/client.ts'
@@ -109,6 +110,41 @@ test('a node comes back as of a time, and gives no producer id twice', async () 
   const again = await backup('restore', ...archiveOf(original), '--data', restored.node.logDir)
   assert.equal(again.code, 1)
   assert.match(again.stderr, /never overwrites/)
+})
+
+test('a replicated state machine opens on a restored node, from its snapshot, and takes new changes', async () => {
+  const open = ({ node }: Site) =>
+    openStateMachine('list', {
+      brokers: node.bootstrap,
+      timeoutMs: 120_000,
+      initial: () => ({ items: [] as string[] }),
+      apply: ({ items }, item: string) => items.push(item),
+    })
+  const backups = temporaryFolder('backups')
+  const before = await Site.start(backups, newDir())
+  await before.client.createTopic(TOPIC)
+  const list = await open(before)
+  for (const item of ['a', 'b', 'c']) {
+    if (item !== 'a') await list.snapshot()
+    await list.commit(item)
+  }
+  await list.close()
+  // The point with the second record has certainly begun after the log's last write.
+  for (const value of ['first', 'second']) await before.write(value)
+  await before.stop()
+
+  const dir = newDir()
+  await backupOk('restore', '--from', `file://${backups}`, '--data', dir)
+  const after = await Site.start(backups, dir)
+  const again = await open(after)
+  assert.deepEqual([again.log.start, again.state.items], [1, ['a', 'b', 'c']])
+  assert.equal(await again.commit('d'), 4)
+  await again.snapshot()
+  await again.close()
+  const last = await open(after)
+  assert.deepEqual([last.log.start, last.state.items], [2, ['a', 'b', 'c', 'd']])
+  await last.close()
+  await after.stop()
 })
 
 describe('when both have written and stopped', () => {
