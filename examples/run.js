@@ -6,7 +6,7 @@ import { join } from 'node:path'
 const [name = '', ...args] = process.argv.slice(2)
 const main = join(import.meta.dirname, name, 'main.js')
 if (name === '' || !existsSync(main)) {
-  console.error('Cannot run the example: name one of kv, pages, cache, outbox')
+  console.error('Cannot run the example: name one of kv, pages, cache, outbox, leader')
   process.exit(2)
 }
 const isWorkingCopy = existsSync(join(import.meta.dirname, '../src/log'))

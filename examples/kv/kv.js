@@ -3,21 +3,26 @@
  *
  * The machine commits each change to its log, and only then applies it. So what `get` answers has survived a power cut already. A start loads the
  * newest snapshot and replays the changes after it. A snapshot is taken whenever the log has grown by `snapshotBytes`, so that a start stays short.
+ *
+ * With `brokers`, the log is on a cluster, and any number of processes share the store. Each has its own Map, which may lag: see `sync`.
  */
 import { openStateMachine } from 'highwater/log'
 
 /**
  * @typedef {{ key: string, value: string | null }} Change null deletes the key
- * @typedef {{ io?: import('highwater/log').LogIo, snapshotBytes?: number }} StoreOptions
+ * @typedef {import('highwater/log').StateMachine<Map<string, string>, readonly Change[]>
+ *   | import('highwater/log/replicated').StateMachine<Map<string, string>, readonly Change[]>} Machine
+ * @typedef {{ brokers?: string[] | undefined, io?: import('highwater/log').LogIo, snapshotBytes?: number }} StoreOptions
  */
 
 /**
- * @param {string} path
+ * @param {string} path a directory, or with `brokers` the name of a log
  * @param {StoreOptions} [options]
  */
-export async function openStore(path, { io, snapshotBytes = 1024 * 1024 } = {}) {
-  const machine = await openStateMachine(path, {
-    initial: () => /** @type {Map<string, string>} */ (new Map()),
+export async function openStore(path, { brokers, io, snapshotBytes = 1024 * 1024 } = {}) {
+  /** @type {import('highwater/log').StateMachineOptions<Map<string, string>, readonly Change[], void>} */
+  const definition = {
+    initial: () => new Map(),
     apply,
     // JSON has no Map, so a snapshot lists the entries.
     stateFormat: {
@@ -25,10 +30,13 @@ export async function openStore(path, { io, snapshotBytes = 1024 * 1024 } = {}) 
       decode: (bytes) => new Map(JSON.parse(bytes.toString())),
     },
     snapshotBytes,
-    segmentBytes: Math.max(snapshotBytes, 4096),
-    ...(io === undefined ? {} : { io }),
-  })
-  return new Store(machine)
+  }
+  if (brokers !== undefined) {
+    const replicated = await import('highwater/log/replicated')
+    return new Store(await replicated.openStateMachine(path, { ...definition, brokers }))
+  }
+  const files = { segmentBytes: Math.max(snapshotBytes, 4096), ...(io && { io }) }
+  return new Store(await openStateMachine(path, { ...definition, ...files }))
 }
 
 /**
@@ -47,7 +55,7 @@ function apply(map, changes) {
 export class Store {
   #machine
 
-  /** @param {import('highwater/log').StateMachine<Map<string, string>, readonly Change[]>} machine */
+  /** @param {Machine} machine */
   constructor(machine) {
     this.#machine = machine
   }
@@ -87,9 +95,15 @@ export class Store {
     return this.#machine.commit(changes)
   }
 
-  /** What opening found: see `recovery` of the log. */
+  /** Resolves when `get` shows every write that was confirmed to any process before the call. */
+  async sync() {
+    if ('sync' in this.#machine) await this.#machine.sync()
+  }
+
+  /** What opening a directory found: see `recovery` of the log. Null on a cluster. */
   get recovery() {
-    return this.#machine.log.recovery
+    const { log } = this.#machine
+    return 'recovery' in log ? log.recovery : null
   }
 
   close() {

@@ -1,4 +1,4 @@
-/** npm run example:outbox [directory]: orders, and a receiver that hears of each. */
+/** npm run example:outbox [directory], or with a name and brokers: orders, and a receiver that hears of each. */
 import { openOutbox } from './outbox.js'
 
 const path = process.argv[2] ?? './data-outbox'
@@ -6,6 +6,7 @@ let seen = -1
 let received = 0
 const { promise: allReceived, resolve } = Promise.withResolvers()
 const outbox = await openOutbox(path, {
+  brokers: process.argv[3]?.split(','),
   deliver: async ({ id, order }) => {
     // The receiver knows by the id what it has had.
     if (id <= seen) return

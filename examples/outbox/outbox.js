@@ -7,6 +7,9 @@
  *
  * Delivery is at least once: a crash may fall between a delivery and the note of it. Each message has an id that never changes (its offset), ascending,
  * by which the receiver knows what it has seen.
+ *
+ * With `brokers`, the log is on a cluster, and any number of processes share the outbox. Each relays what is pending when it starts or places an order,
+ * so two may send the same message.
  */
 import { openStateMachine } from 'highwater/log'
 
@@ -14,17 +17,18 @@ import { openStateMachine } from 'highwater/log'
  * @typedef {{ id: number, customer: string }} Order
  * @typedef {{ id: number, order: Order }} Message
  * @typedef {(message: Message) => Promise<void>} Deliver rejects, or never settles, when the receiver did not take it
- * @typedef {{ deliver: Deliver, io?: import('highwater/log').LogIo, snapshotBytes?: number }} OutboxOptions
+ * @typedef {{ deliver: Deliver, brokers?: string[] | undefined, io?: import('highwater/log').LogIo, snapshotBytes?: number }} OutboxOptions
  * @typedef {{ orders: Map<number, Order>, pending: Map<number, Order> }} State the orders by their id, and the undelivered messages by theirs
  * @typedef {Order | number} Change a new order, or the id below which all messages were delivered
  */
 
 /**
- * @param {string} path
+ * @param {string} path a directory, or with `brokers` the name of a log
  * @param {OutboxOptions} options
  */
-export async function openOutbox(path, { deliver, io, snapshotBytes = 1024 * 1024 }) {
-  const machine = await openStateMachine(path, {
+export async function openOutbox(path, { deliver, brokers, io, snapshotBytes = 1024 * 1024 }) {
+  /** @type {import('highwater/log').StateMachineOptions<State, Change, void>} */
+  const definition = {
     initial: () => stateOf({ orders: [], pending: [] }),
     apply,
     stateFormat: {
@@ -33,10 +37,13 @@ export async function openOutbox(path, { deliver, io, snapshotBytes = 1024 * 102
       decode: (bytes) => stateOf(JSON.parse(bytes.toString())),
     },
     snapshotBytes,
-    segmentBytes: Math.max(snapshotBytes, 4096),
-    ...(io === undefined ? {} : { io }),
-  })
-  return new Outbox(machine, deliver)
+  }
+  if (brokers !== undefined) {
+    const replicated = await import('highwater/log/replicated')
+    return new Outbox(await replicated.openStateMachine(path, { ...definition, brokers }), deliver)
+  }
+  const files = { segmentBytes: Math.max(snapshotBytes, 4096), ...(io && { io }) }
+  return new Outbox(await openStateMachine(path, { ...definition, ...files }), deliver)
 }
 
 /**
@@ -69,7 +76,7 @@ export class Outbox {
   #relay = Promise.resolve()
 
   /**
-   * @param {import('highwater/log').StateMachine<State, Change>} machine
+   * @param {Pick<import('highwater/log').StateMachine<State, Change>, 'state' | 'commit' | 'close'>} machine
    * @param {Deliver} deliver
    */
   constructor(machine, deliver) {

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/index.ts'
 import { byDepth, firstSeed } from '../harness/depth.ts'
 import { Child, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
 
 const SUBJECTS = ['kv', 'pages', 'cache-always', 'cache-everysec', 'cache-no', 'outbox']
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
@@ -73,5 +74,34 @@ describe('as a reader meets them', () => {
       expect(stdout).not.toBe('')
     }
     expect(readdirSync(path).length).toBeGreaterThan(0)
+  })
+})
+
+describe('on a cluster', () => {
+  const run = async (name: string, brokers: string): Promise<string> =>
+    (await runOk(process.execPath, [join(projectRoot, 'examples', 'run.js'), name, name, brokers]))
+      .stdout
+
+  it.each([
+    ['kv', 'kv: 1002 keys, run 2'],
+    ['outbox', 'outbox: 100 orders found, 100 placed, 100 messages delivered'],
+  ])('the second run of %s finds what the first has stored', async (name, line) => {
+    await using kafka = await startTestCluster({ brokers: 3 })
+    await run(name, kafka.bootstrap)
+    expect(await run(name, kafka.bootstrap)).toContain(line)
+  })
+
+  it('three processes agree on the leader of each term, and elect another when it is killed', async () => {
+    await using kafka = await startTestCluster({ brokers: 3 })
+    const output = await run('leader', kafka.bootstrap)
+    const reports = [...output.matchAll(/^(.+): term (\d+) is led by (.+)$/gm)]
+    const distinct = (of: (report: RegExpExecArray) => unknown) => new Set(reports.map(of)).size
+    expect(distinct(([, id]) => id)).toBe(3)
+    expect(distinct(([, , term, leader]) => `${term} ${leader}`)).toBe(
+      distinct(([, , term]) => term),
+    )
+    const killed = /^killing (.+)$/m.exec(output)?.[1]
+    expect(killed).toBeDefined()
+    expect(reports.at(-1)?.[3]).not.toBe(killed)
   })
 })
