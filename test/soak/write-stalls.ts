@@ -38,11 +38,15 @@ interface Limits {
 
 interface Fault {
   begin(stage: RealStage, victim: number): Promise<Undo> | Undo
-  limits(isController: boolean): Limits
+  /** @param failoverMs how long the cluster itself has needed */
+  limits(isController: boolean, failoverMs: number): Limits
 }
 
-const silenceLimits: Fault['limits'] = (isController) =>
-  isController ? { leaderMs: 5_500, followerMs: 4_500 } : { leaderMs: 5_500, followerMs: 3_000 }
+/** A client whose timeout comes before the new leader waits for a second one. */
+const silenceLimits: Fault['limits'] = (isController, failoverMs) => ({
+  leaderMs: isController && failoverMs > 3_000 ? 8_500 : 5_500,
+  followerMs: isController ? 4_500 : 3_000,
+})
 
 const FAULTS = {
   'full-disk': {
@@ -102,7 +106,7 @@ async function playRound(stage: RealStage, round: number, options: Options): Pro
     await undo()
     const leaderMs = longestMs[victim - 1] ?? Infinity
     const followerMs = Math.max(...longestMs.toSpliced(victim - 1, 1))
-    const limits = fault.limits(isController)
+    const limits = fault.limits(isController, followerMs)
     const isMet =
       leaderMs <= limits.leaderMs && followerMs <= limits.followerMs && problems.length === 0
     const cells = [
