@@ -41,6 +41,8 @@ export interface Question {
   readonly errors?: readonly ErrorName[]
 }
 
+/** How many groups one client deletes. */
+const OWN_GROUPS = 300
 const TOPIC_LISTS = /^(topics|topicData|topicPartitions|v3AndBelowTopics|resources)$/
 const PARTITION_LISTS = /^(partitions|partitionIndexes|partitionData)$/
 const RECORDS = buildBatch([{ key: null, value: Buffer.from('v') }])
@@ -66,7 +68,7 @@ export function questionsOf(node: Population, client: number): Record<string, Qu
     OffsetForLeaderEpoch: all(),
     Fetch: { names: 'fetchedTopics', fields: { maxWaitMs: 0, sessionEpoch: -1 } },
     Produce: { fields: { transactionalId: null, records: RECORDS } },
-    ElectLeaders: { ...all(), errors: ['ELECTION_NOT_NEEDED'] },
+    ElectLeaders: { errors: ['ELECTION_NOT_NEEDED'] },
     ListPartitionReassignments: { fields: { topics: null } },
     AlterPartitionReassignments: { fields: { replicas: [1] } },
     AlterReplicaLogDirs: { fields: { path: node.logDir } },
@@ -85,7 +87,10 @@ export function questionsOf(node: Population, client: number): Record<string, Qu
     DescribeGroups: { fields: { groups: groups.classic } },
     ConsumerGroupDescribe: { fields: { groupIds: groups.consumer } },
     ShareGroupDescribe: { fields: { groupIds: groups.share } },
-    DeleteGroups: { fields: { groupsNames: groups.consumer }, errors: ['NON_EMPTY_GROUP'] },
+    DeleteGroups: {
+      fields: { groupsNames: groups.consumer.slice(0, OWN_GROUPS) },
+      errors: ['NON_EMPTY_GROUP'],
+    },
     OffsetFetch: { fields: { groupId: WIDE_GROUP, topics: null } },
     OffsetCommit: { fields: committer },
     OffsetDelete: { fields: { groupId: groups.consumer[0] } },
