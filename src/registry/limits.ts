@@ -3,7 +3,7 @@
 /** A record in the topic. It fits a batch of Kafka's default size. */
 export const RECORD_BYTES_MAX = 1_000_000
 /** What a client sends, without white space and comments. A longer schema would not fit a record. */
-export const SCHEMA_LENGTH_MAX = RECORD_BYTES_MAX
+export const SCHEMA_LENGTH_MAX = 1_000_000
 /** Leaves room for the white space of a schema of the largest size. */
 export const BODY_BYTES_MAX = 4 * 1024 * 1024
 /** Room for the most references. The broker's thread parses the body, and sorts its metadata. */

@@ -13,8 +13,8 @@ export const shortReplicaLeads: Exhibit = {
   patches: [
     {
       file: 'src/replication/vetting/vetting-driver.ts',
-      find: 'if (!isSuspect) return true',
-      replace: 'if (isSuspect) this.forget(topicId, index)\n    if (image.leader >= 0) return true',
+      find: 'if (!isSuspect) {',
+      replace: 'if (isSuspect) this.forget(topicId, index)\n    if (image.leader >= 0) {',
     },
   ],
 }
