@@ -63,14 +63,14 @@ type Service = new (address: string, credentials: unknown, options: object) => C
 const PAGE_KEYS = 10_000
 
 const etcd: Library = (folder) => {
-  const require = requireIn(folder)
-  const grpc = require('@grpc/grpc-js') as {
+  const load = requireIn(folder)
+  const grpc = load('@grpc/grpc-js') as {
     credentials: { createInsecure(): unknown }
     loadPackageDefinition(it: unknown): { etcdserverpb: Record<'KV' | 'Maintenance', Service> }
   }
-  const loader = require('@grpc/proto-loader') as { loadSync(path: string, how: object): unknown }
+  const loader = load('@grpc/proto-loader') as { loadSync(path: string, how: object): unknown }
   const how = { keepCase: true, longs: String, defaults: true }
-  const definition = loader.loadSync(require.resolve('etcd3/proto/rpc.proto'), how)
+  const definition = loader.loadSync(load.resolve('etcd3/proto/rpc.proto'), how)
   const { KV, Maintenance } = grpc.loadPackageDefinition(definition).etcdserverpb
   const connect = (service: Service, address: string): Client =>
     new service(address, grpc.credentials.createInsecure(), {
