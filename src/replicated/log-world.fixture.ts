@@ -22,6 +22,9 @@ export const LIST = {
   apply: (state: List, item: string): number => state.items.push(item),
 }
 
+/** A program's embedded log writes on its event loop, which a node must not. */
+const PROGRAM_MACHINE = { disk: { mayStopLoops: true } }
+
 export class LogWorld extends TestWorld {
   readonly events: LogEvent[] = []
   #ids: number[] = []
@@ -70,7 +73,7 @@ export class LogWorld extends TestWorld {
   readonly #machines = new Map<string, TestWorld['clientMachine']>()
 
   machine(name: string): TestWorld['clientMachine'] {
-    const machine = this.#machines.get(name) ?? this.world.machine(name)
+    const machine = this.#machines.get(name) ?? this.world.machine(name, PROGRAM_MACHINE)
     this.#machines.set(name, machine)
     return machine
   }

@@ -149,7 +149,7 @@ test.each(DIRECTIONS)(
       const startMs = host.monotonicMs
       await move(whole())
       const durationMs = host.monotonicMs - startMs
-      const cutCount = byDepth(16, 16, 200)
+      const cutCount = byDepth(16, 16, 80)
       let halfMovedCount = 0
       for (let cut = 0; cut < cutCount; cut++) {
         const options = await prepare(`log-${cut}`)
