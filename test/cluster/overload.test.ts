@@ -211,7 +211,7 @@ test('a follower gets in while clients hold all connections, and a client in its
 })
 
 test('a producer does not wait until all consumers at the end of the log have had its last record', async () => {
-  const [CONSUMERS, RECORDS] = [40, 30]
+  const [CONSUMERS, RECORDS] = [60, 30]
   const scene = new Scene(2 * MIB, { 'log.flush.before.ack': 'false' })
   await scene.run(async () => {
     const topic = await scene.open([1])
