@@ -67,6 +67,7 @@ function leaderOf(topic: string, apiVersion: number, replies: readonly Reply[]) 
     groups: {
       partitionFor,
       options: { topics: () => emptyImage.topics },
+      stateBeyondDoubt: () => ({ offsets: { committed: new Map() } }),
       ask: () => Promise.resolve({ topics: loading }),
     },
   } as unknown as Broker

@@ -69,8 +69,7 @@ function journalOf(prng: Prng, pages: number, frames: number): Buffer {
       file,
       positionOf(place.number, ring.ringBytes),
     )
-    ring.wrote(place, sizeBytes)
-    ring.committed(place)
+    ring.committed(place, sizeBytes)
     last = place.number
   }
   return file
