@@ -15,12 +15,12 @@ export function dayLoads(recordsPerSecond = DAY_RECORDS_PER_SECOND): Load[] {
   return [
     {
       name: 'day-flush',
-      title: 'with a flush before each acknowledgement',
+      title: 'both flushing',
       prepare: (stage) => steadily(stage, 'day-flush', stage.flushing.always, recordsPerSecond),
     },
     {
       name: 'day',
-      title: 'from the page cache',
+      title: 'neither flushing',
       prepare: (stage) => steadily(stage, 'day', stage.flushing.never, recordsPerSecond),
     },
   ]

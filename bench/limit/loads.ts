@@ -53,7 +53,7 @@ export const DEFAULT_LOADS: readonly Load[] = LOADS.filter(({ name }) =>
   ['plain', 'zstd', 'single', 'wide'].includes(name),
 ).map(({ name, title, prepare }) => ({
   name: `${name}-default`,
-  title,
+  title: title.replace('the same', 'batches of 75'),
   prepare: (stage, backlogBytes) => prepare(withDefaultFlush(stage), backlogBytes),
 }))
 

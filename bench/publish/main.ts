@@ -26,9 +26,10 @@ interface Planned {
 }
 
 const PLAN: Readonly<Record<string, Planned>> = {
+  day: { args: '--apache --seconds 2 --rounds 6 --warm-seconds 120', budgetSeconds: 200 },
   limit: {
     args: '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180',
-    budgetSeconds: 450,
+    budgetSeconds: 560,
   },
   'limit-3': {
     case: 'limit',

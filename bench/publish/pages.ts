@@ -11,21 +11,46 @@ import type { Labelled, Limit, LimitLoad, Pair, Selection } from './selection.ts
 
 const BEGIN = '<!-- npm run bench:publish writes from here -->'
 const END = '<!-- to here -->'
+const PAGE = 'docs/benchmarks.md'
+const DAY =
+  'An idempotent librdkafka producer writes 1,000 records a second to 6 partitions without linger, and one consumer reads them.'
+const DEFAULTS = `Highwater acknowledges after the flush to disk, and ${KAFKA} before it.`
 const TRIAL = '**These figures are from a trial run. They mean nothing, and must not be released.**'
 
 /**
  * The new text of each file, by its path in the project; null for one that is to be removed.
  * Throws if a figure or a marker is missing.
  */
-export function pagesOf(results: Results): Record<string, string | null> {
+export function pagesOf(results: Results, read = readPage): Record<string, string | null> {
   const selection = select(results)
-  const { oneNode, threeNodes } = selection
+  const { day, byDefault, oneNode, threeNodes } = selection
   const warning = results.runs.some(({ trial }) => trial) ? [TRIAL] : []
   const picture = `![${CHART_TITLE}](benchmarks.svg)`
+  const hardware = [...new Set(results.runs.map((run) => run.hardware))].join('; ')
+  // Without a new result a section stays, unless its figures are from another machine or a trial.
+  const old = read(PAGE)
+  const kept = old.includes(`\n${hardware}.\n`) && !old.includes(TRIAL) ? old : ''
+  const section = (
+    title: string,
+    cases: string[],
+    paragraphs: readonly string[] = [],
+  ): string[] => {
+    const runs = results.runs.filter(({ name }) => cases.includes(name))
+    if (runs.length > 0) return [`## ${title}`, ...paragraphs, measuredOn(runs)]
+    return [`## ${title}`, sectionOf(kept, title) ?? 'Not measured.']
+  }
   const page = [
     ...warning,
+    ...section('An ordinary day', ['day'], day && [DAY, ...pairTable(day)]),
     ...section(
-      'One node',
+      'One node with default settings',
+      ['limit'],
+      byDefault && [DEFAULTS, ...pairTable(byDefault)],
+    ),
+    ...section('The embedded log', ['embedded'], embeddedParagraphs(selection)),
+    ...section(
+      'One node without a flush',
+      ['limit'],
       oneNode &&
         limitParagraphs(oneNode, ({ name, title }) => `${code(name)}: ${title}`).toSpliced(
           1,
@@ -33,30 +58,51 @@ export function pagesOf(results: Results): Record<string, string | null> {
           picture,
         ),
     ),
-    ...section('Three nodes', threeNodes && limitParagraphs(threeNodes, ({ name }) => code(name))),
-    ...section('Start and memory', pairTable(costs(selection))),
-    ...section('The embedded log', embeddedParagraphs(selection)),
-    ...section('The job queue', queueParagraphs(selection)),
-    ...section('The schema registry', registryParagraphs(selection)),
-    ...section('The run', circumstances(results)),
+    ...section(
+      'Three nodes',
+      ['limit-3'],
+      threeNodes && limitParagraphs(threeNodes, ({ name }) => code(name)),
+    ),
+    ...section('Start and memory', ['start', 'memory'], pairTable(costs(selection))),
+    ...section('The job queue', ['queue'], queueParagraphs(selection)),
+    ...section('The schema registry', ['registry'], registryParagraphs(selection)),
+    '## The machine',
+    `${hardware}.`,
   ]
+  const summary = headlines(selection)
   return {
-    'docs/benchmarks.md': withBlock('docs/benchmarks.md', page),
-    'README.md': withBlock('README.md', [...warning, ...headlines(selection)]),
-    'docs/benchmarks.svg': oneNode === undefined ? null : chart(oneNode.loads),
+    [PAGE]: withBlock(PAGE, old, page),
+    ...(summary.length > 0 && {
+      'README.md': withBlock('README.md', read('README.md'), [...warning, ...summary]),
+    }),
+    ...((oneNode !== undefined || kept === '') && {
+      'docs/benchmarks.svg': oneNode === undefined ? null : chart(oneNode.loads),
+    }),
   }
 }
 
-function withBlock(path: string, paragraphs: readonly string[]): string {
-  const text = readFileSync(join(projectRoot, path), 'utf8')
+function readPage(path: string): string {
+  return readFileSync(join(projectRoot, path), 'utf8')
+}
+
+function withBlock(path: string, text: string, paragraphs: readonly string[]): string {
   const begin = text.indexOf(BEGIN)
   const end = text.indexOf(END, begin)
   if (begin < 0 || end < 0) throw new Error(`${path} needs the lines ${BEGIN} and ${END}`)
   return [text.slice(0, begin) + BEGIN, ...paragraphs, text.slice(end)].join('\n\n')
 }
 
-function section(title: string, paragraphs: readonly string[] = []): string[] {
-  return [`## ${title}`, ...(paragraphs.length > 0 ? paragraphs : ['Not measured.'])]
+/** The text below the heading, up to the next one. */
+function sectionOf(page: string, title: string): string | undefined {
+  return page.split(`\n## ${title}\n\n`)[1]?.split('\n\n## ')[0]
+}
+
+function measuredOn(runs: readonly CaseRun[]): string {
+  const times = new Set(runs.map(({ day, commit }) => `Commit ${commit}, ${day}`))
+  const options = runs.map(({ name, args }) =>
+    code([name, ...args].join(' ').replaceAll(/ (?!--)/g, '=')),
+  )
+  return `${[...times].join('; ')}: ${options.join(', ')}.`
 }
 
 function limitParagraphs(limit: Limit, labelOf: (load: LimitLoad) => string): string[] {
@@ -68,28 +114,26 @@ function limitParagraphs(limit: Limit, labelOf: (load: LimitLoad) => string): st
     numberText(load.rate.theirs),
     ratioText(ratioOf(load.rate)),
     ratioText(ratioOf(load.cpu)),
-    slashed(load.clientCores),
     slashed(load.p99Ms),
   ])
+  const clientCores = Math.max(
+    ...loads.flatMap(({ clientCores: { ours, theirs } }) => [ours, theirs]),
+  )
   const rising =
     stillRising.length === 0
       ? 'Both had stopped getting faster.'
       : `**${stillRising.join(' and ')} may not have been fully warm.**`
   return [
     verdict(limit),
-    table(
-      ['load', 'Highwater, records/s', KAFKA, 'ratio', 'CPU ratio', "client's cores", 'p99, ms'],
-      rows,
-    ),
-    `The warm-up took ${warmUpSeconds.ours} s for Highwater and ${warmUpSeconds.theirs} s for ${KAFKA}. ${rising}`,
+    table(['load', 'Highwater, records/s', KAFKA, 'ratio', 'CPU ratio', 'p99, ms'], rows),
+    `The warm-up took ${slashed(warmUpSeconds)} s. ${rising} The client used at most ${clientCores} of its one core.`,
   ]
 }
 
 function verdict(limit: Limit): string {
   const slower = slowerLoads(limit).map(({ name }) => code(name))
   return [
-    `In the geometric mean, Highwater has **${ratioText(limit.meanRateRatio)} times** ${KAFKA}'s rate, at ${ratioText(limit.meanCpuRatio)} times its CPU for a record.`,
-    `The median of the ratios is ${ratioText(limit.medianRateRatio)}.`,
+    `In the geometric mean, Highwater has **${ratioText(limit.meanRateRatio)} times** ${KAFKA}'s rate (median ${ratioText(limit.medianRateRatio)}), at ${ratioText(limit.meanCpuRatio)} times its CPU for a record.`,
     slower.length === 0
       ? `${KAFKA} is faster in none of these loads.`
       : `**${KAFKA} is faster** in ${new Intl.ListFormat('en-GB').format(slower)}.`,
@@ -110,12 +154,13 @@ function costs({ start, idleMemory, oneNode }: Selection): Labelled[] {
 }
 
 function pairTable(pairs: readonly Labelled[]): string[] {
-  const rows = pairs.map(({ label, ours, theirs, unit }) => [
-    label,
-    `${numberText(ours)} ${unit}`,
-    `${numberText(theirs)} ${unit}`,
+  const rows = pairs.map((pair) => [
+    pair.label,
+    `${numberText(pair.ours)} ${pair.unit}`,
+    `${numberText(pair.theirs)} ${pair.unit}`,
+    ratioText(ratioOf(pair)),
   ])
-  return rows.length === 0 ? [] : [table(['', 'Highwater', KAFKA], rows)]
+  return rows.length === 0 ? [] : [table(['', 'Highwater', KAFKA, 'ratio'], rows)]
 }
 
 function embeddedParagraphs({ embedded }: Selection): string[] {
@@ -161,19 +206,6 @@ function registryParagraphs({ registry }: Selection): string[] {
   ]
 }
 
-/** If a case was repeated on another day, commit or machine, all of them are named. */
-function circumstances({ runs, unmeasured }: Results): string[] {
-  if (runs.length === 0) return []
-  const all = (of: (run: CaseRun) => string): string => [...new Set(runs.map(of))].join('; ')
-  const options = runs.map(({ name, args }) => code([name, ...args].join(' ')))
-  const missing =
-    unmeasured.length === 0 ? '' : ` Not measured: ${unmeasured.map(code).join(', ')}.`
-  return [
-    `${all(({ hardware }) => hardware)}.`,
-    `Measured on ${all(({ day, commit }) => `${day} at commit ${commit}`)}: ${options.join(', ')}.${missing}`,
-  ]
-}
-
 function headlines(selection: Selection): string[] {
   const rates = (nodes: string, limit: Limit | undefined, names: readonly string[]): Labelled[] =>
     (limit?.loads ?? [])
@@ -187,12 +219,14 @@ function headlines(selection: Selection): string[] {
       `On ${nodes}, Highwater has ${ratioText(limit.meanRateRatio)} times ${KAFKA}'s rate (the geometric mean of ${limit.loads.length} loads), and ${KAFKA} is faster in ${faster === 0 ? 'none' : faster} of them.${doubt}`,
     ]
   }
-  const { oneNode, threeNodes } = selection
-  const means = [...mean('one node', oneNode), ...mean('three nodes', threeNodes)]
+  const { day = [], byDefault = [], oneNode, threeNodes } = selection
+  const means = [...mean('one node without a flush', oneNode), ...mean('three nodes', threeNodes)]
   return [
     ...pairTable([
+      ...day.map((pair) => ({ ...pair, label: `1,000 records/s in and out: ${pair.label}` })),
+      ...byDefault.map((pair) => ({ ...pair, label: `default settings, ${pair.label}` })),
       ...costs(selection),
-      ...rates('one node', oneNode, ['plain', 'backlog']),
+      ...rates('one node', oneNode, ['backlog']),
       ...rates('three nodes', threeNodes, ['plain']),
     ]),
     ...(means.length === 0 ? [] : [means.join('\n')]),

@@ -1,6 +1,7 @@
 /** Which figures the pages show, and which rows of the cases they come from. */
 import { geometricMean, median } from '../lib/figures.ts'
-import { LOADS } from '../limit/loads.ts'
+import { dayLoads } from '../limit/day.ts'
+import { DEFAULT_LOADS, LOADS } from '../limit/loads.ts'
 import { ratioOf } from './numbers.ts'
 import type { Pattern, Results, Where } from './results.ts'
 
@@ -29,6 +30,8 @@ export function select(results: Results) {
   const part = <T>(name: string, of: (results: Results, name: string) => T): T | undefined =>
     results.has(name) ? of(results, name) : undefined
   const selection = {
+    day: part('day', day),
+    byDefault: part('limit', byDefault),
     oneNode: part('limit', limit),
     threeNodes: part('limit-3', limit),
     start: part('start', start),
@@ -45,6 +48,22 @@ export function select(results: Results) {
 function both(results: Results, name: string, where: Where, column: string): Pair {
   const of = (server: string): number => results.figure(name, { ...where, server }, column)
   return { ours: of(OURS), theirs: of(KAFKA) }
+}
+
+function day(results: Results, name: string): Labelled[] {
+  return dayLoads().map(({ name: load, title }) => ({
+    label: `CPU a record, ${title}`,
+    ...both(results, name, { load }, 'CPU µs'),
+    unit: 'µs',
+  }))
+}
+
+function byDefault(results: Results, name: string): Labelled[] {
+  return DEFAULT_LOADS.map(({ name: load, title }) => ({
+    label: title,
+    ...both(results, name, { load }, 'records/s'),
+    unit: 'records/s',
+  }))
 }
 
 function limit(results: Results, caseName: string) {

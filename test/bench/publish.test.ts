@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Row } from '../../bench/lib/table.ts'
-import { LOADS } from '../../bench/limit/loads.ts'
+import { DEFAULT_LOADS, LOADS } from '../../bench/limit/loads.ts'
 import { pagesOf } from '../../bench/publish/pages.ts'
 import { Results } from '../../bench/publish/results.ts'
 
@@ -32,7 +32,11 @@ function limitRows(server: string): Row[] {
   const rateOf = (load: string): number => (isOurs === (load === 'backlog') ? 100_000 : 200_000)
   const others = { server, 'CPU µs': '1.000', 'client cores': '0.25', 'p99 ms': '12.5' }
   return [
-    ...LOADS.map(({ name }) => ({ load: name, 'records/s': rateOf(name), ...others })),
+    ...[...LOADS, ...DEFAULT_LOADS].map(({ name }) => ({
+      load: name,
+      'records/s': rateOf(name),
+      ...others,
+    })),
     {
       load: 'all',
       server,
@@ -46,6 +50,9 @@ function limitRows(server: string): Row[] {
 const SERVERS = ['Highwater', 'Apache Kafka']
 const STORES = ['highwater/log', 'highwater/log, blockingFlush', 'better-sqlite3, WAL, FULL']
 const ROWS: Record<string, Row[]> = {
+  day: SERVERS.flatMap((server) =>
+    ['day', 'day-flush'].map((load) => ({ load, server, 'CPU µs': 300 })),
+  ),
   limit: SERVERS.flatMap(limitRows),
   'limit-3': SERVERS.flatMap(limitRows),
   start: [
@@ -79,7 +86,7 @@ const ROWS: Record<string, Row[]> = {
   ],
 }
 
-function pageOf(rowsOfCases: Record<string, Row[]>): string {
+function pageOf(rowsOfCases: Record<string, Row[]>, old?: string): string {
   const names = Object.keys(rowsOfCases)
   const args = '--nodes 1 --apache --seconds 1.5 --rounds 4 --warm-seconds 180'.split(' ')
   const hardware = 'word '.repeat(30)
@@ -93,16 +100,17 @@ function pageOf(rowsOfCases: Record<string, Row[]>): string {
   }))
   const unmeasured = Object.keys(ROWS).filter((name) => !names.includes(name))
   return (
-    pagesOf(new Results(runs, new Map(Object.entries(rowsOfCases)), unmeasured))[
-      'docs/benchmarks.md'
-    ] ?? ''
+    pagesOf(
+      new Results(runs, new Map(Object.entries(rowsOfCases)), unmeasured),
+      old === undefined ? undefined : () => old,
+    )['docs/benchmarks.md'] ?? ''
   )
 }
 
 test('the whole page has at most 1,500 words, and says where Apache Kafka is faster or was not warm', () => {
   const page = pageOf(ROWS)
   expect(page.split(/\s+/).length).toBeLessThanOrEqual(1500)
-  expect(page).toContain('**1.78 times**')
+  expect(page).toContain('**1.80 times**')
   expect(page).toContain('**Apache Kafka is faster** in `backlog`.')
   expect(page).toContain('**Apache Kafka may not have been fully warm.**')
   expect(page).not.toContain('Not measured')
@@ -111,8 +119,14 @@ test('the whole page has at most 1,500 words, and says where Apache Kafka is fas
 test('the page names the cases that have no result', () => {
   const page = pageOf({ limit: SERVERS.flatMap(limitRows) })
   expect(page).toContain('## Three nodes\n\nNot measured.')
-  expect(page).toContain(
-    'Not measured: `limit-3`, `start`, `memory`, `embedded`, `queue`, `registry`.',
+})
+
+test('a section without a new result stays, unless its figures are from another machine', () => {
+  const whole = pageOf(ROWS)
+  expect(pageOf({ queue: ROWS['queue'] as Row[] }, whole)).toBe(whole)
+  const elsewhere = whole.replace('word word', 'another machine')
+  expect(pageOf({ queue: ROWS['queue'] as Row[] }, elsewhere)).toContain(
+    '## Three nodes\n\nNot measured.',
   )
 })
 
