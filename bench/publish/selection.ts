@@ -128,7 +128,11 @@ function embedded(results: Results, name: string) {
   }
   return [
     load('one at a time', 'one durable record at a time', /^(better-sqlite3|node:sqlite), WAL/),
-    load('64 in flight', '64 durable records in flight', /^(better-sqlite3|node:sqlite|classic-level|lmdb)/),
+    load(
+      '64 in flight',
+      '64 durable records in flight',
+      /^(better-sqlite3|node:sqlite|classic-level|lmdb)/,
+    ),
   ]
 }
 
