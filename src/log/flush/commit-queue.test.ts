@@ -48,7 +48,9 @@ describe.each([true, false])('on a disk with direct writes: %s', (hasDirectWrite
       machine.powerOn()
       return (await world.settle(open())).map(({ logEnd }) => logEnd)
     }
-    return { world, volume, logs, frames: () => figures()?.flushes ?? 0, afterPowerCut }
+    const frames = () => figures()?.flushes ?? 0
+    const deleteLog = (index: number) => manager.delete('t', index)
+    return { world, volume, logs, frames, deleteLog, afterPowerCut }
   }
 
   function commit(log: PartitionLog, valueBytes = 20): Promise<void> {
@@ -98,6 +100,19 @@ describe.each([true, false])('on a disk with direct writes: %s', (hasDirectWrite
       'fulfilled',
     ])
     expect((await afterPowerCut())[0]).toBe(logEnd + 2)
+  })
+
+  test('deleting a log during its frame does not harm the other commits of that frame', async () => {
+    const { world, volume, logs, deleteLog } = await begin()
+    volume.inject({ operations: ['sync'], path: JOURNAL, effect: { kind: 'delay', delayMs: 1000 } })
+    const commits = Promise.allSettled([commit(logs[0]), commit(logs[1])])
+    await world.run({ forMs: 1 })
+    await world.settle(deleteLog(0))
+    expect(await world.settle(commits)).toMatchObject([
+      { status: 'rejected', reason: { code: 'CLOSED' } },
+      { status: 'fulfilled' },
+    ])
+    await world.settle(commit(logs[2]))
   })
 
   test('if a frame finds the disk full, the segments are synced and the journal goes', async () => {
