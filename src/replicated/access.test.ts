@@ -108,6 +108,33 @@ test(
 )
 
 test(
+  'the records that AppendAtEnd returns count against consumer_byte_rate',
+  ci,
+  inWorld(async (world) => {
+    const entity = [{ entityType: 'client-id', entityName: 'test' }]
+    const ops = [{ key: 'consumer_byte_rate', value: 1_000, remove: false }]
+    await (await ReplicatedLog.open(world.client(), 'log')).commit('x'.repeat(15_000))
+    await ask(await world.admin(), 'AlterClientQuotas', { entity, ops, validateOnly: false })
+    await world.sleep(1_000)
+    const client = world.client()
+    const { topicId } = await client.topic('log', true)
+    const request = {
+      topicId,
+      partitionIndex: 0,
+      offset: 0,
+      lastEpoch: -1,
+      reservingId: -1,
+      batch: null,
+    }
+    const read = () => client.send(AppendAtEndRequest, AppendAtEndResponse, request)
+    expect((await read()).records?.length).toBeGreaterThan(15_000)
+    const startMs = world.io.clock.monotonicMs()
+    await read()
+    expect(world.io.clock.monotonicMs() - startMs).toBeGreaterThan(1_000)
+  }),
+)
+
+test(
   'conditional commits count against producer_byte_rate',
   ci,
   inWorld(async (world) => {

@@ -2,6 +2,7 @@
 import type { Clock, TurnSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { AppendAtEndRequest } from '../../protocol/own/index.ts'
+import type { AppendAtEndResponse } from '../../protocol/own/index.ts'
 import type { Account, ClientQuotaKey, QuotaLedger } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
@@ -62,6 +63,8 @@ export class Meter {
     const draft = response as { readonly throttleTimeMs?: number } | null
     // Only the controller sets this field, for the mutation quota.
     if (draft?.throttleTimeMs) this.#throttle.delay(this.#apiKey, draft.throttleTimeMs)
+    if (this.#apiKey === AppendAtEndRequest.key)
+      this.#chargeReturned(response as Draft<typeof AppendAtEndResponse>)
     const apiMs = isFetch(this.#apiKey)
       ? this.#chargeFetch(response as Draft<typeof FetchResponse>)
       : (this.#throttle.remainingMs(this.#apiKey) ?? 0)
@@ -97,6 +100,19 @@ export class Meter {
     if (account === null) return
     account.spend(sizeBytes)
     this.#throttle.delay(this.#apiKey, account.throttle(), () => Boolean(accountOf(quota)?.debtMs))
+  }
+
+  /** Both byte quotas delay the next AppendAtEnd, so the longer delay counts. */
+  #chargeReturned({ records }: Draft<typeof AppendAtEndResponse>): void {
+    const accountOf = this.#account
+    const account = records?.length ? accountOf('consumer_byte_rate') : null
+    if (account === null) return
+    account.spend(records?.length ?? 0)
+    const delayMs = account.throttle()
+    if (delayMs <= (this.#throttle.remainingMs(this.#apiKey) ?? 0)) return
+    this.#throttle.delay(this.#apiKey, delayMs, () =>
+      Boolean(accountOf('consumer_byte_rate')?.debtMs),
+    )
   }
 
   /**
