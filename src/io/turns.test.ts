@@ -49,6 +49,21 @@ describe('Turns', () => {
     expect(turns.mayGoOn()).toBe(true)
   })
 
+  test('give followers half as much time as other work has made them wait', async () => {
+    const loop = new Loop()
+    const turns = new Turns(loop, 'replication')
+    let servedCount = 0
+    const serve = (): void => {
+      servedCount += 1
+      loop.nowMs += 10
+    }
+    for (let count = 0; count < 20; count++) turns.wait(serve)
+    loop.nowMs += 108
+    await loop.round()
+    await loop.round()
+    expect(servedCount).toBe(5)
+  })
+
   test('cost no macrotask for brief work after the loop was idle, and still limit long work', () => {
     const loop = new Loop()
     const turns = new Turns(loop, 'requests')

@@ -14,6 +14,11 @@ const LIMITS = {
   /** All requests of a node together. */
   requests: { ms: 8, steps: Infinity },
   /**
+   * Followers' requests, which free the memory of Produce requests. Consumers' reads from disk end
+   * outside every budget and can make turns long, so these get half as much time as they have waited.
+   */
+  replication: { ms: 64, msMin: 8, steps: Infinity },
+  /**
    * Work that gets cheaper by waiting: the later a consumer is answered, the more records one answer
    * carries. It gets half as much time as it has just waited, so it never makes turns long.
    */

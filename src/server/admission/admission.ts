@@ -45,7 +45,7 @@ export class Admission {
     const tailing = new Turns(clock, 'tailing')
     this.turns = {
       cluster: turns(),
-      replication: turns(),
+      replication: new Turns(clock, 'replication'),
       light: turns(),
       medium: turns(),
       tailing,
