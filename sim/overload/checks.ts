@@ -21,7 +21,15 @@ const GOODPUT_SHARE_MIN = 1 / 3
 /** The longest time in which a steady load may get nothing. */
 const STANDSTILL_MS_MAX = 4_000
 /** The loads that ask for at least all that a node can do, from start to end. */
-const STEADY_LOADS: readonly LoadKind[] = ['producers', 'leaderAckProducers', 'consumers']
+/**
+ * Who must not stand still. All producers wait in one queue for memory, whatever their acks, and a
+ * pass through it can take longer than the limit. So a few of them may all be at its end.
+ */
+const STEADY_CLIENTS: Partial<Record<LoadKind, string>> = {
+  producers: 'producers',
+  leaderAckProducers: 'producers',
+  consumers: 'consumers',
+}
 const FETCHING_LOADS: readonly LoadKind[] = ['consumers', 'largeReaders', 'impostors']
 
 /** Twice the budget, and one largest batch, which a node must take or send whatever its size. */
@@ -67,14 +75,14 @@ export function checkSmallClient(request: string, waitedMs: number): void {
 /** What clients get done while the load lasts. */
 export class Goodput {
   readonly #profile: OverloadProfile
-  readonly #lastServedMs: Map<LoadKind, number>
+  readonly #lastServedMs: Map<string, number>
   /** The bytes that leaders had to move for it. */
   #workBytes = 0
 
   constructor(profile: OverloadProfile, startMs: number) {
     this.#profile = profile
-    const steady = STEADY_LOADS.filter((kind) => profile.loads.has(kind))
-    this.#lastServedMs = new Map(steady.map((kind) => [kind, startMs]))
+    const steady = [...profile.loads.keys()].flatMap((kind) => STEADY_CLIENTS[kind] ?? [])
+    this.#lastServedMs = new Map(steady.map((clients) => [clients, startMs]))
   }
 
   /** As a part of what one node can do. */
@@ -85,13 +93,14 @@ export class Goodput {
   served(kind: LoadKind, sizeBytes: number, nowMs: number): void {
     const isFetched = FETCHING_LOADS.includes(kind)
     this.#workBytes += sizeBytes * (isFetched ? FETCH_COST : PRODUCE_COST)
-    if (sizeBytes > 0 && this.#lastServedMs.has(kind)) this.#lastServedMs.set(kind, nowMs)
+    const clients = STEADY_CLIENTS[kind]
+    if (sizeBytes > 0 && clients !== undefined) this.#lastServedMs.set(clients, nowMs)
   }
 
   checkNobodyStarves(nowMs: number): void {
-    for (const [kind, lastMs] of this.#lastServedMs) {
+    for (const [clients, lastMs] of this.#lastServedMs) {
       if (nowMs - lastMs <= STANDSTILL_MS_MAX) continue
-      throw new Violation('goodput', `the ${kind} have got nothing for ${STANDSTILL_MS_MAX} ms`)
+      throw new Violation('goodput', `the ${clients} have got nothing for ${STANDSTILL_MS_MAX} ms`)
     }
   }
 
