@@ -1,7 +1,15 @@
 /** A producer learns of every batch that a node has stored before a clean stop. */
 import { expect, test } from 'vitest'
 import { present } from '../base/index.ts'
-import { FetchRequest, FetchResponse, ProduceRequest, ProduceResponse } from '../protocol/index.ts'
+import {
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+  errorName,
+  FetchRequest,
+  FetchResponse,
+  ProduceRequest,
+  ProduceResponse,
+} from '../protocol/index.ts'
 import { buildBatch } from '../records/index.ts'
 import { cluster, standalone } from './storage/nodes.fixture.ts'
 import type { TestNode } from './storage/nodes.fixture.ts'
@@ -78,4 +86,33 @@ test('a node does not wait for the long poll of a consumer when it stops', async
   await node.stop()
   expect(clock.monotonicMs() - startedMs).toBeLessThan(500)
   expect(await polled).toBe('closed')
+})
+
+test('a node that stops does not refuse a new topic for good, although it takes no replicas', async () => {
+  const node = standalone()
+  await node.start()
+  await node.create('t', [1])
+  const errors = new Set<string>()
+  const createUntilClosed = async (client: number): Promise<void> => {
+    const connection = await node.connect()
+    for (let count = 0; ; count++) {
+      const topics = [
+        {
+          name: `t-${client}-${count}`,
+          numPartitions: 1,
+          replicationFactor: 1,
+          assignments: [],
+          configs: [],
+        },
+      ]
+      const request = { topics, timeoutMs: 30_000 }
+      const response = await connection.send(CreateTopicsRequest, CreateTopicsResponse, request)
+      errors.add(errorName(response.topics[0]?.errorCode ?? -1))
+    }
+  }
+  for (let client = 0; client < 3; client++) createUntilClosed(client).catch(() => {})
+  await node.pass(30)
+  await node.stop()
+  errors.delete('NONE')
+  expect([...errors]).toEqual(['NOT_CONTROLLER'])
 })

@@ -261,6 +261,7 @@ function makeBroker(
         ? async (changes) => sasl.check(changes) ?? tls.check(changes)
         : null,
     cordon,
+    isLeaving: () => lifecycle.isLeaving,
     logs,
     readCache,
     surveyPool,

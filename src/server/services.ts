@@ -88,6 +88,8 @@ export interface NodeServices {
     | null
   /** Only on a broker. */
   readonly cordon?: Cordon
+  /** Only on a broker: true during its controlled shutdown. */
+  readonly isLeaving?: () => boolean
   /** The APIs served on the listeners that use these services. */
   readonly served: readonly { readonly api: Api }[]
 }

@@ -87,6 +87,11 @@ export class BrokerLifecycle {
     return this.#unfencedMs
   }
 
+  /** True once the broker has asked the controller for leave to stop. */
+  get isLeaving(): boolean {
+    return this.#wantShutDown
+  }
+
   /** True if the controller has accepted a recent heartbeat, and said that the broker is unfenced. */
   get isInTouch(): boolean {
     const { clock, heartbeatIntervalMs } = this.#options

@@ -5,7 +5,9 @@ import type { CreateTopicsResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { TOPIC_CONFIG_ELEMENTS } from '../answer-sizes.ts'
+import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
+import { askWithinQuota } from '../quotas/mutations.ts'
 import { createTopic, serveAllowed, topicName } from '../rights.ts'
 import type { Asking, NamedTopic } from '../rights.ts'
 import type { NodeServices } from '../services.ts'
@@ -16,17 +18,20 @@ type Created = Draft<typeof CreateTopicsResponse>['topics'][number]
 const REFUSED = errorCodes.TOPIC_AUTHORIZATION_FAILED
 
 export const topicHandlers: readonly Handler<NodeServices>[] = [
-  decided(
-    controllerRequests.createTopics,
-    async (request, guard) => {
+  defineHandler(controllerRequests.createTopics, {
+    answerElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
+    async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(request, guard, ['topics', 'topics'], ({ name }) =>
         createTopic(access, name),
       )
       return { ...response, topics: response.topics.map((it) => visiblePart(access, it)) }
     },
-    { answerElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS },
-  ),
+    async handle(node: NodeServices, request, context) {
+      const response = await askWithinQuota(node, controllerRequests.createTopics, request, context)
+      return { ...response, topics: retriableIfLeaving(node, response.topics) }
+    },
+  }),
 
   decided(controllerRequests.deleteTopics, async (request, guard) => {
     const { access, serve, refuse } = guard
@@ -49,12 +54,38 @@ export const topicHandlers: readonly Handler<NodeServices>[] = [
     )
   }),
 
-  decided(controllerRequests.createPartitions, (request, guard) =>
-    serveAllowed(request, guard, ['topics', 'results'], ({ name }) =>
-      guard.access.check('ALTER', 'TOPIC', name),
-    ),
-  ),
+  defineHandler(controllerRequests.createPartitions, {
+    rights: (request, guard) =>
+      serveAllowed(request, guard, ['topics', 'results'], ({ name }) =>
+        guard.access.check('ALTER', 'TOPIC', name),
+      ),
+    async handle(node: NodeServices, request, context) {
+      const response = await askWithinQuota(
+        node,
+        controllerRequests.createPartitions,
+        request,
+        context,
+      )
+      return { ...response, results: retriableIfLeaving(node, response.results) }
+    },
+  }),
 ]
+
+/**
+ * A broker that stops takes no new replicas, so too few may be left. Clients give up after
+ * INVALID_REPLICATION_FACTOR, but they retry NOT_CONTROLLER, and so outlast a restart.
+ */
+function retriableIfLeaving<Result extends { readonly errorCode?: number }>(
+  node: NodeServices,
+  results: readonly Result[],
+): readonly Result[] {
+  if (node.isLeaving?.() !== true) return results
+  return results.map((result) =>
+    result.errorCode === errorCodes.INVALID_REPLICATION_FACTOR
+      ? { ...result, errorCode: errorCodes.NOT_CONTROLLER }
+      : result,
+  )
+}
 
 /** Removes what the caller may not know from the result of a creation. */
 function visiblePart(access: Access, created: Created): Created {
