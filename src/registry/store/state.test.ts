@@ -81,7 +81,13 @@ function logOf(all: readonly Change[]): DraftRecord[] {
   const state = new RegistryState()
   return all.flatMap((change) => {
     try {
-      const records = change({ state, lineage: 'one', isRestored: false, nowMs: 0 })
+      const records = change({
+        state,
+        lineage: 'one',
+        isRestored: false,
+        earlierIdLast: 0,
+        nowMs: 0,
+      })
       for (const record of records) expect(state.apply(record)).toBeNull()
       return records
     } catch (error) {

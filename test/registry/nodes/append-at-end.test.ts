@@ -6,16 +6,17 @@ import { AppendAtEndClient } from '../../../src/leading/index.ts'
 import { errorName } from '../../../src/protocol/index.ts'
 import { AppendAtEndRequest, AppendAtEndResponse } from '../../../src/protocol/own/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../../src/records/index.ts'
-import type { Decoded } from '../../../src/wire/index.ts'
 import { RegistryWorld } from './nodes.fixture.ts'
 
 const ci = { tags: 'ci' }
-type Request = Decoded<typeof AppendAtEndRequest>
+/** What the registry sends and reads, which is version 0. */
+type Request = Parameters<AppendAtEndClient['send']>[0] & { readonly reservingId: number }
+type Response = Awaited<ReturnType<AppendAtEndClient['send']>>
 
 const batchOf = (value: string): Buffer => buildBatch([{ key: null, value: Buffer.from(value) }])
 
 /** The values that it has, or the name of its error. */
-function textOf({ errorCode, records }: Decoded<typeof AppendAtEndResponse>): string {
+function textOf({ errorCode, records }: Response): string {
   if (records === null) return errorName(errorCode)
   const all = [...wholeBatches(records)].flatMap((header) => readRecords(records, header))
   return all.map(({ value }) => String(value)).join(' ')
