@@ -3,7 +3,6 @@
  * fdatasync, with a fifth less CPU time, because it bypasses the page cache and its writeback.
  */
 import { closeSync, constants, openSync, read, statfsSync, write, writeSync } from 'node:fs'
-import { promisify } from 'node:util'
 import { assert } from '../../../base/index.ts'
 import { DIRECT_PAGE_BYTES, DiskError } from '../../disk.ts'
 import type { DirectFile } from '../../disk.ts'
@@ -36,13 +35,19 @@ export async function openDirect(path: string, fd: number): Promise<DirectFile |
     const memory = new WebAssembly.Memory({ initial: 1 })
     directFd = openSync(link, constants.O_RDWR | constants.O_DIRECT | constants.O_DSYNC)
     // A device with larger blocks refuses this read, as it would refuse the writes.
-    await promisify(read)(directFd, new Uint8Array(memory.buffer), 0, DIRECT_PAGE_BYTES, 0)
+    await readFirstPage(directFd, new Uint8Array(memory.buffer))
     return new NodeDirectFile(path, directFd, memory)
   } catch {
     // For example: no /proc, no descriptor left, or no WebAssembly (`--jitless`, `ulimit -v`).
     if (directFd !== null) closeSync(directFd)
     return null
   }
+}
+
+function readFirstPage(fd: number, into: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    read(fd, into, 0, DIRECT_PAGE_BYTES, 0, (error) => (error ? reject(error) : resolve()))
+  })
 }
 
 class NodeDirectFile implements DirectFile {
