@@ -7,7 +7,7 @@ import type { Parent } from '../parts/text.tsx'
 import type { Noted } from '../state/contract.ts'
 import { count } from '../state/format.ts'
 import type { Live } from '../state/live.ts'
-import { href, usePage, useParam } from '../state/route.ts'
+import { useParam } from '../state/route.ts'
 import { OpenChange } from './change-dialog.tsx'
 
 interface Props<Row> extends Parent {
@@ -21,20 +21,9 @@ interface Props<Row> extends Parent {
 
 /** The children are the controls above the table. */
 export function AccessList<Row>({ label, noun, about, live, columns, children }: Props<Row>) {
-  const page = usePage()
   const found = useParam('q') + useParam('principal') && ' found'
   return (
     <>
-      <nav aria-label="Access">
-        {['Users', 'ACLs', 'Quotas'].map((tab) => (
-          <a
-            href={href(tab.toLowerCase())}
-            aria-current={page === tab.toLowerCase() ? 'page' : undefined}
-          >
-            {tab}
-          </a>
-        ))}
-      </nav>
       <Lead title={live.value ? `${count(live.value.total, noun)}${found}.` : label}>
         <p class="soft">{about}</p>
         <Unknown reasons={live.value?.notes ?? []} />

@@ -7,7 +7,8 @@ import { href, usePage, useParam } from '../state/route.ts'
 import { Store, useRemembered, useStore } from '../state/store.ts'
 import { visible } from '../state/visible-text.ts'
 import { Glossary } from './glossary.tsx'
-import { PAGES } from './pages.ts'
+import { PageLinks, SectionLinks } from './navigation.tsx'
+import { pageNamed } from './pages.ts'
 import { Shortcuts } from './shortcuts.tsx'
 
 const darkQuery = matchMedia('(prefers-color-scheme: dark)')
@@ -15,10 +16,8 @@ const systemIsDark = new Store(darkQuery.matches)
 darkQuery.addEventListener('change', ({ matches }) => systemIsDark.set(matches))
 
 export function App() {
-  const name = usePage()
+  const page = pageNamed(usePage())
   const subject = useParam('topic') + useParam('group') + useParam('subject')
-  const page = PAGES.find((it) => it.name === name)
-  const section = page?.key ? name : page?.parent
   const main = useRef<HTMLElement>(null)
   useLayoutEffect(() => {
     document.title = [visible(subject), page?.title, 'Highwater'].filter(Boolean).join(' · ')
@@ -29,17 +28,12 @@ export function App() {
     <>
       <header>
         <strong>Highwater</strong>
-        <nav aria-label="Pages">
-          {PAGES.filter(({ key }) => key).map((it) => (
-            <a href={href(it.name)} aria-current={it.name === section ? 'page' : undefined}>
-              {it.title}
-            </a>
-          ))}
-        </nav>
+        <SectionLinks page={page} />
         <span role="status">
           <Trouble />
         </span>
       </header>
+      <PageLinks page={page} />
       <main ref={main} tabIndex={-1} aria-label={page?.title}>
         <Outage />
         {page ? <page.Panel key={subject} /> : <Lead title="There is no such page." />}

@@ -1,4 +1,4 @@
-/** Every page of the console. Those with a key are in the header, and `g` followed by the key opens them. */
+/** Every page of the console, and the sections into which the header groups them. */
 import type { ComponentType } from 'preact'
 import { Acls } from '../access/acls.tsx'
 import { Quotas } from '../access/quotas.tsx'
@@ -28,6 +28,7 @@ export interface Page {
   readonly name: string
   readonly title: string
   readonly Panel: ComponentType
+  /** `g` followed by this key opens the page. */
   readonly key?: string
   /** The page that Escape leads to. */
   readonly parent?: string
@@ -48,7 +49,7 @@ export const PAGES: readonly Page[] = [
   { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
   { name: 'transactions', title: 'Transactions', key: 'r', Panel: Transactions },
   { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
-  { name: 'users', title: 'Access', key: 'a', Panel: Users },
+  { name: 'users', title: 'Users', key: 'a', Panel: Users },
   { name: 'settings', title: 'Settings', key: 's', Panel: SettingsPanel },
   { name: 'events', title: 'Events', key: 'e', Panel: Events },
   { name: 'acls', title: 'ACLs', parent: 'users', Panel: Acls },
@@ -63,3 +64,22 @@ export const PAGES: readonly Page[] = [
   { name: 'group', title: 'Group', parent: 'groups', Panel: GroupPanel },
   { name: 'letters', title: 'Dead letters', parent: 'groups', Panel: LettersPanel },
 ]
+
+export interface Section {
+  readonly title: string
+  /** The names of its pages. The header links to the first. Other pages belong to their parent's section. */
+  readonly pages: readonly [string, ...string[]]
+}
+
+export const SECTIONS: readonly Section[] = [
+  { title: 'Overview', pages: ['overview'] },
+  { title: 'Topics', pages: ['topics', 'messages', 'schemas', 'transactions'] },
+  { title: 'Groups', pages: ['groups'] },
+  { title: 'Durability', pages: ['walk', 'exposure', 'plug'] },
+  { title: 'Cluster', pages: ['nodes', 'settings', 'events'] },
+  { title: 'Access', pages: ['users', 'acls', 'quotas'] },
+]
+
+export function pageNamed(name: string): Page | undefined {
+  return PAGES.find((it) => it.name === name)
+}

@@ -164,9 +164,32 @@ test('segments show their share of the page cache', async ({ tab }) => {
   assert.deepEqual(await tab.cells('Leader epochs'), [['0', '0']])
 })
 
+test('the header has a few sections, and every page that has a shortcut is two clicks away', async ({
+  tab,
+}) => {
+  await tab.go('overview')
+  const { page } = tab
+  const reached = new Set<string>()
+  const sections = await page.locator('header nav a').all()
+  assert.ok(sections.length <= 7)
+  for (const section of sections) {
+    await section.click()
+    await section.and(page.locator('[aria-current]')).waitFor()
+    reached.add(await section.innerText())
+    for (const title of await page.locator('header + nav a').allInnerTexts()) reached.add(title)
+  }
+  await tab.press('?')
+  await tab.sees('Keyboard shortcuts')
+  const titles = (await tab.cells('Shortcuts')).flatMap(([keys, title = '']) =>
+    keys?.startsWith('g ') ? title : [],
+  )
+  assert.ok(titles.length >= 13)
+  for (const title of titles) assert.ok(reached.has(title), `no link leads to ${title}`)
+})
+
 test('access: without SASL and authorizer the pages say what to do', async ({ tab }) => {
   await tab.go('overview')
-  await tab.jump('a', 'Access')
+  await tab.jump('a', 'Users')
   await tab.sees('No listener offers SCRAM')
   await tab.use('ACLs', 'link')
   await tab.sees('set authorizer.class.name')
