@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'tsdown'
 import type { Rolldown, UserConfig } from 'tsdown'
+import { THREAD_ENTRIES } from './src/base/package-files.ts'
 import { LIBRARIES_FILE, librariesOf } from './tools/libraries.ts'
 
 /** A file with one character that Latin-1 lacks takes two bytes for each in the memory of the process that runs it. */
@@ -92,7 +93,7 @@ const roomChunks = [
   // All that a thread for jobs loads of `io`.
   {
     name: 'jobs',
-    test: /src[\\/]io[\\/](jobs|node[\\/]jobs[\\/](index|job-ring|job-thread))\.ts$/,
+    test: /src[\\/]io[\\/](jobs|node[\\/](jobs[\\/](index|job-ring|job-thread)|worker-threads[\\/]\w+))\.ts$/,
   },
   // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
   // Only backups need `io/node/store`, which loads HTTP. `io/node/certificates` loads node-forge.
@@ -114,12 +115,8 @@ export default defineConfig([
     alias,
     entry: {
       'cli/main': 'src/cli/main.ts',
-      'console/worker': 'src/console/worker/main.ts',
-      'backup/worker': 'src/backup/service/worker.ts',
-      'registry/worker': 'src/registry/inspection/worker.ts',
-      'surveys/worker': 'src/server/surveys/worker.ts',
+      ...THREAD_ENTRIES,
       node: 'src/node/embedded/index.ts',
-      'node/worker': 'src/node/embedded/worker.ts',
       testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },

@@ -18,6 +18,7 @@ export {
 export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, trimmed } from './lists.ts'
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'
+export { threadEntry } from './package-files.ts'
 export { loadPackage, moduleUrl } from './packages.ts'
 export {
   byTopic,

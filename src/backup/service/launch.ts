@@ -1,8 +1,10 @@
-/** Starts the archiver. In the package, this code is part of a chunk directly under `dist/`. */
-import { fileURLToPath } from 'node:url'
-import { moduleUrl } from '../../base/index.ts'
+/** Starts the archiver. */
+import { threadEntry } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
+import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'
 import type { ArchiverSetup, ArchiverSide, BrokerSide, RunningArchiver } from './link.ts'
+
+const LIMITS = { maxOldGenerationSizeMb: 1024, maxYoungGenerationSizeMb: 8 }
 
 export type Launch = (setup: ArchiverSetup, broker: BrokerSide) => RunningArchiver
 
@@ -11,16 +13,13 @@ export type Launch = (setup: ArchiverSetup, broker: BrokerSide) => RunningArchiv
  * bundle lacks the thread's file: there the archiver shares the broker's loop.
  */
 export async function loadLaunch(io: Io): Promise<Launch> {
-  const entry = io.hasThreads === true ? workerEntry() : null
-  if (entry !== null && io.disk.exists(fileURLToPath(entry))) {
-    const { startPeerThread } = await import('../../io/node/host/peer-thread/index.ts')
-    return (setup, broker) => startPeerThread<ArchiverSide>(entry, setup, broker)
+  const entry = threadEntry('backup/worker')
+  if (io.hasThreads === true && hasThreadEntry(entry)) {
+    return (data, functions) => {
+      const thread = startThread<ArchiverSide>(entry, { data, functions, limits: LIMITS })
+      return { ...thread, ended: thread.ended.then(String) }
+    }
   }
   const { startArchiving } = await import('./archiving.ts')
   return (setup, broker) => startArchiving(io, setup, broker)
-}
-
-function workerEntry(): URL {
-  const here = moduleUrl(import.meta.url)
-  return new URL(here.endsWith('.ts') ? './worker.ts' : './backup/worker.js', here)
 }

@@ -1,10 +1,10 @@
 /** The entry of the archiver's worker thread. */
 import { nodeIo } from '../../io/index.ts'
-import { joinParent } from '../../io/node/host/peer-thread/index.ts'
+import { joinParent } from '../../io/node/worker-threads/index.ts'
 import { startArchiving } from './archiving.ts'
 import type { ArchiverSetup, BrokerSide } from './link.ts'
 
-joinParent((setup: ArchiverSetup, broker: BrokerSide) => {
+joinParent<ArchiverSetup, BrokerSide>(({ data: setup, peer: broker }) => {
   const { peer, ended } = startArchiving(nodeIo(), setup, broker)
   // The rejection ends the thread, and the broker starts a new one.
   void ended.then((reason) => Promise.reject(new Error(reason)))

@@ -1,6 +1,6 @@
 /** Where the console's files are. In the package, this code is part of a chunk directly under `dist/`. */
 import { fileURLToPath } from 'node:url'
-import { moduleUrl } from '../../base/index.ts'
+import { moduleUrl, threadEntry } from '../../base/index.ts'
 import { nodeDisk } from '../../io/index.ts'
 
 const here = moduleUrl(import.meta.url)
@@ -10,7 +10,7 @@ function place(path: string): URL {
   return new URL(path, here)
 }
 
-export const WORKER_ENTRY = place(isCheckout ? '../worker/main.ts' : './console/worker.js')
+export const WORKER_ENTRY = threadEntry('console/worker')
 
 /** Null if the console's files are there. A bundler copies only this code. */
 export const WHY_NO_FILES = nodeDisk.exists(fileURLToPath(WORKER_ENTRY))

@@ -1,4 +1,4 @@
-/** What passes between a program and the thread of its node. The program's only message means "stop". */
+/** What passes between a program and the thread of its node. */
 import type { EmbeddedNode, LogLine } from './api.ts'
 import type { NodeErrorCode } from './errors.ts'
 
@@ -18,9 +18,16 @@ export interface Failure {
 
 export type Addresses = Pick<EmbeddedNode, 'addresses' | 'httpUrl' | 'schemaRegistryUrl'>
 
-export type Report =
-  | { readonly kind: 'log'; readonly line: LogLine }
-  | { readonly kind: 'serving'; readonly at: Addresses }
-  | { readonly kind: 'degraded'; readonly failure: Failure }
-  /** The last report. The node has stopped, or has not started. */
-  | { readonly kind: 'stopped'; readonly failure: Failure | null }
+/** What the node's thread tells the program. */
+export interface ProgramSide {
+  log(line: LogLine): void
+  serving(at: Addresses): void
+  degraded(failure: Failure): void
+  /** The last call. The node has stopped, or has not started. */
+  stopped(failure: Failure | null): void
+}
+
+/** What the program tells the node's thread. */
+export interface NodeSide {
+  stop(): void
+}

@@ -6,12 +6,12 @@
  * Its end takes all timers, sockets, locks and further threads along. And neither event loop can
  * stall the other.
  */
-import { moduleUrl } from '../../base/index.ts'
-import { startOwnThread } from '../../io/node/host/own-thread/index.ts'
-import type { OwnThread } from '../../io/node/host/own-thread/index.ts'
+import { threadEntry } from '../../base/index.ts'
+import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'
+import type { Thread } from '../../io/node/worker-threads/index.ts'
 import type { EmbeddedNode, NodeOptions } from './api.ts'
 import { NodeError } from './errors.ts'
-import type { Addresses, Failure, Report, Setup } from './link.ts'
+import type { Addresses, Failure, NodeSide, ProgramSide, Setup } from './link.ts'
 import { setupOf } from './options.ts'
 
 /**
@@ -26,7 +26,7 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   if (signal?.aborted) throw aborted(signal)
   // What the program's function throws must not become a rejection that somebody swallows.
   const report = (error: NodeError): void => queueMicrotask(() => onError(error))
-  const thread = startThread(setup, { onLog, onDegraded: report })
+  const thread = startNodeThread(setup, { onLog, onDegraded: report })
   const at = await untilServing(thread, signal)
 
   let closing: Promise<void> | null = null
@@ -72,41 +72,37 @@ interface Listeners {
   readonly onDegraded: (error: NodeError) => void
 }
 
-function startThread(setup: Setup, { onLog, onDegraded }: Listeners): NodeThread {
-  const worker = openWorker(setup)
+function startNodeThread(setup: Setup, { onLog, onDegraded }: Listeners): NodeThread {
   const serving = Promise.withResolvers<Addresses>()
-  const ended = Promise.withResolvers<NodeError | null>()
-  let outcome: NodeError | null = new NodeError('FAILED', "The node's thread has ended too soon")
-  worker.on('message', (report: Report) => {
-    if (report.kind === 'log') onLog?.(report.line)
-    else if (report.kind === 'serving') serving.resolve(report.at)
-    else if (report.kind === 'degraded') onDegraded(errorOf(report.failure))
-    else {
-      outcome = report.failure && errorOf(report.failure)
-      void worker.terminate()
-    }
+  let stopped: { readonly failure: Failure | null } | null = null
+  const thread = openThread(setup, {
+    log: (line) => onLog?.(line),
+    serving: serving.resolve,
+    degraded: (failure) => onDegraded(errorOf(failure)),
+    stopped(failure) {
+      stopped = { failure }
+      thread.end()
+    },
   })
-  worker.on('error', (cause: unknown) => {
-    outcome = new NodeError('FAILED', `The node has crashed: ${String(cause)}`, cause)
-  })
-  worker.on('exit', () => ended.resolve(outcome))
-  const stop = (): void => worker.postMessage('stop', [])
-  return { serving: serving.promise, ended: ended.promise, stop }
+  const ended = thread.ended.then((cause) =>
+    stopped === null
+      ? new NodeError('FAILED', `The node has crashed: ${String(cause)}`, cause)
+      : stopped.failure && errorOf(stopped.failure),
+  )
+  return { serving: serving.promise, ended, stop: () => thread.notify.stop() }
 }
 
-/** In the package, this code is part of a file directly under `dist/`. */
-function openWorker(setup: Setup): OwnThread {
-  const here = moduleUrl(import.meta.url)
-  const entry = new URL(here.endsWith('.ts') ? './worker.ts' : './node/worker.js', here)
-  let thread: OwnThread | null
+function openThread(data: Setup, functions: ProgramSide): Thread<NodeSide> {
+  const entry = threadEntry('node/worker')
+  if (!hasThreadEntry(entry)) {
+    const reason = 'a bundle lacks its files, so mark highwater as external'
+    throw new NodeError('FAILED', `Cannot start a node: ${reason}`)
+  }
   try {
-    thread = startOwnThread(entry, setup)
+    return startThread(entry, { data, functions })
   } catch (cause) {
     throw new NodeError('FAILED', `Cannot start the node's thread: ${String(cause)}`, cause)
   }
-  if (thread !== null) return thread
-  const reason = 'a bundle lacks its files, so mark highwater as external'
-  throw new NodeError('FAILED', `Cannot start a node: ${reason}`)
 }
 
 function errorOf({ code, error }: Failure): NodeError {

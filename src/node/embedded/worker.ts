@@ -1,8 +1,7 @@
 /** The entry of an embedded node's thread. It runs the node until the program says "stop". */
-import { present } from '../../base/index.ts'
 import { nodeDisk, nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
-import { threadStarter } from '../../io/node/host/own-thread/index.ts'
+import { joinParent } from '../../io/node/worker-threads/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
 import { readServerProperties } from '../config/properties-file.ts'
 import { allProperties, fromCommandLine } from '../config/server-properties.ts'
@@ -10,35 +9,37 @@ import type { PropertySource } from '../config/server-properties.ts'
 import type { RunningNode } from '../node-core.ts'
 import { StartGivenUp, startNode } from '../start-node.ts'
 import type { NodeErrorCode } from './errors.ts'
-import type { Failure, Report, Setup } from './link.ts'
+import type { Failure, NodeSide, ProgramSide, Setup } from './link.ts'
 
 /** Why a start fails, where the program can do something about it. The inner errors have the same codes. */
 const REFUSALS: readonly NodeErrorCode[] = ['INVALID_CONFIG', 'LOCKED', 'ADDRESS_IN_USE']
-
-const starter = threadStarter()
-const program = present(starter.port, 'An embedded node runs in a worker thread')
-const tell = (report: Report): void => program.postMessage(report, [])
 
 // `--unhandled-rejections` in the program's NODE_OPTIONS must not let a node go on after a bug.
 process.on('unhandledRejection', (error) => {
   throw error
 })
-// The listener stays, and so keeps the thread alive until the program ends it.
-const stopped = new Promise<null>((resolve) => program.on('message', () => resolve(null)))
-tell({ kind: 'stopped', failure: await run(starter.data as Setup) })
+joinParent<Setup, ProgramSide>(({ data, notify: program }): NodeSide => {
+  const stopped = Promise.withResolvers<null>()
+  void run(data, program, stopped.promise).then((failure) => program.stopped(failure))
+  return { stop: () => stopped.resolve(null) }
+})
 
-async function run(setup: Setup): Promise<Failure | null> {
+async function run(
+  setup: Setup,
+  program: ProgramSide,
+  stopped: Promise<null>,
+): Promise<Failure | null> {
   let node: RunningNode
   try {
-    node = await startNode(ioOf(setup), sourcesOf(setup), stopped)
+    node = await startNode(ioOf(setup, program), sourcesOf(setup), stopped)
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
     const error = caught as NodeJS.ErrnoException
     return { code: REFUSALS.find((code) => code === error.code) ?? 'FAILED', error }
   }
   const { httpUrl, schemaRegistryUrl } = node
-  tell({ kind: 'serving', at: { addresses: addressesOf(node), httpUrl, schemaRegistryUrl } })
-  reportFailedDirs(node)
+  program.serving({ addresses: addressesOf(node), httpUrl, schemaRegistryUrl })
+  reportFailedDirs(node, program)
   const failure = await Promise.race([stopped, node.failed])
   const stopFailure = await node.stop().catch((error: Error) => error)
   const error = failure ?? stopFailure
@@ -55,11 +56,11 @@ function sourcesOf({ data, config, settings }: Setup): PropertySource[] {
   return [fromCommandLine(freePorts), ...given]
 }
 
-function ioOf({ wantsLog }: Setup): Io {
+function ioOf({ wantsLog }: Setup, program: ProgramSide): Io {
   return nodeIo({
     telemetry: {
       log(level, event, message, fields) {
-        if (wantsLog) tell({ kind: 'log', line: { level, event, message, fields } })
+        if (wantsLog) program.log({ level, event, message, fields })
       },
     },
   })
@@ -75,13 +76,13 @@ function addressesOf({ nodeId, kafka, metadata }: RunningNode): string[] {
 }
 
 /** Reports each once, also one that has been offline since the start. */
-function reportFailedDirs(node: RunningNode): void {
+function reportFailedDirs(node: RunningNode, program: ProgramSide): void {
   const reported = new Set<string>()
   const look = (): void => {
     for (const { path, failure } of node.logs.dirs) {
       if (failure === null || reported.has(path)) continue
       reported.add(path)
-      tell({ kind: 'degraded', failure: { code: 'LOG_DIR_FAILED', error: failure } })
+      program.degraded({ code: 'LOG_DIR_FAILED', error: failure })
     }
   }
   look()

@@ -1,17 +1,18 @@
 /**
  * Keeps the work on schemas off the broker's event loop. Its thread exists only while it is used,
- * and is ended if a schema takes too long. In the package, this code is in a chunk directly under `dist/`.
+ * and is ended if a schema takes too long.
  */
-import { fileURLToPath } from 'node:url'
-import { moduleUrl } from '../../base/index.ts'
+import { threadEntry } from '../../base/index.ts'
 import { nextTurn } from '../../io/index.ts'
 import type { Io, Timer } from '../../io/index.ts'
+import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'
 import { nodeIsStopping, Refusal } from '../errors.ts'
 import { InOrder } from '../in-order.ts'
 import { INSPECTION_MS, REQUEST_MS } from '../limits.ts'
 import type { Finding, Inspector } from './inspector.ts'
 
 const IDLE_MS = 60_000
+const LIMITS = { maxOldGenerationSizeMb: 1024, maxYoungGenerationSizeMb: 8 }
 
 interface Running {
   readonly peer: Inspector
@@ -65,13 +66,12 @@ export class Inspections {
 
   /** A simulated node has no threads, and a bundle lacks the thread's file. */
   async #start(): Promise<Running> {
-    const entry = this.#io.hasThreads === true ? workerEntry() : null
-    if (entry === null || !this.#io.disk.exists(fileURLToPath(entry))) {
+    const entry = threadEntry('registry/worker')
+    if (this.#io.hasThreads !== true || !hasThreadEntry(entry)) {
       const { newInspector } = await import('./inspector.ts')
       return { peer: newInspector(), end: () => {} }
     }
-    const { startPeerThread } = await import('../../io/node/host/peer-thread/index.ts')
-    const thread = startPeerThread<Inspector>(entry, null, {})
+    const thread = startThread<Inspector>(entry, { limits: LIMITS })
     void thread.ended.then(() => this.#running === thread && this.#end())
     return thread
   }
@@ -81,9 +81,4 @@ export class Inspections {
     this.#running?.end()
     this.#running = null
   }
-}
-
-function workerEntry(): URL {
-  const here = moduleUrl(import.meta.url)
-  return new URL(here.endsWith('.ts') ? './worker.ts' : './registry/worker.js', here)
 }

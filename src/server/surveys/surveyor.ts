@@ -2,10 +2,8 @@
  * Lets other threads decompress and walk the batches of a Produce request. The request waits
  * until they have. It then runs as any other, so it meets the leader, the rights and the topic's
  * rules of that moment. A survey only spares the gateway work: without one it does it all.
- *
- * In the package, this code is part of a chunk directly under `dist/`.
  */
-import { moduleUrl } from '../../base/index.ts'
+import { threadEntry } from '../../base/index.ts'
 import type { Io, JobDone, JobPool } from '../../io/index.ts'
 import { askGate } from '../../leading/index.ts'
 import type { ProduceRequest } from '../../protocol/index.ts'
@@ -25,10 +23,7 @@ export interface Surveys {
 }
 
 export function openSurveyPool({ openJobPool }: Io): JobPool | null {
-  if (openJobPool === undefined) return null
-  const here = moduleUrl(import.meta.url)
-  const entry = new URL(here.endsWith('.ts') ? './worker.ts' : './surveys/worker.js', here)
-  return openJobPool({ job: surveyProduced, entry })
+  return openJobPool?.({ job: surveyProduced, entry: threadEntry('surveys/worker') }) ?? null
 }
 
 /** Offers the request's compressed batches to the threads. Null if they take none. */

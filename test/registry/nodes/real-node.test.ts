@@ -4,7 +4,7 @@
  * @module-tag ci
  */
 import { once } from 'node:events'
-import { Worker } from 'node:worker_threads'
+import { MessagePort } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeClock } from '../../../src/io/index.ts'
 import type { Clock } from '../../../src/io/index.ts'
@@ -54,21 +54,25 @@ async function startNode() {
   const node = await startInProcess(settings, { clock })
   const bootstrap = `127.0.0.1:${node.port('PLAINTEXT')}`
   const client = new TestClient(bootstrap)
-  const postMessage = Reflect.get(Worker.prototype, 'postMessage')
-  const posted = vi.spyOn(Worker.prototype, 'postMessage')
+  const postMessage = Reflect.get(MessagePort.prototype, 'postMessage')
+  const posted = vi.spyOn(MessagePort.prototype, 'postMessage')
   onTestFinished(async () => {
     posted.mockRestore()
     await client.close()
     await node.stop()
   })
-  /** The next call of the thread is never answered, as if its schema kept it busy for ever. */
+  /** The next call of the thread is never answered, as if its schema kept it busy for ever. Its port closes when it ends. */
   const stall = () =>
-    new Promise<{ thread: Worker; expire: () => void }>((resolve) => {
-      posted.mockImplementation(function (this: Worker, message: { name?: string }, ...rest) {
+    new Promise<{ port: MessagePort; expire: () => void }>((resolve) => {
+      posted.mockImplementation(function (
+        this: MessagePort,
+        message: { name?: string } | null,
+        ...rest
+      ) {
         // A node has other threads too.
-        if (message.name !== 'read') return Reflect.apply(postMessage, this, [message, ...rest])
+        if (message?.name !== 'read') return Reflect.apply(postMessage, this, [message, ...rest])
         posted.mockReset()
-        resolve({ thread: this, expire: lastLimit })
+        resolve({ port: this, expire: lastLimit })
       })
     })
   return { ...node, url: node.schemaRegistryUrl, bootstrap, client, posted, stall }
@@ -95,13 +99,13 @@ test('trap: a schema that takes too long holds up nobody else, and costs only it
   await registerPatiently(url, 'first')
   const stalling = stall()
   const slow = register(url, 'slow')
-  const { thread, expire } = await stalling
+  const { port, expire } = await stalling
 
   await client.createTopic('orders')
   await client.mustWrite('orders', 'meanwhile')
   expect((await fetch(`${url}/schemas/ids/1`)).status).toBe(200)
 
-  const ended = once(thread, 'exit')
+  const ended = once(port, 'close')
   expire()
   expect(await slow).toMatch(/^500 {"error_code":50002.*try again/)
   await ended
@@ -114,7 +118,7 @@ test('a node stops cleanly with open requests and a busy thread', async () => {
   const stalling = node.stall()
   // On a slow machine the port may close before the answer is sent.
   const open = ['a', 'b'].map((it) => register(node.url, it).catch(() => '"error_code":50004'))
-  const ended = once((await stalling).thread, 'exit')
+  const ended = once((await stalling).port, 'close')
   await node.stop()
   await ended
   for (const response of await Promise.all(open)) expect(response).toContain('"error_code":50004')

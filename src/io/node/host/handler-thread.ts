@@ -4,14 +4,16 @@
  * Each request has its own message channel. The worker sends the head of the response, the chunks
  * of the body, and then null. After each chunk, its writer waits until the parent asks for more. So
  * a slow browser slows its stream down, and nothing piles up in memory. Either side cancels by
- * closing the channel. Over a second channel, the handler may ask for what only the parent knows.
+ * closing the channel. Meanwhile the handler may ask for what only the parent knows.
  *
  * The handler gets no `Request` and returns no `Response`: a new thread would have to load Node's
  * `fetch` for them, while the first page waits.
  */
-import { MessageChannel, parentPort, Worker } from 'node:worker_threads'
+import { MessageChannel } from 'node:worker_threads'
 import type { MessagePort } from 'node:worker_threads'
 import { expectWork } from '../process/idle-memory.ts'
+import { joinParent, startThread } from '../worker-threads/index.ts'
+import type { Thread } from '../worker-threads/index.ts'
 
 const IDLE_MS = 60_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
@@ -38,26 +40,29 @@ export interface ThreadResponse {
 type Write = (text: string) => Promise<void>
 type Handler = (request: ThreadRequest) => Promise<ThreadResponse>
 
+type AnswerWorker = (question: unknown) => Promise<unknown>
+
 interface Call {
+  readonly id: number
   readonly extra: unknown
   readonly method: string
   readonly body: Uint8Array | null
-  readonly port: MessagePort
-  readonly questions: MessagePort
 }
 
-interface Question {
-  readonly question: unknown
-  readonly replyTo: MessagePort
+interface WorkerSide {
+  /** Resolves when the whole response has gone to `port`. */
+  answer(call: Call, port: MessagePort): Promise<void>
 }
 
-type Reply = { readonly value: unknown } | { readonly error: string }
+interface ParentSide {
+  ask(callId: number, question: unknown): Promise<unknown>
+}
 
 export class HandlerThread {
   readonly #entry: URL
-  #worker: Worker | null = null
-  #failure = 'it was stopped'
-  #openCalls = 0
+  readonly #openCalls = new Map<number, AnswerWorker>()
+  #thread: Thread<WorkerSide> | null = null
+  #nextId = 0
   #idleTimer: NodeJS.Timeout | undefined
   #isClosed = false
 
@@ -67,21 +72,19 @@ export class HandlerThread {
   }
 
   /** Starts the thread unless it runs. */
-  start(): Worker {
+  start(): Thread<WorkerSide> {
     if (this.#isClosed) throw new Error('Cannot answer the request: the node is stopping')
-    if (this.#worker !== null) return this.#worker
+    if (this.#thread !== null) return this.#thread
     expectWork()
-    const worker = new Worker(this.#entry, {
-      // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
-      execArgv: [],
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
+    const ask: ParentSide['ask'] = (callId, question) =>
+      this.#openCalls.get(callId)?.(question) ?? Promise.reject(new Error('The request has ended'))
+    const thread = startThread<WorkerSide>(this.#entry, {
+      functions: { ask },
+      limits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
     })
-    worker.on('error', (error: Error) => (this.#failure = error.message))
-    worker.on('exit', () => {
-      if (this.#worker === worker) this.#worker = null
-    })
-    this.#countCalls(0)
-    return (this.#worker = worker)
+    void thread.ended.then(() => this.#thread === thread && (this.#thread = null))
+    this.#resetIdleTimer()
+    return (this.#thread = thread)
   }
 
   /**
@@ -91,7 +94,7 @@ export class HandlerThread {
   async fetch(
     request: Request,
     extra: () => Promise<unknown>,
-    answerWorker: (question: unknown) => Promise<unknown> = takeNoQuestion,
+    answerWorker: AnswerWorker = takeNoQuestion,
   ): Promise<Response> {
     const body = request.body === null ? null : await readBody(request.body)
     if (body === 'too large') {
@@ -100,21 +103,23 @@ export class HandlerThread {
     }
     const data = await extra()
     request.signal.throwIfAborted()
-    const worker = this.start()
+    const { peer } = this.start()
+    const id = this.#nextId++
     const { port1: port, port2 } = new MessageChannel()
-    const { port1: asked, port2: questions } = new MessageChannel()
-    asked.on('message', (question: Question) => void reply(answerWorker, question))
-    const call: Call = { method: request.method, body, extra: data, port: port2, questions }
-    worker.postMessage(call, [port2, questions])
-    this.#countCalls(1)
-    request.signal.addEventListener('abort', () => port.close())
+    this.#openCalls.set(id, answerWorker)
+    this.#resetIdleTimer()
+    port.once('close', () => {
+      this.#openCalls.delete(id)
+      this.#resetIdleTimer()
+    })
     return new Promise((resolve, reject) => {
+      const fail = (error: Error): void => {
+        port.close()
+        reject(error)
+      }
       port.once('message', (head: ResponseInit) => resolve(new Response(bodyFrom(port), head)))
-      port.once('close', () => {
-        asked.close()
-        this.#countCalls(-1)
-        reject(new Error(`The worker thread did not answer: ${this.#failure}`))
-      })
+      request.signal.addEventListener('abort', () => fail(request.signal.reason as Error))
+      peer.answer({ id, method: request.method, body, extra: data }, port2).catch(fail)
     })
   }
 
@@ -123,34 +128,22 @@ export class HandlerThread {
     await this.#stop()
   }
 
-  #countCalls(change: number): void {
-    this.#openCalls += change
+  #resetIdleTimer(): void {
     clearTimeout(this.#idleTimer)
-    if (this.#openCalls > 0) return
+    if (this.#openCalls.size > 0) return
     this.#idleTimer = setTimeout(() => void this.#stop(), IDLE_MS).unref()
   }
 
   async #stop(): Promise<void> {
-    const worker = this.#worker
-    this.#worker = null
-    await worker?.terminate()
+    const thread = this.#thread
+    this.#thread = null
+    thread?.end()
+    await thread?.ended
   }
 }
 
 function takeNoQuestion(): Promise<never> {
   return Promise.reject(new Error('The parent takes no question for this request'))
-}
-
-async function reply(
-  answerWorker: (question: unknown) => Promise<unknown>,
-  { question, replyTo }: Question,
-): Promise<void> {
-  try {
-    replyTo.postMessage({ value: await answerWorker(question) } satisfies Reply, [])
-  } catch (error) {
-    replyTo.postMessage({ error: (error as Error).message } satisfies Reply, [])
-  }
-  replyTo.close()
 }
 
 async function readBody(stream: AsyncIterable<Uint8Array>): Promise<Buffer | 'too large'> {
@@ -186,27 +179,21 @@ function bodyFrom(port: MessagePort): ReadableStream<Uint8Array> {
 
 /** The worker's side: answers the requests that {@link HandlerThread} passes on. */
 export function answerParent(handler: Handler): void {
-  parentPort?.on('message', (call: Call) => {
-    answer(handler, call).catch((error: Error) => {
-      process.emitWarning(error)
-      call.port.close()
-    })
-  })
+  joinParent<undefined, ParentSide>(({ peer }): WorkerSide => ({
+    answer: (call, port) =>
+      answer(handler, call, port, peer).catch((error: Error) => {
+        process.emitWarning(error)
+        throw new Error(`The worker thread did not answer: ${error.message}`)
+      }),
+  }))
 }
 
-function ask(questions: MessagePort, question: unknown): Promise<unknown> {
-  const { port1: replies, port2: replyTo } = new MessageChannel()
-  questions.postMessage({ question, replyTo } satisfies Question, [replyTo])
-  return new Promise((resolve, reject) => {
-    replies.on('message', (it: Reply) =>
-      'error' in it ? reject(new Error(it.error)) : resolve(it.value),
-    )
-    replies.once('close', () => reject(new Error('The request has ended')))
-  })
-}
-
-async function answer(handler: Handler, call: Call): Promise<void> {
-  const { extra, method, body, port, questions } = call
+async function answer(
+  handler: Handler,
+  { id, extra, method, body }: Call,
+  port: MessagePort,
+  parent: ParentSide,
+): Promise<void> {
   const cancelled = new AbortController()
   const { signal } = cancelled
   const writers: Array<() => void> = []
@@ -229,7 +216,7 @@ async function answer(handler: Handler, call: Call): Promise<void> {
     await new Promise<void>((resolve) => writers.push(resolve))
   }
   const text = body === null ? '' : new TextDecoder().decode(body)
-  const askParent = (question: unknown) => ask(questions, question)
+  const askParent = (question: unknown) => parent.ask(id, question)
   const { body: content, ...head } = await handler({ extra, body: text, signal, askParent })
   port.postMessage(head, [])
   if (typeof content === 'string') send(content)

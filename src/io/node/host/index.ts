@@ -1,7 +1,6 @@
 /**
- * What only a real machine has: worker threads and other programs.
- * `io/index.ts` does not export these, so a node loads them only with the web console.
- * A backup loads `peer-thread/`: the bundle of an `import()` of this file would run the entry of the console's thread.
+ * What only the web console needs of a real machine: a thread for its requests, and other programs.
+ * `io/index.ts` does not export these, so a node loads them only with the console.
  */
 export { filesWrittenBy, readFolder } from './folders.ts'
 export { answerParent, HandlerThread } from './handler-thread.ts'

@@ -1,5 +1,4 @@
 /** Decides how many threads a {@link JobPool} has, and which jobs they get. */
-import { existsSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import type { Clock, Timer } from '../../clock.ts'
 import type { JobDone, JobPool, JobProgram } from '../../jobs.ts'
@@ -7,6 +6,7 @@ import type { Telemetry } from '../../telemetry.ts'
 import type { Usage } from '../../usage.ts'
 import { expectWork } from '../process/idle-memory.ts'
 import { memoryBytesMax } from '../process/limits.ts'
+import { hasThreadEntry } from '../worker-threads/index.ts'
 import { JobThread } from './job-thread.ts'
 
 /** A smaller job costs the loop less than handing it over. */
@@ -114,8 +114,7 @@ export class ThreadPool implements JobPool {
   }
 
   #start(nowMs: number): void {
-    // A bundle lacks the file.
-    if (!existsSync(this.#program.entry)) return this.close()
+    if (!hasThreadEntry(this.#program.entry)) return this.close()
     expectWork()
     try {
       const thread = new JobThread(this.#program, {

@@ -3,11 +3,12 @@
  *
  * At the end of each turn in which it has added jobs, the loop collects the results. While the thread
  * is behind, the loop also does one job in each turn: so both cores work, and the turns stay short.
- * The thread sends an empty message when it is ready, and when the loop waits for results.
+ * The thread notifies the loop when it is ready, and when the loop waits for results.
  */
 import { performance } from 'node:perf_hooks'
-import type { Worker } from 'node:worker_threads'
 import type { Job, JobDone, JobProgram } from '../../jobs.ts'
+import { joinParent, startThread } from '../worker-threads/index.ts'
+import type { Thread } from '../worker-threads/index.ts'
 import { RingReader, RingWriter } from './job-ring.ts'
 
 /** Waking a thread costs as much as a small job. Fewer bytes wait for those of the same read. */
@@ -27,11 +28,16 @@ export interface ThreadEvents {
   onFailure(reason: string): void
 }
 
+/** What the thread calls on the loop. */
+interface LoopSide {
+  collect(): void
+}
+
 export class JobThread {
   /** False while the thread loads its code, and after its end. */
   isReady = false
   readonly #ring = new RingWriter()
-  readonly #worker: Worker
+  readonly #thread: Thread<unknown>
   readonly #job: Job
   readonly #events: ThreadEvents
   #isEnded = false
@@ -42,25 +48,17 @@ export class JobThread {
   constructor({ job, entry }: JobProgram, events: ThreadEvents) {
     this.#job = job
     this.#events = events
-    const { Worker } = process.getBuiltinModule('node:worker_threads')
-    this.#worker = new Worker(entry, {
-      workerData: this.#ring.memory,
-      // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
-      execArgv: [],
-      resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
-    })
-    const fail = (reason: string): void => {
-      if (this.#isEnded) return
-      this.end()
-      events.onFailure(reason)
-    }
-    this.#worker.on('error', (error: unknown) => fail(String(error)))
-    this.#worker.on('exit', (code) => fail(`it ended with code ${code}`))
-    this.#worker.on('message', () => {
+    const collect = (): void => {
       if (this.#isEnded) return
       this.isReady = true
       this.#collect()
+    }
+    this.#thread = startThread(entry, {
+      data: this.#ring.memory,
+      functions: { collect } satisfies LoopSide,
+      limits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
     })
+    void this.#thread.ended.then((reason) => this.#onExit(reason))
   }
 
   /** The bytes that wait behind the job under way, or -1 if there is none. */
@@ -84,8 +82,14 @@ export class JobThread {
   end(): void {
     this.#isEnded = true
     this.isReady = false
-    void this.#worker.terminate()
+    this.#thread.end()
     this.#ring.abandon()
+  }
+
+  #onExit(reason: Error): void {
+    if (this.#isEnded) return
+    this.end()
+    this.#events.onFailure(reason.message)
   }
 
   get #isBehind(): boolean {
@@ -123,10 +127,13 @@ export class JobThread {
 
 /** The thread's side: does the jobs of its pool until that ends the thread. */
 export function serveJobs(job: Job): void {
-  const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads')
-  if (parentPort === null) throw new Error('Cannot serve jobs: this is no worker thread')
-  const ring = new RingReader(workerData as SharedArrayBuffer)
-  const tell = (): void => parentPort.postMessage(null, [])
+  joinParent<SharedArrayBuffer, LoopSide>(({ data, notify }) => {
+    work(job, new RingReader(data), () => notify.collect())
+    return {}
+  })
+}
+
+function work(job: Job, ring: RingReader, tell: () => void): void {
   const turn = (): void => {
     const endMs = performance.now() + TURN_MS
     while (ring.awaitJob(TURN_MS)) {

@@ -1,0 +1,17 @@
+/** Where the package's files are that no module imports: the entries of its worker threads. */
+import { moduleUrl } from './packages.ts'
+
+/** The name of each entry in `dist/`, and its source. The build reads this list too. */
+export const THREAD_ENTRIES = {
+  'node/worker': 'src/node/embedded/worker.ts',
+  'console/worker': 'src/console/worker/main.ts',
+  'backup/worker': 'src/backup/service/worker.ts',
+  'registry/worker': 'src/registry/inspection/worker.ts',
+  'surveys/worker': 'src/server/surveys/worker.ts',
+} as const
+
+/** A bundle lacks the file. In the package, this code is in a chunk directly under `dist/`. */
+export function threadEntry(name: keyof typeof THREAD_ENTRIES): URL {
+  const here = moduleUrl(import.meta.url)
+  return new URL(here.endsWith('.ts') ? `../../${THREAD_ENTRIES[name]}` : `./${name}.js`, here)
+}
