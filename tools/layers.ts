@@ -14,6 +14,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['io', ['base']],
   ['world', ['base', 'io']],
   ['wire', ['base']],
+  ['formats', ['base']],
   ['records', ['base', 'wire']],
   ['log', ['base', 'io', 'wire', 'records']],
   ['archive', ['base', 'io', 'wire', 'records', 'log']],
@@ -48,6 +49,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'base',
       'io',
       'wire',
+      'formats',
       'records',
       'protocol',
       'rpc',
@@ -80,6 +82,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
     [
       'base',
       'io',
+      'formats',
       'records',
       'protocol',
       'metadata',

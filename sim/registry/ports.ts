@@ -7,7 +7,7 @@ import type { SimProcess, World } from '../index.ts'
 import { Violation } from '../violation.ts'
 
 // A node imports these at its first request. Once they are loaded, that takes no real time.
-await import('../../src/registry/formats/avro/index.ts')
+await import('../../src/formats/avro/index.ts')
 await import('../../src/registry/index.ts')
 await import('../../src/registry/inspection/inspector.ts')
 

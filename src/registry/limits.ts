@@ -1,4 +1,4 @@
-/** docs/guides/schema-registry.md states these, and `formats/format.ts` has two more. */
+/** docs/guides/schema-registry.md states these, and `src/formats/format.ts` has two more. */
 
 /** A record in the topic. It fits a batch of Kafka's default size. */
 export const RECORD_BYTES_MAX = 1_000_000

@@ -1,12 +1,12 @@
 /** Our Protobuf descriptors and texts against buf's. */
 import { expect, test } from 'vitest'
-import type { Dependency } from '../../src/registry/formats/format.ts'
+import type { Dependency } from '../../src/formats/index.ts'
 import {
   CUSTOM_OPTIONS,
   randomFile,
   WRITTEN_FILES,
-} from '../../src/registry/formats/protobuf/files.fixture.ts'
-import { protobufFormat as format } from '../../src/registry/formats/protobuf/index.ts'
+} from '../../src/formats/protobuf/files.fixture.ts'
+import { protobufFormat as format } from '../../src/formats/protobuf/index.ts'
 import { seeds } from '../harness/depth.ts'
 import { once } from '../harness/once.ts'
 import { buildWithBuf } from './buf.fixture.ts'

@@ -1,5 +1,5 @@
 /** Which versions a new schema must agree with, in which direction, and the words of a refusal. */
-import type { Direction, Incompatibility } from '../formats/format.ts'
+import type { Direction, Incompatibility } from '../../formats/index.ts'
 import type { Examiner } from '../inspection/examiner.ts'
 import { propertyOf } from '../store/metadata.ts'
 import type { Metadata } from '../store/metadata.ts'

@@ -3,7 +3,7 @@
  * a race costs next to nothing the second time.
  */
 import { invalidSchema, Refusal } from '../errors.ts'
-import type { Comparison, Dependency, Incompatibility } from '../formats/format.ts'
+import type { Comparison, Dependency, Incompatibility } from '../../formats/index.ts'
 import { DEPENDENCIES_MAX, DEPENDENCY_LENGTH_MAX, SCHEMA_LENGTH_MAX } from '../limits.ts'
 import type { Version } from '../store/records.ts'
 import { LATEST } from '../store/schema.ts'

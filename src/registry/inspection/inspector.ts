@@ -1,7 +1,7 @@
 /** All work on the text of schemas. Arguments and results are plain data, because they cross threads. */
 import { digestOf } from '../../security/index.ts'
-import { InvalidSchema } from '../formats/format.ts'
-import type { Comparison, Dependency, Format, Incompatibility } from '../formats/format.ts'
+import { InvalidSchema } from '../../formats/index.ts'
+import type { Comparison, Dependency, Format, Incompatibility } from '../../formats/index.ts'
 import type { SchemaType } from '../store/schema.ts'
 
 /** All that parsing needs. */
@@ -35,9 +35,9 @@ export interface Inspector {
 
 /** Each loads with the first schema of its type. */
 const FORMATS: Record<SchemaType, () => Promise<Format<unknown>>> = {
-  AVRO: async () => (await import('../formats/avro/index.ts')).avroFormat,
-  PROTOBUF: async () => (await import('../formats/protobuf/index.ts')).protobufFormat,
-  JSON: async () => (await import('../formats/json/index.ts')).jsonFormat,
+  AVRO: async () => (await import('../../formats/avro/index.ts')).avroFormat,
+  PROTOBUF: async () => (await import('../../formats/protobuf/index.ts')).protobufFormat,
+  JSON: async () => (await import('../../formats/json/index.ts')).jsonFormat,
 }
 
 /** Enough for the new schema and the one that it is compared with, in a few requests at once. */

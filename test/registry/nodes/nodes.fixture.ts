@@ -11,7 +11,7 @@ import * as kafka from '../../../src/protocol/index.ts'
 import { buildBatch, offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
 
 // Simulated time would pass while a node imports these.
-await import('../../../src/registry/formats/avro/index.ts')
+await import('../../../src/formats/avro/index.ts')
 await import('../../../src/registry/index.ts')
 await import('../../../src/registry/inspection/inspector.ts')
 

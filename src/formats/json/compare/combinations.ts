@@ -1,5 +1,5 @@
 /** The rules for `allOf`, `anyOf` and `oneOf`. The order of their branches does not matter. */
-import { present, someOf } from '../../../../base/index.ts'
+import { present, someOf } from '../../../base/index.ts'
 import { excerpt } from '../excerpt.ts'
 import type { Branch, Combination, Subschema } from '../shape.ts'
 import { Matching } from './matching.ts'

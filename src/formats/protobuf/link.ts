@@ -1,5 +1,5 @@
 /** Completes a file that was just read: resolves its types, and interprets its options and defaults. */
-import { assert } from '../../../base/index.ts'
+import { assert } from '../../base/index.ts'
 import { Effort } from '../format.ts'
 import { interpret } from './interpret-options.ts'
 import { foldBodies } from './layout.ts'

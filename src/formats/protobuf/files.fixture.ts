@@ -1,5 +1,5 @@
 /** `.proto` files for the tests: some that were written to be hard, and any number from seeds. */
-import { Prng } from '../../../base/index.ts'
+import { Prng } from '../../base/index.ts'
 import type { Dependency } from '../format.ts'
 import { SCALARS } from './scalars.ts'
 

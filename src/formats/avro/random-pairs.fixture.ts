@@ -1,5 +1,5 @@
 /** A random Avro schema, and a next version of it with the changes and mistakes that people make. */
-import type { Prng } from '../../../base/index.ts'
+import type { Prng } from '../../base/index.ts'
 import { InvalidSchema } from '../format.ts'
 import { avroFormat } from './index.ts'
 import {

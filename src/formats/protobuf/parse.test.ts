@@ -7,8 +7,8 @@ import {
   FileDescriptorProtoSchema,
 } from '@bufbuild/protobuf/wkt'
 import { describe, expect, test } from 'vitest'
-import { Prng } from '../../../base/index.ts'
-import { seeds } from '../../../../test/harness/depth.ts'
+import { Prng } from '../../base/index.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import { InvalidSchema, NESTING_MAX } from '../format.ts'
 import type { Dependency } from '../format.ts'
 import { WRITTEN_FILES } from './files.fixture.ts'

@@ -6,7 +6,7 @@ import { Ajv2019 } from 'ajv/dist/2019.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import draft6 from 'ajv/dist/refs/json-schema-draft-06.json' with { type: 'json' }
 
-import { present } from '../../../base/index.ts'
+import { present } from '../../base/index.ts'
 import { InvalidSchema } from '../format.ts'
 import { isJsonObject } from '../json-text.ts'
 import type { Json } from '../json-text.ts'

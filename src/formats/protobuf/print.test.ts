@@ -1,7 +1,7 @@
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
-import { seeds } from '../../../../test/harness/depth.ts'
+import { seeds } from '../../../test/harness/depth.ts'
 import type { Dependency } from '../format.ts'
 import { CUSTOM_OPTIONS, randomFile, WRITTEN_FILES } from './files.fixture.ts'
 import { protobufFormat as format } from './index.ts'

@@ -4,7 +4,7 @@
  * Schemas can be recursive, so a pair counts as compatible until a rule refuses it. The pairs that
  * have relied on it are then judged again. A refusal is never taken back, so this comes to an end.
  */
-import { present } from '../../../../base/index.ts'
+import { present } from '../../../base/index.ts'
 import { Effort } from '../../format.ts'
 import type { Comparison, Incompatibility } from '../../format.ts'
 import { shortened } from '../excerpt.ts'

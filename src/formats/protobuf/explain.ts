@@ -2,7 +2,7 @@
  * Puts a difference into words. A difference is between a writer and a reader, but the author
  * thinks of an old and a new schema, and can change only the new one.
  */
-import { someOf } from '../../../base/index.ts'
+import { someOf } from '../../base/index.ts'
 import type { Direction, Incompatibility } from '../format.ts'
 import { kindOf } from './compare.ts'
 import type { Difference, InMessage, Pair, TypeChange } from './compare.ts'

@@ -1,4 +1,4 @@
-import { countWhile } from '../../../base/index.ts'
+import { countWhile } from '../../base/index.ts'
 import type { Range } from './tree.ts'
 
 /** Sorts once, so that a message with many fields and many ranges takes no quadratic time. */

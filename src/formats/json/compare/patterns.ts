@@ -1,5 +1,5 @@
-import { compileRe2 } from '../../../../base/index.ts'
-import type { Re2Pattern } from '../../../../base/index.ts'
+import { compileRe2 } from '../../../base/index.ts'
+import type { Re2Pattern } from '../../../base/index.ts'
 import type { Effort } from '../../format.ts'
 
 const MATCH_STEPS_MAX = 100_000

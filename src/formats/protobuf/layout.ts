@@ -3,7 +3,7 @@
  * protoc counts the messages that maps and groups declare. So fields and nested messages must be
  * printed in an order from which protoc counts the same positions again.
  */
-import { isSameList } from '../../../base/index.ts'
+import { isSameList } from '../../base/index.ts'
 import { entryName, isMapEntry, messageOf, refuse } from './tree.ts'
 import type { Field, Message, Oneof, Scope } from './tree.ts'
 

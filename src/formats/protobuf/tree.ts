@@ -2,7 +2,7 @@
  * A `.proto` file, whether it came as text or as a descriptor. The readers build it, and `link`
  * fills in the fields that are not `readonly`. After that nothing changes it.
  */
-import { present } from '../../../base/index.ts'
+import { present } from '../../base/index.ts'
 import { InvalidSchema } from '../format.ts'
 
 export const FIELD_NUMBER_MAX = 536_870_911

@@ -1,5 +1,5 @@
 /** The phrases that the rules share. */
-import { someOf } from '../../../../base/index.ts'
+import { someOf } from '../../../base/index.ts'
 import type { Json } from '../../json-text.ts'
 import { excerpt, shortened } from '../excerpt.ts'
 import { isCombination } from '../shape.ts'

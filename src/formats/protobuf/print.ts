@@ -1,5 +1,5 @@
 /** Prints a file as `.proto` text, in the layout of Confluent's server where that keeps all positions. */
-import { INT32_MAX } from '../../../base/index.ts'
+import { INT32_MAX } from '../../base/index.ts'
 import { arrange, sortAround, withOneofs } from './layout.ts'
 import type { BodyOf, OneofBlock, Statement } from './layout.ts'
 import { bracketedText, limitPrinted, optionText } from './print-options.ts'

@@ -1,6 +1,6 @@
 /** Writes the values of options in one way, however they were written or encoded. */
 import { FieldOptions_OptionRetention } from '@bufbuild/protobuf/wkt'
-import { INT64_MIN } from '../../../base/index.ts'
+import { INT64_MIN } from '../../base/index.ts'
 import { literalText } from './print-options.ts'
 import { floatOf, floatText, integerOf, literalOf, word } from './scalars.ts'
 import { isMapEntry, messageOf, placeOf, sortedByName, standardOption } from './tree.ts'

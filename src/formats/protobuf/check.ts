@@ -1,5 +1,5 @@
 /** Refuses a new schema that protoc would refuse, since no client could load it. */
-import { INT32_MAX, INT32_MIN } from '../../../base/index.ts'
+import { INT32_MAX, INT32_MIN } from '../../base/index.ts'
 import { literalText } from './print-options.ts'
 import { rangeFinder } from './ranges.ts'
 import { familyOf, SCALARS } from './scalars.ts'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { byDepth, firstSeed } from '../../../../test/harness/depth.ts'
-import { Prng } from '../../../base/index.ts'
+import { byDepth, firstSeed } from '../../../test/harness/depth.ts'
+import { Prng } from '../../base/index.ts'
 import { avroFormat } from './index.ts'
 import { parseOrNull, randomPair } from './random-pairs.fixture.ts'
 import { enumeration, field, parse, record } from './schemas.fixture.ts'

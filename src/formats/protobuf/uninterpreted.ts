@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf'
 import { UninterpretedOptionSchema } from '@bufbuild/protobuf/wkt'
 import type { UninterpretedOption } from '@bufbuild/protobuf/wkt'
-import { INT64_MIN } from '../../../base/index.ts'
+import { INT64_MIN } from '../../base/index.ts'
 import { Effort } from '../format.ts'
 import { literalText } from './print-options.ts'
 import { readOption } from './read-options.ts'

@@ -1,5 +1,5 @@
 /** Reads `.proto` text. It checks only the grammar (protobuf.com/docs/language-spec). */
-import { INT32_MAX, INT32_MIN } from '../../../base/index.ts'
+import { INT32_MAX, INT32_MIN } from '../../base/index.ts'
 import { Effort, NESTING_MAX } from '../format.ts'
 import { readBracketed, readOption } from './read-options.ts'
 import { integerOf, word } from './scalars.ts'

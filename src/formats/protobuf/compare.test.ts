@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../../../../test/harness/depth.ts'
+import { byDepth } from '../../../test/harness/depth.ts'
 import type { Direction, Incompatibility } from '../format.ts'
 import { protobufFormat as format } from './index.ts'
 import type { File } from './tree.ts'

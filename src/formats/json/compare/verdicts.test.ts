@@ -1,8 +1,8 @@
 import { Ajv } from 'ajv'
 import { describe, expect, test } from 'vitest'
 
-import { byDepth, firstSeed } from '../../../../../test/harness/depth.ts'
-import { Prng } from '../../../../base/index.ts'
+import { byDepth, firstSeed } from '../../../../test/harness/depth.ts'
+import { Prng } from '../../../base/index.ts'
 import { closed, compare, NUMBER, open, refusals, STRING, times } from '../schemas.fixture.ts'
 
 const ref = (index: number): object => ({ $ref: `#/parts/${index}` })

@@ -1,5 +1,5 @@
 /** Random Avro schemas, as drafts that a test can change before it spells them. Most are valid. */
-import type { Prng } from '../../../base/index.ts'
+import type { Prng } from '../../base/index.ts'
 
 /** A string that begins with `#` is a number, in just that spelling. */
 export type Draft = null | boolean | number | string | Draft[] | DraftObject

@@ -1,0 +1,3 @@
+/** What all formats share. Each format has an `index.ts` of its own, so that it loads alone. */
+export { InvalidSchema } from './format.ts'
+export type { Comparison, Dependency, Direction, Format, Incompatibility } from './format.ts'
