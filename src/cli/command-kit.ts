@@ -2,7 +2,13 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
-import { ClusterClient, KafkaError, orMissing, parseBootstrap } from '../client/index.ts'
+import {
+  ClusterClient,
+  KafkaError,
+  orMissing,
+  parseBootstrap,
+  UnreachableError,
+} from '../client/index.ts'
 import type { Address } from '../client/index.ts'
 import { parseHttpAddresses } from '../client/http/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
@@ -12,6 +18,7 @@ import { oneLine, printErr, printOut } from './output.ts'
 import { perRun } from './per-run.ts'
 import { chooseCluster, contextFiles } from './profile.ts'
 import type { ChosenCluster } from './profile.ts'
+import type { FoundNode } from './running-node.ts'
 import { withSecurityAdvice } from './security/advice.ts'
 import { parseDuration } from '../base/index.ts'
 import type { Column } from './text/table.ts'
@@ -19,6 +26,7 @@ import type { Column } from './text/table.ts'
 export interface ClusterOptions {
   readonly bootstrap?: string
   readonly context?: string
+  readonly data?: string
   readonly commandConfig?: string
   readonly timeout: number
   /** Set by `kafka-script`, which prints no more than Kafka's scripts do. */
@@ -40,8 +48,17 @@ export type CommonOptions = ClusterOptions & FormatOptions
 const TIMEOUT_DEFAULT_MS = 10_000
 const HOUR_MS = 3_600_000
 
-/** Adds the options that select a cluster. */
+/** The `--data` option, which selects a cluster by the directory of one of its running nodes. */
+export function dataOption(): Option {
+  return new Option(
+    '--data <directory>',
+    'the node that runs on this directory, whatever its ports',
+  ).conflicts(['bootstrap', 'context'])
+}
+
+/** Adds the options that select a cluster. A command may have declared `--data` in its own words. */
 export function withCluster(command: Command): Command {
+  if (!command.options.some(({ long }) => long === '--data')) command.addOption(dataOption())
   return command
     .option(
       '-b, --bootstrap <host:port,...>',
@@ -127,11 +144,18 @@ export async function useClient<T>(
   body: (client: ClusterClient, cluster: ChosenCluster) => Promise<T>,
 ): Promise<T> {
   const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
-  const cluster = await chooseCluster(options, process.env, files)
+  const { data, timeout } = options
+  const node =
+    data === undefined
+      ? null
+      : await (await import('./running-node.ts')).findRunningNode(data, timeout)
+  const choice = node === null ? options : { ...options, bootstrap: node.addresses.join() }
+  const cluster = await chooseCluster(choice, process.env, files)
   const client = makeClient(options, cluster)
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
+    if (node !== null) await checkClusterId(client, node)
     const result = await body(client, cluster)
     for (const question of await suggestions(client, options)) note(question)
     return result
@@ -145,6 +169,15 @@ export async function useClient<T>(
     await client.close()
     clearInterval(keepAlive)
   }
+}
+
+/** The node may run in a container or on another machine, where its address means something else. */
+async function checkClusterId(client: ClusterClient, node: FoundNode): Promise<void> {
+  const { clusterId } = await client.metadata([])
+  if (clusterId === node.clusterId) return
+  throw new UnreachableError(
+    `Cannot use --data: its node belongs to cluster ${node.clusterId}, but here ${node.addresses.join()} leads to cluster ${clusterId}. Use --bootstrap`,
+  )
 }
 
 async function suggestions(

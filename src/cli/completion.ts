@@ -89,7 +89,12 @@ function wantedNames(words: readonly string[]): Kind | null {
 async function namesOf(kind: Kind, words: readonly string[]): Promise<string[]> {
   const option = words.findIndex((word) => word === '-b' || word === '--bootstrap')
   const bootstrap = option < 0 ? undefined : words[option + 1]
-  const options = { timeout: ASK_MS, ...(bootstrap !== undefined && { bootstrap }) }
+  const data = words.includes('--data') ? words[words.indexOf('--data') + 1] : undefined
+  const options = {
+    timeout: ASK_MS,
+    ...(bootstrap !== undefined && { bootstrap }),
+    ...(data !== undefined && { data }),
+  }
   try {
     return await useClient(options, ASK[kind])
   } catch {

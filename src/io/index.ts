@@ -62,6 +62,8 @@ export { Budget, Pace, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
 export type { Usage } from './usage.ts'
 export {
+  fileIdOf,
+  isFileLocked,
   keepingAlive,
   keepThreadsForOthers,
   machineMs,
@@ -74,11 +76,20 @@ export {
   nodeFetchJsonAs,
   nodeIo,
   nodeOpenStore,
+  nodePbkdf2,
   nodeUsage,
   openFilesMax,
+  realPathOf,
   returnMemoryWhenIdle,
   saveCompileCache,
   serveHttp,
   servePlainHttp,
+  thisProcess,
 } from './node/index.ts'
-export type { HttpHandler, HttpServer, NodeIoOptions, NodeTelemetryOptions } from './node/index.ts'
+export type {
+  HttpHandler,
+  HttpServer,
+  NodeIoOptions,
+  NodeTelemetryOptions,
+  ProcessIdentity,
+} from './node/index.ts'

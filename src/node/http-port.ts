@@ -90,6 +90,7 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
     )
   const opening = (io.serveHttp ?? serveHttp)({ ...address, tls }, load, closeConsole)
   const http: HttpServer = await opening
+  core.metadata.showBoundPort('http.listener', http.port)
   core.teardown.push(() => closeConsole().then(() => http.close()))
   return http
 }

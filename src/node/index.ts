@@ -20,5 +20,6 @@ export {
 } from './config/server-properties.ts'
 export type { PropertySource } from './config/server-properties.ts'
 export { StartGivenUp, startNode } from './start-node.ts'
+export { startWithAddressFile } from './address-file/start.ts'
 export type { RunningNode } from './node-core.ts'
 export { withProvidedValues } from './config/provided.ts'

@@ -36,6 +36,7 @@ export async function openRegistryPort(
     (loading ??= serving.then(() => load(core, controller, server, tls, stopping.signal)))
   const serve = io.servePlainHttp ?? servePlainHttp
   const server: HttpServer = await serve({ ...address, tls }, async () => (await open()).serve)
+  core.metadata.showBoundPort('schema.registry.listener', server.port)
   teardown.push(() => {
     stopping.abort()
     return server.close()

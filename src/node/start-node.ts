@@ -54,6 +54,7 @@ import { startBroker } from './start-broker.ts'
 import { checkEvidence, forgetRestore } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
 import { establishIdentity } from './storage/identity.ts'
+import type { Identity } from './storage/identity.ts'
 import { LastRun } from './storage/last-run.ts'
 import { openLogs } from './storage/open-logs.ts'
 import { checkRestoredCluster } from './storage/restored-cluster.ts'
@@ -63,6 +64,7 @@ import { Teardown } from './teardown.ts'
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
  *
  * @param givenUp cancels an unfinished start when it resolves; everything is closed as by `stop`
+ * @param onLocked runs when the node has locked its log dirs
  * @throws ConfigError, LogError (`LOCKED`: another process has the log dirs), QuorumError,
  *   NetworkError, DiskError, StartGivenUp
  */
@@ -70,6 +72,7 @@ export async function startNode(
   { telemetry, ...seams }: Io,
   sources: readonly PropertySource[],
   givenUp: Promise<unknown> = new Promise(() => {}),
+  onLocked?: OnLocked,
 ): Promise<RunningNode> {
   const events = new EventLog(seams.clock)
   const allowances = new LogAllowances(telemetry, seams.clock)
@@ -92,6 +95,7 @@ export async function startNode(
       events,
       startedMs,
       refusal,
+      onLocked,
     })
   } catch (error) {
     // Report the error that stopped the start, not any later one from the cleanup.
@@ -106,18 +110,22 @@ export class StartGivenUp extends Error {
   }
 }
 
+/** Resolves with a function that the node calls before it unlocks its log dirs. */
+export type OnLocked = (config: NodeConfig, identity: Identity) => Promise<() => void>
+
 interface StartContext {
   readonly teardown: Teardown
   readonly events: EventLog
   readonly startedMs: number
   /** Resolves with the error to throw when the start is cancelled. */
   readonly refusal: Promise<Error>
+  readonly onLocked: OnLocked | undefined
 }
 
 async function assemble(
   io: Io,
   config: NodeConfig,
-  { teardown, events, startedMs, refusal }: StartContext,
+  { teardown, events, startedMs, refusal, onLocked }: StartContext,
 ): Promise<RunningNode> {
   const security = new NodeSecurity(io, config)
   teardown.push(() => security.close())
@@ -129,6 +137,7 @@ async function assemble(
   const failed = Promise.withResolvers<Error>()
   const dirListeners: Array<() => void> = []
   const core = await startCore(io, config, security, teardown, {
+    onLocked,
     onFailure: failed.resolve,
     onDirFailure: () => dirListeners.forEach((listener) => listener()),
   })
@@ -203,7 +212,8 @@ function unlessFailed<T>(work: Promise<T>, failed: Promise<Error>): Promise<T> {
   ])
 }
 
-interface Failures {
+interface Callbacks {
+  readonly onLocked: OnLocked | undefined
   readonly onFailure: (error: Error) => void
   readonly onDirFailure: () => void
 }
@@ -214,7 +224,7 @@ async function startCore(
   config: NodeConfig,
   security: NodeSecurity,
   teardown: Teardown,
-  { onFailure, onDirFailure }: Failures,
+  { onLocked, onFailure, onDirFailure }: Callbacks,
 ): Promise<NodeCore> {
   const identity = await establishIdentity(io, config)
   const metadata = new MetadataFollower(identity.nodeId, config.settings, io.telemetry)
@@ -255,6 +265,7 @@ async function startCore(
     // controller compares it with the last registration.
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
+  if (onLocked !== undefined) teardown.push(await onLocked(config, identity))
   const lastRun = new LastRun(io.disk, { ...identity, config, logs }, metadata)
   const detector = startDetector(io, config, teardown)
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }

@@ -309,7 +309,20 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'The node could not accept a connection, usually for lack of file descriptors. Open connections keep working.',
     'Raise `ulimit -n`.',
   ],
+  'node.address.failed': [
+    'The node cannot write or remove `highwater.address` in its first log directory. It serves, but `--data` and new processes with `shared` do not find it.',
+    'Free some space or correct the rights, and restart the node. Until then use `--bootstrap`.',
+  ],
   'node.formatted': ['The node formatted its empty directories at its first start.'],
+  'node.shared.differs': [
+    'A call of `startNode` with `shared` has other settings or another version than the node that runs.',
+    'During a deploy, nothing. Otherwise give all processes the same settings.',
+  ],
+  'node.shared.hosting': ['This process has started a shared node, or taken it over.'],
+  'node.shared.waiting': [
+    'A shared directory is held by a process that this one cannot reach.',
+    'Stop that process.',
+  ],
   'node.task.failed': [
     'A bug failed work that no request waits for, and the node goes on. A coordinator loads that one partition again, and a leader that one share-partition. The controller leaves the decision out.',
     BUG,

@@ -46,7 +46,7 @@ export interface FoundMarker extends Marker {
 }
 
 /** These say nothing about a directory's use. */
-const NO_DATA = new Set(['lost+found', LOCK, `${RESTORING}.tmp`])
+const NO_DATA = new Set(['lost+found', LOCK, 'highwater.host.lock', `${RESTORING}.tmp`])
 
 /** `meta.properties` goes first, because without it Apache Kafka does not start either. */
 const OWN_FILES = [

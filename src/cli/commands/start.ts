@@ -14,7 +14,7 @@ import {
   fromCommandLine,
   readLogLevels,
   StartGivenUp,
-  startNode,
+  startWithAddressFile,
 } from '../../node/index.ts'
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
@@ -122,7 +122,7 @@ async function runNode(options: StartOptions, stopped: Promise<null>): Promise<v
   // The node's timers do not keep a process alive, and when it stops there comes a moment without an open socket.
   const alive = setInterval(() => {}, DAY_MS)
   try {
-    const node = await startNode(io, sourcesOf(options), stopped)
+    const node = await startWithAddressFile(io, sourcesOf(options), stopped)
     returnMemoryWhenIdle()
     const consoleLine = node.consoleUrl === null ? '' : `Console: ${node.consoleUrl}\n`
     const registry = node.schemaRegistryUrl

@@ -35,6 +35,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['.kafka_cleanshutdown', 'json'],
   ['highwater.restoring', 'json'],
   ['highwater.restored', 'json'],
+  ['highwater.address', 'json'],
   ['highwater.move', 'json'],
   ['highwater.lost', 'json'],
   ['highwater.journal', 'journal'],

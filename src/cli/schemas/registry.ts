@@ -43,7 +43,8 @@ export async function namedRegistry(
   loginAdvice = loginAdviceFor('--command-config'),
 ): Promise<SchemaRegistry | null> {
   const config = cluster.readRegistryConfig?.()
-  const ofVariable = options.context === undefined ? env['HIGHWATER_SCHEMA_REGISTRY'] : undefined
+  const ofVariable =
+    (options.context ?? options.data) === undefined ? env['HIGHWATER_SCHEMA_REGISTRY'] : undefined
   const url = options.schemaRegistry ?? (ofVariable || config?.url || cluster.schemaRegistry)
   if (!url) return null
   const { parseRegistryUrls, registryAccess, SchemaRegistry } =

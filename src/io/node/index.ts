@@ -18,10 +18,13 @@ import type { NodeTelemetryOptions } from './telemetry.ts'
 export { isPrivateUrl, nodeFetchJson, nodeFetchJsonAs } from './fetch.ts'
 export { keepingAlive, machineMs, nodeClock } from './clock.ts'
 export { nodeDisk } from './disk/disk.ts'
+export { isFileLocked } from './disk/lock.ts'
 export { nodeEntropy } from './entropy.ts'
 export { serveHttp, servePlainHttp } from './network/http.ts'
 export type { HttpHandler, HttpServer } from './network/http.ts'
 export { saveCompileCache } from './process/compile-cache.ts'
+export { fileIdOf, realPathOf, thisProcess } from './process/identity.ts'
+export type { ProcessIdentity } from './process/identity.ts'
 export { returnMemoryWhenIdle } from './process/idle-memory.ts'
 export { openFilesMax } from './process/limits.ts'
 export type { NodeTelemetryOptions } from './telemetry.ts'
@@ -35,6 +38,8 @@ export interface NodeIoOptions {
 export const nodeOpenStore: OpenStore = async (settings, onWarning) =>
   (await import('./store/open-store.ts')).openStore(settings, onWarning)
 
+export const nodePbkdf2: NonNullable<Io['pbkdf2']> = (...input) => promisify(pbkdf2)(...input)
+
 /** What a client needs of the real seams. A bundle with only these has nothing of a node. */
 export function nodeClientIo() {
   return {
@@ -42,7 +47,7 @@ export function nodeClientIo() {
     disk: nodeDisk,
     network: nodeNetwork(() => {}),
     entropy: nodeEntropy,
-    pbkdf2: promisify(pbkdf2),
+    pbkdf2: nodePbkdf2,
     fetchJson: nodeFetchJson,
     fetchText: nodeFetchText,
   }
@@ -62,7 +67,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     entropy: nodeEntropy,
     telemetry,
     usage: nodeUsage,
-    pbkdf2: promisify(pbkdf2),
+    pbkdf2: nodePbkdf2,
     openStore: nodeOpenStore,
     openJobPool: (program) =>
       new ThreadPool(program, { clock: nodeClock, usage: nodeUsage, telemetry }),

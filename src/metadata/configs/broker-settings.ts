@@ -70,6 +70,12 @@ export class BrokerSettings {
     return new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
   }
 
+  /** A copy with another static value. */
+  withStatic(key: BrokerConfigName, value: string): BrokerSettings {
+    const [dynamic, dynamicDefault] = this.#levels.map(([, properties]) => properties)
+    return new BrokerSettings(new Map(this.#fixed).set(key, value), dynamic, dynamicDefault)
+  }
+
   /** A copy of the static configuration with both `node.id` and `broker.id` set. */
   withNodeId(nodeId: number): BrokerSettings {
     const id = String(nodeId)

@@ -34,7 +34,7 @@ export class MetadataFollower implements MetadataListener {
   readonly #loader = new MetadataLoader()
   readonly #nodeId: number
   readonly #telemetry: Telemetry
-  readonly #fixed: BrokerSettings
+  #fixed: BrokerSettings
   #settings: BrokerSettings
   #subscribers: Subscribers | null = null
   readonly #following = Promise.withResolvers<void>()
@@ -59,6 +59,15 @@ export class MetadataFollower implements MetadataListener {
   /** The node's configuration, including dynamic values. */
   get settings(): BrokerSettings {
     return this.#settings
+  }
+
+  /** Replaces a port 0 by the bound one, because commands find these listeners by DescribeConfigs. */
+  showBoundPort(key: 'http.listener' | 'schema.registry.listener', port: number): void {
+    const given = this.#fixed.get(key)?.trim() ?? ''
+    if (!given.endsWith(':0')) return
+    const bound = `${given.slice(0, -1)}${port}`
+    this.#fixed = this.#fixed.withStatic(key, bound)
+    this.#settings = this.#settings.withStatic(key, bound)
   }
 
   /** Resolves at {@link follow}, when the node has caught up with the cluster. */

@@ -8,11 +8,16 @@ export interface NodeOptions {
   readonly config?: string | undefined
   /** Configuration keys, as `--set`. They win over `data` and the file. */
   readonly settings?: Readonly<Record<string, string | number | boolean | undefined>> | undefined
+  /**
+   * Lets several processes, or several calls in one, use the same directory. One of them runs the
+   * node, and the others get its addresses. When it ends, another takes over on the same ports.
+   */
+  readonly shared?: boolean | undefined
   /** Gets the node's log, from the level `info` up. Without it, the node writes nothing. */
   readonly onLog?: ((line: LogLine) => void) | undefined
   /**
-   * Is told of a failure after the start: `FAILED` or `LOG_DIR_FAILED`. Without it, that error is
-   * an uncaught exception.
+   * Is told of a failure after the start: `FAILED` or `LOG_DIR_FAILED`, and with `shared` also
+   * `ADDRESS_CHANGED` and the failure of a takeover. Without it, that error is an uncaught exception.
    */
   readonly onError?: ((error: NodeError) => void) | undefined
   /** Gives up a start that still waits, as for the other nodes of a cluster. It stops no running node. */
@@ -29,9 +34,13 @@ export interface EmbeddedNode {
   readonly httpUrl: string | null
   /** Null unless `schema.registry.listener` is set, for example to `127.0.0.1:0` for a free port. */
   readonly schemaRegistryUrl: string | null
+  /** True while the node runs here. With `shared`, false on a guest until it has taken over. */
+  readonly isHost: boolean
   /**
    * Stops the node cleanly. Nothing of it is alive afterwards, even if this rejects with `FAILED`.
    * After `onError` has got that code, it has nothing to do.
+   *
+   * With `shared` it ends only this call's use. The node goes on for all others, here or elsewhere.
    */
   close(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>

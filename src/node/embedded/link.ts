@@ -1,5 +1,6 @@
 /** What passes between a program and the thread of its node. */
-import type { EmbeddedNode, LogLine } from './api.ts'
+import type { Addresses, Ports, Sharing } from '../address-file/format.ts'
+import type { LogLine } from './api.ts'
 import type { NodeErrorCode } from './errors.ts'
 
 export interface Setup {
@@ -8,6 +9,10 @@ export interface Setup {
   /** As `key=value`. */
   readonly settings: readonly string[]
   readonly wantsLog: boolean
+  /** Absent unless the node is shared. */
+  readonly sharing?: Sharing
+  /** The thread checks the settings, and ends without a node. */
+  readonly isCheckOnly?: true
 }
 
 /** An error loses its class and its code on the way to another thread. */
@@ -16,12 +21,15 @@ export interface Failure {
   readonly error: Error
 }
 
-export type Addresses = Pick<EmbeddedNode, 'addresses' | 'httpUrl' | 'schemaRegistryUrl'>
+export interface Serving {
+  readonly at: Addresses
+  readonly ports: Ports
+}
 
 /** What the node's thread tells the program. */
 export interface ProgramSide {
   log(line: LogLine): void
-  serving(at: Addresses): void
+  serving(serving: Serving): void
   degraded(failure: Failure): void
   /** The last call. The node has stopped, or has not started. */
   stopped(failure: Failure | null): void

@@ -20,6 +20,7 @@ const RULES: Readonly<Record<keyof NodeOptions, Rule>> = {
     'an object whose values are strings, numbers or booleans',
     (value) => isObject(value) && Object.entries(value).every(isSetting),
   ],
+  shared: ['true or false', (value) => typeof value === 'boolean'],
   onLog: CALLBACK,
   onError: CALLBACK,
   signal: ['an AbortSignal', (value) => isObject(value) && 'aborted' in value],
@@ -45,6 +46,6 @@ export function setupOf(options: NodeOptions): Setup {
   return { data, config, settings: texts, wantsLog: onLog !== undefined }
 }
 
-function invalid(problem: string): NodeError {
+export function invalid(problem: string): NodeError {
   return new NodeError('INVALID_CONFIG', `Cannot start a node ${problem}`)
 }

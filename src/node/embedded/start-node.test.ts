@@ -30,6 +30,8 @@ test.each([
   [{ settings: new Map([['num.partitions', 2]]) }, 'settings: wanted an object'],
   [{ settings: { 'num.partitions': null } }, 'settings: wanted an object'],
   [{ settings: { 'num.partitions=2': '' } }, 'settings: wanted an object'],
+  [{ shared: 'yes' }, 'shared: wanted true or false'],
+  [{ shared: true, config: 'server.properties' }, 'name its directory with data'],
   [{ onLog: true }, 'onLog: wanted a function'],
 ])('the options %j are refused', async (options, words) => {
   await expect(startNode(options as NodeOptions)).rejects.toMatchObject({

@@ -2,14 +2,17 @@
 import { nodeDisk, nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { joinParent } from '../../io/node/worker-threads/index.ts'
-import { endpointOf } from '../../metadata/index.ts'
+import { addressesOf, portsOf, startWithAddressFile } from '../address-file/start.ts'
+import { readNodeConfig } from '../config/node-config.ts'
 import { readServerProperties } from '../config/properties-file.ts'
+import { withProvidedValues } from '../config/provided.ts'
 import { allProperties, fromCommandLine } from '../config/server-properties.ts'
 import type { PropertySource } from '../config/server-properties.ts'
 import type { RunningNode } from '../node-core.ts'
-import { StartGivenUp, startNode } from '../start-node.ts'
+import { StartGivenUp } from '../start-node.ts'
 import type { NodeErrorCode } from './errors.ts'
 import type { Failure, NodeSide, ProgramSide, Setup } from './link.ts'
+import { keepPorts } from './shared/keep-ports.ts'
 
 /** Why a start fails, where the program can do something about it. The inner errors have the same codes. */
 const REFUSALS: readonly NodeErrorCode[] = ['INVALID_CONFIG', 'LOCKED', 'ADDRESS_IN_USE']
@@ -31,14 +34,21 @@ async function run(
 ): Promise<Failure | null> {
   let node: RunningNode
   try {
-    node = await startNode(ioOf(setup, program), sourcesOf(setup), stopped)
+    const io = ioOf(setup, program)
+    const sources = sourcesOf(setup)
+    if (setup.isCheckOnly) {
+      readNodeConfig(withProvidedValues(sources, io))
+      return null
+    }
+    const { sharing } = setup
+    if (sharing) sources.push(await keepPorts(io, allProperties(sources), sharing.ports))
+    node = await startWithAddressFile(io, sources, stopped, sharing)
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null
     const error = caught as NodeJS.ErrnoException
     return { code: REFUSALS.find((code) => code === error.code) ?? 'FAILED', error }
   }
-  const { httpUrl, schemaRegistryUrl } = node
-  program.serving({ addresses: addressesOf(node), httpUrl, schemaRegistryUrl })
+  program.serving({ at: addressesOf(node), ports: portsOf(node) })
   reportFailedDirs(node, program)
   const failure = await Promise.race([stopped, node.failed])
   const stopFailure = await node.stop().catch((error: Error) => error)
@@ -64,15 +74,6 @@ function ioOf({ wantsLog }: Setup, program: ProgramSide): Io {
       },
     },
   })
-}
-
-/** A client must reach the advertised address anyway, and a certificate names that host. */
-function addressesOf({ nodeId, kafka, metadata }: RunningNode): string[] {
-  const broker = metadata.image.cluster.broker(nodeId)
-  return kafka
-    .flatMap(({ name }) => (broker && endpointOf(broker, name)) ?? [])
-    .slice(0, 1)
-    .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`)
 }
 
 /** Reports each once, also one that has been offline since the start. */

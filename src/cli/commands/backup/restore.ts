@@ -21,7 +21,7 @@ import { waitOption } from './waiting.ts'
 type RestoreOptions = ClusterRestoreOptions &
   Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: string }
 
-const ONLY_FOR_NODES = ['data', 'nodes', 'brokers', 'clusterId', 'standalone', 'initialControllers']
+const ONLY_FOR_NODES = ['nodes', 'brokers', 'clusterId', 'standalone', 'initialControllers']
 
 const NOTES = `
 Run it on each node in place of 'highwater format'. The first prints the command for the others. It writes only into empty
@@ -52,7 +52,10 @@ export function register(backup: Command): void {
       ).conflicts(ONLY_FOR_NODES),
     )
     .option('--as <name>', 'with --topic: the name that the topic gets')
-    .option('--data <directory>', 'where the data is to be kept, as for start (default: ./data)')
+    .option(
+      '--data <directory>',
+      'where the data is to be kept, as for start (default: ./data); with --topic, the directory of a running node',
+    )
     .option(
       '--nodes <count>',
       "all nodes of a cluster for 'highwater start --nodes'",
@@ -88,6 +91,8 @@ export function register(backup: Command): void {
 function restore(options: RestoreOptions): Promise<void> {
   const { topic, as, bootstrap, context, commandConfig } = options
   if (topic !== undefined) {
+    if (options.data !== undefined && (bootstrap ?? context) !== undefined)
+      throw new UsageError('Cannot use --data with --bootstrap or --context: each names a cluster')
     const ownId = () => useClient(options, async (client) => (await client.metadata([])).clusterId)
     return useArchive(options, (archive) => restoreOneTopic(archive, { ...options, topic }), ownId)
   }

@@ -1,18 +1,22 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { parseHttpAddresses, readEvents } from '../../../client/http/index.ts'
+import { listBrokers } from '../../../client/admin/index.ts'
+import { findHttpNodes, parseHttpAddresses, readEvents } from '../../../client/http/index.ts'
 import type { EventOfNode } from '../../../client/http/index.ts'
-import type { Address } from '../../../client/index.ts'
+import type { Address, ClusterClient } from '../../../client/index.ts'
 import { nodeFetchJsonAs } from '../../../io/index.ts'
 import type { FetchJson } from '../../../io/index.ts'
 import {
+  dataOption,
   durationArgument,
   examples,
   failPartly,
   note,
+  noteMissing,
   printJson,
   printTable,
   tellingFailure,
+  useClient,
   withFormat,
 } from '../../command-kit.ts'
 import type { FormatOptions } from '../../command-kit.ts'
@@ -21,6 +25,7 @@ import { chooseCluster, contextFiles } from '../../profile.ts'
 
 interface EventsOptions extends FormatOptions {
   readonly http: string
+  readonly data?: string
   readonly commandConfig?: string
   readonly context?: string
   readonly since?: number
@@ -39,6 +44,7 @@ export function register(cluster: Command): void {
       ),
   )
     .option('--http <host:port,...>', 'the http.listener of each node to ask', HTTP_DEFAULT)
+    .addOption(dataOption().conflicts('http'))
     .option('--command-config <file>', 'Kafka client properties with the login and the trust store')
     .option('--context <name>', 'use the command config of this context')
     .option('--since <duration>', 'only what is not older', durationArgument)
@@ -59,7 +65,8 @@ export function register(cluster: Command): void {
 }
 
 async function events(options: EventsOptions): Promise<void> {
-  const addresses = addressesOf(options.http)
+  const addresses =
+    options.data === undefined ? addressesOf(options.http) : await useClient(options, httpPortsOf)
   const sinceMs = options.since === undefined ? 0 : Date.now() - options.since
   // The current context is not used: its credentials belong to its servers, not to those of --http.
   const files = () =>
@@ -83,6 +90,13 @@ async function events(options: EventsOptions): Promise<void> {
     ],
     found,
   )
+}
+
+async function httpPortsOf(client: ClusterClient): Promise<Address[]> {
+  const { clusterId } = await client.metadata([])
+  const { found, missing } = await findHttpNodes(client, clusterId, await listBrokers(client), null)
+  for (const [id, why] of missing) noteMissing(new Error(`Cannot ask node ${id}: ${why}`))
+  return [...found.values()].map(({ address }) => address)
 }
 
 /** With several nodes, reports an unreachable one without throwing, so the others still show. */

@@ -7,8 +7,18 @@ import type { ClusterOptions } from '../../command-kit.ts'
 import { oneLine, printErr } from '../../output.ts'
 
 /** The options with which the user has selected the cluster, so that a copied command does too. */
-export function connectionOf({ bootstrap, context, commandConfig }: ClusterOptions): string[] {
-  const given = { '-b': bootstrap, '--context': context, '--command-config': commandConfig }
+export function connectionOf({
+  bootstrap,
+  context,
+  data,
+  commandConfig,
+}: ClusterOptions): string[] {
+  const given = {
+    '-b': bootstrap,
+    '--context': context,
+    '--data': data,
+    '--command-config': commandConfig,
+  }
   return Object.entries(given).flatMap(([name, value]) =>
     value === undefined ? [] : [name, value],
   )

@@ -16,7 +16,7 @@ import { diskError } from '../errors.ts'
 /** A length of 0 means the whole file. */
 interface Addon {
   /** Throws EAGAIN if somebody else holds a lock. */
-  tryLock(descriptor: number, position: 0, length: 0, isExclusive: true): void
+  tryLock(descriptor: number, position: 0, length: 0, isExclusive: boolean): void
   unlock(descriptor: number, position: 0, length: 0): void
 }
 
@@ -29,8 +29,10 @@ const BUILD = `prebuilds/${process.platform}-${process.arch}/fs-native-extension
 /**
  * Takes the lock on a file that exists, or throws LOCKED. Returns what releases it, or the reason
  * why the addon cannot lock here.
+ *
+ * @param isExclusive false takes a read lock, which conflicts only with an exclusive one
  */
-export function lockByAddon(path: string): (() => void) | string {
+export function lockByAddon(path: string, isExclusive = true): (() => void) | string {
   if (!canRunAddon()) return 'this runtime cannot run fs-native-extensions'
   let addon: Addon
   try {
@@ -40,8 +42,8 @@ export function lockByAddon(path: string): (() => void) | string {
   }
   let descriptor = -1
   try {
-    descriptor = openSync(path, 'r+')
-    addon.tryLock(descriptor, 0, 0, true)
+    descriptor = openSync(path, isExclusive ? 'r+' : 'r')
+    addon.tryLock(descriptor, 0, 0, isExclusive)
   } catch (error) {
     if (descriptor !== -1) closeSync(descriptor)
     const { code } = error as NodeJS.ErrnoException

@@ -17,6 +17,9 @@ import type { Flock } from './flock.ts'
 const SQLITE_BUSY = 'database is locked'
 const SQLITE_CANTOPEN = 'unable to open database file'
 
+const EXCLUSIVE_LOCK = 'PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; BEGIN EXCLUSIVE'
+const READ_LOCK = 'BEGIN; PRAGMA schema_version'
+
 /**
  * Keeps the databases reachable. Otherwise the garbage collector would close one, and release its
  * lock, when the owner drops the release function.
@@ -26,10 +29,13 @@ const held = new Set<Sqlite.DatabaseSync>()
 /**
  * Takes the lock on a file that exists, or throws LOCKED. Returns what releases it, or the reason
  * why SQLite cannot lock here.
+ *
+ * @param isExclusive false takes a read lock, which conflicts only with an exclusive one
  */
-export function lockBySqlite(path: string): (() => void) | string {
+export function lockBySqlite(path: string, isExclusive = true): (() => void) | string {
   const sqlite = loadSqlite()
   if (sqlite === null) return `Node ${process.version} has no SQLite, unlike 22.13 or later`
+  if (!isExclusive) return beginTransaction(sqlite, path, true)
   // This comes first, because SQLite refuses a second lock of this process without closing a file.
   const endTransaction = beginTransaction(sqlite, path)
   let flock: Flock | null
@@ -54,11 +60,11 @@ export function lockBySqlite(path: string): (() => void) | string {
   return beginTransaction(sqlite, path)
 }
 
-function beginTransaction(sqlite: typeof Sqlite, path: string): () => void {
+function beginTransaction(sqlite: typeof Sqlite, path: string, readOnly = false): () => void {
   let database: Sqlite.DatabaseSync | null = null
   try {
-    database = new sqlite.DatabaseSync(path, { timeout: 0 })
-    database.exec('PRAGMA journal_mode=MEMORY; PRAGMA locking_mode=EXCLUSIVE; BEGIN EXCLUSIVE')
+    database = new sqlite.DatabaseSync(path, { timeout: 0, readOnly })
+    database.exec(readOnly ? READ_LOCK : EXCLUSIVE_LOCK)
   } catch (error) {
     database?.close()
     const { message } = error as Error

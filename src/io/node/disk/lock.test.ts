@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { Child, temporaryFolder } from '../../../../test/harness/processes.ts'
 import { lockByAddon } from './lock-addon.ts'
 import { lockBySqlite } from './lock-sqlite.ts'
-import { lockFile } from './lock.ts'
+import { isFileLocked, lockFile } from './lock.ts'
 
 const isRoot = process.getuid?.() === 0
 const hasFlock = process.platform === 'linux' && existsSync('/usr/bin/flock')
@@ -103,6 +103,18 @@ describe.for([
     release()
     hold(lock)
     expect(statSync(path).size).toBe(0)
+  })
+
+  test('refuses a read lock, while read locks do not refuse each other', () => {
+    const readLock = (path: string) => lock(path, false)
+    const release = hold(lock)
+    expect(() => readLock(path)).toThrow(withCode('LOCKED'))
+    expect(isFileLocked(path)).toBe(true)
+    release()
+    hold(readLock)
+    hold(readLock)
+    expect(isFileLocked(path)).toBe(false)
+    expect(() => lock(path)).toThrow(withCode('LOCKED'))
   })
 
   test.runIf(hasFlock)('keeps its own kind out after its process has read the file', async () => {

@@ -25,10 +25,32 @@ const METHODS =
  */
 export function lockFile(path: string): () => void {
   createIfMissing(path)
+  return releasedAtThreadExit(takeLock(path, true))
+}
+
+/**
+ * True while somebody holds the lock at `path`, in any process or thread. It takes a read lock for a
+ * moment, so those who ask never see each other, but a {@link lockFile} in that moment gets LOCKED.
+ * It needs no right to write. Throws DiskError.
+ */
+export function isFileLocked(path: string): boolean {
+  if (!existsSync(path)) return false
+  try {
+    takeLock(path, false)()
+    return false
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'LOCKED') return true
+    // The holder may have removed the file meanwhile.
+    if (!existsSync(path)) return false
+    throw error
+  }
+}
+
+function takeLock(path: string, isExclusive: boolean): () => void {
   const reasons: string[] = []
   for (const lock of METHODS) {
-    const result = lock(path)
-    if (typeof result === 'function') return releasedAtThreadExit(result)
+    const result = lock(path, isExclusive)
+    if (typeof result === 'function') return result
     reasons.push(result)
   }
   throw new DiskError('OTHER', 'lock', path, new Error(reasons.join(', and ')))

@@ -87,7 +87,8 @@ async function bindEach(
 function bind(server: Server, host: string, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)
-    server.listen({ host, port }, () => {
+    // In a worker of node:cluster, the primary would otherwise own the port and share it out.
+    server.listen({ host, port, exclusive: true }, () => {
       server.off('error', reject)
       resolve()
     })

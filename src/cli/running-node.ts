@@ -1,0 +1,45 @@
+/** Finds the node that runs on the directory of `--data`. */
+import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { UnreachableError } from '../client/index.ts'
+import { isFileLocked } from '../io/index.ts'
+import { HOST_LOCK, readRunningNode } from '../node/address-file/index.ts'
+import type { Addresses } from '../node/address-file/index.ts'
+import { existsSync } from 'node:fs'
+
+export interface FoundNode extends Addresses {
+  readonly clusterId: string
+}
+
+const POLL_MS = 50
+
+/**
+ * Waits for a node that starts or takes over. In the directory of `start --nodes` it takes the
+ * first that serves. Throws UnreachableError, DiskError.
+ */
+export async function findRunningNode(data: string, timeoutMs: number): Promise<FoundNode> {
+  const dir = resolve(data)
+  const dirs = [dir]
+  while (existsSync(`${dir}/node-${dirs.length}`)) dirs.push(`${dir}/node-${dirs.length}`)
+  const endMs = performance.now() + timeoutMs
+  const refusal = (why: string): Error => new UnreachableError(`Cannot use --data ${dir}: ${why}`)
+  // A guest notices the end of its host within this time, and then holds the host lock.
+  const guestEndMs = existsSync(`${dir}/${HOST_LOCK}`) ? performance.now() + 4 * POLL_MS : 0
+  for (; ; await sleep(POLL_MS)) {
+    const nodes = dirs.flatMap((each) => readRunningNode(each) ?? [])
+    for (const { at, clusterId } of nodes) {
+      if (at === null) continue
+      if (at.addresses.length > 0) return { ...at, clusterId }
+      throw refusal('its node is only a controller. Name the directory of a broker')
+    }
+    const isComing = nodes.length > 0 || isFileLocked(`${dir}/${HOST_LOCK}`)
+    if (isComing && performance.now() > endMs) throw refusal('its node is still starting')
+    if (!isComing && performance.now() > guestEndMs) {
+      throw refusal(
+        existsSync(dir)
+          ? 'no node runs on it. Start one, or use --bootstrap for an older Highwater or Apache Kafka'
+          : 'there is no such directory',
+      )
+    }
+  }
+}

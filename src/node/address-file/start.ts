@@ -1,0 +1,139 @@
+/** Starts a node on a real machine, and keeps its address file (`format.ts`). */
+import { dirname } from 'node:path'
+import manifest from '../../../package.json' with { type: 'json' }
+import { DiskError, fileIdOf, sleep, thisProcess } from '../../io/index.ts'
+import type { Io } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import { endpointOf } from '../../metadata/index.ts'
+import type { PropertySource } from '../config/server-properties.ts'
+import type { RunningNode } from '../node-core.ts'
+import { startNode } from '../start-node.ts'
+import type { Identity } from '../storage/identity.ts'
+import { ADDRESS_FILE, ADDRESS_LOCK, describeOwner, readRunningNode } from './format.ts'
+import type { Addresses, AddressFile, Ports, Sharing } from './format.ts'
+
+const RETRY_MS = 5
+
+/** Like {@link startNode}. A LogError `LOCKED` names the process that has the directory. */
+export async function startWithAddressFile(
+  io: Io,
+  sources: readonly PropertySource[],
+  givenUp: Promise<unknown>,
+  sharing?: Sharing,
+): Promise<RunningNode> {
+  let writer: AddressWriter | undefined
+  const node = await startNode(io, sources, givenUp, async ({ logDirs }, identity) => {
+    const opened = (writer = new AddressWriter(io, logDirs[0] as string, identity, sharing))
+    await opened.write(null, sharing?.ports ?? {})
+    return () => opened.close()
+  }).catch((error: unknown) => {
+    throw withOwner(error)
+  })
+  await writer?.write(addressesOf(node), portsOf(node))
+  return node
+}
+
+/** A node serves without the file too, above all on a full disk. So a failure is only a warning. */
+class AddressWriter {
+  readonly #io: Io
+  readonly #dir: string
+  readonly #identity: Identity
+  readonly #sharing: Sharing | undefined
+  #unlock: (() => void) | null = null
+
+  constructor(io: Io, dir: string, identity: Identity, sharing: Sharing | undefined) {
+    this.#io = io
+    this.#dir = dir
+    this.#identity = identity
+    this.#sharing = sharing
+  }
+
+  async write(at: Addresses | null, ports: Ports): Promise<void> {
+    const { disk } = this.#io
+    const path = `${this.#dir}/${ADDRESS_FILE}`
+    try {
+      const file: AddressFile = {
+        owner: thisProcess(),
+        version: manifest.version,
+        ...this.#identity,
+        directory: fileIdOf(this.#dir),
+        at,
+        ports,
+        settings: this.#sharing?.settings ?? null,
+      }
+      disk.writeFile(`${path}.part`, Buffer.from(`${JSON.stringify(file)}\n`))
+      await disk.renameLater(`${path}.part`, path, 'file')
+      this.#unlock ??= await this.#lock()
+    } catch (error) {
+      this.#warn(error)
+      this.close()
+    }
+  }
+
+  /** A shared node leaves the file, so that the next one finds its ports. */
+  close(): void {
+    this.#unlock?.()
+    this.#unlock = null
+    const names = [ADDRESS_LOCK, `${ADDRESS_FILE}.part`, ...(this.#sharing ? [] : [ADDRESS_FILE])]
+    try {
+      for (const name of names) this.#io.disk.removeFile(`${this.#dir}/${name}`)
+    } catch (error) {
+      this.#warn(error)
+    }
+  }
+
+  /** Only a reader can be in the way. If it is frozen, it keeps the old file, and we lock a new one. */
+  async #lock(): Promise<() => void> {
+    const { disk, clock } = this.#io
+    const path = `${this.#dir}/${ADDRESS_LOCK}`
+    for (;;) {
+      try {
+        return disk.lock(path)
+      } catch (error) {
+        if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
+      }
+      disk.removeFile(path)
+      await sleep(clock, RETRY_MS)
+    }
+  }
+
+  #warn(error: unknown): void {
+    if (!(error instanceof DiskError)) throw error
+    const message = `Others cannot find this node by its directory: ${error.message}`
+    this.#io.telemetry.log('warn', 'node.address.failed', message)
+  }
+}
+
+function withOwner(error: unknown): unknown {
+  const isLocked = error instanceof LogError && error.code === 'LOCKED'
+  if (!isLocked || !(error.cause instanceof DiskError)) return error
+  const dir = dirname(error.cause.path)
+  const running = readRunningNode(dir)
+  if (running === null) return error
+  const self = thisProcess()
+  const who =
+    running.owner.pid === self.pid && running.owner.hostname === self.hostname
+      ? 'this process already does. Close that node first, or start both with shared: true'
+      : `another process does (${describeOwner(running)})`
+  return new LogError('LOCKED', `Cannot use log dir ${dir}: ${who}`, error.cause)
+}
+
+/** A client must reach the advertised address anyway, and a certificate names that host. */
+export function addressesOf(node: RunningNode): Addresses {
+  const { nodeId, kafka, metadata, httpUrl, schemaRegistryUrl } = node
+  const broker = metadata.image.cluster.broker(nodeId)
+  const addresses = kafka
+    .flatMap(({ name }) => (broker && endpointOf(broker, name)) ?? [])
+    .slice(0, 1)
+    .map(({ host, port }) => `${host.includes(':') ? `[${host}]` : host}:${port}`)
+  return { addresses, httpUrl, schemaRegistryUrl }
+}
+
+export function portsOf({ kafka, http, schemaRegistryUrl }: RunningNode): Ports {
+  const registryPort = schemaRegistryUrl?.split(':').at(-1)
+  return {
+    ...Object.fromEntries(kafka.map(({ name, port }) => [name, port])),
+    ...(http && { 'http.listener': http.port }),
+    ...(registryPort && { 'schema.registry.listener': Number(registryPort) }),
+  }
+}
