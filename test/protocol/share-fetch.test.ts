@@ -1,8 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
 import {
+  AlterConfigsRequest,
+  AlterConfigsResponse,
   DeleteShareGroupStateRequest,
   DeleteShareGroupStateResponse,
+  errorName,
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
   WriteShareGroupStateRequest,
   WriteShareGroupStateResponse,
 } from '../../src/protocol/index.ts'
@@ -198,6 +203,46 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       expect(await b.fetch(WAIT, [98, 98, ACCEPT])).toBe('99-99#2')
       expect(await a.acknowledge([99, 99, ACCEPT])).toBe('INVALID_RECORD_STATE')
       expect(queue.census()?.counts).toMatchObject({ lockTimeouts: 2, renewed: 1 })
+    }))
+
+  it('delivers any number of records behind one that stays locked, also after a restart', () =>
+    Queue.play(async (queue) => {
+      await queue.set({ 'share.partition.max.record.locks': '100' })
+      const [slow, quick] = [await queue.member('slow'), await queue.member('quick')]
+      await queue.produce(1)
+      expect(await slow.fetch()).toBe('0-0#1')
+      for (let first = 1; first < 450; first += 90) {
+        await queue.produce(90)
+        expect(await quick.fetch(EXACT)).toBe(`${first}-${first + 89}#1`)
+        expect(await quick.acknowledge([first, first + 89, ACCEPT])).toBe('NONE')
+      }
+      expect(await queue.stored()).toEqual([0, '1-450 2/1'])
+      queue.node(1).kill()
+      await queue.restart(1)
+      await queue.produce(200)
+      const next = await queue.member('next')
+      expect(await next.fetch({ ...EXACT, ...WAIT })).toMatch(/^0-0#\d 451-548#1$/)
+    }))
+
+  it('takes a late acknowledgement, unless another member has acquired the record since', () =>
+    Queue.play(async (queue) => {
+      const [late, other] = [await queue.member('late'), await queue.member('other')]
+      await queue.produce(4)
+      expect(await late.fetch()).toBe('0-3#1')
+      await queue.sleep(35_000)
+      expect(await other.fetch({ ...EXACT, maxRecords: 1 })).toBe('0-0#2')
+      expect(await other.acknowledge([1, 1, ACCEPT])).toBe('INVALID_RECORD_STATE')
+      expect(await late.acknowledge([0, 0, ACCEPT])).toBe('INVALID_RECORD_STATE')
+      expect(await late.acknowledge([1, 1, ACCEPT], [2, 2, RENEW])).toBe('NONE')
+      expect(await other.fetch()).toBe('3-3#2')
+
+      // The same holds for a lock that has ended with its connection.
+      late.connection.close()
+      await queue.until(() => queue.census()?.waiting === 1)
+      const again = await queue.member('late')
+      expect(await again.fetch({ maxRecords: 0 })).toBe('')
+      expect(await again.acknowledge([2, 2, ACCEPT])).toBe('NONE')
+      expect(await queue.stored()).toContain('1-2 2/1')
     }))
 
   it('serves partitions in turn, and keeps a suspect apart from all other records', () =>
@@ -439,6 +484,40 @@ describe('dead letters', () => {
       expect(queue.census()).toBeUndefined()
     }),
   )
+
+  it('go only to a topic that the user who names it may write to', () =>
+    Queue.play(async (queue) => {
+      await queue.create('dlq.jobs', [[1]], { 'errors.deadletterqueue.group.enable': 'true' })
+      const [admin, alice] = [await queue.admin(), await queue.user('alice')]
+      const allow = async (operation: number, resourceType: number, resourceName: string) => {
+        const acl = {
+          principal: 'User:alice',
+          host: '*',
+          permissionType: 3,
+          resourcePatternType: 3,
+        }
+        await ask(admin, 'CreateAcls', { ...acl, operation, resourceType, resourceName })
+        await queue.sleep(100)
+      }
+      const name = async (api: 'AlterConfigs' | 'IncrementalAlterConfigs', value: string) => {
+        const configs = [{ name: DEAD_LETTER_TOPIC, configOperation: 0, value }]
+        const resources = [{ resourceType: 32, resourceName: 'other-team', configs }]
+        const request = { resources, validateOnly: false }
+        const { responses } = await (api === 'AlterConfigs'
+          ? alice.send(AlterConfigsRequest, AlterConfigsResponse, request)
+          : alice.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, request))
+        return errorName(responses[0]?.errorCode ?? -1)
+      }
+      const [WRITE, ALTER_CONFIGS, TOPIC_ACL, GROUP_ACL] = [4, 11, 2, 3]
+      await allow(ALTER_CONFIGS, GROUP_ACL, 'other-team')
+      for (const api of ['AlterConfigs', 'IncrementalAlterConfigs'] as const) {
+        expect(await name(api, 'dlq.jobs')).toBe('TOPIC_AUTHORIZATION_FAILED')
+        expect(await name(api, ' dlq.jobs ')).toBe('TOPIC_AUTHORIZATION_FAILED')
+        expect(await name(api, '')).toBe('NONE')
+      }
+      await allow(WRITE, TOPIC_ACL, 'dlq.jobs')
+      expect(await name('IncrementalAlterConfigs', 'dlq.jobs')).toBe('NONE')
+    }))
 
   it('create their topic if the broker allows it, and can be given up', () =>
     Queue.play(

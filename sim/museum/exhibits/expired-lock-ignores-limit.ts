@@ -12,8 +12,8 @@ export const expiredLockIgnoresLimit: Exhibit = {
   patches: [
     {
       file: 'src/leading/share/window.ts',
-      find: '      this.counts.lockTimeouts += lengthOf(run)\n      this.#release(run, rules)',
-      replace: '      this.#release(run, { ...rules, deliveriesMax: Infinity })',
+      find: '      this.counts.lockTimeouts += lengthOf(run)\n      this.#endLock(run, rules)',
+      replace: '      this.#endLock(run, { ...rules, deliveriesMax: Infinity })',
     },
     {
       file: 'src/leading/share/window.ts',

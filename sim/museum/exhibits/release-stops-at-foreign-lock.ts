@@ -11,9 +11,9 @@ export const releaseStopsAtForeignLock: Exhibit = {
   patches: [
     {
       file: 'src/leading/share/window.ts',
-      find: '      if (run.memberId === memberId) this.#apply(run, RELEASE, rules, 0)\n',
+      find: '      if (run.memberId !== memberId) continue\n',
       replace:
-        '      if (run.memberId === memberId) this.#apply(run, RELEASE, rules, 0)\n      else if (run.memberId !== null) break\n',
+        '      if (run.memberId === null) continue\n      if (run.memberId !== memberId) break\n',
     },
   ],
 }

@@ -3,7 +3,7 @@
  *
  * Apache Kafka archives a record after five failed attempts, which loses its letter. Here the record
  * stays until the letter is committed, or the group has no dead-letter topic any more. Meanwhile it
- * holds the start of the window, so the partition comes to a halt when the window is full.
+ * counts against the limit of record locks, so the partition comes to a halt when many wait.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'

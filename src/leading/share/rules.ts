@@ -10,7 +10,7 @@ import type { LeadingNode } from '../lookup.ts'
 export interface ShareRules {
   readonly lockMs: number
   readonly deliveriesMax: number
-  /** No new record is delivered while this many offsets lie between the start and the end. */
+  /** No new record is delivered while this many are unfinished. See `Runs.load`. */
   readonly locksMax: number
   readonly mayRenew: boolean
   readonly isReadCommitted: boolean

@@ -21,6 +21,8 @@ export interface Run {
   deliveryCount: number
   /** Who holds the lock; null unless the run is acquired. */
   memberId: string | null
+  /** Whose lock has ended without an acknowledgement; null unless the run is available. */
+  formerMemberId: string | null
   /** Monotonic; Infinity unless the run is acquired. */
   lockEndMs: number
   /** How many records the last delivery brought together. Isolating a bad record halves it. */
@@ -57,6 +59,15 @@ export class Runs {
   }
 
   /**
+   * What counts against the limit of record locks: each unfinished record, and each stretch of
+   * finished ones as one. That is at least the number of runs, so the limit bounds memory and the
+   * stored state, however many records are finished behind a slow one.
+   */
+  get load(): number {
+    return this.all.reduce((sum, run) => sum + (isDone(run) ? 1 : lengthOf(run)), 0)
+  }
+
+  /**
    * Returns runs that cover exactly `[first, end)`, as far as that lies above the start. Offsets
    * beyond the end are added as never delivered.
    */
@@ -67,7 +78,12 @@ export class Runs {
     return this.all.slice(index, this.#cut(end))
   }
 
-  /** Joins equal neighbours, moves the start past what is done, and drops an undelivered tail. */
+  /**
+   * Joins equal neighbours, moves the start past what is done, and drops an undelivered tail.
+   *
+   * Finished neighbours are joined even if they differ. They take the highest state and delivery
+   * count among them, which replaces each of the stored ones at the share coordinator.
+   */
   normalize(): void {
     const { all } = this
     let count = 0
@@ -77,6 +93,8 @@ export class Runs {
       else if (last === undefined || !areAlike(last, run)) all[count++] = run
       else {
         last.end = run.end
+        last.state = Math.max(last.state, run.state)
+        last.deliveryCount = Math.max(last.deliveryCount, run.deliveryCount)
         last.version = Math.max(last.version, run.version)
       }
     }
@@ -87,14 +105,18 @@ export class Runs {
 
   checkInvariants(): void {
     let offset = this.#start
+    let followsDone = true
     for (const run of this.all) {
       assert(run.first === offset && run.end > offset, 'The runs leave no hole and do not overlap')
-      assert(offset > this.#start || !isDone(run), 'The start lies at a record that is not done')
+      assert(!followsDone || !isDone(run), 'Each finished run follows an unfinished one')
+      const mayComeLate = run.formerMemberId !== null
+      assert(!mayComeLate || run.state === AVAILABLE, 'Only available records have a former owner')
       const isLocked = run.state === ACQUIRED
       assert(isLocked === (run.memberId !== null), 'Exactly the acquired records have an owner')
       assert(isLocked === run.lockEndMs < Infinity, 'Exactly the acquired records have a lock')
       assert(!isLocked || run.deliveryCount > 0, 'An acquisition counts as a delivery')
       offset = run.end
+      followsDone = isDone(run)
     }
   }
 
@@ -122,6 +144,7 @@ function undelivered(first: number, end: number): Run {
     state: AVAILABLE,
     deliveryCount: 0,
     memberId: null,
+    formerMemberId: null,
     lockEndMs: Infinity,
     company: 0,
     isRejected: false,
@@ -130,10 +153,12 @@ function undelivered(first: number, end: number): Run {
 }
 
 function areAlike(a: Run, b: Run): boolean {
+  if (isDone(a) && isDone(b)) return true
   return (
     a.state === b.state &&
     a.deliveryCount === b.deliveryCount &&
     a.memberId === b.memberId &&
+    a.formerMemberId === b.formerMemberId &&
     a.lockEndMs === b.lockEndMs &&
     a.company === b.company &&
     a.isRejected === b.isRejected

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { assert, Prng } from '../../base/index.ts'
+import { mergeBatches } from '../../coordinators/share-state/batches.ts'
+import type { StateBatch } from '../../coordinators/share-state/index.ts'
 import { ACCEPT, GAP, REJECT, RELEASE, RENEW } from './acknowledgements.ts'
 import type { LogBatch } from './batches.ts'
 import type { ShareRules } from './rules.ts'
@@ -76,6 +78,24 @@ describe('a share window', () => {
     expect(window.lockEndMs).toBe(RULES.lockMs)
   })
 
+  it('goes on behind an unfinished record, and its state stays small however the others end', () => {
+    const window = fresh()
+    const rules = { ...RULES, locksMax: 10 }
+    window.acquire(0, [batch(0, 1)], { ...WISH, memberId: 'slow' }, rules, 0)
+    let stored: StateBatch[] = []
+    for (let offset = 1; offset < 1_000; offset++) {
+      const { version } = window
+      for (const type of offset % 3 === 0 ? [RELEASE, ACCEPT] : [offset % 2 ? ACCEPT : REJECT]) {
+        expect(window.backlog(1_000, rules)).toBe(1_000 - offset)
+        window.acquire(offset, [batch(offset, offset + 1)], WISH, rules, 0)
+        window.acknowledge('a', [{ first: offset, end: offset + 1, type }], rules, 0)
+      }
+      stored = mergeBatches(stored, window.changesSince(version).stateBatches, 0)
+    }
+    expect(stored).toMatchObject([{ firstOffset: 1, lastOffset: 999 }])
+    expect(window.census()).toMatchObject({ startOffset: 0, acquired: 1, done: 999 })
+  })
+
   it('agrees with a model of single offsets, through lost writes and new leaders', () => {
     for (const seed of seeds(4, 30, 200)) {
       expect(() => new Trial(seed).run(), `seed ${seed}`).not.toThrow()
@@ -87,6 +107,8 @@ interface Offset {
   state: number
   count: number
   owner: string | null
+  /** Whose lock has ended without an acknowledgement. */
+  formerOwner: string | null
   lockEndMs: number
 }
 
@@ -166,7 +188,10 @@ class Trial {
       const isPassed = offset < startOffset || state === ARCHIVED
       if (isPassed && !this.#exists(offset)) one.state = ARCHIVED
       if (offset < startOffset) assert(isDone(one), `The start has passed ${offset}`)
-      else {
+      else if (isDone(one)) {
+        // Finished neighbours share one state and count, which must win at the share coordinator.
+        assert(isDone({ ...one, state }) && count >= one.count, `Offset ${offset} is not done`)
+      } else {
         const isSame = state === (one.state === ACQUIRED ? AVAILABLE : one.state)
         assert(isSame && count === one.count, `Offset ${offset} differs`)
       }
@@ -184,15 +209,26 @@ class Trial {
 
   #acquire(): void {
     const [window, rules] = [this.#window, this.#rules]
-    if (window.backlog(LOG_END, rules) === 0) return
     const [recordsMax, isExact] = [1 + this.#below(12), this.#below(2) === 0]
     const wanted = { ...WISH, memberId: this.#member(), recordsMax, isExact }
     const { nextOffset, version } = window
     const { startOffset, endOffset } = window.census()
+    const inWindow = this.#model.slice(startOffset, endOffset)
+    const load = inWindow.filter((one, i) => !isDone(one) || !isDone(inWindow[i - 1] ?? one)).length
+    const roomEnd = endOffset + Math.max(0, rules.locksMax - load)
+    if (window.backlog(LOG_END, rules) === 0) {
+      return assert(
+        Math.min(roomEnd, LOG_END) <= endOffset,
+        'Only a full window holds records back',
+      )
+    }
     const read = this.#log.filter(({ end }) => end > nextOffset).slice(0, 1 + this.#below(4))
     const selection = window.acquire(nextOffset, read, wanted, rules, this.#nowMs)
     assert(selection.recordCount > 0 || window.version > version, 'A backlog leads to progress')
     const isLast = selection.hasLastDelivery
+    for (const { first, end } of selection.ranges) {
+      for (const one of this.#model.slice(first, end)) one.formerOwner = null
+    }
     if (isLast && this.#below(4) === 0) return window.takeBack(wanted.memberId, selection)
     const due = [...this.#model.keys()].filter(
       (offset) => this.#model[offset]?.state === AVAILABLE && this.#exists(offset),
@@ -204,7 +240,7 @@ class Trial {
         assert(!this.#finished.has(offset), `Offset ${offset} comes again`)
         assert(deliveryCount === ++one.count && one.count <= rules.deliveriesMax, 'It is counted')
         const from = isExact ? offset : (this.#batchOf(offset)?.first ?? 0)
-        assert(from < Math.max(endOffset, startOffset + rules.locksMax), 'The window has room')
+        assert(from < roomEnd, 'The window has room')
         if (one.count === rules.deliveriesMax) this.#finished.add(offset)
         this.#delivered.add(offset)
         Object.assign(one, { state: ACQUIRED, owner: wanted.memberId })
@@ -221,14 +257,17 @@ class Trial {
     const first = Math.max(0, startOffset - 1 + this.#below(endOffset - startOffset + 2))
     const end = first + 1 + this.#below(4)
     const type = [GAP, ACCEPT, ACCEPT, RELEASE, RELEASE, REJECT, RENEW][this.#below(7)] as number
-    const id = this.#model[first]?.owner ?? this.#member()
+    const { owner = null, formerOwner = null } = this.#model[first] ?? {}
+    const id = this.#below(8) === 0 ? this.#member() : (owner ?? formerOwner ?? this.#member())
     const named = this.#model.slice(Math.max(first, startOffset), end)
-    const isOwner = named.every(({ owner }) => owner === id)
+    const isOwner = named.every((one) => (one.owner ?? one.formerOwner) === id)
     const refused = this.#window.acknowledge(id, [{ first, end, type }], this.#rules, this.#nowMs)
     const wanted = end > endOffset ? 42 : isOwner ? undefined : 121
     assert(refused?.errorCode === wanted, `The answer is ${wanted}`)
     for (const one of refused === null ? named : []) {
-      if (type === RENEW) one.lockEndMs = this.#nowMs + RULES.lockMs
+      const lockEndMs = this.#nowMs + RULES.lockMs
+      if (type === RENEW)
+        Object.assign(one, { state: ACQUIRED, owner: id, formerOwner: null, lockEndMs })
       else if (type === RELEASE) this.#release(one)
       else unlock(one, type === REJECT ? this.#deadState : type === GAP ? ARCHIVED : ACKNOWLEDGED)
     }
@@ -236,13 +275,13 @@ class Trial {
 
   #expire(passedMs: number): void {
     this.#window.expire((this.#nowMs += passedMs), this.#rules)
-    for (const one of this.#model) if (one.lockEndMs <= this.#nowMs) this.#release(one)
+    for (const one of this.#model) if (one.lockEndMs <= this.#nowMs) this.#endLock(one)
   }
 
   #leave(): void {
     const id = this.#member()
     this.#window.releaseAll(id, this.#rules)
-    for (const one of this.#model) if (one.owner === id) this.#release(one)
+    for (const one of this.#model) if (one.owner === id) this.#endLock(one)
   }
 
   #archive(): void {
@@ -254,7 +293,7 @@ class Trial {
   #deleteRecords(count: number): void {
     this.#window.followLogStart((this.#logStart = Math.min(LOG_END, this.#logStart + count)))
     for (const one of this.#model.slice(0, this.#logStart)) {
-      if (one.state === AVAILABLE) one.state = ARCHIVED
+      if (one.state === AVAILABLE) unlock(one, ARCHIVED)
     }
   }
 
@@ -288,6 +327,12 @@ class Trial {
     for (const one of this.#model) if (one.state === AVAILABLE) this.#release(one)
   }
 
+  #endLock(one: Offset): void {
+    const { owner } = one
+    this.#release(one)
+    if (one.state === AVAILABLE) one.formerOwner = owner
+  }
+
   #release(one: Offset): void {
     unlock(one, one.count >= this.#rules.deliveriesMax ? this.#deadState : AVAILABLE)
   }
@@ -314,7 +359,7 @@ class Trial {
 }
 
 function offsets(): Offset[] {
-  const unused = { state: AVAILABLE, count: 0, owner: null, lockEndMs: Infinity }
+  const unused = { state: AVAILABLE, count: 0, owner: null, formerOwner: null, lockEndMs: Infinity }
   return Array.from({ length: LOG_END }, () => ({ ...unused }))
 }
 
@@ -323,5 +368,5 @@ function isDone({ state }: Offset): boolean {
 }
 
 function unlock(one: Offset, state: number): void {
-  Object.assign(one, { state, owner: null, lockEndMs: Infinity })
+  Object.assign(one, { state, owner: null, formerOwner: null, lockEndMs: Infinity })
 }

@@ -108,8 +108,8 @@ export class ShareWindow {
 
   /** How many offsets below `visibleEnd` wait for delivery. New ones count only while there is room. */
   backlog(visibleEnd: number, { locksMax }: ShareRules): number {
-    const { start, end, all } = this.#runs
-    let count = end - start < locksMax ? Math.max(0, visibleEnd - end) : 0
+    const { load, end, all } = this.#runs
+    let count = load < locksMax ? Math.max(0, visibleEnd - end) : 0
     for (const run of all) {
       if (run.state === AVAILABLE) count += Math.max(0, Math.min(run.end, visibleEnd) - run.first)
     }
@@ -130,7 +130,7 @@ export class ShareWindow {
   ): Selection {
     const runs = this.#runs
     this.#markExhaustedDead(rules)
-    const limitEnd = runs.start + rules.locksMax
+    const limitEnd = runs.end + rules.locksMax - runs.load
     const firstEnd = Math.max(runs.end, limitEnd)
     const lastEnd = Math.max(runs.end, limitEnd + (wanted.isExact ? 0 : OVERSHOOT_MAX))
     const selection = new Selection(wanted, rules.deliveriesMax)
@@ -146,10 +146,8 @@ export class ShareWindow {
       assert(range.deliveryCount <= rules.deliveriesMax, 'Cannot deliver beyond the limit')
       for (const run of runs.within(range.first, range.end)) {
         assert(run.state === AVAILABLE, 'Cannot acquire a record that is locked or done')
-        run.state = ACQUIRED
+        this.#lock(run, wanted.memberId, nowMs + rules.lockMs)
         run.deliveryCount = range.deliveryCount
-        run.memberId = wanted.memberId
-        run.lockEndMs = nowMs + rules.lockMs
         run.company = lengthOf(range)
         // Only the last delivery is stored, so that no later leader repeats it.
         if (run.deliveryCount === rules.deliveriesMax) run.version = ++this.#version
@@ -172,7 +170,11 @@ export class ShareWindow {
     this.#runs.normalize()
   }
 
-  /** Applies all acknowledgements, or none. Offsets below the start are passed over, as in Kafka. */
+  /**
+   * Applies all acknowledgements, or none. Offsets below the start are passed over, as in Kafka.
+   * Unlike in Kafka, a member whose lock has ended may still acknowledge a record that nobody has
+   * acquired since: to refuse would only have finished work done again.
+   */
   acknowledge(
     memberId: string,
     acknowledgements: readonly Acknowledgement[],
@@ -182,7 +184,8 @@ export class ShareWindow {
     let refused: Refusal | null = null
     for (const one of acknowledgements) refused ??= this.#check(memberId, one, rules)
     for (const { first, end, type } of refused === null ? acknowledgements : []) {
-      for (const run of this.#runs.within(first, end)) this.#apply(run, type, rules, nowMs)
+      for (const run of this.#runs.within(first, end))
+        this.#apply(run, memberId, type, rules, nowMs)
     }
     this.#runs.normalize()
     return refused
@@ -191,7 +194,9 @@ export class ShareWindow {
   /** Releases all that a member holds, because its session has ended. */
   releaseAll(memberId: string, rules: ShareRules): void {
     for (const run of this.#runs.all) {
-      if (run.memberId === memberId) this.#apply(run, RELEASE, rules, 0)
+      if (run.memberId !== memberId) continue
+      this.counts.released += lengthOf(run)
+      this.#endLock(run, rules)
     }
     this.#runs.normalize()
   }
@@ -201,7 +206,7 @@ export class ShareWindow {
     for (const run of this.#runs.all) {
       if (run.lockEndMs > nowMs) continue
       this.counts.lockTimeouts += lengthOf(run)
-      this.#release(run, rules)
+      this.#endLock(run, rules)
     }
     this.#runs.normalize()
   }
@@ -272,12 +277,14 @@ export class ShareWindow {
     if (type === RENEW && !rules.mayRenew) {
       return refuse(errorCodes.INVALID_RECORD_STATE, 'share.renew.acknowledge.enable is false')
     }
-    const foreign = this.#runs.within(first, end).find((run) => run.memberId !== memberId)
+    const foreign = this.#runs
+      .within(first, end)
+      .find((run) => (run.memberId ?? run.formerMemberId) !== memberId)
     if (foreign === undefined) return null
     return refuse(errorCodes.INVALID_RECORD_STATE, `the member has no lock on ${foreign.first}`)
   }
 
-  #apply(run: Run, type: number, rules: ShareRules, nowMs: number): void {
+  #apply(run: Run, memberId: string, type: number, rules: ShareRules, nowMs: number): void {
     const { counts } = this
     switch (type) {
       case GAP:
@@ -293,8 +300,15 @@ export class ShareWindow {
         return this.#markDead(run, rules, true)
       default:
         counts.renewed += lengthOf(run)
-        run.lockEndMs = nowMs + rules.lockMs
+        this.#lock(run, memberId, nowMs + rules.lockMs)
     }
+  }
+
+  /** Releases a run whose owner has not acknowledged it, and may yet do so. */
+  #endLock(run: Run, rules: ShareRules): void {
+    const { memberId } = run
+    this.#release(run, rules)
+    if (run.state === AVAILABLE) run.formerMemberId = memberId
   }
 
   #release(run: Run, rules: ShareRules): void {
@@ -332,9 +346,16 @@ export class ShareWindow {
     run.version = ++this.#version
   }
 
+  #lock(run: Run, memberId: string, lockEndMs: number): void {
+    run.state = ACQUIRED
+    run.memberId = memberId
+    run.formerMemberId = null
+    run.lockEndMs = lockEndMs
+  }
+
   #unlock(run: Run, state: number): void {
     run.state = state
-    run.memberId = null
+    run.memberId = run.formerMemberId = null
     run.lockEndMs = Infinity
   }
 }

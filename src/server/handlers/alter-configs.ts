@@ -1,7 +1,7 @@
 /** The APIs that change configurations. */
 import { controllerRequests, editConfigs, replaceConfigs } from '../../controller/index.ts'
 import type { RequestInfo } from '../../controller/index.ts'
-import { configResourceTypes } from '../../metadata/index.ts'
+import { configResourceTypes, DEAD_LETTER_TOPIC } from '../../metadata/index.ts'
 import { AlterConfigsApi, IncrementalAlterConfigsApi } from '../../protocol/index.ts'
 import type { AlterConfigsResponse } from '../../protocol/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
@@ -21,7 +21,7 @@ type Altered = Draft<typeof AlterConfigsResponse>
 interface ChangedResource {
   readonly resourceType: number
   readonly resourceName: string
-  readonly configs: readonly { readonly name: string }[]
+  readonly configs: readonly { readonly name: string; readonly value?: string | null }[]
 }
 
 interface Change {
@@ -106,7 +106,9 @@ function altering<Request extends Change>({
           guard.access,
           isOfLoggers(resource) ? forLoggers : 'ALTER_CONFIGS',
           resource,
-        ) || checkLogins(guard, resource, removesOthers)
+        ) ||
+        checkLogins(guard, resource, removesOthers) ||
+        checkDeadLetterTopic(guard, resource)
       )
     })
     return { responses: inRequestOrder(request.resources, responses) }
@@ -127,4 +129,23 @@ function checkLogins(
   const removed = removesOthers ? image().configs.of(resourceType, resourceName).keys() : []
   const keys = [...configs.map(({ name }) => name), ...removed]
   return keys.some((key) => LOGIN_KEY.test(key)) ? access.check('ALTER', 'CLUSTER') : 0
+}
+
+/**
+ * Brokers write a group's dead letters with their own rights. So whoever names the topic for them
+ * needs WRITE on it, or could put any record into another team's topic. Apache Kafka asks only for
+ * ALTER_CONFIGS on the group. To repeat the name that the group has already takes no more.
+ */
+function checkDeadLetterTopic(
+  { access, image }: Asking,
+  { resourceType, resourceName, configs }: ChangedResource,
+): number {
+  if (resourceType !== configResourceTypes.GROUP) return 0
+  const current = image().configs.of(resourceType, resourceName).get(DEAD_LETTER_TOPIC)
+  for (const { name, value } of configs) {
+    const topic = name === DEAD_LETTER_TOPIC && value !== current ? value?.trim() : undefined
+    const errorCode = topic ? access.check('WRITE', 'TOPIC', topic) : 0
+    if (errorCode !== 0) return errorCode
+  }
+  return 0
 }

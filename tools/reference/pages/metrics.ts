@@ -234,7 +234,7 @@ const NOTES: Readonly<Record<string, string>> = {
   kafka_server_sharegroupmetrics_recordacknowledgements_total:
     '`ackType` is `Accept`, `Release`, `Reject` or `Renew`.',
   kafka_server_sharepartitionmetrics_inflightmessagecount:
-    'No new record is delivered while it is at `share.partition.max.record.locks`.',
+    'Unlike in Kafka, it can exceed `share.partition.max.record.locks`, which counts only unfinished records.',
   kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count:
     "Unlike Kafka's, this and the next have no label `group`.",
   highwater_transactions_total: '`outcome` is `commit` or `abort`.',
