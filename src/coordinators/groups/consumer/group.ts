@@ -9,6 +9,7 @@ import type { Re2Pattern, Uuid } from '../../../base/index.ts'
 import type { AclsImage } from '../../../metadata/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
+import type { Connection } from '../epochs/disconnects.ts'
 import { count, newEpochs, SubscribedTopics } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import { NO_CURRENT_ASSIGNMENT, NO_PROFILE, STABLE } from './records.ts'
@@ -25,6 +26,8 @@ export interface Member {
   awaited: 'join' | 'sync' | null
   /** Not in the log: when it was last told of partitions that it has not confirmed since. */
   toldAtMs: number | null
+  /** Not in the log: what has carried its last heartbeat. */
+  connection?: Connection | undefined
 }
 
 /** Members that subscribe to the same names share one. */
@@ -59,6 +62,8 @@ export class ConsumerGroup {
   readonly searches = new Map<string, Search>()
   /** Not in the log: a target is being computed or written, so those of the members may clash. */
   isAssigning = false
+  /** Not in the log: no member has joined since the group was loaded. */
+  isFreshlyLoaded = false
   /** True while the log has a record of the type `topics`. */
   hasTopicsRecord = false
 
@@ -179,6 +184,7 @@ export class ConsumerGroup {
 export const TIMEOUTS = {
   session: 'was not heard of in time',
   revocation: 'did not give up its partitions in time',
+  connection: 'has no connection, and did not come back within its rebalance timeout',
   reply: 'did not join or sync in time',
 } as const
 

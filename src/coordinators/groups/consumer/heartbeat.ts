@@ -12,6 +12,7 @@ import { ConsumerGroupHeartbeatApi, errorCodes } from '../../../protocol/index.t
 import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/index.ts'
 import type { Draft } from '../../../wire/index.ts'
 import { assignmentOf, isSame, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
+import { disconnectUnheard, watchConnection } from '../epochs/disconnects.ts'
 import { hurriedIntervalMs, inSteps } from '../epochs/heartbeat.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupStep } from '../kind.ts'
@@ -34,6 +35,7 @@ import type { Member } from './group.ts'
 import {
   advance,
   addOrUpdateMember,
+  awaitReconnect,
   isSameSubscription,
   removeMembers,
   sortedNames,
@@ -69,7 +71,14 @@ export const consumerGroupHeartbeat = routed(api, async (groups, request, contex
   const outcome = await groups.handle<HeartbeatAnswer>(call.groupId, (step, id) =>
     onHeartbeat(step, { id, call, context }),
   )
-  return outcome.ok ? outcome.response : api.refuse(call, outcome.errorCode)
+  if (!outcome.ok) return api.refuse(call, outcome.errorCode)
+  if (outcome.response.errorCode === 0) {
+    const { groupId, memberId } = call
+    watchConnection(groups, context.onceGone, call, (step, closed) =>
+      awaitReconnect(step, groupId, memberId, closed),
+    )
+  }
+  return outcome.response
 })
 
 export function onHeartbeat(step: GroupStep, beat: Beat): void {
@@ -85,6 +94,7 @@ function decide(step: GroupStep, beat: Beat): Refusal | null {
   const group = consumerGroup(step, call.groupId)
   if (call.memberEpoch === JOINS) {
     if (group === undefined) return found(step, beat)
+    disconnectUnheard(group, (other, closed) => awaitReconnect(step, call.groupId, other, closed))
     return checkJoin(step, group, call) ?? stay(step, beat, group, predecessorOf(group, call))
   }
   if (group === undefined) return refusal('GROUP_ID_NOT_FOUND', 'There is no such consumer group.')
@@ -199,12 +209,13 @@ function merged(before: Profile, { call, context }: Beat): Profile {
 /** @param held the member's current assignment before this request */
 function answer(
   step: GroupStep,
-  { id, call }: Beat,
+  { id, call, context }: Beat,
   group: ConsumerGroup,
   member: Member,
   held: CurrentAssignment,
 ): void {
   startSession(step, group.groupId, member)
+  member.connection = context.onceGone
   const { epoch, assigned } = member.current
   // After an error a client sends all fields, and needs to be told everything again.
   const isFull =

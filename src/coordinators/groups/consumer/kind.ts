@@ -6,6 +6,7 @@
  * `validateOffsetFetch`, `offsetExpirationCondition`), KIP-1251.
  */
 import { errorCodes } from '../../../protocol/index.ts'
+import { forgetConnections } from '../epochs/disconnects.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import { describeMissing } from '../kind.ts'
 import type { Commit, GroupKind, GroupStep, GroupView } from '../kind.ts'
@@ -32,7 +33,9 @@ export const consumer = {
   apply: (state, record) => state.of(ConsumerGroups).apply(record),
   /** Members are given their full time to find their new coordinator. */
   loaded(step) {
-    for (const { groupId, members } of step.state.of(ConsumerGroups).groups.values()) {
+    for (const group of step.state.of(ConsumerGroups).groups.values()) {
+      const { groupId, members } = group
+      forgetConnections(group)
       for (const member of members.values()) {
         startSession(step, groupId, member)
         awaitRevocation(step, groupId, member)

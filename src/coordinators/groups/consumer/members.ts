@@ -6,6 +6,8 @@
 import { assert } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { difference } from '../assignment/assignment.ts'
+import { RECONNECT_MS } from '../epochs/disconnects.ts'
+import type { Connection } from '../epochs/disconnects.ts'
 import { count } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
@@ -159,6 +161,24 @@ export function startSession(
     profile.classic?.sessionTimeoutMs ??
     step.config.settingsOf(groupId).get('consumer.session.timeout.ms')
   removeAfter(step, groupId, memberId, 'session', timeoutMs, () => true)
+}
+
+/**
+ * A member whose connection has closed has its rebalance timeout to come back. With the usual one
+ * of minutes, its session ends first. A static member is expected to come back after a restart.
+ */
+export function awaitReconnect(
+  step: GroupStep,
+  groupId: string,
+  memberId: string,
+  closed: Connection,
+): void {
+  const isLate = ({ connection, profile }: Member): boolean =>
+    connection === closed && profile.instanceId === null && profile.classic === null
+  const member = consumerGroup(step, groupId)?.members.get(memberId)
+  if (member === undefined || !isLate(member)) return
+  const timeoutMs = Math.max(RECONNECT_MS, member.profile.rebalanceTimeoutMs)
+  removeAfter(step, groupId, memberId, 'connection', timeoutMs, isLate)
 }
 
 /** A member that must give up partitions has its rebalance timeout for that. */

@@ -12,6 +12,7 @@ import type {
 } from '../../../protocol/index.ts'
 import type { Decoded, Draft } from '../../../wire/index.ts'
 import { filtered, isSame, topicsOf } from '../assignment/assignment.ts'
+import { disconnectUnheard, watchConnection } from '../epochs/disconnects.ts'
 import { excessOf, hurriedIntervalMs, inSteps } from '../epochs/heartbeat.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
@@ -22,7 +23,7 @@ import { isAdministered } from './task-driver.ts'
 import { endsOfNew, firstStartOf, startsAtLatest } from './first-starts.ts'
 import type { Ends } from './first-starts.ts'
 import { unlisted, withInitializing } from './state-partitions.ts'
-import { hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
+import { awaitReconnect, hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
 import { currentRecord, statePartitionsRecord, sortedNames, subscriptionRecord } from './records.ts'
 import type { Subscription } from './records.ts'
 import { checkFeature, notFound, refusal } from './refusals.ts'
@@ -59,7 +60,14 @@ export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups,
   )
   if (!outcome.ok) return ShareGroupHeartbeatApi.refuse(call, outcome.errorCode)
   if (outcome.response.isStateSyncDue === true) startStateSync(groups, groupId)
-  return outcome.response.response
+  const { response } = outcome.response
+  if (response.errorCode === 0) {
+    const { memberId } = call
+    watchConnection(groups, context.onceGone, call, (step, closed) =>
+      awaitReconnect(step, groupId, memberId, closed),
+    )
+  }
+  return response
 })
 
 function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): Answer {
@@ -101,14 +109,17 @@ function onHeartbeat(
     const response = { errorCode: 0, memberId, memberEpoch, heartbeatIntervalMs: 0 }
     return step.answerWhenCommitted(id, { response })
   }
-  restartSession(step, groupId, memberId)
   const group = known ?? new ShareGroup(groupId)
+  if (memberEpoch === JOIN) {
+    disconnectUnheard(group, (other, closed) => awaitReconnect(step, groupId, other, closed))
+  }
+  restartSession(step, groupId, memberId)
   subscribe(step, group, asked, ends)
   inSteps(
     step,
     [
       (next) => updateTarget(next, stored(next)),
-      (next) => next.answerWhenCommitted(id, reconcile(next, stored(next), call)),
+      (next) => next.answerWhenCommitted(id, reconcile(next, stored(next), asked)),
     ],
     (next, errorCode) => next.answer(id, answerWith(call, refusal(errorCode))),
   )
@@ -175,9 +186,14 @@ function isSameClient(a: Subscription, b: Subscription | undefined): boolean {
 }
 
 /** Gives the member its target, without the topics that it has given up since that was computed. */
-function reconcile(step: GroupStep, group: ShareGroup, call: Heartbeat): Answer {
+function reconcile(
+  step: GroupStep,
+  group: ShareGroup,
+  { call, context }: Asked<Heartbeat, Answer>,
+): Answer {
   const { memberId } = call
   const member = present(group.members.get(memberId), 'a stored member')
+  member.connection = context.onceGone
   const { current } = member
   const memberEpoch = group.epochs.assignmentEpoch
   const isNewEpoch = memberEpoch !== current.memberEpoch
@@ -222,5 +238,8 @@ function nextHeartbeatInMs(
   if (member.waitingSinceMs !== null) {
     return hurriedIntervalMs(usualMs, size, { waitedMs: step.nowMs - member.waitingSinceMs })
   }
-  return dueInMs === null ? usualMs : hurriedIntervalMs(usualMs, size, { dueInMs })
+  // The partitions of a member whose connection has closed are about to become free.
+  const newsInMs = dueInMs ?? group.removalDueMs - step.nowMs
+  if (dueInMs === null && newsInMs < 0) return usualMs
+  return hurriedIntervalMs(usualMs, size, { dueInMs: newsInMs })
 }

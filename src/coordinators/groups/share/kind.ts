@@ -1,6 +1,7 @@
 /** Share groups (KIP-932) as a kind of group. */
 import { assert } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
+import { forgetConnections } from '../epochs/disconnects.ts'
 import { describeMissing } from '../kind.ts'
 import type { GroupKind, GroupStep, GroupView } from '../kind.ts'
 import {
@@ -31,8 +32,9 @@ export const share = {
   },
   apply: (state, record) => state.of(ShareGroups).apply(record),
   loaded(step) {
-    for (const { id, members } of step.state.of(ShareGroups).byId.values()) {
-      for (const memberId of members.keys()) restartSession(step, id, memberId)
+    for (const group of step.state.of(ShareGroups).byId.values()) {
+      forgetConnections(group)
+      for (const memberId of group.members.keys()) restartSession(step, group.id, memberId)
     }
     // Topics may have been deleted while this partition had no leader.
     forgetDeletedTopics(step)

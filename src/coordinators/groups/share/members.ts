@@ -1,5 +1,7 @@
 /** How members leave, and what their coming and going does to the group's epoch. */
 import { groupHash } from '../assignment/hash.ts'
+import { RECONNECT_MS } from '../epochs/disconnects.ts'
+import type { Connection } from '../epochs/disconnects.ts'
 import type { GroupStep } from '../kind.ts'
 import { groupEpochRecord, memberTombstones } from './records.ts'
 import { findShareGroup } from './stored.ts'
@@ -40,6 +42,22 @@ export function removeMember(step: GroupStep, group: ShareGroup, memberId: strin
 export function restartSession(step: GroupStep, groupId: string, memberId: string): void {
   const timeoutMs = step.config.settingsOf(groupId).get('share.session.timeout.ms')
   expireIn(step, groupId, memberId, timeoutMs)
+}
+
+/**
+ * Ends the session of a member whose connection has closed, unless it comes back at once. One that
+ * lives loses nothing by that: it joins again, and keeps its locks.
+ */
+export function awaitReconnect(
+  step: GroupStep,
+  groupId: string,
+  memberId: string,
+  closed: Connection,
+): void {
+  const group = findShareGroup(step.state, groupId)
+  if (group?.members.get(memberId)?.connection !== closed) return
+  group.removalDueMs = step.nowMs + RECONNECT_MS
+  expireIn(step, groupId, memberId, RECONNECT_MS)
 }
 
 function expireIn(step: GroupStep, groupId: string, memberId: string, delayMs: number): void {

@@ -5,6 +5,7 @@
 import type { LoggedRecord } from '../../runtime/index.ts'
 import { NO_PARTITIONS } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
+import type { Connection } from '../epochs/disconnects.ts'
 import { readGroupKey, readSubjectKey } from '../epochs/records.ts'
 import { applyTargetEpoch, newEpochs, readTarget, SubscribedTopics } from '../epochs/target.ts'
 import type { GroupsState } from '../kind.ts'
@@ -28,6 +29,8 @@ export interface Member {
   current: Current
   /** Not stored: since when it has been waiting for partitions, by the wall clock. */
   waitingSinceMs: number | null
+  /** Not stored: what has carried its last heartbeat. */
+  connection?: Connection | undefined
 }
 
 export class ShareGroup {
@@ -45,6 +48,10 @@ export class ShareGroup {
   isTargetWhole = false
   /** The starts that the share coordinator had when it was last asked, by `nameOf`. */
   storedStarts = new Map<string, number>()
+  /** When the last member whose connection has closed will be removed, by the wall clock. */
+  removalDueMs = 0
+  /** No member has joined since the group was loaded. */
+  isFreshlyLoaded = false
   /** While this is set, heartbeats start no state sync. */
   isResting = false
   /** How often in a row partitions could not be initialized. */
