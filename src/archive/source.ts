@@ -19,6 +19,12 @@ export interface Source {
    * @param bytesMax for all answers together. The first batch comes even if it is larger.
    */
   fetch(wants: readonly FetchRange[], bytesMax: number): Promise<readonly Fetched[]>
+  /**
+   * For logs of the last reading that have removed records before they were copied: where the
+   * records end that may have expired. Their owner has deleted those from there to the log's start,
+   * so they are no gap. Of a log that the result leaves out, all count as expired.
+   */
+  expiredEnds?(logs: readonly string[]): Promise<ReadonlyMap<string, number>>
   /** The int32 by which {@link fetch} later recognizes this batch. */
   markOf(header: BatchHeader): number
 }

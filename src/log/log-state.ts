@@ -47,6 +47,10 @@ export interface LogState {
   readonly ends: LogEnds
   /** Called in the middle of the change, so it may only take a note. */
   onStartMoved: (() => void) | null
+  /** Where retention has last moved the log start to since the log opened; 0 if it has not. */
+  retainedFrom: number
+  /** The offsets that clients have last deleted, in requests with no other deletion in between. */
+  trimmed: { readonly offset: number; readonly offsetEnd: number } | null
 
   readonly writtenEnd: WrittenEnd
   readonly producers: Producers

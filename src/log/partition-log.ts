@@ -5,7 +5,7 @@ import { ackEndOf, advanceAckEnd } from './flush/ack-end.ts'
 import { appendFollower, appendLeader, appendTogether, checkFetched } from './write/append.ts'
 import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
-import { deleteBefore } from './write/drop-front.ts'
+import { deleteBefore, expiredEndOf, trimBefore } from './write/drop-front.ts'
 import { LogError } from './errors.ts'
 import { checkLog } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
@@ -334,6 +334,16 @@ export class PartitionLog {
    */
   deleteRecordsBefore(offset: number): Promise<number> {
     return this.whenUnpaused((log) => deleteBefore(log, Math.min(offset, this.highWatermark)))
+  }
+
+  /** Like {@link deleteRecordsBefore}, for a client's DeleteRecords. */
+  trimBefore(offset: number): Promise<number> {
+    return this.whenUnpaused((log) => trimBefore(log, Math.min(offset, this.highWatermark)))
+  }
+
+  /** Retention may have deleted the records below this. From here to the log start, clients have. */
+  get expiredEnd(): number {
+    return expiredEndOf(this.#state)
   }
 
   /** Starts a new segment, unless the active one is empty. */

@@ -13,6 +13,11 @@ export const offsetTimestamps = {
   MAX_TIMESTAMP: -3,
   /** The start of what is on the leader's own disks (KIP-405). */
   EARLIEST_LOCAL: -4,
+  /**
+   * Highwater's own: where the records end that retention may have deleted. From there to the log
+   * start, clients have deleted them. Other brokers answer UNSUPPORTED_VERSION.
+   */
+  EXPIRED_END: -32_000,
 } as const
 
 const CONSUMER_REPLICA_ID = -1

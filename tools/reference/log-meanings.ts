@@ -46,7 +46,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Disks were lost, rolled back or cloned, or a partition has lost records. The older archive may have what the cluster lacks: see [lines](../operations/backup.md#lines).',
   ],
   'backup.gap': [
-    'Retention or DeleteRecords removed records before they were archived, or no replica can read them. The newest point lacks them.',
+    'Retention removed records before they were archived, or no replica can read them. The newest point lacks them.',
     "Keep the topic's retention above the longest outage of the store that you expect. For damaged records, start a replica that has them.",
   ],
   'backup.recovered': ['The troubles of the backup are over.'],

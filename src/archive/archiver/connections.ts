@@ -36,6 +36,7 @@ export class Connections {
       },
       read: () => this.#whileOpen(() => source.read()),
       fetch: (wants, bytesMax) => this.#whileOpen(() => source.fetch(wants, bytesMax)),
+      expiredEnds: (logs) => this.#whileOpen(async () => source.expiredEnds?.(logs) ?? new Map()),
       markOf: (header) => source.markOf(header),
     }
   }

@@ -157,15 +157,26 @@ export class FollowedLog implements Job {
     return false
   }
 
-  /** Notes that {@link archived} enters a point. Returns the records that have gone for good since the last. */
-  enterPoint(noticedMs: number): Gap[] {
+  /** True if the log has removed records that no point has. */
+  get hasMissedRecords(): boolean {
+    return this.#pointEnd !== null && this.#pointEnd < this.archived.start
+  }
+
+  /**
+   * Notes that {@link archived} enters a point. Returns the records that have gone for good since the
+   * last, without those that their owner has deleted.
+   *
+   * @param expiredEnd see `Source.expiredEnds`
+   */
+  enterPoint(noticedMs: number, expiredEnd = Infinity): Gap[] {
     const { start, end } = this.archived
     const offset = this.#pointEnd
     if (offset !== null || end === this.#bounds?.end) this.#pointEnd = end
     this.holes.fitTo(this.archived)
     const lost = this.holes.takeLost()
-    if (offset === null || offset >= start) return lost
-    return [...lost, { log: this.log, offset, offsetEnd: start, noticedMs }]
+    const offsetEnd = Math.min(start, expiredEnd)
+    if (offset === null || offset >= offsetEnd) return lost
+    return [...lost, { log: this.log, offset, offsetEnd, noticedMs }]
   }
 
   want(): FetchRange {

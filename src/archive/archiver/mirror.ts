@@ -204,9 +204,13 @@ export class Mirror {
   /** Also returns the gaps that are news. */
   async commit(timeMs: number, doubts: readonly string[]): Promise<{ point: Point; gaps: Gap[] }> {
     const { writer } = this
+    const missed = [...this.#touched].filter((it) => it.hasMissedRecords).map(({ log }) => log)
+    const expiredEnds = missed.length > 0 ? await this.#source.expiredEnds?.(missed) : undefined
     const nowMs = this.#clock.wallMs()
     const { retentionMs } = this.#options
-    const found = [...this.#touched].flatMap((log) => log.enterPoint(nowMs))
+    const found = [...this.#touched].flatMap((log) =>
+      log.enterPoint(nowMs, expiredEnds?.get(log.log)),
+    )
     const keptSinceMs = retentionMs < 0 ? -Infinity : nowMs - retentionMs
     this.#closedGaps = gapsAfter(this.#closedGaps, found, keptSinceMs)
     const holes = [...this.#logs.values()].flatMap((log) => log.holes.open)

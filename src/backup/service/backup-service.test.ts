@@ -29,6 +29,30 @@ function clientOf({ io }: TestNode, clientId = 'test'): ClusterClient {
   return new ClusterClient(io as never, [{ host: 'm1', port: 9092 }], 30_000, clientId)
 }
 
+const PROMPT_RETENTION = {
+  'log.retention.check.interval.ms': '100',
+  'log.initial.task.delay.ms': '0',
+}
+
+async function setRetention(node: TestNode, value: string): Promise<void> {
+  const changes = [{ name: 'retention.ms', value }]
+  await settle(node, alterConfigs(clientOf(node), { kind: 'topic', name: 't' }, changes, false))
+}
+
+/** Has retention delete all records of `t`, which then gets the retention `kept`. */
+async function expireAll(node: TestNode, kept = '3600000'): Promise<void> {
+  await setRetention(node, '0')
+  await node.pass(1_000)
+  await setRetention(node, kept)
+}
+
+async function deleteBefore(node: TestNode, offset: number): Promise<void> {
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset }] }]
+  await node.ask((to) =>
+    to.send(api.DeleteRecordsRequest, api.DeleteRecordsResponse, { topics, timeoutMs: 1000 }),
+  )
+}
+
 const eventsOf = ({ log }: TestNode) =>
   log.flatMap((line) => / backup\.(\w+)/.exec(line)?.[1] ?? [])
 
@@ -66,16 +90,13 @@ test('archiving goes on after the archiver dies, and an idle cluster writes noth
 })
 
 test('a dead store holds up no producer and no stop, and its failure and a gap are told once', async () => {
-  const { node, store } = await single()
+  const { node, store } = await single(PROMPT_RETENTION)
   await node.pass(1_500)
   store.condition = 'denied'
-  for (const offset of [0, 1, 2]) expect(await node.produce('t')).toBe(offset)
-  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 2 }] }]
-  await node.pass(2_000)
-  await node.ask((to) =>
-    to.send(api.DeleteRecordsRequest, api.DeleteRecordsResponse, { topics, timeoutMs: 1000 }),
-  )
-  await node.pass(6_000)
+  for (const offset of [0, 1]) expect(await node.produce('t')).toBe(offset)
+  await expireAll(node)
+  expect(await node.produce('t')).toBe(2)
+  await node.pass(7_000)
   const failing = await reportOf(node)
   expect(failing.ageMs).toBeGreaterThan(8_000)
   expect(failing.troubles.join()).toContain('access is denied')
@@ -95,6 +116,44 @@ test('a dead store holds up no producer and no stop, and its failure and a gap a
   const beforeMs = node.io.clock.monotonicMs()
   await node.stop()
   expect(node.io.clock.monotonicMs() - beforeMs).toBeLessThan(4_000)
+})
+
+test.each([
+  ['has retention', '3600000'],
+  ['has none', '-1'],
+])('what a client deletes from a topic that %s is no gap, unlike what expires', async (_, kept) => {
+  const { node, store } = await single(PROMPT_RETENTION)
+  await setRetention(node, kept)
+  const produceAndDelete = async (): Promise<void> => {
+    await deleteBefore(node, Number(await node.produce('t')) + 1)
+  }
+  await node.pass(1_500)
+  for (let count = 0; count < 3; count++) await produceAndDelete()
+  await node.pass(3_000)
+  expect(await reportOf(node)).toMatchObject({ gaps: [], point: { topics: [{ ends: [3] }] } })
+  expect(eventsOf(node)).not.toContain('gap')
+
+  store.condition = 'denied'
+  expect(await node.produce('t')).toBe(3)
+  await expireAll(node, kept)
+  await produceAndDelete()
+  store.condition = 'up'
+  await node.pass(10_000)
+  expect((await reportOf(node)).gaps).toMatchObject([{ offset: 3, offsetEnd: 4 }])
+})
+
+test('what a client deletes from a topic without retention is no gap after a restart either', async () => {
+  const { node, store } = await single()
+  await setRetention(node, '-1')
+  await node.pass(1_500)
+  store.condition = 'denied'
+  await deleteBefore(node, Number(await node.produce('t')) + 1)
+  node.kill()
+  store.condition = 'up'
+  await node.start()
+  await node.pass(5_000)
+  expect(await archivedEnd(node, store)).toBe(1)
+  expect((await reportOf(node)).gaps).toEqual([])
 })
 
 test('topics that come and go raise no alarm, but a partition that stays offline does', async () => {

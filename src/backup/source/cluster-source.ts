@@ -89,6 +89,19 @@ export class ClusterSource implements Source {
     return (this.#answers = gone.concat(...(await Promise.all(asked))))
   }
 
+  /** Where the leader does not tell, as one of Apache Kafka, a topic without retention has had none. */
+  async expiredEnds(logs: readonly string[]): Promise<Map<string, number>> {
+    const { view, partitions } = present(this.#layout, 'A reading comes before a point')
+    const known = logs.flatMap((log) => partitions.get(log) ?? [])
+    const answers = await new OffsetReader(this.#brokers, view).list(known, 'expiredEnd')
+    const ends = new Map<string, number>()
+    for (const [{ log, topicId }, answer] of answers) {
+      if (typeof answer === 'number') ends.set(log, answer)
+      else if (view.topics.get(topicId)?.hasRetention === false) ends.set(log, 0)
+    }
+    return ends
+  }
+
   markOf(header: BatchHeader): number {
     return header.leaderEpoch
   }

@@ -8,8 +8,11 @@ import { refusalBy } from './brokers.ts'
 import type { Brokers, Reason } from './brokers.ts'
 import type { ClusterView, LedPartition } from './view.ts'
 
-/** The timestamps that ask for the log start and for the high watermark. */
-const TIMESTAMPS = { start: offsetTimestamps.EARLIEST, end: offsetTimestamps.LATEST } as const
+const TIMESTAMPS = {
+  start: offsetTimestamps.EARLIEST,
+  end: offsetTimestamps.LATEST,
+  expiredEnd: offsetTimestamps.EXPIRED_END,
+} as const
 
 export type Offsets = Map<LedPartition, number | Reason>
 

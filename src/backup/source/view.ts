@@ -16,6 +16,7 @@ export interface ClusterView {
 interface TopicView {
   readonly name: string
   readonly tombstoneMs: number | null
+  readonly hasRetention: boolean
   /** Its owner allows unclean elections. */
   readonly mayBeCut: boolean
   /** By partition, like `epochs`. -1: no leader. */
@@ -42,13 +43,12 @@ export function viewOf(
     const own = configs.ofTopic(name)
     // Nobody can read a topic that is being restored, and its records are in a backup already.
     if (isRestoring(own)) continue
-    const { cleanupCompact, deleteRetentionMs, uncleanLeaderElection } = topicSettings(
-      own,
-      settings,
-    )
+    const config = topicSettings(own, settings)
+    const { cleanupCompact, deleteRetentionMs, uncleanLeaderElection } = config
     views.set(id, {
       name,
       tombstoneMs: cleanupCompact ? deleteRetentionMs : null,
+      hasRetention: config.cleanupDelete && (config.retentionMs >= 0 || config.retentionBytes >= 0),
       mayBeCut: uncleanLeaderElection,
       leaders: partitions.map(({ leader }) => leader),
       epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),

@@ -121,6 +121,8 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
       checkpointStart: checkpointStart === null ? null : logStart,
     }),
     onStartMoved: null,
+    retainedFrom: 0,
+    trimmed: null,
     writtenEnd: new WrittenEnd(env.writer.queue),
     producers: new Producers(),
     snapshots: new Snapshots(env.writer, path, files.snapshots, recoveryPoint),

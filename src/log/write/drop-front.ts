@@ -24,6 +24,28 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
   return logStart
 }
 
+/** Like {@link deleteBefore}, at a client's request. {@link expiredEndOf} remembers that. */
+export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
+  const { logStart } = log.ends
+  if (offsetEnd > logStart) log.trimmed = { offset: trimmedFrom(log), offsetEnd }
+  return deleteBefore(log, offsetEnd)
+}
+
+/**
+ * Retention may have deleted the records below the result. Those from there to the log start were
+ * deleted on request. No cause is stored, and a follower learns none from its leader. So in a log
+ * with retention, all counts as expired that this process has not seen a client delete.
+ */
+export function expiredEndOf(log: LogState): number {
+  const { cleanupDelete, retentionMs, retentionBytes } = log.config
+  const hasRetention = cleanupDelete && (retentionMs >= 0 || retentionBytes >= 0)
+  return hasRetention ? trimmedFrom(log) : Math.min(log.retainedFrom, log.ends.logStart)
+}
+
+function trimmedFrom({ trimmed, ends: { logStart } }: LogState): number {
+  return trimmed?.offsetEnd === logStart ? trimmed.offset : logStart
+}
+
 /**
  * Deletes the first `count` segments, which may be all. Returns how many it could delete. Rejects
  * with LogError.
@@ -41,7 +63,9 @@ export async function dropSegments(log: LogState, count: number): Promise<number
     if (failure.code !== 'NO_SPACE' || count === 1) throw failure
     count -= 1
   }
-  moveStart(log, log.segments[count]?.baseOffset ?? 0)
+  const offset = log.segments[count]?.baseOffset ?? 0
+  if (offset > log.ends.logStart) log.retainedFrom = offset
+  moveStart(log, offset)
   await commitStart(log)
   return count
 }

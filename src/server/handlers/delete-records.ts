@@ -116,5 +116,5 @@ async function deleteUpTo(
 
 /** A closed log throws synchronously; `async` turns that into a rejection. */
 async function moveLogStart(partition: Partition, offset: number): Promise<number> {
-  return partition.log.deleteRecordsBefore(offset)
+  return partition.log.trimBefore(offset)
 }

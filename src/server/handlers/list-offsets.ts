@@ -8,6 +8,7 @@ import { LogError } from '../../log/index.ts'
 import { errorCodes, ListOffsetsApi } from '../../protocol/index.ts'
 import type { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
+import { offsetTimestamps } from '../../rpc/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
@@ -26,6 +27,7 @@ const EARLIEST_LOCAL = -4
 /** These two ask about tiered storage, which Highwater lacks, so they find nothing. */
 const LATEST_TIERED = -5
 const EARLIEST_PENDING_UPLOAD = -6
+const { EXPIRED_END } = offsetTimestamps
 const READ_COMMITTED = 1
 const CONSUMER = -1
 
@@ -40,6 +42,7 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
   [EARLIEST_LOCAL, 8],
   [LATEST_TIERED, 9],
   [EARLIEST_PENDING_UPLOAD, 11],
+  [EXPIRED_END, 0],
 ])
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
@@ -91,7 +94,9 @@ function answerFor(
 }
 
 function needsHighWatermark(view: View, timestamp: number): boolean {
-  return view !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL
+  const isAboutStart =
+    timestamp === EARLIEST || timestamp === EARLIEST_LOCAL || timestamp === EXPIRED_END
+  return view !== 'replica' && !isAboutStart
 }
 
 function answerFrom(
@@ -150,6 +155,8 @@ function specialOffset(partition: Partition, timestamp: number, view: View): Fou
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { offset: log.logStart, timestamp: -1, leaderEpoch: log.epochAt(log.logStart) }
+    case EXPIRED_END:
+      return { ...NOT_FOUND, offset: log.expiredEnd }
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
       return NOT_FOUND
