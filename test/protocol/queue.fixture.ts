@@ -25,7 +25,7 @@ import {
   ShareFetchResponse,
 } from '../../src/protocol/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import type { RecordView } from '../../src/records/index.ts'
+import type { RecordDraft, RecordView } from '../../src/records/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Decoded, Draft } from '../../src/wire/index.ts'
 import type { Settings } from '../harness/broker.ts'
@@ -158,10 +158,16 @@ export class Queue extends SecuredWorld {
   }
 
   /** Appends one batch. */
-  async produce(count: number, index = 0, value = 'job'): Promise<void> {
+  async produce(
+    count: number,
+    index = 0,
+    value = 'job',
+    headers: RecordDraft['headers'] = [],
+  ): Promise<void> {
     const drafts = Array.from({ length: count }, (_, i) => ({
       key: Buffer.from(`k${i}`),
       value: Buffer.from(value),
+      headers,
     }))
     const records = buildBatch(drafts, { timestampMs: this.io.clock.wallMs() })
     const { id: topicId, partitions } = this.topic()

@@ -26,8 +26,10 @@ import type { DeadRange, ShareWindow } from './window.ts'
 const LETTERS_MAX = 500
 /** Bounds the read for one batch of letters, and that batch unless a single letter is larger. */
 const BATCH_BYTES_MAX = 512 * 1024
-/** More than the lengths, deltas and attributes of a record with six headers take. */
-const RECORD_OVERHEAD_BYTES = 64
+/** The most that the lengths, deltas and attributes of a record take, and the lengths of a header. */
+const RECORD_OVERHEAD_BYTES = 36
+const HEADER_OVERHEAD_BYTES = 10
+const HEADER_PREFIX = '__dlq.errors.'
 const RETRY_MS_MAX = 5_000
 /** An election or a new topic makes a few attempts fail, which is worth no line in the log. */
 const QUIET_FAILURES = 5
@@ -150,7 +152,7 @@ export class DeadLetters {
         if (!dead.some((range) => range.first < end && range.end > header.baseOffset)) continue
         for (const record of readRecords(outcome.records, header)) {
           records.set(record.offset, record)
-          sizeBytes += payloadBytesOf(record)
+          sizeBytes += sizeBytesOf(record)
         }
       }
     } catch (error) {
@@ -171,16 +173,19 @@ export class DeadLetters {
     for (const range of dead) {
       for (let offset = range.first; offset < range.end; offset++) {
         if (offset >= originals.end) return { letters, end: offset }
-        const { key = null, value = null } = originals.records.get(offset) ?? {}
-        let letter = { key, value, headers: this.#headersOf(offset, range) }
+        const { key = null, value = null, headers = [] } = originals.records.get(offset) ?? {}
+        const bare = { key: null, value: null, headers: this.#headersOf(offset, range) }
+        // Readers rely on the broker's own headers, so a record must not bring any of that name.
+        const copied = headers.filter((header) => !header.key.startsWith(HEADER_PREFIX))
+        let letter: RecordDraft = { key, value, headers: [...copied, ...bare.headers] }
         batchBytes += sizeBytesOf(letter)
         if (letters.length > 0 && batchBytes > Math.min(batchBytesMax, BATCH_BYTES_MAX)) {
           return { letters, end: offset }
         }
-        if (batchBytes > batchBytesMax && payloadBytesOf(letter) > 0) {
-          const message = `The dead letter for offset ${offset} of ${nameOf(this.#led)} has no key and value: they exceed max.message.bytes of its topic`
+        if (batchBytes > batchBytesMax && sizeBytesOf(letter) > sizeBytesOf(bare)) {
+          const message = `The dead letter for offset ${offset} of ${nameOf(this.#led)} lacks the record's key, value and headers: they exceed max.message.bytes of its topic`
           this.#env.log.log('warn', 'share.dead_letter_cut', message)
-          letter = { ...letter, key: null, value: null }
+          letter = bare
         }
         letters.push(letter)
       }
@@ -199,19 +204,17 @@ export class DeadLetters {
       message: isRejected ? REJECTED : EXHAUSTED,
     }
     return Object.entries(facts).map(([name, fact]) => ({
-      key: `__dlq.errors.${name}`,
+      key: HEADER_PREFIX + name,
       value: Buffer.from(String(fact)),
     }))
   }
 }
 
-function payloadBytesOf({ key, value }: RecordDraft): number {
-  return (key?.length ?? 0) + (value?.length ?? 0)
-}
-
 /** At least what the letter takes in a batch. */
 function sizeBytesOf(letter: RecordDraft): number {
-  let sizeBytes = RECORD_OVERHEAD_BYTES + payloadBytesOf(letter)
-  for (const { key, value } of letter.headers ?? []) sizeBytes += key.length + (value?.length ?? 0)
+  let sizeBytes = RECORD_OVERHEAD_BYTES + (letter.key?.length ?? 0) + (letter.value?.length ?? 0)
+  for (const { key, value } of letter.headers ?? []) {
+    sizeBytes += HEADER_OVERHEAD_BYTES + Buffer.byteLength(key) + (value?.length ?? 0)
+  }
   return sizeBytes
 }

@@ -16,7 +16,7 @@ export interface ShareRules {
   readonly isReadCommitted: boolean
   /** Null if dead records are only archived. */
   readonly deadLetterTopic: string | null
-  /** Dead letters carry the key and value of their records. */
+  /** Dead letters carry the key, value and headers of their records. */
   readonly copiesRecords: boolean
 }
 

@@ -142,7 +142,7 @@ export const groupConfigs = {
     doc: 'The topic that gets a dead letter for each record that the share group gives up. Empty: none.',
   }),
   'errors.deadletterqueue.copy.record.enable': bool(false, {
-    doc: "Gives a dead letter the record's key and value, and not only headers that say where it is.",
+    doc: "Gives a dead letter the record's key, value and headers, and not only headers that say where it is.",
   }),
 }
 
