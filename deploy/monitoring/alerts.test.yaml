@@ -330,6 +330,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: highwater_queue_dead_letters{job="highwater", instance="a:9644", queue="mails", partition="0"}
+        values: 0x9 9x19 0x20
+    alert_rule_test:
+      - { alertname: HighwaterDeadLetters, eval_time: 9m, exp_alerts: [] }
+      - alertname: HighwaterDeadLetters
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, queue: mails }
+            exp_annotations:
+              summary: The job queue mails has 9 dead letters.
+              runbook_url: docs/operations/runbook.md#highwaterdeadletters
+      - { alertname: HighwaterDeadLetters, eval_time: 35m, exp_alerts: [] }
+
+  - interval: 1m
+    input_series:
       - series: highwater_share_dead_letters_failing{job="highwater", instance="a:9644", group="jobs", topic="orders", partition="0"}
         values: _x10 1 stale _x18 1x30
     alert_rule_test:

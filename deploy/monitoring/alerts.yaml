@@ -235,6 +235,19 @@ groups:
           summary: 'The queue {{ $labels.group }} has a backlog of {{ $value }} records in {{ $labels.topic }}, and it grows.'
           runbook_url: docs/operations/runbook.md#highwaterbackloggrowing
 
+      # When a leader moves, `max_over_time` bridges a scrape without a sample.
+      - alert: HighwaterDeadLetters
+        expr: |
+          sum by (job, queue) (
+            max by (job, queue, partition) (
+              max_over_time(highwater_queue_dead_letters{job="highwater"}[2m])))
+          > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The job queue {{ $labels.queue }} has {{ $value }} dead letters.'
+          runbook_url: docs/operations/runbook.md#highwaterdeadletters
+
       - alert: HighwaterDeadLettersFailing
         expr: max by (job, group, topic) (highwater_share_dead_letters_failing{job="highwater"}) > 0
         for: 2m

@@ -1,6 +1,5 @@
-/** By these names tools know the parts of a job queue (`src/queue`), of which brokers know nothing. */
+/** By these names tools know the parts of a job queue (`src/queue`). */
 
 export const JOB_QUEUE_CLIENT_ID = 'highwater-queue'
 
-/** After a queue's name: the topic of its delayed jobs, and the consumer group that moves them. */
-export const DELAYED_SUFFIX = '.delayed'
+export { DELAYED_SUFFIX } from '../base/index.ts'

@@ -433,8 +433,11 @@ describe('dead letters', () => {
           'errors.deadletterqueue.copy.record.enable': 'true',
           'share.delivery.count.limit': '2',
         })
-        await queue.produce(2)
-        await queue.produce(1, 0, 'x'.repeat(2_000))
+        const headers = Object.entries({ trace: 'mine', '__dlq.errors.group': 'forged' }).map(
+          ([key, value]) => ({ key, value: Buffer.from(value) }),
+        )
+        await queue.produce(2, 0, 'job', headers)
+        await queue.produce(1, 0, 'x'.repeat(2_000), headers)
         const a = await queue.member('a', 2)
         await a.fetch()
         expect(await a.fetch({}, [0, 2, REJECT, RELEASE, REJECT])).toBe('1-1#2')
@@ -450,12 +453,12 @@ describe('dead letters', () => {
         expect(queue.census(3)?.deadLetterProblem).toMatch(/lacks errors.deadletterqueue.group/)
         await queue.set(CONSENT, 'topic', 'dlq.jobs')
         await queue.until(() => queue.census(3)?.startOffset === 3)
-        const letters = (await queue.read('dlq.jobs')).map(({ key, value, headers }) =>
-          [key, value, ...headers.map((header) => header.value)].join(),
+        const letters = (await queue.read('dlq.jobs')).map((letter) =>
+          [letter.key, letter.value, ...letter.headers.map((header) => header.value)].join(),
         )
         expect(letters).toEqual([
-          'k0,job,jobs,0,0,workers,1,Offset rejected by client.',
-          'k1,job,jobs,0,1,workers,2,Offset delivery count exceeded the threshold.',
+          'k0,job,mine,jobs,0,0,workers,1,Offset rejected by client.',
+          'k1,job,mine,jobs,0,1,workers,2,Offset delivery count exceeded the threshold.',
           ',,jobs,0,2,workers,1,Offset rejected by client.',
         ])
         expect(await queue.stored()).toEqual([3])
@@ -518,6 +521,28 @@ describe('dead letters', () => {
       await allow(WRITE, TOPIC_ACL, 'dlq.jobs')
       expect(await name('IncrementalAlterConfigs', 'dlq.jobs')).toBe('NONE')
     }))
+
+  it('of a job queue are counted by a metric, until they are deleted', () =>
+    Queue.play(
+      async (queue) => {
+        const count = () =>
+          queue.metric('highwater_queue_dead_letters', { queue: 'jobs', partition: '0' })
+        await queue.create('dlq.jobs', [[1]], CONSENT)
+        await queue.set({ [DEAD_LETTER_TOPIC]: 'dlq.jobs' })
+        await queue.produce(3)
+        const a = await queue.member('a')
+        await a.fetch()
+        expect(await a.acknowledge([0, 2, REJECT])).toBe('NONE')
+        await queue.until(() => queue.census()?.startOffset === 3)
+        expect(count()).toBeUndefined()
+        await queue.create('jobs.delayed', [[1]])
+        await queue.sleep(100)
+        expect(count()).toBe(3)
+        await deleteRecords(queue.client, [{ topic: 'dlq.jobs', partition: 0, newStart: 2 }])
+        expect(count()).toBe(1)
+      },
+      { settings: { 'http.listener': '127.0.0.1:9644' } },
+    ))
 
   it('create their topic if the broker allows it, and can be given up', () =>
     Queue.play(

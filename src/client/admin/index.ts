@@ -13,6 +13,7 @@ export {
 } from './configs.ts'
 export type { ConfigChange, ConfigKind, ConfigTarget, ConfigValue } from './configs.ts'
 export { cordonBroker, isBrokerCordoned, uncordonBroker } from './cordon.ts'
+export { deadLetterCounts } from './dead-letters.ts'
 export { brokerSettings, topicSettings } from './effective-configs.ts'
 export type { Setting, Settings } from './effective-configs.ts'
 export {

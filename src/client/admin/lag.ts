@@ -14,6 +14,7 @@ import {
   partitionsInBulk,
   startOffsetsInBulk,
 } from './bulk-offsets.ts'
+import { queueDelayedBy } from './delay-group.ts'
 import type { GroupMember } from './group-description.ts'
 import { groupOffsets } from './group-offsets.ts'
 import { listGroups } from './groups.ts'
@@ -135,6 +136,15 @@ export function unreadRecords(partitions: readonly PartitionLag[]): number {
   return unread.reduce((sum, count) => sum + Math.max(count, 0), 0)
 }
 
+/** For a group that is known to begin at the start of a log where it has no offset. */
+export function lagsFromStart(partitions: readonly PartitionLag[]): PartitionLag[] {
+  return partitions.map((it) =>
+    it.lag === null && it.start !== null && it.end !== null
+      ? { ...it, lag: it.end - it.start }
+      : it,
+  )
+}
+
 /**
  * Counts the partitions that {@link totalLag} leaves out although they may hold unread records:
  * their log ends are unknown, or they have records but no commit. Where a consumer starts without a
@@ -202,12 +212,19 @@ export async function lagOfGroups(
   )
   const members = groups.map(({ group }) => described?.get(group)?.members ?? [])
   const owned = members.flat().flatMap(({ partitions }) => partitions)
-  const logs = await logsOf(client, [...committed.flat(), ...owned], isHasty)
-  return groups.map((group, index) => ({
-    ...group,
-    ...failures.get(group),
-    partitions: lagsOf(members[index] ?? [], committed[index] ?? [], logs),
-  }))
+  // The group that moves a queue's delayed jobs commits only when the first one is due.
+  const delayed = groups.map((group, index) => {
+    const isMover = queueDelayedBy(group, committed[index] ?? []) !== null && !failures.has(group)
+    const isWanted = topics?.includes(group.group) ?? true
+    return isMover && isWanted ? [{ topic: group.group, partition: 0 }] : []
+  })
+  const logs = await logsOf(client, [...committed.flat(), ...owned, ...delayed.flat()], isHasty)
+  return groups.map((group, index) => {
+    const own = (delayed[index] ?? []).filter(({ topic }) => logs.partitionsByTopic.has(topic))
+    const lags = lagsOf(members[index] ?? [], committed[index] ?? [], logs, own)
+    const partitions = own.length > 0 ? lagsFromStart(lags) : lags
+    return { ...group, ...failures.get(group), partitions }
+  })
 }
 
 /**

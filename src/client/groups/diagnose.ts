@@ -7,7 +7,7 @@
 import { formatAgo, partitionName, someOf } from '../../base/index.ts'
 import { totalLag, unknownLags, unreadRecords } from '../admin/lag.ts'
 import { commandLine, readAndSkip } from './commands.ts'
-import { queueDelayedBy } from './delay-group.ts'
+import { queueDelayedBy } from '../admin/delay-group.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import { longJobs, noWorkers, runsJobs, WAITING_JOBS } from './job-queues.ts'

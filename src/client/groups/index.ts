@@ -1,5 +1,5 @@
 export { readCommand } from './commands.ts'
-export { queueDelayedBy } from './delay-group.ts'
+export { queueDelayedBy } from '../admin/delay-group.ts'
 export { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'
 export type { Diagnosis } from './diagnose.ts'
 export { commitMoves, effectOf, planImport, planReset, whyNotNow } from './moves.ts'

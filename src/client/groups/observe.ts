@@ -10,7 +10,7 @@ import { describeGroup } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import { groupOffsets } from '../admin/group-offsets.ts'
 import { fetchOffsets } from '../admin/groups.ts'
-import { groupLag } from '../admin/lag.ts'
+import { groupLag, lagsFromStart } from '../admin/lag.ts'
 import type { PartitionLag } from '../admin/lag.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { batchesOf, fetchOnce, isUnreadable } from '../consumer/fetch.ts'
@@ -19,7 +19,7 @@ import { orMissing } from '../partial.ts'
 import { findHolders } from '../transactions/holders.ts'
 import type { Holder } from '../transactions/holders.ts'
 import type { Place } from './commands.ts'
-import { queueDelayedBy } from './delay-group.ts'
+import { queueDelayedBy } from '../admin/delay-group.ts'
 import { oldestUnread } from './oldest-unread.ts'
 
 /** A partition in which the group has offsets before it. */
@@ -106,7 +106,8 @@ export async function observeGroup(
   // The group that moves a queue's delayed jobs commits only when the first one is due.
   const isMover = queueDelayedBy(group, used) !== null
   const others = isMover ? [{ topic: name, partition: 0 }] : lastAssigned(group, previous)
-  const partitions = await groupLag(client, group.members, offsets, others)
+  const lags = await groupLag(client, group.members, offsets, others)
+  const partitions = isMover ? lagsFromStart(lags) : lags
   const backlogs = await backlogsOf(client, group, partitions, previous)
   const places = [
     ...backlogs.filter(isHeld).slice(0, NAMED_PARTITIONS_MAX),

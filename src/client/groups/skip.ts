@@ -14,7 +14,7 @@ import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { logEnds, partitionsOf } from '../offsets/resolve.ts'
 import type { ConsumedRecord } from '../record.ts'
 import type { Place } from './commands.ts'
-import { queueDelayedBy } from './delay-group.ts'
+import { queueDelayedBy } from '../admin/delay-group.ts'
 import { whyNotNow } from './moves.ts'
 
 /** `offset` is the record's. Markers and compaction can leave a gap between `current` and it. */

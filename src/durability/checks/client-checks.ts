@@ -1,12 +1,25 @@
-/** Checks on clients that get nowhere: producers that brokers refuse, and groups that stall. Pure. */
-import { formatAgo } from '../../base/index.ts'
+/** Checks on clients that get nowhere: producers that brokers refuse, groups that stall, and jobs that have failed. Pure. */
+import { counted, formatAgo } from '../../base/index.ts'
 import type { RefusedWrite } from '../../http/index.ts'
 import type { ClusterFacts, DiagnosedGroup } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 
 export function checkClients(facts: ClusterFacts): Finding[] {
-  return [...refusedWrites(facts), ...stalledGroups(facts)]
+  return [...refusedWrites(facts), ...stalledGroups(facts), ...deadLettersOf(facts)]
+}
+
+function deadLettersOf({ deadLetters }: ClusterFacts): Finding[] {
+  const evidence = [...(deadLetters ?? [])]
+    .filter(([, count]) => count > 0)
+    .map(([queue, count]) => `${queue}: ${counted(count, 'dead letter')}`)
+  return findingOf(evidence, {
+    check: 'dead-letters',
+    severity: 'warning',
+    problem: 'Jobs of these queues have failed for good',
+    advice:
+      "'highwater queue dead <queue>' says why. Then run them again with 'highwater queue retry', or give them up with 'highwater queue delete-dead'",
+  })
 }
 
 function stalledGroups({ diagnosed = [] }: ClusterFacts): Finding[] {

@@ -43,6 +43,8 @@ export interface ClusterFacts {
   readonly groups: readonly GroupLag[]
   /** The groups that are behind. Missing unless they were watched. */
   readonly diagnosed?: readonly DiagnosedGroup[]
+  /** How many each job queue has, by its name. Missing if only the cheap facts were gathered. */
+  readonly deadLetters?: ReadonlyMap<string, number>
   readonly hanging: readonly HangingTransaction[]
   /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */
   readonly newestMs: ReadonlyMap<string, number>

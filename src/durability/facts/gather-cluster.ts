@@ -1,7 +1,9 @@
 /** Collects the doctor's input from any Kafka cluster. A request that fails is listed in `unknown`, and the others go on. */
+import { queueOfDeadLetters, topicsOfQueue } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {
   brokerSettings,
+  deadLetterCounts,
   describeLogDirs,
   healthOf,
   lagOfAll,
@@ -60,6 +62,7 @@ export async function gatherCluster(
   return {
     ...setup,
     groups: groups ?? [],
+    deadLetters: await gatherDeadLetters(client, setup.topics, unknown),
     hanging: hanging ?? [],
     newestMs: newestMs ?? new Map(),
     exposure,
@@ -113,6 +116,24 @@ export async function gatherSetup(
     nowMs: client.io.clock.wallMs(),
     unknown,
   }
+}
+
+async function gatherDeadLetters(
+  client: ClusterClient,
+  topics: readonly TopicFacts[],
+  unknown: string[],
+): Promise<Map<string, number>> {
+  const names = new Set(topics.map(({ topic }) => topic))
+  const queues = [...names].flatMap((it) => queueOfDeadLetters(it, (name) => names.has(name)) ?? [])
+  const counts = await attempt('Dead letters', unknown, () =>
+    deadLetterCounts(client, queues.flatMap(topicsOfQueue)),
+  )
+  const known = new Map<string, number>()
+  for (const [queue, count] of counts ?? []) {
+    if (count === null) unknown.push(`Dead letters of queue ${queue}: their leader does not answer`)
+    else known.set(queue, count)
+  }
+  return known
 }
 
 /** Leaves out the partitions without a leader, because a request would wait for them. */

@@ -2,10 +2,12 @@
  * Metrics of share groups at the partitions' leaders and at the share coordinator. Kafka's names
  * come from ShareSessionCache, ShareGroupMetrics, SharePartitionMetrics and ShareCoordinatorMetrics.
  */
+import { queueOfDeadLetters } from '../../base/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { ShareCensus } from '../../leading/index.ts'
 import type { Broker } from '../services.ts'
 import { single } from './collecting.ts'
+import { ledOffsets } from './exporter/led-offsets.ts'
 import { Shortlist } from './shortlist.ts'
 
 const ACK_TYPES = {
@@ -132,6 +134,13 @@ function registerDeadLetters(broker: Broker, loaded: Loaded): void {
     collect: () => single(shares.totals.deadLetterFailures),
   })
   metrics.register({
+    name: 'highwater_queue_dead_letters',
+    help: 'Dead letters of a job queue that nobody has run again or deleted, from their leader',
+    kind: 'gauge',
+    labels: ['queue', 'partition'],
+    collect: () => waitingDeadLetters(broker),
+  })
+  metrics.register({
     name: 'highwater_share_dead_letters_failing',
     help: '1 for a partition whose last dead letter could not be written',
     kind: 'gauge',
@@ -139,6 +148,21 @@ function registerDeadLetters(broker: Broker, loaded: Loaded): void {
     collect: () =>
       byShare(loaded, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
   })
+}
+
+/** A job queue deletes the letters that were dealt with, so its topic holds just the others. */
+function* waitingDeadLetters(broker: Broker): Samples {
+  const { topics } = broker.image()
+  for (const topic of topics) {
+    yield null
+    const queue = queueOfDeadLetters(topic.name, (name) => topics.byName(name) !== undefined)
+    if (queue === null) continue
+    for (const partition of topic.partitions) {
+      const offsets = ledOffsets(broker, topic, partition)
+      const labels = { queue, partition: String(partition.index) }
+      yield offsets && { labels, value: offsets.highWatermark - offsets.logStart }
+    }
+  }
 }
 
 /** One sample for each group in each partition that this broker leads and has loaded for it. */

@@ -193,6 +193,7 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     '0',
     'A [transaction is stuck](../operations/stuck-transactions.md).',
   ],
+  highwater_queue_dead_letters: ['0', 'Jobs have failed for good, and wait for somebody.'],
   highwater_share_dead_letters_failing: [
     'no sample',
     "A queue's dead-letter topic takes no records, so the queue will halt.",

@@ -23,7 +23,13 @@ import { connectionOf, noteDiagnosis } from './diagnosis-text.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
 import { memberColumns, WAIT_COLUMNS, waitRows } from './member-tables.ts'
-import { deadLetterProblems, queueColumns, queueFigures } from './queue-table.ts'
+import {
+  deadLetterProblems,
+  deadLettersOf,
+  deadLettersText,
+  queueColumns,
+  queueFigures,
+} from './queue-table.ts'
 import type { QueueFigures } from './queue-table.ts'
 
 interface DescribeOptions extends CommonOptions, HttpOptions {
@@ -74,6 +80,8 @@ type Row = PartitionLag & Partial<QueueFigures>
 type Described = GroupDescription &
   LagSum & {
     readonly partitions: readonly Row[]
+    /** Only for the share group of a job queue. Null if they cannot be counted. */
+    readonly deadLetters?: number | null
     readonly diagnosis: Diagnosis
   }
 
@@ -101,16 +109,20 @@ async function describeOne(
   const { group, partitions: lags } = watch.last
   const partitions = group.kind === 'share' ? await queueFigures(client, group, lags, http) : lags
   const diagnosis = diagnose(watch, commitInterval, connectionOf(options))
-  return { ...group, lag: totalLag(lags), unknownLags: unknownLags(lags), partitions, diagnosis }
+  const ofQueue = group.kind === 'share' ? await deadLettersOf(client, name) : {}
+  const sums = { lag: totalLag(lags), unknownLags: unknownLags(lags) }
+  return { ...group, ...sums, partitions, ...ofQueue, diagnosis }
 }
 
 async function printGroup(group: Described, showMembers: boolean): Promise<void> {
-  const { kind, members, partitions, waits } = group
+  const { kind, members, partitions, waits, deadLetters } = group
   printText(oneLine(headline(group)))
-  const columns = kind === 'share' ? queueColumns(partitions) : PARTITION_COLUMNS
+  const columns =
+    kind === 'share' ? queueColumns(partitions, deadLetters !== undefined) : PARTITION_COLUMNS
   const isAnyLost = partitions.some(({ outOfRange }) => outOfRange !== null)
   if (partitions.length > 0)
     await printTable<Row>(isAnyLost ? [...columns, OUT_OF_RANGE_COLUMN] : columns, partitions)
+  if (deadLetters !== undefined) printText(oneLine(deadLettersText(group.group, deadLetters)))
   for (const line of deadLetterProblems(partitions)) printText(oneLine(line))
   if (waits.length > 0) {
     printText('')

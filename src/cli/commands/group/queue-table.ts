@@ -1,5 +1,6 @@
 /** What `group describe` shows of a queue. Kafka's protocol has only start offsets and lag. */
-import { partitionName } from '../../../base/index.ts'
+import { counted, partitionName, topicsOfQueue } from '../../../base/index.ts'
+import { deadLetterCounts } from '../../../client/admin/index.ts'
 import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
 import { gatherQueue } from '../../../client/http/index.ts'
 import type { HttpAddress, QueueRow } from '../../../client/http/index.ts'
@@ -77,8 +78,28 @@ export function deadLetterProblems(rows: readonly Row[]): string[] {
   })
 }
 
-/** Leaves out the leaders' figures if none has answered. */
-export function queueColumns(rows: readonly Row[]): Column<Row>[] {
+/** Empty unless the group is that of a job queue. The count is null if it is unknown. */
+export async function deadLettersOf(
+  client: ClusterClient,
+  group: string,
+): Promise<{ deadLetters?: number | null }> {
+  const counts = await orMissing(deadLetterCounts(client, topicsOfQueue(group)), () => {})
+  const deadLetters = counts?.get(group)
+  return deadLetters === undefined ? {} : { deadLetters }
+}
+
+export function deadLettersText(queue: string, count: number | null): string {
+  if (count === null) return 'The dead letters of the job queue are unknown: no leader answers'
+  const hint = count > 0 ? `: see 'highwater queue dead ${queue}'` : ''
+  return `The job queue has ${counted(count, 'dead letter')}${hint}`
+}
+
+/**
+ * Leaves out the leaders' figures if none has answered.
+ *
+ * @param isJobQueue its workers write their own dead letters, which no leader counts
+ */
+export function queueColumns(rows: readonly Row[], isJobQueue: boolean): Column<Row>[] {
   const figure = (title: string, cell: (row: Row) => number | null | undefined): Column<Row> => ({
     title,
     align: 'right',
@@ -88,7 +109,7 @@ export function queueColumns(rows: readonly Row[]): Column<Row>[] {
     figure('in flight', ({ inFlight }) => inFlight),
     figure('to retry', ({ waiting }) => waiting),
     figure('redelivered', ({ redelivered }) => redelivered),
-    figure('dead', ({ dead }) => dead),
+    ...(isJobQueue ? [] : [figure('dead', ({ dead }) => dead)]),
   ]
   return [
     { title: 'topic', cell: ({ topic }) => topic },

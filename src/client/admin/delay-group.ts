@@ -1,5 +1,5 @@
 import type { TopicPartition } from '../../base/index.ts'
-import type { GroupRef } from '../admin/groups.ts'
+import type { GroupRef } from './groups.ts'
 import { DELAYED_SUFFIX } from '../job-queue-names.ts'
 
 /**

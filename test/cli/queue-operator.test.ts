@@ -1,0 +1,52 @@
+/** What `doctor` and `group` say about the dead and the delayed jobs of a queue. */
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { FinalError, openQueue } from '../../src/queue/package/index.ts'
+import { highwater } from '../harness/cli.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
+
+const kafka = await startTestCluster({ brokers: 1 })
+afterAll(() => kafka.close())
+
+const hw = (command: string) => highwater([...command.split(' '), '-b', kafka.bootstrap])
+
+async function json<T>(command: string): Promise<T> {
+  return JSON.parse((await hw(`${command} --format json`)).stdout) as T
+}
+
+async function open(name: string) {
+  const queue = await openQueue<number>(name, { brokers: kafka.addresses, onError: () => {} })
+  onTestFinished(() => queue.close())
+  return queue
+}
+
+test('dead letters are a warning of the doctor and a line of group describe, until they are deleted', async () => {
+  const findings = async () => {
+    const all = await json<{ findings: Array<{ check: string }> }>('doctor --commit-interval 50ms')
+    return all.findings.filter(({ check }) => check === 'dead-letters')
+  }
+  const queue = await open('mails')
+  await Promise.all([1, 2, 3].map((value) => queue.add(value)))
+  queue.work(() => Promise.reject(new FinalError('no such address')))
+  await vi.waitFor(async () => {
+    expect((await hw('group describe mails')).stdout).toContain('The job queue has 3 dead letters')
+  }, WAIT_MS)
+  expect(await findings()).toMatchObject([
+    { severity: 'warning', evidence: ['mails: 3 dead letters'] },
+  ])
+
+  await queue.deleteDeadLetters()
+  expect(await findings()).toEqual([])
+  expect(await json('group describe mails')).toMatchObject({ groups: [{ deadLetters: 0 }] })
+})
+
+test('the lag of the group NAME.delayed counts the delayed jobs before it has committed', async () => {
+  const queue = await open('later')
+  await Promise.all([1, 2].map((value) => queue.add(value, { delayMs: 3_600_000 })))
+  queue.work(() => {})
+  await kafka.group('later.delayed').stable()
+  for (const command of ['group describe later.delayed', 'group list --lag']) {
+    const { groups } = await json<{ groups: Array<{ group: string }> }>(command)
+    const found = groups.find(({ group }) => group === 'later.delayed')
+    expect(found, command).toMatchObject({ lag: 2, unknownLags: 0 })
+  }
+})
