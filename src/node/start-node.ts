@@ -30,6 +30,7 @@ import {
 import type { NodeServices } from '../server/index.ts'
 import { checkBackup } from './backup.ts'
 import { ControllerRegistration } from './cluster/controller-registration.ts'
+import { joinCluster, refuseStartAlone } from './cluster/join-driver.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { Leadership, startQuorum } from './cluster/metadata-quorum.ts'
 import { withOwnName } from './config/addresses.ts'
@@ -133,7 +134,8 @@ async function assemble(
   await checkBackup(io, config)
   checkRestoredCluster(io.disk, config)
   checkEvidence(io, config)
-  await formatNewNode(io, config, security, refusal)
+  if (config.members.length > 0) await joinCluster(io, config, security, refusal)
+  else await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
   const dirListeners: Array<() => void> = []
   const core = await startCore(io, config, security, teardown, {
@@ -271,6 +273,7 @@ async function startCore(
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }
   const quorum = await startQuorum(io, { ...shared, onFailure })
   teardown.push(() => quorum.close())
+  refuseStartAlone(config, identity.nodeId, quorum.voters)
   const controller = new Controller({ ...io, detector }, quorum, metadata, {
     ...identity,
     broker: config.settings,

@@ -50,6 +50,8 @@ export interface QuorumOptions {
    * false.
    */
   readonly autoJoin?: boolean
+  /** A controller whose node id votes with another directory id takes that vote over. Default false. */
+  readonly replacesLostVoter?: boolean
   /** `controller.quorum.bootstrap.servers`: nodes to ask for the leader, besides the voters. */
   readonly bootstrapServers?: readonly HostPort[]
   /**
@@ -84,6 +86,7 @@ export function stateOf(options: QuorumOptions, found: Found): QuorumState {
     staticVoters: options.staticVoters,
     canVote: options.canVote ?? true,
     autoJoin: options.autoJoin ?? false,
+    replacesLostVoter: options.replacesLostVoter ?? false,
     timings: { ...TIMING_DEFAULTS, ...options.timings },
     bootstrapServers: options.bootstrapServers ?? [],
     listenerName: options.listenerName ?? null,

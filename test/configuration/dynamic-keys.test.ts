@@ -34,6 +34,14 @@ const NOT_NEEDED_HERE = [
   'ssl.protocol',
   'ssl.endpoint.identification.algorithm',
 ]
+/** These are read when an internal topic is created. src/cli/grow/grow.test.ts changes them first. */
+const OF_INTERNAL_TOPICS = [
+  'offsets.topic.replication.factor',
+  'transaction.state.log.replication.factor',
+  'transaction.state.log.min.isr',
+  'share.coordinator.state.topic.replication.factor',
+  'share.coordinator.state.topic.min.isr',
+]
 const JAAS = 'listener.name.sasl_ssl.plain.sasl.jaas.config'
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 /** The new settings are those that have this key. */
@@ -103,6 +111,6 @@ test('a running node reads every key that can change and is not said to have no 
       brokerConfigs[key].update !== 'read-only' && whyIneffectiveOnBroker(key, null) === undefined,
   )
   await expect
-    .poll(() => changeable.filter((key) => !read.has(key)), { timeout: WAIT_MS })
-    .toEqual(NOT_NEEDED_HERE)
+    .poll(() => new Set(changeable.filter((key) => !read.has(key))), { timeout: WAIT_MS })
+    .toEqual(new Set([...NOT_NEEDED_HERE, ...OF_INTERNAL_TOPICS]))
 })

@@ -39,7 +39,7 @@ const HARMLESS = {
   quota: 'list set',
   user: 'list',
   acl: 'list',
-  cluster: 'events exposure flush health id info',
+  cluster: 'events exposure flush grow health id info',
   broker: 'cordon describe list uncordon',
   quorum: 'add-voter describe',
   reassign: 'plan status throttle',

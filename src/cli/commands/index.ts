@@ -77,7 +77,7 @@ export const commands: readonly CommandEntry[] = [
   { name: 'acl', summary: 'Who may do what', load: () => import('./security/acl.ts') },
   {
     name: 'cluster',
-    summary: 'Nodes, health, new cluster ids',
+    summary: 'Nodes, health, growing, new cluster ids',
     load: () => import('./cluster.ts'),
   },
   {

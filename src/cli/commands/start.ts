@@ -29,6 +29,8 @@ interface StartOptions {
   readonly set?: readonly string[]
   readonly logFormat?: 'json' | 'text'
   readonly logLevel?: readonly string[]
+  readonly join?: string
+  readonly nodeId?: string
   readonly nodes?: string
   readonly again?: string
   readonly data?: string
@@ -46,6 +48,7 @@ Examples:
   $ highwater start --config server.properties           a production configuration, as it is
   $ highwater start --set log.dirs=/srv/log --set auto.create.topics.enable=false
   $ highwater start --log-level warn,quorum=debug        little, but all of the metadata quorum
+  $ highwater start --join one,two,three --node-id 2     the second of three machines; then: highwater cluster grow
   $ highwater start --nodes 3 --data ./data              a cluster on this machine: Kafka on 9092-9094, HTTP on 9644-9646
   $ highwater start --data ./data --again 2              node 2 of that cluster, after it was killed
   $ KAFKA_LOG_RETENTION_HOURS=24 highwater start         environment variables as in Kafka's images
@@ -71,6 +74,18 @@ export function register(program: Command): void {
       '--log-level <levels>',
       'debug, info, warn or error, for all or as logger=level; a list with commas; wins over the environment (default: info)',
       collect,
+    )
+    .addOption(
+      new Option(
+        '--join <host[:port],...>',
+        'the machines of a cluster, the same on each, beginning with the one that has the data (cluster.join)',
+      ).conflicts(['nodes', 'again']),
+    )
+    .addOption(
+      new Option(
+        '--node-id <id>',
+        "with --join: this machine's position in that list, from 1 (node.id)",
+      ).conflicts(['nodes', 'again']),
     )
     .option(
       '--nodes <count>',
@@ -198,13 +213,18 @@ function readPort(option: string, text: string): number {
 }
 
 function sourcesOf(options: StartOptions): PropertySource[] {
-  const { config, data, set = [] } = options
+  const { config, data, join, nodeId, set = [] } = options
   if (options.kafkaPort ?? options.httpPort ?? options.controllerPort) {
     throw new UsageError(
       'Cannot use a port option without --nodes: set listeners and http.listener',
     )
   }
-  const commandLine = { ...fromCommandLine(set, data), logLevels: logLevelsOf(options) }
+  const settings = [
+    ...set,
+    ...(join === undefined ? [] : [`cluster.join=${join}`]),
+    ...(nodeId === undefined ? [] : [`node.id=${nodeId}`]),
+  ]
+  const commandLine = { ...fromCommandLine(settings, data), logLevels: logLevelsOf(options) }
   return nodeSources(config, commandLine)
 }
 

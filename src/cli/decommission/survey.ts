@@ -157,7 +157,12 @@ function rackLost(
   return `broker ${downId} is down, and without it ${someOf(names)} would span fewer racks (start it, or if it is gone for good: highwater broker unregister ${downId} --force)`
 }
 
-function tooFull({ logDirs, sizes }: Survey, id: number, moves: readonly Move[]): string | null {
+/** Says so if the broker has no room for the replicas that the moves bring it. */
+export function tooFull(
+  { logDirs, sizes }: Pick<Survey, 'logDirs' | 'sizes'>,
+  id: number,
+  moves: readonly Move[],
+): string | null {
   const dirs = logDirs.get(id)?.filter(({ error, isCordoned }) => error === null && !isCordoned)
   const freeBytes = dirs?.reduce((sum, { usableBytes }) => sum + (usableBytes ?? Infinity), 0) ?? 0
   const arrivals = moves.filter((move) => targetsOf(move).includes(id))

@@ -1,5 +1,5 @@
 /**
- * The throttle for emptying one broker. The cluster itself says which part of its throttles belongs
+ * The throttle for emptying one broker, or for growing a cluster. The cluster itself says which part of its throttles belongs
  * to it, so any process can change or end it, and nobody else's part is lost.
  *
  * Rates have memos (`throttle-rates.ts`). In a topic's list, the entries stand between two marks,
@@ -28,6 +28,9 @@ import {
   writeLists,
 } from './throttle.ts'
 import type { Copy, Listed } from './throttle.ts'
+
+/** Stands in for the id of a leaving broker in the throttle of `highwater cluster grow`. */
+export const GROWING = INT32_MAX
 
 /** Throttles these copies in place of those of the last call. Throws KafkaError. */
 export async function holdThrottle(
@@ -87,7 +90,7 @@ export async function heldRate(client: ClusterClient, leavingId: number): Promis
 }
 
 function ownerOf(leavingId: number): string {
-  return `decommission-${leavingId}`
+  return leavingId === GROWING ? 'grow' : `decommission-${leavingId}`
 }
 
 async function replaceEntries(

@@ -56,7 +56,13 @@ export {
   proposeLogDirs,
 } from './log-dir-moves.ts'
 export type { LogDirMove, LogDirs, ReplicaDir } from './log-dir-moves.ts'
-export { endThrottle, holdThrottle, throttleReassignments, heldRate } from './held-throttle.ts'
+export {
+  endThrottle,
+  GROWING,
+  holdThrottle,
+  throttleReassignments,
+  heldRate,
+} from './held-throttle.ts'
 export { topicLosses, uncleanElectionLosses } from './losses.ts'
 export { nearestName, nearestTopic, visibleTopics } from './nearest.ts'
 export { deleteRecords, deleteRecordsAt, electLeaders } from './partitions.ts'

@@ -55,7 +55,7 @@ function quorum({ voters, brokers }: ClusterFacts): Finding[] {
       check: 'one-voter',
       severity: 'warning',
       problem: 'One controller: the loss of its disk is the loss of all metadata',
-      advice: "Have three: 'highwater quorum add-voter'",
+      advice: "Have three: 'highwater cluster grow', or 'highwater quorum add-voter'",
     })
   }
   return findingOf([`voters ${voters.join(', ')}`], {

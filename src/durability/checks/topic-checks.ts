@@ -60,7 +60,7 @@ function replicas({ topics, brokers }: ClusterFacts): Finding[] {
         problem:
           'There is one replica: a lost disk loses everything, a broker that is down stops it',
         advice: isAlone
-          ? 'Keep a backup (backup.url), or add brokers'
+          ? "Keep a backup (backup.url), or grow to three machines: 'highwater cluster grow'"
           : "Add replicas: 'highwater reassign plan <topic> --replicas 3'",
       },
     ),

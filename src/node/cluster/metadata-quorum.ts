@@ -54,6 +54,7 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     canVote: config.isController,
     bootstrapServers: config.bootstrapServers,
     autoJoin: settings.get('controller.quorum.auto.join.enable'),
+    replacesLostVoter: config.members.length > 0,
     fetchBytesMax: settings.get('controller.quorum.fetch.max.bytes'),
     snapshotBytesMax: settings.get('controller.quorum.fetch.snapshot.max.bytes'),
     ...(listenerName === undefined ? {} : { listenerName }),

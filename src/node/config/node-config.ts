@@ -9,6 +9,8 @@ import type { BrokerSettings, ListenerPlan, Variables } from '../../metadata/ind
 import type { HostPort, Voter, VoterEndpoint, VoterSet } from '../../quorum/index.ts'
 import { authorizerProblem } from '../../security/acls/index.ts'
 import type { ServerSettings } from '../../server/index.ts'
+import { JOIN_KEY, readMembers } from './join.ts'
+import type { Member } from './join.ts'
 import { absolute, cordonProblem } from './log-dirs.ts'
 import { settingsOfUsers } from './bitnami-users.ts'
 import { allProperties, ConfigError, variablesOf } from './server-properties.ts'
@@ -40,6 +42,8 @@ export interface NodeConfig {
    * controller that comes back with an empty disk must never vote as if it were new.
    */
   readonly standsAlone: boolean
+  /** `cluster.join`; empty without it. */
+  readonly members: readonly Member[]
   /** `process.roles`; a node that stands alone has both. */
   readonly isBroker: boolean
   readonly isController: boolean
@@ -61,7 +65,10 @@ const CLUSTER_KEYS = [
   'controller.quorum.bootstrap.servers',
 ]
 
-/** Defaults of a standalone node, which can hold only one replica of each internal topic. */
+/**
+ * Defaults of a standalone node, which can hold only one replica of each internal topic. They stay
+ * with `cluster.join`, until `highwater cluster grow` overrides them for all brokers.
+ */
 const ALONE: ReadonlyMap<string, string> = new Map([
   ['offsets.topic.replication.factor', '1'],
   ['transaction.state.log.replication.factor', '1'],
@@ -102,7 +109,9 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   const given = allProperties(sources)
   const standsAlone = isAlone(given)
   const javaProperties = new Map(sources.flatMap((source) => [...(source.javaProperties ?? [])]))
-  const own = new Map([...(standsAlone ? ALONE : shareStateDefaults(given)), ...given])
+  const members = readMembers(given)
+  const defaults = standsAlone || members.length > 0 ? ALONE : shareStateDefaults(given)
+  const own = new Map([...defaults, ...given])
   const users = settingsOfUsers(
     sources.find((it) => it.bitnamiUsers)?.bitnamiUsers,
     own,
@@ -140,6 +149,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     startAgain: sources.find((it) => it.startAgain)?.startAgain ?? null,
     defaultClusterId: sources.find((it) => it.defaultClusterId)?.defaultClusterId ?? null,
     standsAlone,
+    members,
     isBroker,
     isController,
     staticVoters,
@@ -163,7 +173,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
 
 /** True when the properties say nothing of roles and voters. */
 export function isAlone(properties: ReadonlyMap<string, string>): boolean {
-  return !CLUSTER_KEYS.some((key) => properties.has(key))
+  return !CLUSTER_KEYS.some((key) => properties.has(key)) && !properties.get(JOIN_KEY)?.trim()
 }
 
 export function directoriesOf(

@@ -6,6 +6,10 @@ import { plainSetting } from '../../base/index.ts'
 import type { Threshold } from '../../io/index.ts'
 import { brokerConfig, withoutListenerPrefix } from '../../metadata/index.ts'
 import { parseProperties } from '../../security/index.ts'
+import { ConfigError } from './config-error.ts'
+import { withJoinSettings } from './join.ts'
+
+export { ConfigError }
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
@@ -32,12 +36,6 @@ export interface PropertySource {
   readonly logLevels?: ReadonlyMap<string, Threshold>
   /** Warnings about ignored input, one line each. */
   readonly warnings?: readonly string[]
-}
-
-/** A configuration that cannot be used: names the key, what was found and what is allowed. */
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError'
-  readonly code = 'INVALID_CONFIG'
 }
 
 /**
@@ -116,9 +114,15 @@ const ALL_INTERFACES = 'PLAINTEXT://:9092'
  * Merges all sources. If `advertised.listeners` is set without `listeners`, the node listens on all
  * interfaces, so that clients can reach it. With a value from the environment it uses the
  * advertised ports, as Apache Kafka's image does (docker/resources/common-scripts/configure).
- * Otherwise it uses Kafka's default port.
+ * Otherwise it uses Kafka's default port. `cluster.join` adds the keys that it stands for.
+ *
+ * @throws ConfigError
  */
 export function allProperties(sources: readonly PropertySource[]): Map<string, string> {
+  return withJoinSettings(withListeners(sources))
+}
+
+function withListeners(sources: readonly PropertySource[]): Map<string, string> {
   const merged = mergeProperties(sources)
   const key = 'advertised.listeners'
   const advertised = merged.get(key)?.trim() ?? ''

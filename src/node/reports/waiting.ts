@@ -1,6 +1,7 @@
 /** What a starting node waits for, in words: for its log and for `/health/ready`. */
 import type { Io } from '../../io/index.ts'
-import type { HostPort, Voter } from '../../quorum/index.ts'
+import type { Voter } from '../../quorum/index.ts'
+import { showAddress } from '../config/host-port.ts'
 import type { NodeCore } from '../node-core.ts'
 
 /**
@@ -49,8 +50,4 @@ export function waitingReason({ quorum, config, identity, membership }: NodeCore
 
 export function showVoter({ id, endpoints: [endpoint] }: Voter): string {
   return endpoint === undefined ? `node ${id}` : `node ${id} at ${showAddress(endpoint)}`
-}
-
-function showAddress({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

@@ -143,7 +143,7 @@ async function checkVoterIsNew(
 }
 
 /** Serves only liveness and the reason why the unformatted node is not ready. */
-async function serveHealth(
+export async function serveHealth(
   { settings }: NodeConfig,
   security: NodeSecurity,
   reason: () => string,

@@ -17,6 +17,8 @@ export function sendMembership(turn: Turn): void {
   turn.setRole('follower', { membershipAtMs: nowMs + state.timings.fetchTimeoutMs })
   const to = leaderAddress(state, turn.random)
   const request = wanted(state, role.hasAnnounced)
+  if (request?.kind === 'removeVoter') turn.set({ isReplacingVoter: true })
+  else if (isVoter(state.voters, state.self)) turn.set({ isReplacingVoter: false })
   if (to !== null && request !== null) turn.do({ kind: 'send', to, request })
 }
 
@@ -40,7 +42,8 @@ function wanted(state: QuorumState, hasAnnounced: boolean): Outgoing | null {
       ? { kind: 'updateVoter', epoch, voter }
       : null
   }
-  if (!state.autoJoin || !isCaughtUp(state)) return null
+  const replaces = known === undefined ? state.isReplacingVoter : state.replacesLostVoter
+  if (!(state.autoJoin || replaces) || !isCaughtUp(state)) return null
   return known === undefined ? { kind: 'addVoter', voter } : { kind: 'removeVoter', voter: known }
 }
 

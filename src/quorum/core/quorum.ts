@@ -73,6 +73,7 @@ type InitialFields = 'self' | 'selfEndpoints' | 'staticVoters' | 'log' | 'histor
 type OptionalFields =
   | 'canVote'
   | 'autoJoin'
+  | 'replacesLostVoter'
   | 'timings'
   | 'bootstrapServers'
   | 'listenerName'
@@ -86,6 +87,7 @@ export function initialState(
   return {
     canVote: true,
     autoJoin: false,
+    replacesLostVoter: false,
     timings: TIMING_DEFAULTS,
     bootstrapServers: [],
     listenerName: null,
@@ -96,6 +98,7 @@ export function initialState(
     leader: null,
     silentLeader: null,
     role: { name: 'unattached', electionAtMs: Infinity },
+    isReplacingVoter: false,
     retries: 0,
     unledEpochs: 0,
     leaderHeardMs: -Infinity,

@@ -174,6 +174,10 @@ export interface QuorumState {
   readonly canVote: boolean
   /** `controller.quorum.auto.join.enable`: as an observer it asks to be made a voter. */
   readonly autoJoin: boolean
+  /** Like `autoJoin`, but only in place of a voter with its node id and another directory id. */
+  readonly replacesLostVoter: boolean
+  /** It has asked to remove that voter, and does not vote yet. */
+  readonly isReplacingVoter: boolean
   readonly timings: QuorumTimings
   readonly bootstrapServers: readonly HostPort[]
   /** The listener to use among a voter's endpoints; null selects the first. */

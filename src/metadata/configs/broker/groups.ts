@@ -113,6 +113,7 @@ export const offsetConfigs = {
   'offsets.topic.replication.factor': short(3, {
     min: 1,
     importance: 'HIGH',
+    update: 'cluster-wide',
     doc: 'Number of replicas with which __consumer_offsets is created. It is created only when that many brokers exist.',
   }),
   'offsets.topic.segment.bytes': int(104_857_600, {

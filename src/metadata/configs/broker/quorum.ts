@@ -2,6 +2,11 @@ import { bool, int, list } from '../definition.ts'
 
 /** The quorum of controllers that keeps the metadata log. */
 export const quorumConfigs = {
+  'cluster.join': list([], {
+    importance: 'HIGH',
+    origin: 'Highwater',
+    doc: 'The machines of the cluster, as host or host:port (default 9092), beginning with the one that has the data. node.id is the position in this list, or the id in an entry id@host. The node listens there, and its controller on the next port. With empty directories it joins the others, and never begins a cluster.',
+  }),
   'controller.quorum.voters': list([], {
     importance: 'HIGH',
     doc: 'The voters of a static quorum, as id@host:port. Leave it unset if the voters are stored in the metadata log.',

@@ -121,11 +121,13 @@ export const shareConfigs = {
   'share.coordinator.state.topic.replication.factor': short(3, {
     min: 1,
     importance: 'HIGH',
+    update: 'cluster-wide',
     doc: 'Number of replicas with which __share_group_state is created. It is created only when that many brokers exist. If this is not set, a lower offsets.topic.replication.factor counts.',
   }),
   'share.coordinator.state.topic.min.isr': short(2, {
     min: 1,
     importance: 'HIGH',
+    update: 'cluster-wide',
     doc: 'The min.insync.replicas with which __share_group_state is created. The default is 1 if the topic follows offsets.topic.replication.factor=1.',
   }),
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, {

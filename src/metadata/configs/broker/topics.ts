@@ -25,6 +25,7 @@ export const topicDefaultConfigs = {
     doc: 'The controller refuses new topics and partitions beyond this many partitions in the cluster. Replicas and the internal topics do not count, and existing partitions keep working. The value of the active controller counts.',
   }),
   'default.replication.factor': int(1, {
+    update: CLUSTER,
     doc: 'Number of replicas of a topic that is created without one. The value of the active controller counts.',
   }),
   'min.insync.replicas': int(1, {

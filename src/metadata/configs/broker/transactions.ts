@@ -27,11 +27,13 @@ export const transactionConfigs = {
   'transaction.state.log.replication.factor': short(3, {
     min: 1,
     importance: 'HIGH',
+    update: 'cluster-wide',
     doc: 'Number of replicas with which __transaction_state is created. It is created only when that many brokers exist.',
   }),
   'transaction.state.log.min.isr': int(2, {
     min: 1,
     importance: 'HIGH',
+    update: 'cluster-wide',
     doc: 'The min.insync.replicas with which __transaction_state is created.',
   }),
   'transaction.state.log.num.partitions': int(50, {

@@ -1,0 +1,62 @@
+/** Asks a cluster for everything that the plan for growing it depends on. */
+import {
+  brokerSettings,
+  describeQuorum,
+  listBrokers,
+  listReassignments,
+  logDirsOf,
+} from '../../client/admin/index.ts'
+import type {
+  Broker,
+  LogDirs,
+  QuorumState,
+  Reassignment,
+  Settings,
+} from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { gatherTopics } from '../../durability/index.ts'
+import type { TopicFacts } from '../../durability/index.ts'
+import type { Sizes } from '../reassign/planner.ts'
+import { sizesIn } from '../reassign/sizes.ts'
+
+export interface RunningBroker extends Broker {
+  readonly settings: Settings
+}
+
+export interface Survey {
+  readonly running: readonly RunningBroker[]
+  /** The brokers that are registered, but down. */
+  readonly down: readonly Broker[]
+  readonly quorum: QuorumState
+  readonly topics: readonly TopicFacts[]
+  readonly reassignments: readonly Reassignment[]
+  /** Of the running brokers. */
+  readonly logDirs: LogDirs
+  readonly sizes: Sizes
+}
+
+/** Throws KafkaError, and the errors of a connection. */
+export async function survey(client: ClusterClient): Promise<Survey> {
+  const brokers = await listBrokers(client)
+  const running = await Promise.all(
+    brokers
+      .filter(({ isFenced }) => !isFenced)
+      .map(async (it) => ({
+        ...it,
+        settings: await brokerSettings(await client.node(it.id), it.id, null),
+      })),
+  )
+  const ids = running.map(({ id }) => id)
+  // Before the topics, so that a topic that is created in between does not look like a hidden one.
+  const logDirs = await logDirsOf(client, ids, null)
+  return {
+    running,
+    down: brokers.filter(({ isFenced }) => isFenced),
+    quorum: await describeQuorum(client),
+    topics: await gatherTopics(client, null),
+    // After the topics, so that a replica that is being added is never taken for a finished one.
+    reassignments: await listReassignments(client),
+    logDirs,
+    sizes: sizesIn(logDirs),
+  }
+}
