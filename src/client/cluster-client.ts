@@ -17,6 +17,7 @@ import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
 import { Backoff } from './backoff.ts'
+import { ConnectionPool } from './connection-pool.ts'
 import {
   checkError,
   isNotAdmitted,
@@ -47,24 +48,40 @@ export class ClusterClient {
   readonly #clientId: string
   readonly #bootstrap: Iterable<Address>
   readonly #connections = new ConnectionCache()
+  #pool: ConnectionPool | null
   #nodes: ReadonlyMap<number, Address> = new Map()
   /** What {@link any} has found behind a silent address, which would cost each request a timeout. */
   #detour: NodeConnection | null = null
   /** Set by {@link end}. */
   #ended: UnreachableError | null = null
 
+  /** @param pool of clients with the same `bootstrap`, `clientId` and `security` */
   constructor(
     io: ClientIo,
     bootstrap: Iterable<Address>,
     timeoutMs: number,
     clientId: string,
     security?: ClientSecurity,
+    pool: ConnectionPool | null = null,
   ) {
+    this.#pool = pool
     this.security = security
     this.#clientId = clientId
     this.io = io
     this.#bootstrap = bootstrap
     this.timeoutMs = timeoutMs
+  }
+
+  /** Null if it shares no connections. */
+  get pool(): ConnectionPool | null {
+    return this.#pool
+  }
+
+  /** Another client that shares this one's connections. Each must be closed, and closes only itself. */
+  fork(): ClusterClient {
+    this.#pool ??= new ConnectionPool()
+    const { io, timeoutMs, security } = this
+    return new ClusterClient(io, this.#bootstrap, timeoutMs, this.#clientId, security, this.#pool)
   }
 
   /** A connection to some node that answers. Throws {@link UnreachableError}. */
@@ -228,10 +245,10 @@ export class ClusterClient {
     })
   }
 
-  /** Closes the connections. A later request opens new ones. */
-  close(): Promise<void> {
+  /** Closes the connections that no other client uses. A later request opens new ones. */
+  async close(): Promise<void> {
     this.#detour = null
-    return this.#connections.dropAll()
+    await Promise.all([this.#connections.dropAll(), this.#pool?.leave(this)])
   }
 
   get isEnded(): boolean {
@@ -246,7 +263,8 @@ export class ClusterClient {
 
   #connect(address: Address, purpose = ''): Promise<NodeConnection> {
     if (this.#ended !== null) return Promise.reject(this.#ended)
-    return this.#connections.get(`${formatAddress(address)} ${purpose}`, () =>
+    const connections = this.#pool?.cacheFor(this, purpose) ?? this.#connections
+    return connections.get(`${formatAddress(address)} ${purpose}`, () =>
       NodeConnection.connect({
         network: this.io.network,
         clock: this.io.clock,

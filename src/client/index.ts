@@ -3,6 +3,7 @@ export type { Address } from './address.ts'
 export { Backoff } from './backoff.ts'
 export { ClusterClient } from './cluster-client.ts'
 export type { ClientIo, TopicMetadata } from './cluster-client.ts'
+export { ConnectionPool } from './connection-pool.ts'
 export {
   ArgumentError,
   checkError,

@@ -17,7 +17,7 @@ import {
   SaslAuthenticateRequest,
   SaslHandshakeRequest,
 } from '../protocol/index.ts'
-import { ActAsUserRequest, ActAsUserResponse, olderForms } from '../protocol/own/index.ts'
+import { ActAsUserRequest, ActAsUserResponse, olderForms, ownApis } from '../protocol/own/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { logIn } from './client-security.ts'
@@ -114,7 +114,7 @@ export class NodeConnection {
   /** The requests that wait for a renewal; null unless one is running. */
   #held: Array<[frame: Buffer[], waiting: Waiting | null]> | null = null
   #closed: RpcError | null = null
-  readonly #closeHandlers: Array<() => void> = []
+  readonly #closeHandlers = new Set<() => void>()
 
   private constructor(connection: Connection, options: NodeConnectionOptions) {
     this.#connection = connection
@@ -179,8 +179,15 @@ export class NodeConnection {
     return this.#features
   }
 
-  onClosed(handler: () => void): void {
-    this.#closeHandlers.push(handler)
+  /** True if the node lists an API that only Highwater has. */
+  get isHighwater(): boolean {
+    return [...ownApis.keys()].some((key) => this.#versions.has(key))
+  }
+
+  /** Returns a function that removes the handler. */
+  onClosed(handler: () => void): () => void {
+    this.#closeHandlers.add(handler)
+    return () => void this.#closeHandlers.delete(handler)
   }
 
   /** The highest version of `request` that both sides know, or null when there is none. */

@@ -16,7 +16,7 @@ function joining() {
   const node = {
     isClosed: false,
     versionOf: () => 1,
-    close: () => (node.isClosed = true),
+    onClosed: () => () => {},
     send: (_request: unknown, _response: unknown, heartbeat: Heartbeat) =>
       new Promise((resolve) => {
         pending.push({ heartbeat, resolve })

@@ -23,7 +23,6 @@ import { pause } from './timers.ts'
 
 const JOIN = 0
 const LEAVE = -1
-/** How long the member may take to give partitions up. */
 const REBALANCE_MS = 60_000
 /** The member gives up after failing for this long. */
 const FAILING_MS_MAX = 60_000
@@ -42,6 +41,10 @@ export interface MembershipOptions {
   readonly topics: readonly string[]
   /** The assignor that the member of a consumer group votes for. */
   readonly assignor?: string | undefined
+  /** How long the member of a consumer group may take to give partitions up. Default: a minute. */
+  readonly rebalanceMs?: number
+  /** Lets a member with so many partitions wait longer between heartbeats than the coordinator asks. */
+  readonly intervalMsMin?: (partitionCount: number) => number
   readonly warn: (message: string) => void
 }
 
@@ -72,6 +75,7 @@ export class Membership {
   readonly #topicNames = new Map<Uuid, string>()
   readonly #running: Promise<void>
   #coordinator: NodeConnection | null = null
+  #stopWatching = (): void => {}
   #epoch = JOIN
   /** As the coordinator has sent it. Topics whose names are still unknown are not in `#assigned`. */
   #granted: AssignedTopics = []
@@ -129,7 +133,7 @@ export class Membership {
     } catch (error) {
       if (!(error instanceof KafkaError) && !mayPass(error)) throw error
     } finally {
-      this.#coordinator?.close()
+      this.#useCoordinator(null)
     }
   }
 
@@ -143,12 +147,15 @@ export class Membership {
         backoff.reset()
         // Apache Kafka names its whole interval even while a new member's partitions are on their way.
         idleCount = this.#assigned.length === 0 ? idleCount + 1 : 0
-        const delayMs =
-          idleCount === 0 ? intervalMs : retryDelayMs(idleCount - 1, intervalMs, EAGER_MS)
+        const fullMs = Math.max(
+          intervalMs,
+          this.#options.intervalMsMin?.(this.#assigned.length) ?? 0,
+        )
+        const delayMs = idleCount === 0 ? fullMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
         await pause(this.#client.io.clock, delayMs, this.#hurry.signal)
       } catch (error) {
         if (this.#wasDropped(error)) continue
-        this.#coordinator?.close()
+        this.#useCoordinator(null)
         if (!mayPass(error) || !(await backoff.pause())) throw error
       }
     }
@@ -176,12 +183,13 @@ export class Membership {
 
   /** Sends every field each time: such a request gets the assignment again, if an answer was lost. */
   async #send(memberEpoch: number): Promise<Answer> {
-    const { groupId, topics, assignor = null } = this.#options
+    const { groupId, topics, assignor = null, rebalanceMs = REBALANCE_MS } = this.#options
     const action = `${this.#epoch === JOIN ? 'join' : 'stay in'} group '${groupId}'`
-    if (this.#coordinator?.isClosed !== false) {
-      this.#coordinator = await this.#client.coordinator(groupId, `member ${this.memberId}`)
+    let node = this.#coordinator
+    if (node?.isClosed !== false) {
+      node = await this.#client.coordinator(groupId, 'heartbeat')
+      this.#useCoordinator(node)
     }
-    const node = this.#coordinator
     const request = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: topics }
     let answer: Answer
     if (this.#kind === 'share') {
@@ -191,13 +199,20 @@ export class Membership {
       mustServe(node, ConsumerGroupHeartbeatRequest, 'consumer', action)
       answer = await node.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, {
         ...request,
-        rebalanceTimeoutMs: REBALANCE_MS,
+        rebalanceTimeoutMs: rebalanceMs,
         serverAssignor: assignor,
         topicPartitions: memberEpoch === JOIN ? [] : this.#owned(),
       })
     }
     checkGroupFeature(answer.errorCode, this.#kind, action, answer.errorMessage)
     return answer
+  }
+
+  /** Highwater soon drops a member whose connection has closed, unless it hears from it again. */
+  #useCoordinator(node: NodeConnection | null): void {
+    this.#stopWatching()
+    this.#coordinator = node
+    this.#stopWatching = node?.onClosed(() => this.hurry()) ?? (() => {})
   }
 
   /**

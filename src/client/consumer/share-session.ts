@@ -121,6 +121,26 @@ export class ShareSession {
     })
   }
 
+  /**
+   * Makes Highwater answer a waiting {@link fetch} at once, by a request on another connection.
+   * Returns false if that has overtaken the fetch. No other request may be sent meanwhile.
+   */
+  async interrupt(other: NodeConnection): Promise<boolean> {
+    const request = { ...this.#member, shareSessionEpoch: this.#epoch, topics: [] }
+    const { errorCode } = await other.send(
+      ShareAcknowledgeRequest,
+      ShareAcknowledgeResponse,
+      request,
+    )
+    const isEarly =
+      errorCode === errorCodes.INVALID_SHARE_SESSION_EPOCH ||
+      errorCode === errorCodes.SHARE_SESSION_NOT_FOUND
+    if (isEarly) return false
+    checkError(errorCode, 'end the wait of a fetch')
+    this.#nextEpoch()
+    return true
+  }
+
   /** Ends the session, which releases all that the member has not acknowledged. */
   async close(): Promise<void> {
     try {

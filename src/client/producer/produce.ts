@@ -24,6 +24,8 @@ export interface BatchResult {
   readonly errorCode: number
   /** -1: unknown. */
   readonly baseOffset: number
+  /** The leader's time at the append; -1 unless the topic has `LogAppendTime`. */
+  readonly logAppendTimeMs: number
   readonly message: string | null
 }
 
@@ -56,6 +58,7 @@ export async function sendBatches(
       partition,
       errorCode: 0,
       baseOffset: -1,
+      logAppendTimeMs: -1,
       message: null,
     }))
   }
@@ -63,11 +66,12 @@ export async function sendBatches(
   const options = { timeoutMs: timeoutMs * 2 }
   const answer = await node.send(ProduceRequest, ProduceResponse, request, options)
   return answer.responses.flatMap(({ partitionResponses }) =>
-    partitionResponses.map(({ index, errorCode, baseOffset, errorMessage, recordErrors }) => ({
-      partition: index,
-      errorCode,
-      baseOffset,
-      message: recordErrors[0]?.batchIndexErrorMessage ?? errorMessage,
+    partitionResponses.map((it) => ({
+      partition: it.index,
+      errorCode: it.errorCode,
+      baseOffset: it.baseOffset,
+      logAppendTimeMs: it.logAppendTimeMs,
+      message: it.recordErrors[0]?.batchIndexErrorMessage ?? it.errorMessage,
     })),
   )
 }

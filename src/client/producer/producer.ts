@@ -39,6 +39,11 @@ export interface ProducerOptions {
   readonly batchBytes?: number
   /** Lets the broker create a missing topic. Default: true. */
   readonly mayCreateTopic?: boolean
+  /**
+   * Fails with UNKNOWN_PRODUCER_ID when the topic is a new one of the same name. A cluster that was
+   * wiped gives this producer's id to another, whose batches would pass for repetitions of its own.
+   */
+  readonly endsWithTopic?: boolean
   /** Called when a batch is acknowledged. `baseOffset` is -1 if the leader did not report it. */
   readonly onAcked?: (partition: number, baseOffset: number, recordCount: number) => void
 }
@@ -126,7 +131,12 @@ export class Producer {
   /** Looks for new leaders and partitions. Keeps what it knows if the cluster does not answer. */
   async refresh(): Promise<void> {
     try {
-      this.#topic = await this.#client.topic(this.#topic.name ?? '')
+      const topic = await this.#client.topic(this.#topic.name ?? '')
+      if (this.#options.endsWithTopic && topic.topicId !== this.#topic.topicId) {
+        const action = `produce to '${topic.name}'`
+        throw new KafkaError(errorCodes.UNKNOWN_PRODUCER_ID, action, 'The topic was created anew.')
+      }
+      this.#topic = topic
       this.#addQueues()
     } catch (error) {
       if (!mayPass(error)) throw error
