@@ -35,8 +35,6 @@ export interface Entry {
 }
 
 export class Ledger {
-  /** Once a program's wall clock has jumped, jobs may start early. */
-  hasClockJumped = false
   readonly #scene: Scene
   readonly #prng: Prng
   readonly #entries: Entry[] = []
@@ -51,6 +49,14 @@ export class Ledger {
   /** Nothing has happened so far that could interrupt a job. */
   get isUndisturbed(): boolean {
     return !hasFaults(this.#scene.profile) && this.#crashCount === 0
+  }
+
+  /** Delays are measured by the nodes' clocks, which drift apart. Those of the programs do not count. */
+  get #clockErrorMs(): number {
+    const { world, profile } = this.#scene
+    if (profile.faults > 0 && profile.faultKinds.includes('clockJump')) return Infinity
+    const driftPpm = Math.max(...profile.nodes.map((node) => Math.abs(node.driftPpm)))
+    return (2 * world.nowMs * driftPpm) / 1e6
   }
 
   /** Makes up a job, which the caller adds at once. */
@@ -98,7 +104,7 @@ export class Ledger {
     if (dueMs === undefined || attempt > profile.queue.attempts) {
       throw new Violation('attempts', `${what} is one too many`)
     }
-    if (world.nowMs < dueMs - ROUNDING_MS && !this.hasClockJumped) {
+    if (world.nowMs < dueMs - ROUNDING_MS - this.#clockErrorMs) {
       throw new Violation('early', `${what} starts ${Math.round(dueMs - world.nowMs)} ms too soon`)
     }
     const starts = (entry.starts[attempt] = (entry.starts[attempt] ?? 0) + 1)

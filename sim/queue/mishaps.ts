@@ -2,7 +2,6 @@
 import type { Prng } from '../../src/base/index.ts'
 import { findLeaders, mayPass } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
-import type { Ledger } from './ledger.ts'
 import type { MishapKind } from './profile.ts'
 import type { Program } from './program.ts'
 import { LAYOUT } from './scene.ts'
@@ -10,13 +9,11 @@ import type { Scene } from './scene.ts'
 
 export class Mishaps {
   readonly #scene: Scene
-  readonly #ledger: Ledger
   readonly #client: ClusterClient
   readonly #prng: Prng
 
-  constructor(scene: Scene, ledger: Ledger, client: ClusterClient) {
+  constructor(scene: Scene, client: ClusterClient) {
     this.#scene = scene
-    this.#ledger = ledger
     this.#client = client
     this.#prng = scene.world.prng('mishaps')
   }
@@ -65,7 +62,6 @@ export class Mishaps {
       case 'cutConnections':
         return world.network.cut((link) => link.touches(machine) && prng.chance(0.7))
       case 'clockJump':
-        this.#ledger.hasClockJumped = true
         return machine.jumpWall(prng.pick([-8_000, -500, 500, 8_000]))
       case 'killLeader':
         return scene.spawn(this.#killLeaderOf(prng.pick([LAYOUT.name, LAYOUT.name, LAYOUT.dead])))

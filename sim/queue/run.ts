@@ -171,7 +171,7 @@ class QueueRun {
   async #storm(): Promise<void> {
     const { world, profile } = this.#scene
     const prng = this.#prng
-    const mishaps = new Mishaps(this.#scene, this.#ledger, this.#client)
+    const mishaps = new Mishaps(this.#scene, this.#client)
     const forMs = profile.operations * TICK_MS
     const endMs = world.nowMs + forMs
     for (let restarts = 0; restarts < profile.queue.restarts; restarts++) {

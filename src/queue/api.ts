@@ -18,7 +18,7 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
    * the process, at most one a minute for each code.
    */
   readonly onError?: ((error: QueueError) => void) | undefined
-  /** The clock by which delays and pauses end. Default: `Date.now`. */
+  /** The clock by which delays and pauses end, for tests. Default: the brokers' clocks. */
   readonly now?: (() => number) | undefined
 }
 
@@ -44,12 +44,22 @@ export interface Queue<T = unknown> {
   /** Deletes the dead letters with these ids, or all. Resolves with their number. */
   deleteDeadLetters(ids?: readonly string[]): Promise<number>
   /** Starts no more jobs, lets the running ones finish, and disconnects. No handler may await it. */
-  close(): Promise<void>
+  close(options?: CloseOptions): Promise<void>
+}
+
+export interface CloseOptions {
+  /**
+   * After this time the signals of the running jobs are aborted, and the jobs go back to the queue
+   * without a failed attempt. The cluster then gets five more seconds.
+   */
+  readonly timeoutMs?: number | undefined
 }
 
 export interface AddOptions {
   /** The job starts no earlier than this. */
   readonly delayMs?: number | undefined
+  /** Makes `add` reject with the signal's reason. A job that was sent already may still run. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export type Handler<T> = (job: Job<T>) => unknown
@@ -63,6 +73,14 @@ export interface WorkOptions {
   readonly pauseMs?: number | undefined
   /** An attempt that takes longer has failed. Default: five minutes. */
   readonly timeoutMs?: number | undefined
+  /** Default: none. Other workers have their own limits. */
+  readonly rateLimit?: RateLimit | undefined
+}
+
+/** The worker starts at most `jobs` attempts within any `perMs`. */
+export interface RateLimit {
+  readonly jobs: number
+  readonly perMs: number
 }
 
 export interface Job<T = unknown> {
@@ -71,7 +89,7 @@ export interface Job<T = unknown> {
   readonly value: T
   /** 1, and one more after each failure. */
   readonly attempt: number
-  /** Aborted at the time limit, or when the job's lock is lost and another worker may have it. */
+  /** Aborted at the time limit, at the deadline of `close`, and when the job's lock is lost. */
   readonly signal: AbortSignal
   /** The key and the headers of a record that another producer has written. */
   readonly key: Buffer | null

@@ -38,6 +38,12 @@ it.each<[string, unknown[], unknown[]]>([
   ],
   ['delayMs', [0, -5, 0.5, 3e11], [Number.NaN, Infinity, 1.7e12, '5', new Date(0)]],
   ['concurrency', [1, 1_000], [0, 1.5, 1_001, '2', null]],
+  ['signal', [AbortSignal.abort()], [new AbortController(), true]],
+  [
+    'rateLimit',
+    [{ jobs: 1, perMs: 1 }],
+    [5, { jobs: 0, perMs: 1 }, { jobs: 1 }, { max: 1, duration: 1 }],
+  ],
   ['attempts', [1], [0, Infinity]],
   ['pauseMs', [0], [-1]],
   ['timeoutMs', [1], [0, Infinity]],

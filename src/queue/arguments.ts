@@ -1,7 +1,7 @@
 /** Checks what a program passes. A misspelt option is refused, because it could lose or repeat jobs. */
 import { CONNECTION_OPTIONS, isText, ofType, whole } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
-import type { AddOptions, QueueOptions, WorkOptions } from './api.ts'
+import type { AddOptions, CloseOptions, QueueOptions, WorkOptions } from './api.ts'
 import { QueueError } from './errors.ts'
 
 const YEAR_MS = 366 * 86_400_000
@@ -28,6 +28,10 @@ export const ADD_OPTIONS: Rules<AddOptions> = {
     wanted: 'a number of milliseconds, up to ten years',
     allows: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
   },
+  signal: {
+    wanted: 'an AbortSignal',
+    allows: (value) => typeof (Object(value) as AbortSignal).addEventListener === 'function',
+  },
 }
 
 export const WORK_OPTIONS: Rules<WorkOptions> = {
@@ -35,7 +39,17 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
   attempts: whole(1, 1_000),
   pauseMs: whole(0, YEAR_MS),
   timeoutMs: whole(1, YEAR_MS),
+  rateLimit: {
+    wanted: 'an object with the whole numbers jobs, from 1 to 1000000, and perMs, from 1',
+    allows: (value) => {
+      const { jobs, perMs, ...rest } = Object(value) as Record<string, unknown>
+      const isValid = whole(1, 1_000_000).allows(jobs) && whole(1, YEAR_MS).allows(perMs)
+      return isValid && Object.keys(rest).length === 0
+    },
+  },
 }
+
+export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: whole(0, YEAR_MS) }
 
 /** Throws QueueError. It quotes no value but a number, because one may be a secret. */
 export function checkOptions(call: string, options: unknown, rules: Rules<object>): void {

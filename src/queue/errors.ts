@@ -7,7 +7,8 @@
  * - `UNAVAILABLE`: the cluster does not answer, or cannot serve for now.
  * - `REFUSED`: the cluster has refused for another reason.
  * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. The first will be tried again.
- * - `TIMED_OUT`, `LOCK_LOST`: the reasons of a job's signal.
+ * - `HELD_UP`: only for `onError`. On Apache Kafka, one long job keeps others from running.
+ * - `TIMED_OUT`, `LOCK_LOST`: the reasons of a job's signal, beside `CLOSED`.
  */
 export type QueueErrorCode =
   | 'INVALID_ARGUMENT'
@@ -19,6 +20,7 @@ export type QueueErrorCode =
   | 'REFUSED'
   | 'JOB_FAILED'
   | 'JOB_DEAD'
+  | 'HELD_UP'
   | 'TIMED_OUT'
   | 'LOCK_LOST'
 
@@ -42,4 +44,16 @@ export class QueueError extends Error {
 /** A handler throws this when another attempt cannot help. The job becomes a dead letter at once. */
 export class FinalError extends Error {
   override readonly name = 'FinalError'
+}
+
+/** A handler throws this to name the pause before its next attempt, as for a `Retry-After`. */
+export class RetryError extends Error {
+  override readonly name = 'RetryError'
+  /** Up to a year. If it is no number, the worker takes its usual pause. */
+  readonly delayMs: number
+
+  constructor(message: string, options: { readonly delayMs: number; readonly cause?: unknown }) {
+    super(message, options)
+    this.delayMs = options.delayMs
+  }
 }

@@ -4,6 +4,7 @@ import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
 import type {
   AddOptions,
+  CloseOptions,
   Codec,
   DeadLetter,
   Handler,
@@ -11,7 +12,7 @@ import type {
   QueueOptions,
   WorkOptions,
 } from './api.ts'
-import { ADD_OPTIONS, checkOptions, invalid, WORK_OPTIONS } from './arguments.ts'
+import { ADD_OPTIONS, checkOptions, CLOSE_OPTIONS, invalid, WORK_OPTIONS } from './arguments.ts'
 import { QueueError } from './errors.ts'
 import { asQueueError } from './explain.ts'
 import { readDeadLetters, removeDeadLetters } from './storage/dead-letters.ts'
@@ -23,13 +24,15 @@ import type { SetupOptions } from './storage/setup.ts'
 import { describeFailure } from './worker/failure.ts'
 import { Worker } from './worker/worker.ts'
 
-export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 'codec'> {
+export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 'codec' | 'now'> {
   /** Must not throw. */
   readonly report: (error: QueueError) => void
 }
 
 /** How long a close waits for the cluster, after the handlers have ended. */
 const CLOSING_MS = 30_000
+/** The same after the deadline of a close. */
+const HANDING_BACK_MS = 5_000
 
 const JSON_CODEC: Codec<unknown> = {
   encode: (value) => JSON.stringify(value),
@@ -43,6 +46,8 @@ export class JobQueue<T> implements Queue<T> {
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
   readonly #closed = Promise.withResolvers<void>()
+  /** Resolves when a close with a deadline waits no longer. */
+  readonly #overdue = Promise.withResolvers<void>()
   /** Ids are this and a count, which is cheaper than a random one for each job. */
   readonly #idPrefix: string
   #addedCount = 0
@@ -94,8 +99,9 @@ export class JobQueue<T> implements Queue<T> {
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
     const id = `${this.#idPrefix}.${++this.#addedCount}`
     try {
-      await this.#store.add(newJob(id, this.#encode(value, action), dueMs))
+      await this.#store.add(newJob(id, this.#encode(value, action), dueMs), options?.signal)
     } catch (error) {
+      if (options?.signal?.aborted && error === options.signal.reason) throw error
       throw asQueueError(error, action, this.#store.layout)
     }
     return id
@@ -107,10 +113,11 @@ export class JobQueue<T> implements Queue<T> {
     if (typeof handler !== 'function') throw invalid(`Cannot ${action}: wanted a function`)
     checkOptions(action, options, WORK_OPTIONS)
     const { concurrency = 1, attempts = 10, pauseMs = 1_000, timeoutMs = 300_000 } = options
-    const { report, topic } = this.#options
-    const limits = { concurrency, attempts, pauseMs, timeoutMs }
+    const queue = this.#options
+    const rateLimit = options.rateLimit && { ...options.rateLimit }
+    const limits = { concurrency, attempts, pauseMs, timeoutMs, rateLimit }
     this.#workers.push(
-      new Worker(this.#store, report, { handler, codec: this.#codec, topic, ...limits }),
+      new Worker(this.#store, queue.report, { handler, codec: this.#codec, queue, ...limits }),
     )
   }
 
@@ -136,9 +143,23 @@ export class JobQueue<T> implements Queue<T> {
     return this.#removeDeadLetters('delete', ids)
   }
 
-  close(): Promise<void> {
-    if (!this.#isClosing) this.#closed.resolve(this.#close())
+  async close(options?: CloseOptions): Promise<void> {
+    // As the listener of a signal, it gets the signal's name.
+    const given = typeof options === 'object' && options !== null ? options : {}
+    checkOptions(`close queue '${this.name}'`, given, CLOSE_OPTIONS)
+    if (!this.#isClosing) this.#closed.resolve(Promise.race([this.#close(), this.#overdue.promise]))
+    if (given.timeoutMs !== undefined) void this.#closeWithin(given.timeoutMs)
     return this.closed
+  }
+
+  async #closeWithin(timeoutMs: number): Promise<void> {
+    const { client } = this.#store
+    const isClosed = this.closed.then(() => true)
+    if (await within(client.io.clock, timeoutMs, isClosed)) return
+    for (const worker of this.#workers) worker.handBack()
+    if (await within(client.io.clock, HANDING_BACK_MS, isClosed)) return
+    void client.end()
+    this.#overdue.resolve()
   }
 
   async #close(): Promise<void> {

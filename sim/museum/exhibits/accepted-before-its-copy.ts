@@ -11,9 +11,9 @@ export const acceptedBeforeItsCopy: Exhibit = {
   seeds: 50,
   patches: [
     {
-      file: 'src/queue/worker/worker.ts',
-      find: 'return await write()',
-      replace: 'return void write().catch(() => {})',
+      file: 'src/queue/worker/write-check.ts',
+      find: 'await write()',
+      replace: 'void write().catch(() => {})',
     },
   ],
 }

@@ -1,5 +1,10 @@
 /** Makes the client that the options of `openQueue` describe, on the real clock and network. */
-import { ClusterClient, JOB_QUEUE_CLIENT_ID, parseBootstrap } from '../../client/index.ts'
+import {
+  ClusterClient,
+  ConnectionPool,
+  JOB_QUEUE_CLIENT_ID,
+  parseBootstrap,
+} from '../../client/index.ts'
 import { securityOf, TEST_CLOCK } from '../../client/options/index.ts'
 import type { WithTestClock } from '../../client/options/index.ts'
 import { nodeClientIo } from '../../io/index.ts'
@@ -11,6 +16,9 @@ import { describeFailure } from '../worker/failure.ts'
 const TIMEOUT_MS = 30_000
 
 type ClientOptions = Pick<QueueOptions, 'brokers' | 'tls' | 'sasl' | 'properties' | 'now'>
+
+/** The queues of a process share their connections, if they name the same brokers and login. */
+const pools = new Map<string, ConnectionPool>()
 
 /** Connects to nothing yet. Throws QueueError. */
 export function clientFor(options: ClientOptions & WithTestClock): ClusterClient {
@@ -26,10 +34,25 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
   try {
     const addresses = parseBootstrap([brokers].flat().join(','))
     const security = securityOf('open a queue', options, io)
-    return new ClusterClient({ ...io, clock }, addresses, TIMEOUT_MS, JOB_QUEUE_CLIENT_ID, security)
+    return new ClusterClient(
+      { ...io, clock },
+      addresses,
+      TIMEOUT_MS,
+      JOB_QUEUE_CLIENT_ID,
+      security,
+      poolFor(options),
+    )
   } catch (error) {
     throw invalid((error as Error).message, error)
   }
+}
+
+function poolFor(options: ClientOptions & WithTestClock): ConnectionPool {
+  const { brokers, tls, sasl, properties } = options
+  const key = JSON.stringify([[brokers].flat(), tls, sasl, properties, TEST_CLOCK in options])
+  const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
+  pools.set(key, pool)
+  return pool
 }
 
 /** Throws QueueError, because a job with a wrong time might wait for ever. */

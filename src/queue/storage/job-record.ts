@@ -55,6 +55,24 @@ export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
   return { key: job.key, value: job.value, headers }
 }
 
+/** For a record of a level: adds how long after its append the job is due. */
+export function withWait(record: ProducedRecord, waitMs: number): ProducedRecord {
+  const header = { key: `${PREFIX}wait`, value: Buffer.from(String(waitMs)) }
+  return { ...record, headers: [...record.headers, header] }
+}
+
+export function waitMsOf(record: ConsumedRecord): number | null {
+  const waitMs = Number(headerText(record, `${PREFIX}wait`))
+  return Number.isSafeInteger(waitMs) && waitMs > 0 ? waitMs : null
+}
+
+/** No job: see worker/leader-clocks.ts. It is never due, so an older worker never runs it. */
+export const CLOCK_PROBE = newJob('clock-probe', null, Number.MAX_SAFE_INTEGER)
+
+export function isClockProbe({ dueMs, value }: JobRecord): boolean {
+  return dueMs === CLOCK_PROBE.dueMs && value === null
+}
+
 /** Never less than the size of a batch with only this record, to which `max.message.bytes` applies. */
 export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
   let sizeBytes = BATCH_HEADER_SIZE + RECORD_OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0)

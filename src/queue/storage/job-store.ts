@@ -2,10 +2,10 @@
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import { levelFor } from './delay-levels.ts'
-import { batchBytesOf, newJob, recordOf } from './job-record.ts'
+import { batchBytesOf, newJob, recordOf, withWait } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { Layout } from './layout.ts'
-import type { SizeLimits } from './setup.ts'
+import type { QueueLimits } from './setup.ts'
 import { TopicWriter } from './topic-writer.ts'
 
 /** Room for the headers that a job gains with its retries. */
@@ -14,12 +14,12 @@ const GROWTH_BYTES = 256
 export class JobStore {
   readonly client: ClusterClient
   readonly layout: Layout
-  readonly limits: SizeLimits
+  readonly limits: QueueLimits
   readonly #due: TopicWriter
   readonly #delayed: TopicWriter
   readonly #dead: TopicWriter
 
-  constructor(client: ClusterClient, layout: Layout, limits: SizeLimits) {
+  constructor(client: ClusterClient, layout: Layout, limits: QueueLimits) {
     this.client = client
     this.layout = layout
     this.limits = limits
@@ -28,14 +28,15 @@ export class JobStore {
     this.#dead = new TopicWriter(client, layout.dead, limits.letterBytesMax)
   }
 
-  /** Rejects with TOO_LARGE, or with the client's error. */
-  add(job: JobRecord): Promise<void> {
-    return this.#enqueue(job, GROWTH_BYTES)
+  /** Rejects with TOO_LARGE, with the client's error, or with the reason of the signal. */
+  add(job: JobRecord, signal?: AbortSignal): Promise<void> {
+    return this.#enqueue(job, GROWTH_BYTES, signal)
   }
 
   /** Whether the job can be written back, with any pause. One of another producer may be too large. */
   fits(job: JobRecord): boolean {
-    const record = recordOf({ ...job, dueMs: Number.MAX_SAFE_INTEGER })
+    const longestMs = Number.MAX_SAFE_INTEGER
+    const record = withWait(recordOf({ ...job, dueMs: longestMs }), longestMs)
     return batchBytesOf(record) <= this.limits.jobBytesMax
   }
 
@@ -69,12 +70,13 @@ export class JobStore {
     await Promise.all([this.#due.settled(), this.#delayed.settled(), this.#dead.settled()])
   }
 
-  #enqueue(job: JobRecord, spareBytes: number): Promise<void> {
+  #enqueue(job: JobRecord, spareBytes: number, signal?: AbortSignal): Promise<void> {
     const timestampMs = this.client.io.clock.wallMs()
     const remainingMs = job.dueMs - timestampMs
-    if (remainingMs <= 0) return this.#due.write(recordOf({ ...job, dueMs: 0 }), spareBytes)
+    if (remainingMs <= 0) return this.#due.write(recordOf({ ...job, dueMs: 0 }), spareBytes, signal)
+    const record = withWait(recordOf(job), remainingMs)
     const partition = levelFor(remainingMs)
-    return this.#delayed.write({ ...recordOf(job), partition, timestampMs }, spareBytes)
+    return this.#delayed.write({ ...record, partition, timestampMs }, spareBytes, signal)
   }
 }
 

@@ -8,7 +8,9 @@ import {
   createTopics,
   describeConfigsAt,
   describeTopicConfigs,
+  findGroup,
   listFeatures,
+  updateFeatures,
 } from '../../client/admin/index.ts'
 import type { ConfigValue, NewTopic } from '../../client/admin/index.ts'
 import { Backoff, checkError, KafkaError, mayPass } from '../../client/index.ts'
@@ -31,10 +33,12 @@ export interface SetupOptions {
   readonly partitions?: number | undefined
 }
 
-/** The `max.message.bytes` of the topics. */
-export interface SizeLimits {
+export interface QueueLimits {
+  /** The `max.message.bytes` of the topics. */
   readonly jobBytesMax: number
   readonly letterBytesMax: number
+  /** A member that waits this long between heartbeats stays in its group. */
+  readonly heartbeatMsMax?: number
 }
 
 type Settings = Readonly<Record<string, string>>
@@ -42,6 +46,11 @@ type Settings = Readonly<Record<string, string>>
 const MIB = 1024 * 1024
 /** Workers delete the jobs that are done instead (worker/trimmer.ts). */
 const NO_RETENTION = { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' }
+
+/** Delays are measured by the leaders' clocks (worker/leader-clocks.ts). */
+const LEADER_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
+/** By default a broker refuses the records of a machine whose clock is an hour ahead. */
+const ANY_TIME = { 'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER) }
 
 const GROUP_SETTINGS: Settings = {
   'share.auto.offset.reset': 'earliest',
@@ -54,6 +63,8 @@ const DELIVERIES_MIN = 5
 /** The most that a broker with default settings allows. */
 const DELIVERIES_WANTED = 10
 
+const HEARTBEATS_PER_SESSION = 5
+
 /** The bits of READ and WRITE among a topic's authorized operations (KIP-430). */
 const READ = 1 << 3
 const WRITE = 1 << 4
@@ -63,7 +74,7 @@ export async function setUpQueue(
   client: ClusterClient,
   layout: Layout,
   options: SetupOptions,
-): Promise<SizeLimits> {
+): Promise<QueueLimits> {
   try {
     // Without retries: a listener that wants a login ends the connection at this request.
     await client.metadata([])
@@ -71,9 +82,14 @@ export async function setUpQueue(
     const backoff = new Backoff(client, client.timeoutMs)
     for (;;) {
       try {
-        const limits = await setUpTopics(client, layout, options)
-        await setUpGroup(client, layout, shareVersion)
-        return limits
+        const found = await findOwnTopics(client, layout, options)
+        await checkGroupKinds(client, layout)
+        // Before the topics: a worker that outlives them would start the group at their end.
+        const group = await setUpGroup(client, layout)
+        const limits = await setUpTopics(client, layout, options, found)
+        await unlessRefused(() => setUpBrokerLetters(client, layout, group, shareVersion))
+        const sessionMs = Number(settingOf(group, 'consumer.session.timeout.ms'))
+        return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
         if (!mayPass(error) || !(await backoff.pause())) throw error
       }
@@ -107,15 +123,19 @@ async function checkVersions(client: ClusterClient, layout: Layout): Promise<num
   return levels.get('share.version') ?? 0
 }
 
-async function setUpTopics(
+function topicNames({ name, delayed, dead }: Layout, { topic }: SetupOptions): string[] {
+  return [name, delayed, dead, ...(topic === undefined ? [] : [topic])]
+}
+
+/** Those of the queue's topics that exist. Refuses a name that somebody else uses. */
+async function findOwnTopics(
   client: ClusterClient,
   layout: Layout,
   options: SetupOptions,
-): Promise<SizeLimits> {
-  const { name, delayed, dead } = layout
-  const { topic: other, allowRetention = false } = options
-  const names = [name, delayed, dead, ...(other === undefined ? [] : [other])]
-  let found = await findTopics(client, names)
+): Promise<Map<string, TopicMetadata>> {
+  const { name, delayed } = layout
+  const { topic: other } = options
+  const found = await findTopics(client, topicNames(layout, options))
   if (other !== undefined && !found.has(other)) {
     throw unsuitable(layout, `there is no topic '${other}'`)
   }
@@ -126,6 +146,33 @@ async function setUpTopics(
       `topic '${name}' exists and belongs to no queue. To run its records as jobs, give the queue another name and the option topic: '${name}'`,
     )
   }
+  return found
+}
+
+/** A group has one kind, so no worker could join. A user who may not describe a group is not stopped. */
+async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<void> {
+  const allowed = [
+    [layout.name, ['share']],
+    // A commit of an administrator makes a classic group, which becomes a consumer group.
+    [layout.delayed, ['consumer', 'classic']],
+  ] as const
+  for (const [name, kinds] of allowed) {
+    const kind = (await unlessRefused(() => findGroup(client, name)))?.kind
+    if (kind === undefined || kinds.some((it) => it === kind)) continue
+    const why = `group '${name}' exists as a ${kind} group, so no job would run. Give the queue another name, or run 'highwater group delete ${name}'`
+    throw unsuitable(layout, why)
+  }
+}
+
+async function setUpTopics(
+  client: ClusterClient,
+  layout: Layout,
+  options: SetupOptions,
+  existing: ReadonlyMap<string, TopicMetadata>,
+): Promise<QueueLimits> {
+  const { topic: other, allowRetention = false } = options
+  const names = topicNames(layout, options)
+  let found = existing
   if (found.size < names.length) {
     for (const topic of topicsOf(layout, options)) {
       if (!found.has(topic.name)) await createOnce(client, topic)
@@ -148,11 +195,49 @@ async function setUpTopics(
       )
     }
   }
+  if (valueOf(layout.delayed, LEADER_TIME.name) !== LEADER_TIME.value) {
+    // An older program has created the queue.
+    const topic = { kind: 'topic', name: layout.delayed } as const
+    await unlessRefused(() => alterConfigs(client, topic, [LEADER_TIME], false))
+  }
   return sizeLimitsIn(configs, layout)
 }
 
+/**
+ * Throws the KafkaError that a write to one of the queue's topics would get, as far as the metadata
+ * shows it: for a missing topic, right or leader, or for too few in-sync replicas.
+ */
+export async function checkWritable(client: ClusterClient, layout: Layout): Promise<void> {
+  const names = topicNames(layout, {})
+  const found = await findTopics(client, names)
+  for (const name of names) {
+    const action = `write to topic '${name}'`
+    const topic = found.get(name)
+    if (topic === undefined) throw new KafkaError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, action)
+    if (!allows(topic, WRITE)) throw new KafkaError(errorCodes.TOPIC_AUTHORIZATION_FAILED, action)
+    if (topic.partitions.some(({ leaderId }) => leaderId < 0)) {
+      throw new KafkaError(errorCodes.LEADER_NOT_AVAILABLE, action)
+    }
+    const shrunk = topic.partitions.filter((it) => it.isrNodes.length < it.replicaNodes.length)
+    if (shrunk.length === 0) continue
+    const configs = await describeTopicConfigs(client, [name], null)
+    const inSyncMin = Number(settingOf(configs.get(name), 'min.insync.replicas'))
+    if (shrunk.some(({ isrNodes }) => isrNodes.length < inSyncMin)) {
+      throw new KafkaError(errorCodes.NOT_ENOUGH_REPLICAS, action)
+    }
+  }
+}
+
+export function isTopicMissing(error: unknown): boolean {
+  return error instanceof KafkaError && error.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
+}
+
+function allows(topic: TopicMetadata | undefined, operation: number): boolean {
+  return ((topic?.topicAuthorizedOperations ?? 0) & operation) !== 0
+}
+
 /** For a queue that is set up. Throws the client's errors. */
-export async function readSizeLimits(client: ClusterClient, layout: Layout): Promise<SizeLimits> {
+export async function readSizeLimits(client: ClusterClient, layout: Layout): Promise<QueueLimits> {
   const { name, delayed, dead } = layout
   return sizeLimitsIn(await describeTopicConfigs(client, [name, delayed, dead], null), layout)
 }
@@ -160,7 +245,7 @@ export async function readSizeLimits(client: ClusterClient, layout: Layout): Pro
 function sizeLimitsIn(
   configs: ReadonlyMap<string, readonly ConfigValue[]>,
   { name, delayed, dead }: Layout,
-): SizeLimits {
+): QueueLimits {
   const bytesMaxOf = (topic: string): number =>
     Number(settingOf(configs.get(topic), 'max.message.bytes'))
   return {
@@ -172,9 +257,13 @@ function sizeLimitsIn(
 /** In the order of their creation: the topic of delayed jobs marks that of the jobs as a queue's. */
 function topicsOf({ name, delayed, dead }: Layout, { partitions = 1 }: SetupOptions): NewTopic[] {
   // A broker frees the disk by whole segments.
-  const configs = { ...NO_RETENTION, 'segment.bytes': String(16 * MIB) }
+  const configs = { ...NO_RETENTION, ...ANY_TIME, 'segment.bytes': String(16 * MIB) }
   return [
-    { name: delayed, partitions: LEVEL_COUNT, configs },
+    {
+      name: delayed,
+      partitions: LEVEL_COUNT,
+      configs: { ...configs, [LEADER_TIME.name]: LEADER_TIME.value },
+    },
     { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },
     { name, partitions, configs },
   ]
@@ -223,8 +312,7 @@ function checkTopics(
     const why = `topic '${delayed}' has ${levelCount} partitions, needed are ${LEVEL_COUNT}`
     throw unsuitable(layout, why)
   }
-  const may = (operation: number, topic: string): boolean =>
-    ((found.get(topic)?.topicAuthorizedOperations ?? 0) & operation) !== 0
+  const may = (operation: number, topic: string): boolean => allows(found.get(topic), operation)
   // A worker that can take a job, and cannot write it back, would use up the job's deliveries.
   if (!may(READ, name) && (other === undefined || !may(READ, other))) return
   for (const topic of [name, delayed, dead]) {
@@ -233,44 +321,60 @@ function checkTopics(
   }
 }
 
-/** Replaces the group's defaults. A value that somebody has chosen stays, or is refused. */
-async function setUpGroup(
-  client: ClusterClient,
-  layout: Layout,
-  shareVersion: number,
-): Promise<void> {
+/**
+ * Replaces the group's defaults. A value that somebody has chosen stays, or is refused. Returns the
+ * settings that it has found.
+ */
+async function setUpGroup(client: ClusterClient, layout: Layout): Promise<ConfigValue[]> {
   const group = { kind: 'group', name: layout.name } as const
   const current = await describeConfigsAt(await client.any(), group)
-  const unset = (settings: Settings) =>
-    Object.entries(settings)
-      .filter(([name, value]) => settingOf(current, name) !== value)
-      .filter(([name]) => current.some((it) => it.name === name && it.source !== 'group'))
-      .map(([name, value]) => ({ name, value }))
-  const needed = unset(GROUP_SETTINGS)
+  const needed = unsetAmong(GROUP_SETTINGS, current)
   if (needed.length > 0) await alterConfigs(client, group, needed, false)
-  await unlessRefused(async () => {
-    const more = unset({ [DELIVERY_LIMIT]: String(DELIVERIES_WANTED) })
-    if (more.length > 0) await alterConfigs(client, group, more, false)
-  })
-  await unlessRefused(async () => {
-    const letters = unset({
-      'errors.deadletterqueue.topic.name': layout.dead,
-      'errors.deadletterqueue.copy.record.enable': 'true',
-    })
-    if (shareVersion < 2 || letters.length === 0) return
-    const consent = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
-    await alterConfigs(client, { kind: 'topic', name: layout.dead }, [consent], false)
-    await alterConfigs(client, group, letters, false)
-  })
+  const more = unsetAmong({ [DELIVERY_LIMIT]: String(DELIVERIES_WANTED) }, current)
+  if (more.length > 0) await unlessRefused(() => alterConfigs(client, group, more, false))
   await checkGroup(client, layout)
+  return current
 }
 
-/** For settings that add to the safety of a queue, and that the user or the cluster may not allow. */
-async function unlessRefused(change: () => Promise<void>): Promise<void> {
+/**
+ * Lets the broker write a dead letter for a record that has used up its deliveries, which it would
+ * otherwise drop. That needs `share.version` 2, which every cluster that can run a queue supports.
+ */
+async function setUpBrokerLetters(
+  client: ClusterClient,
+  { name, dead }: Layout,
+  group: readonly ConfigValue[],
+  shareVersion: number,
+): Promise<void> {
+  if (shareVersion < 2) {
+    await updateFeatures(client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
+  }
+  const wanted = {
+    'errors.deadletterqueue.topic.name': dead,
+    'errors.deadletterqueue.copy.record.enable': 'true',
+  }
+  const letters = unsetAmong(wanted, group)
+  if (letters.length === 0) return
+  const consent = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
+  await alterConfigs(client, { kind: 'topic', name: dead }, [consent], false)
+  await alterConfigs(client, { kind: 'group', name }, letters, false)
+}
+
+/** Those of the settings for which the group has another value, and only by default. */
+function unsetAmong(settings: Settings, current: readonly ConfigValue[]) {
+  return Object.entries(settings)
+    .filter(([name, value]) => settingOf(current, name) !== value)
+    .filter(([name]) => current.some((it) => it.name === name && it.source !== 'group'))
+    .map(([name, value]) => ({ name, value }))
+}
+
+/** For what adds to the safety of a queue, and what the user or the cluster may not allow. */
+async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
   try {
-    await change()
+    return await request()
   } catch (error) {
     if (!(error instanceof KafkaError) || mayPass(error)) throw error
+    return null
   }
 }
 

@@ -17,14 +17,14 @@ const OPENING_MS = 120_000
 /** How soon new partitions get records. */
 const REFRESH_MS = 60_000
 
-/** The leader has forgotten the producer, or has lost its last records. */
+/** The leader has forgotten the producer, or has lost its last records or the whole topic. */
 const NEEDS_NEW_PRODUCER = new Set<number>([
   errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER,
   errorCodes.UNKNOWN_PRODUCER_ID,
 ])
 
 interface Group extends PromiseWithResolvers<void> {
-  readonly records: ProducedRecord[]
+  readonly records: Set<ProducedRecord>
 }
 
 export class TopicWriter {
@@ -53,8 +53,9 @@ export class TopicWriter {
    * Rejects with TOO_LARGE if nothing was sent, and else with the client's error.
    *
    * @param spareBytes how much the record must stay below the topic's limit
+   * @param signal rejects the write with its reason. A record that the producer has taken is still sent.
    */
-  write(record: ProducedRecord, spareBytes = 0): Promise<void> {
+  write(record: ProducedRecord, spareBytes = 0, signal?: AbortSignal): Promise<void> {
     const sizeBytes = batchBytesOf(record)
     const sizeBytesMax = this.#batchBytesMax - spareBytes
     // The broker's refusal would fail the whole group.
@@ -62,9 +63,18 @@ export class TopicWriter {
       const message = `Cannot write a job of ${sizeBytes} bytes to topic '${this.#topic}': max.message.bytes allows ${sizeBytesMax}`
       return Promise.reject(new QueueError('TOO_LARGE', message))
     }
-    const group = (this.#open ??= this.#openGroup())
-    group.records.push(record)
-    return group.promise
+    if (signal?.aborted) return Promise.reject(signal.reason)
+    const { records, promise } = (this.#open ??= this.#openGroup())
+    records.add(record)
+    if (signal === undefined) return promise
+    return new Promise((resolve, reject) => {
+      const abort = (): void => {
+        records.delete(record)
+        reject(signal.reason)
+      }
+      signal.addEventListener('abort', abort)
+      void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+    })
   }
 
   /** Resolves when the writes so far have ended, in whichever way. */
@@ -73,7 +83,7 @@ export class TopicWriter {
   }
 
   #openGroup(): Group {
-    const group: Group = { ...Promise.withResolvers<void>(), records: [] }
+    const group: Group = { ...Promise.withResolvers<void>(), records: new Set() }
     this.#written = this.#written.then(async () => {
       await nextTurn(this.#client.io.clock)
       this.#open = null
@@ -82,9 +92,9 @@ export class TopicWriter {
     return group
   }
 
-  async #sendPatiently(records: readonly ProducedRecord[]): Promise<void> {
+  async #sendPatiently(records: ReadonlySet<ProducedRecord>): Promise<void> {
     const backoff = new Backoff(this.#client, OPENING_MS)
-    for (;;) {
+    while (records.size > 0) {
       try {
         return await this.#send((this.#producer ??= await this.#openProducer()), records)
       } catch (error) {
@@ -99,7 +109,7 @@ export class TopicWriter {
     }
   }
 
-  async #send(producer: Producer, records: readonly ProducedRecord[]): Promise<void> {
+  async #send(producer: Producer, records: ReadonlySet<ProducedRecord>): Promise<void> {
     if (this.#client.nowMs() - this.#refreshedMs >= REFRESH_MS) {
       await producer.refresh()
       this.#refreshedMs = this.#client.nowMs()
@@ -121,6 +131,7 @@ export class TopicWriter {
       batchBytes: BATCH_BYTES,
       // A topic that the broker creates has a retention.
       mayCreateTopic: false,
+      endsWithTopic: true,
     })
   }
 }

@@ -2,6 +2,7 @@
 import type { Clock } from '../../io/index.ts'
 import type { Codec, Handler, Job } from '../api.ts'
 import { FinalError, QueueError } from '../errors.ts'
+import type { QueueErrorCode } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import type { Delivery } from './leader-session.ts'
 
@@ -12,30 +13,60 @@ export interface AttemptOptions<T> {
   readonly timeoutMs: number
 }
 
-/** Rejects with what the handler has thrown. At the time limit it does not wait for the handler. */
-export async function attempt<T>(
-  record: JobRecord,
-  delivery: Delivery,
-  { clock, codec, handler, timeoutMs }: AttemptOptions<T>,
-): Promise<void> {
-  const jobId = record.id
-  const job = new RunningJob(record, decode(record, delivery, codec))
-  const { promise: timedOut, reject } = Promise.withResolvers<never>()
-  const timer = clock.after(timeoutMs, () => {
-    const message = `The job has run for its time limit of ${timeoutMs} ms`
-    const error = new QueueError('TIMED_OUT', message, { jobId })
-    reject(error)
-    job.abort(error)
-  })
-  delivery.onLost = () => {
-    const message = 'The job has lost its lock, and will run again'
-    job.abort(new QueueError('LOCK_LOST', message, { jobId }))
+/**
+ * - `aborted`: the handler has returned after it could see that its lock was lost, perhaps early.
+ * - `handed back`: the queue's close has reached its deadline.
+ */
+export type Outcome =
+  | { readonly kind: 'done' | 'aborted' | 'handed back' }
+  | { readonly kind: 'failed'; readonly cause: unknown }
+
+export class Attempt<T> {
+  /** At the time limit, and after {@link handBack}, it does not wait for the handler. */
+  readonly outcome: Promise<Outcome>
+  readonly #jobId: string
+  readonly #resolve: (outcome: Outcome) => void
+  #job: RunningJob<T> | null = null
+
+  /** The handler begins in a microtask: it may close the queue, which must know the attempt by then. */
+  constructor(record: JobRecord, delivery: Delivery, options: AttemptOptions<T>) {
+    const { clock, timeoutMs } = options
+    const { promise, resolve } = Promise.withResolvers<Outcome>()
+    this.#jobId = record.id
+    this.#resolve = resolve
+    const timer = clock.after(timeoutMs, () => {
+      const message = `The job has run for its time limit of ${timeoutMs} ms`
+      resolve({ kind: 'failed', cause: this.#abort('TIMED_OUT', message) })
+    })
+    delivery.onLost = () => this.#abort('LOCK_LOST', 'The job has lost its lock, and may run again')
+    this.outcome = promise.finally(() => {
+      timer.cancel()
+      delivery.onLost = null
+    })
+    void Promise.resolve()
+      .then(() => this.#run(record, delivery, options))
+      .then(resolve, (cause: unknown) => resolve({ kind: 'failed', cause }))
   }
-  try {
-    await Promise.race([timedOut, handler(job)])
-  } finally {
-    timer.cancel()
-    delivery.onLost = null
+
+  handBack(): void {
+    this.#resolve({ kind: 'handed back' })
+    this.#abort('CLOSED', 'The queue closes, and hands the job to another worker')
+  }
+
+  async #run(
+    record: JobRecord,
+    delivery: Delivery,
+    { codec, handler }: AttemptOptions<T>,
+  ): Promise<Outcome> {
+    const job = (this.#job = new RunningJob(record, decode(record, delivery, codec)))
+    await handler(job)
+    return { kind: job.mayHaveSeenAbort ? 'aborted' : 'done' }
+  }
+
+  #abort(code: QueueErrorCode, message: string): QueueError {
+    const reason = new QueueError(code, message, { jobId: this.#jobId })
+    this.#job?.abort(reason)
+    return reason
   }
 }
 
@@ -55,8 +86,9 @@ class RunningJob<T> implements Job<T> {
   readonly attempt: number
   readonly key: Job['key']
   readonly headers: Job['headers']
-  /** Made at its first use: it costs more than the rest of a short job. */
+  /** Made when the handler asks for the signal: it costs more than the rest of a short job. */
   #controller: AbortController | null = null
+  #reason: QueueError | null = null
 
   constructor({ id, attempts, key, headers }: JobRecord, value: T) {
     this.id = id
@@ -67,11 +99,17 @@ class RunningJob<T> implements Job<T> {
   }
 
   get signal(): AbortSignal {
-    return (this.#controller ??= new AbortController()).signal
+    this.#controller ??= new AbortController()
+    if (this.#reason !== null) this.#controller.abort(this.#reason)
+    return this.#controller.signal
+  }
+
+  get mayHaveSeenAbort(): boolean {
+    return this.#controller?.signal.aborted === true
   }
 
   abort(reason: QueueError): void {
-    this.#controller ??= new AbortController()
-    this.#controller.abort(reason)
+    this.#reason ??= reason
+    this.#controller?.abort(reason)
   }
 }

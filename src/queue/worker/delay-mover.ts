@@ -15,21 +15,28 @@ import {
   fetchOnce,
   Membership,
   pause,
+  untilLogsChange,
 } from '../../client/consumer/index.ts'
-import type { Assignment, FetchedPartition } from '../../client/consumer/index.ts'
+import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError, mayPass } from '../../client/index.ts'
 import { logEnds } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { leavingMs, PRECISION_MS } from '../storage/delay-levels.ts'
-import { jobOf } from '../storage/job-record.ts'
+import { leavingMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
+import { isClockProbe, jobOf, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
+import { LeaderClocks } from './leader-clocks.ts'
 import { Retries } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Trimmer } from './trimmer.ts'
+import { Wakeup } from './wakeup.ts'
 
-/** The longest time between two looks at the clock, which may jump. */
+/** The pause after a failed fetch, and between two looks at a clock that the program has given. */
 const ROUND_MS = 2 * PRECISION_MS
+/** The time between two looks at the machine's clock, which jumps when the machine wakes up. */
+const LOOK_MS = 5_000
+/** Highwater gives a member's levels to others this long after its connection has closed. */
+const REBALANCE_MS = 2_000
 
 interface DelayedJob {
   readonly job: JobRecord
@@ -49,17 +56,29 @@ interface Level extends TopicPartition {
   position: number
 }
 
-/** Runs until the queue closes, or throws. */
-export async function moveDelayedJobs(context: WorkerContext): Promise<void> {
+/**
+ * Runs until the queue closes, or throws.
+ *
+ * @param hasOwnClock the program has given the clock by which delays end. Otherwise the leaders' count.
+ */
+export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boolean): Promise<void> {
   const { store, stopping } = context
-  const { client, layout } = store
-  const options = { groupId: layout.delayed, topics: [layout.delayed], warn: () => {} }
-  const member = new Membership(client, 'consumer', options)
+  const { client, layout, limits } = store
+  const member = new Membership(client, 'consumer', {
+    groupId: layout.delayed,
+    topics: [layout.delayed],
+    rebalanceMs: REBALANCE_MS,
+    // A mover that has all levels can only be told to give some up, which is never urgent.
+    intervalMsMin: (count) =>
+      Math.min(limits.heartbeatMsMax ?? 0, count < LEVEL_COUNT ? REBALANCE_MS : Infinity),
+    warn: () => {},
+  })
   const retries = new Retries(context, `move the delayed jobs of queue '${layout.name}'`)
   try {
     while (!stopping.aborted) {
       try {
-        await new DelayMover(context, member, member.takeUp()).run()
+        const clocks = hasOwnClock ? null : new LeaderClocks(store)
+        await new DelayMover(context, member, clocks).run()
       } catch (error) {
         // This throws if the membership has ended. Otherwise the next mover begins at the commits.
         member.takeUp()
@@ -77,11 +96,16 @@ class DelayMover {
   readonly #context: WorkerContext
   readonly #member: Membership
   readonly #assignment: Assignment
+  /** Null if the program has given a clock. */
+  readonly #clocks: LeaderClocks | null
+  readonly #wakeup: Wakeup
 
-  constructor(context: WorkerContext, member: Membership, assignment: Assignment) {
+  constructor(context: WorkerContext, member: Membership, clocks: LeaderClocks | null) {
     this.#context = context
     this.#member = member
-    this.#assignment = assignment
+    this.#assignment = member.takeUp()
+    this.#clocks = clocks
+    this.#wakeup = new Wakeup(context.store.client.io.clock)
   }
 
   /** Resolves when the assignment or a leader has changed or the queue closes, with all that has moved committed. */
@@ -91,16 +115,55 @@ class DelayMover {
     // One worker is enough for that.
     const trims = levels.some(({ partition }) => partition === 0)
     const trimmer = trims ? new Trimmer(this.#context) : null
+    const signals = [stopping, this.#assignment.outdated]
+    for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
     try {
-      while (!this.#assignment.outdated.aborted && !stopping.aborted) {
+      while (!this.#isOver) {
         await this.#move(levels)
-        const isServed = await this.#fetch(levels)
+        const empty = levels.filter(({ head }) => head.length === 0)
+        const isServed = await this.#fetch(empty)
         if (!isServed && !(await this.#hasSameLeaders(levels))) return
+        if (empty.some(({ head }) => head.length > 0)) continue
+        if (isServed) await this.#waitForWork(levels, empty)
+        else await this.#wakeup.sleep(Math.min(this.#msUntilLeaving(levels), ROUND_MS))
       }
     } finally {
+      for (const signal of signals) signal.removeEventListener('abort', this.#wakeup.wake)
       trimmer?.stop()
     }
     if (stopping.aborted) await this.#deleteMoved(levels)
+  }
+
+  /** After a jump of this machine's clock, the times of the levels' heads are wrong. */
+  get #isOver(): boolean {
+    const hasJumped = this.#clocks?.hasOwnJumped === true
+    return hasJumped || this.#assignment.outdated.aborted || this.#context.stopping.aborted
+  }
+
+  #msUntilLeaving(levels: readonly Level[]): number {
+    const nextMs = Math.min(...levels.map(({ head }) => head[0]?.leavingMs ?? Infinity))
+    return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
+  }
+
+  /** Sends no request of its own until a job must leave, or an empty level has changed. */
+  async #waitForWork(levels: readonly Level[], empty: readonly Level[]): Promise<void> {
+    if (this.#msUntilLeaving(levels) === 0) return
+    const waiting = new AbortController()
+    let hasChanged = false
+    void untilLogsChange(this.#context.store.client, empty, waiting.signal).then(() => {
+      hasChanged = true
+      this.#wakeup.wake()
+    })
+    try {
+      for (;;) {
+        const leftMs = this.#msUntilLeaving(levels)
+        if (leftMs === 0 || hasChanged || this.#isOver) return
+        const lookMs = this.#clocks === null ? ROUND_MS : LOOK_MS
+        await this.#wakeup.sleep(leftMs === Infinity ? leftMs : Math.min(leftMs, lookMs))
+      }
+    } finally {
+      waiting.abort()
+    }
   }
 
   /**
@@ -172,38 +235,22 @@ class DelayMover {
       level.head = level.head.slice(count)
       const leaderEpoch = leaving.at(-1)?.leaderEpoch ?? -1
       commits.push({ ...level, offset: firstUnmoved(level), leaderEpoch })
-      return leaving.map(({ job }) => store.requeue(job))
+      return leaving.filter(({ job }) => !isClockProbe(job)).map(({ job }) => store.requeue(job))
     })
     await Promise.all(writes)
     await commitAsMember(client, this.#member, layout.delayed, commits, this.#assignment.lost)
   }
 
-  /**
-   * Fills the levels that are empty. Takes until the next job leaves, unless it finds new ones.
-   * Returns false if a leader has not served it.
-   */
-  async #fetch(levels: readonly Level[]): Promise<boolean> {
-    const { store, stopping } = this.#context
-    const { client, limits } = store
-    const { clock } = client.io
-    const nextMs = Math.min(...levels.map(({ head }) => head[0]?.leavingMs ?? Infinity))
-    const waitMs = Math.max(0, Math.min(nextMs - clock.wallMs(), ROUND_MS))
-    const empty = levels.filter(({ head }) => head.length === 0)
+  /** Fills the empty levels with what they have now. Returns false if a leader has not served it. */
+  async #fetch(empty: readonly Level[]): Promise<boolean> {
+    const { client, limits } = this.#context.store
     const byLeader = Map.groupBy(empty, ({ leaderId }) => leaderId)
-    // A backlog at one leader must not wait for the fetches at the others.
-    const maxWaitMs = byLeader.size === 1 ? waitMs : 0
     const fetches = Array.from(byLeader, async ([leaderId, led]) => {
       try {
-        const node = await client.node(leaderId, `delays ${this.#member.memberId}`)
-        const fetched = await fetchOnce(
-          node,
-          led,
-          'read_uncommitted',
-          limits.jobBytesMax,
-          maxWaitMs,
-        )
+        const node = await client.node(leaderId)
+        const fetched = await fetchOnce(node, led, 'read_uncommitted', limits.jobBytesMax, 0)
         checkError(fetched.errorCode, `fetch from node ${leaderId}`)
-        for (const partition of fetched.partitions) this.#fill(led, partition, leaderId)
+        for (const partition of fetched.partitions) await this.#fill(led, partition)
         return true
       } catch (error) {
         if (!mayPass(error)) throw error
@@ -211,36 +258,54 @@ class DelayMover {
         return false
       }
     })
-    const isServed = (await Promise.all(fetches)).every(Boolean)
-    const hasWaited = isServed && maxWaitMs === waitMs
-    const hasFound = empty.some(({ head }) => head.length > 0)
-    if (!hasWaited && !hasFound) await pause(clock, waitMs, stopping)
-    return isServed
+    return (await Promise.all(fetches)).every(Boolean)
   }
 
-  #fill(levels: readonly Level[], fetched: FetchedPartition, leaderId: number): void {
+  async #fill(levels: readonly Level[], fetched: FetchedPartition): Promise<void> {
     const level = levels.find(({ partition }) => partition === fetched.partitionIndex)
     if (level === undefined) return
-    const name = partitionName(level)
-    checkError(fetched.errorCode, `fetch ${name}`)
-    const nowMs = this.#context.store.client.io.clock.wallMs()
-    const batches = [...batchesOf(fetched, level.position, leaderId)]
-    level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
-    level.head = batches.flatMap(({ records, source: { leaderEpoch } }) =>
-      records.map((record) => {
-        const job = jobOf(record, name)
-        // A writer whose clock is ahead must not hold up the jobs behind its own.
-        const enteredMs = Math.min(record.timestampMs, nowMs)
-        const { offset } = record
-        return {
-          job,
-          offset,
-          leaderEpoch,
-          leavingMs: leavingMs(level.partition, enteredMs, job.dueMs),
-        }
-      }),
+    checkError(fetched.errorCode, `fetch ${partitionName(level)}`)
+    const batches = [...batchesOf(fetched, level.position, level.leaderId)]
+    const needsClock = batches.some(
+      ({ source, records }) =>
+        source.timestampType === 'logappend' && records.some((it) => !isClockProbe(jobOf(it, ''))),
     )
+    const aheadMs = needsClock ? ((await this.#clocks?.aheadMs(level.leaderId)) ?? null) : null
+    const nowMs = this.#context.store.client.io.clock.wallMs()
+    level.position = Math.max(level.position, batches.at(-1)?.offsetEnd ?? 0)
+    level.head = batches.flatMap((batch) => delayedJobsOf(batch, nowMs, aheadMs))
   }
+}
+
+/**
+ * Puts the times of a batch's jobs on this worker's clock.
+ *
+ * @param aheadMs how far the leader's clock is ahead of it; null to go by the writer's clock
+ */
+function delayedJobsOf(
+  { records, source }: FetchedBatch,
+  nowMs: number,
+  aheadMs: number | null,
+): DelayedJob[] {
+  const { partition: level, leaderEpoch, timestampType } = source
+  const isByLeader = aheadMs !== null && timestampType === 'logappend'
+  return records.map((record) => {
+    const { offset, timestampMs } = record
+    const job = jobOf(record, partitionName(source))
+    if (isClockProbe(job)) return { job, offset, leaderEpoch, leavingMs: -Infinity }
+    // Older programs write no wait.
+    const waitMs = waitMsOf(record)
+    const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
+    // A time that lies ahead must not hold up the jobs behind this one.
+    const enteredMs = Math.min(isByLeader ? timestampMs - aheadMs : writtenMs, nowMs)
+    const dueMs = isByLeader && waitMs !== null ? enteredMs + waitMs : job.dueMs
+    return {
+      job: { ...job, dueMs },
+      offset,
+      leaderEpoch,
+      leavingMs: leavingMs(level, enteredMs, dueMs),
+    }
+  })
 }
 
 function firstUnmoved({ head, position }: Level): number {

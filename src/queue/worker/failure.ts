@@ -1,22 +1,42 @@
 /** Reads what a program's function has thrown. That can be any value, even one whose getters throw. */
 import type { Failure } from '../storage/job-record.ts'
 
-const ERROR_LENGTH_MAX = 2_000
-const STACK_LENGTH_MAX = 6_000
-const CAUSES_MAX = 4
+/** Each error has its own limits, so that a long message does not push its causes out. */
+const TEXT_LENGTH_MAX = 2_000
+const STACK_LENGTH_MAX = 4_000
+const ERRORS_MAX = 20
+/** The properties of a thrown object whose values stay out of a dead letter. */
+const SECRET = /pass|secret|token|key|auth|cookie|credential|session/i
+const UNREADABLE = 'An object was thrown'
+const DELAY_MS_MAX = 366 * 86_400_000
 
-/** Never throws. Other properties of an error stay out: they may be secret. */
+/**
+ * Names the error, its causes and the errors of an AggregateError, with their codes and stacks.
+ * Other properties of an error stay out: they may be secret. Never throws.
+ */
 export function describeFailure(thrown: unknown): Failure {
-  const texts = [textOf(thrown)]
-  let cause = propertyOf(thrown, 'cause')
-  for (; cause !== undefined && texts.length <= CAUSES_MAX; cause = propertyOf(cause, 'cause')) {
-    texts.push(textOf(cause))
+  const seen: unknown[] = []
+  const describe = (error: unknown): string => {
+    if (Object(error) === error && seen.includes(error)) return 'an error named before'
+    seen.push(error)
+    const all = errorsOf(error)
+    const parts: string[] = []
+    while (parts.length < all.length && seen.length < ERRORS_MAX) {
+      parts.push(describe(all[parts.length]))
+    }
+    if (parts.length < all.length) parts.push(`${all.length - parts.length} more`)
+    const text = textOf(error).slice(0, TEXT_LENGTH_MAX) || 'An empty text was thrown'
+    const whole = parts.length === 0 ? text : `${text} [${parts.join('; ')}]`
+    const cause = propertyOf(error, 'cause')
+    if (cause === undefined) return whole
+    return `${whole}, because of ${seen.length < ERRORS_MAX ? describe(cause) : 'more errors'}`
   }
-  const stack = propertyOf(thrown, 'stack')
-  return {
-    error: texts.join(', because of ').slice(0, ERROR_LENGTH_MAX) || 'An empty text was thrown',
-    stack: typeof stack === 'string' ? stack.slice(0, STACK_LENGTH_MAX) : null,
-  }
+  const error = describe(thrown)
+  const stacks = seen
+    .map((it) => propertyOf(it, 'stack'))
+    .filter((stack) => typeof stack === 'string')
+    .map((stack) => stack.slice(0, STACK_LENGTH_MAX))
+  return { error, stack: stacks.length === 0 ? null : stacks.join('\nCaused by: ') }
 }
 
 /** Goes by the name, because a program may hold both the ESM and the CommonJS copy of the class. */
@@ -24,15 +44,52 @@ export function isFinal(thrown: unknown): boolean {
   return propertyOf(thrown, 'name') === 'FinalError'
 }
 
-function textOf(thrown: unknown): string {
-  const [name, message] = [propertyOf(thrown, 'name'), propertyOf(thrown, 'message')]
-  if (typeof message === 'string') return typeof name === 'string' ? `${name}: ${message}` : message
-  return Object(thrown) === thrown ? 'An object was thrown' : String(thrown)
+/** The pause that a RetryError asks for. Null for any other error, and for a delay that is no number. */
+export function delayMsOf(thrown: unknown): number | null {
+  const delayMs = propertyOf(thrown, 'delayMs')
+  if (propertyOf(thrown, 'name') !== 'RetryError') return null
+  if (typeof delayMs !== 'number' || Number.isNaN(delayMs)) return null
+  return Math.ceil(Math.min(Math.max(delayMs, 0), DELAY_MS_MAX))
 }
 
-function propertyOf(thrown: unknown, key: keyof Error): unknown {
+function textOf(thrown: unknown): string {
+  if (Object(thrown) !== thrown) return String(thrown)
+  const [name, message, code] = ['name', 'message', 'code'].map((key) => propertyOf(thrown, key))
+  const isError = typeof propertyOf(thrown, 'stack') === 'string' && typeof message === 'string'
+  if (!isError) return jsonOf(thrown) ?? (typeof message === 'string' ? message : UNREADABLE)
+  const text = [name, message].filter((it) => typeof it === 'string' && it !== '').join(': ')
+  const hasCode = typeof code === 'string' || typeof code === 'number'
+  return hasCode && !text.includes(String(code)) ? `${text} (${code})` : text
+}
+
+/** Null if JSON cannot show the object, or shows nothing of it. */
+function jsonOf(thrown: unknown): string | null {
   try {
-    return (Object(thrown) as Error)[key]
+    const json = JSON.stringify(thrown, (key, value: unknown) => {
+      if (SECRET.test(key)) return '(hidden)'
+      if (value instanceof Error) return `${value.name}: ${value.message}`
+      return typeof value === 'bigint' ? String(value) : value
+    }) as string | undefined
+    return json === undefined || json === '{}' ? null : json
+  } catch {
+    // It refers to itself, or a getter throws.
+    return null
+  }
+}
+
+function errorsOf(thrown: unknown): readonly unknown[] {
+  const errors = propertyOf(thrown, 'errors')
+  try {
+    // JSON has shown those of a plain object.
+    return Array.isArray(errors) && propertyOf(thrown, 'stack') !== undefined ? [...errors] : []
+  } catch {
+    return []
+  }
+}
+
+function propertyOf(thrown: unknown, key: string): unknown {
+  try {
+    return (Object(thrown) as Record<string, unknown>)[key]
   } catch {
     // A getter or a proxy. The job has failed all the same.
     return undefined

@@ -19,18 +19,18 @@ import type {
 } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
-import { nextTurn } from '../../io/index.ts'
+import { nextTurn, sleep } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Fetcher, Reservation, Slots } from './slots.ts'
 import { Wakeup } from './wakeup.ts'
 
-/** How long a broker may hold a fetch. A close waits for it. */
+/** How long Apache Kafka may hold a fetch. Nothing can end that wait, so a close waits for it. */
 const LONG_WAIT_MS = 500
 /** The same while jobs run, whose acknowledgements wait behind the fetch. */
 const SHORT_WAIT_MS = 100
-/** The pause after an empty fetch that could not wait. */
+/** The pause after an empty fetch that could not wait, and after an interruption that came early. */
 const IDLE_MS = 50
 /** Locks are renewed after this share of their time, which leaves room for a slow answer. */
 const RENEWAL_SHARE = 1 / 3
@@ -53,8 +53,8 @@ export interface Delivery {
   /** The lock has ended, or may have. The broker will then deliver the record again. */
   isLost: boolean
   onLost: (() => void) | null
-  /** Resolves when the leader has answered, or cannot. */
-  accept(): Promise<void>
+  /** Resolves when the leader has answered, or cannot: with true if it has surely ended the lock. */
+  accept(): Promise<boolean>
 }
 
 export interface SessionOptions {
@@ -64,6 +64,8 @@ export interface SessionOptions {
   readonly leaderId: number
   readonly slots: Slots
   readonly receive: (deliveries: readonly Delivery[]) => void
+  /** The oldest running job of a partition is a long one, and Apache Kafka delivers no other. */
+  readonly onIdleBehind: (delivery: Delivery) => void
   /** The session has stopped fetching a partition, whose leader may have changed. */
   readonly onPartitionFailed: (error: Error) => void
 }
@@ -86,11 +88,15 @@ export class LeaderSession implements Fetcher {
   #assigned: readonly AssignedPartition[] = []
   #hasFoundJobs = false
   /** Settles with the request that carries what is in `done`. */
-  #acknowledged = Promise.withResolvers<void>()
+  #acknowledged = Promise.withResolvers<boolean>()
   /** No lock of a running job began before this. */
   #lockedMs = 0
   #lockTimer: Timer | null = null
   #idleUntilMs = 0
+  #foundNothingMs = -Infinity
+  /** The session, while its fetch waits for long. */
+  #parked: ShareSession | null = null
+  #interruption: Promise<void> | null = null
 
   constructor(options: SessionOptions) {
     this.#options = options
@@ -101,12 +107,21 @@ export class LeaderSession implements Fetcher {
     return this.#hasFoundJobs && this.#assigned.length > 0
   }
 
+  get isParked(): boolean {
+    return this.#parked !== null
+  }
+
+  interrupt(): void {
+    if (this.#parked !== null) this.#interruption ??= this.#endWait(this.#parked)
+  }
+
   wake(): void {
     this.#wakeup.wake()
   }
 
   /** Sets what it fetches. The jobs of other partitions keep their locks until they are done. */
   assign(partitions: readonly AssignedPartition[]): void {
+    if (partitions.map(keyOf).join() !== this.#assigned.map(keyOf).join()) this.interrupt()
     this.#assigned = partitions
     this.wake()
   }
@@ -123,6 +138,8 @@ export class LeaderSession implements Fetcher {
       while (this.#assigned.length > 0 || this.#locks.size > 0) {
         node.checkOpen()
         await this.#step(session)
+        await this.#interruption
+        this.#interruption = null
         // Jobs that end in this turn share the next request.
         await nextTurn(client.io.clock)
       }
@@ -130,7 +147,7 @@ export class LeaderSession implements Fetcher {
       slots.leave(this)
       this.#lockTimer?.cancel()
       for (const { partition } of this.#locks.values()) this.#lose(partition)
-      this.#acknowledged.resolve()
+      this.#acknowledged.resolve(false)
       await session.close()
     }
   }
@@ -160,25 +177,55 @@ export class LeaderSession implements Fetcher {
     return [...this.#locks.values()].some(({ running }) => running.size > 0)
   }
 
-  async #fetch(session: ShareSession, { count, mayWait, isAlone }: Reservation): Promise<void> {
+  async #fetch(session: ShareSession, reservation: Reservation): Promise<void> {
     const { client, slots, receive } = this.#options
-    const waitMs = mayWait ? (isAlone ? LONG_WAIT_MS : SHORT_WAIT_MS) : 0
+    const { count, mayWait } = reservation
     const sentMs = client.nowMs()
     const { acknowledgements, answered } = this.#takeAcknowledgements(false)
+    const waitMs = this.#waitMsFor(reservation, acknowledgements.length > 0)
+    if (waitMs > LONG_WAIT_MS) this.#parked = session
     let deliveries: readonly Delivery[] = []
     try {
       const fetched = await session.fetch(this.#assigned, count, waitMs, acknowledgements)
+      this.#parked = null
+      answered(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
       const wasRunning = this.#isRunning
-      deliveries = fetched.flatMap((partition) => this.#lock(partition))
+      deliveries = fetched.flatMap((partition) => this.#lock(session, partition))
       this.#hasFoundJobs = deliveries.length > 0
-      if (!this.#hasFoundJobs && !mayWait) this.#idleUntilMs = client.nowMs() + IDLE_MS
-      if (!this.#hasFoundJobs) return
-      if (!wasRunning) this.#watchLocks(session, sentMs)
+      if (!this.#hasFoundJobs) {
+        this.#foundNothingMs = client.nowMs()
+        if (!mayWait) this.#idleUntilMs = this.#foundNothingMs + IDLE_MS
+        return
+      }
+      // The locks of a parked fetch have begun at the end of its wait.
+      const lockedMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
+      if (!wasRunning) this.#watchLocks(session, Math.max(sentMs, lockedMs))
       receive(deliveries)
     } finally {
+      this.#parked = null
       slots.release(count - deliveries.length)
-      answered()
+      answered(false)
+    }
+  }
+
+  #waitMsFor({ mayWait, isAlone }: Reservation, isAcknowledging: boolean): number {
+    if (!mayWait) return 0
+    if (!isAlone || this.#isRunning) return SHORT_WAIT_MS
+    if (this.#node?.isHighwater !== true) return LONG_WAIT_MS
+    return isAcknowledging ? SHORT_WAIT_MS : this.#options.client.timeoutMs / 2
+  }
+
+  async #endWait(session: ShareSession): Promise<void> {
+    const { client, leaderId } = this.#options
+    try {
+      const other = await client.node(leaderId, 'interrupt')
+      while (this.isParked && !(await session.interrupt(other))) {
+        await sleep(client.io.clock, IDLE_MS)
+      }
+    } catch {
+      // The session's next epoch is unknown now. Its loop reports the closed connection.
+      this.#node?.close()
     }
   }
 
@@ -187,13 +234,24 @@ export class LeaderSession implements Fetcher {
     const { acknowledgements, answered } = this.#takeAcknowledgements(isRenewing)
     try {
       const errors = await session.acknowledge(acknowledgements)
+      answered(errors.every((error) => error === null))
       for (const [index, partition] of acknowledgements.entries()) {
         const error = errors[index] ?? null
         if (error !== null) this.#fail(partition, error, true)
       }
-      if (isRenewing) this.#watchLocks(session, sentMs)
+      if (!isRenewing) return
+      if (this.#foundNothingMs > this.#lockedMs) this.#noteIdleBehindLongJobs()
+      this.#watchLocks(session, sentMs)
     } finally {
-      answered()
+      answered(false)
+    }
+  }
+
+  #noteIdleBehindLongJobs(): void {
+    if (this.#node?.isHighwater === true) return
+    for (const { running } of this.#locks.values()) {
+      const oldest = running.get(Math.min(...running.keys()))
+      if (oldest !== undefined) this.#options.onIdleBehind(oldest)
     }
   }
 
@@ -250,12 +308,12 @@ export class LeaderSession implements Fetcher {
     for (const delivery of locks.running.values()) lose(delivery)
     // No request may follow that would answer those who wait for these.
     if (locks.done.size > 0 && ![...this.#locks.values()].some(({ done }) => done.size > 0)) {
-      this.#acknowledged.resolve()
+      this.#acknowledged.resolve(false)
       this.#acknowledged = Promise.withResolvers()
     }
   }
 
-  #lock(fetched: SharedPartition): Delivery[] {
+  #lock(session: ShareSession, fetched: SharedPartition): Delivery[] {
     if (fetched.acquiredRecords.length === 0) return []
     const { topic, topicId, partition: index } = fetched
     const partition = { topic, topicId, partition: index }
@@ -278,12 +336,15 @@ export class LeaderSession implements Fetcher {
         continue
       }
       const record = acquired.record ?? { ...NO_RECORD, offset }
-      const accept = (): Promise<void> => {
-        if (delivery.isLost) return Promise.resolve()
+      const accept = (): Promise<boolean> => {
+        if (delivery.isLost) return Promise.resolve(false)
         locks.running.delete(offset)
         locks.done.set(offset, 'accept')
         this.wake()
-        return this.#acknowledged.promise
+        // A late acceptance also succeeds if another member has made a copy of the job.
+        const isLate = this.#options.client.nowMs() >= this.#lockedMs + session.lockMs
+        const { promise } = this.#acknowledged
+        return isLate ? promise.then(() => false) : promise
       }
       const delivery: Delivery = {
         partition,

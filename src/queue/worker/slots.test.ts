@@ -5,9 +5,14 @@ import { Slots } from './slots.ts'
 /** A session that always wants jobs, and that acts only when it is awake. */
 class Session {
   isBusy = false
+  isParked = false
   isAwake = true
   reserved = 0
   turns = 0
+
+  interrupt(): void {
+    this.isParked = false
+  }
 
   wake(): void {
     this.isAwake = true

@@ -17,7 +17,10 @@ import { Wakeup } from './wakeup.ts'
 /** A member that has no partition for this long says so. */
 const UNASSIGNED_MS = 30_000
 
-type Sink = Pick<SessionOptions, 'slots' | 'receive'>
+interface Sink extends Pick<SessionOptions, 'slots' | 'receive' | 'onIdleBehind'> {
+  /** The member has no partitions, or a session has failed. The queue's topics may be affected. */
+  readonly onTrouble: () => void
+}
 
 export class Subscription {
   readonly #context: WorkerContext
@@ -67,6 +70,7 @@ export class Subscription {
     const { store, stopping, report } = this.#context
     const { clock } = store.client.io
     outdated.addEventListener('abort', this.#wakeup.wake)
+    if (partitions.length === 0) this.#sink.onTrouble()
     const timer = clock.after(UNASSIGNED_MS, () => {
       if (partitions.length > 0) return
       const message = `Group '${store.layout.name}' has given this worker no partition of topic '${this.#topic}' for ${UNASSIGNED_MS / 1000} s. Is the cluster down, or has it too few brokers for __share_group_state?`
@@ -124,6 +128,7 @@ export class Subscription {
 
   readonly #fail = (error: unknown): void => {
     this.#failure = error
+    this.#sink.onTrouble()
     this.#wakeup.wake()
   }
 }

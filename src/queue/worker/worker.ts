@@ -8,31 +8,37 @@
  * record. One that comes again was *interrupted*, and is written anew with that fact counted.
  */
 import { partitionName, retryDelayMs } from '../../base/index.ts'
-import { sleep } from '../../io/index.ts'
-import type { Codec, Handler } from '../api.ts'
+import type { Timer } from '../../io/index.ts'
+import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
 import { jobOf } from '../storage/job-record.ts'
 import type { Failure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
-import { attempt } from './attempt.ts'
+import type { SetupOptions } from '../storage/setup.ts'
+import { Attempt } from './attempt.ts'
 import type { AttemptOptions } from './attempt.ts'
 import { moveDelayedJobs } from './delay-mover.ts'
-import { describeFailure, isFinal } from './failure.ts'
+import { delayMsOf, describeFailure, isFinal } from './failure.ts'
+import { FinishedJobs } from './finished-jobs.ts'
+import type { Task } from './finished-jobs.ts'
+import { reportIfHeldUp } from './held-up.ts'
 import type { Delivery } from './leader-session.ts'
-import { keepRunning, Retries } from './retries.ts'
+import { keepRunning } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Slots } from './slots.ts'
 import { Subscription } from './subscription.ts'
+import { WriteCheck } from './write-check.ts'
 
 export interface WorkerOptions<T> {
   readonly handler: Handler<T>
   readonly codec: Codec<T>
-  /** Another topic whose records are jobs. */
-  readonly topic: string | undefined
+  /** What the queue was opened with. With `now`, delays end by the client's clock. */
+  readonly queue: SetupOptions & { readonly now?: unknown }
   readonly concurrency: number
   readonly attempts: number
   readonly pauseMs: number
   readonly timeoutMs: number
+  readonly rateLimit: RateLimit | undefined
 }
 
 const PAUSE_MS_MAX = 3_600_000
@@ -41,11 +47,6 @@ const SUSPECT_INTERRUPTIONS = 2
 /** With so many it is a dead letter. */
 const INTERRUPTIONS_MAX = 5
 
-interface Task {
-  readonly job: JobRecord
-  readonly delivery: Delivery
-}
-
 export class Worker<T> {
   /** Resolves after {@link stop}, when the worker has left its groups. */
   readonly stopped: Promise<unknown>
@@ -53,10 +54,17 @@ export class Worker<T> {
   readonly #context: WorkerContext
   readonly #options: WorkerOptions<T> & AttemptOptions<T>
   readonly #slots: Slots
-  readonly #retries: Retries
+  readonly #writeCheck: WriteCheck
+  readonly #finished: FinishedJobs
   /** Delivered and not started, fewest interruptions first. While there are any, nothing is fetched. */
   readonly #waiting: Task[] = []
-  readonly #attempts = new Set<Promise<void>>()
+  readonly #attempts = new Set<Attempt<T>>()
+  /** Each gives a permit of the rate limit back. */
+  readonly #rateTimers = new Set<Timer>()
+  /** The deliveries whose handler has begun, and so has used a permit. */
+  readonly #begun = new WeakSet<Delivery>()
+  /** The long jobs of which the program has been told. */
+  readonly #holdingUp = new WeakSet<Delivery>()
   /** Tasks that have started, and whose acceptance the leader has not answered. */
   #activeCount = 0
   /** Those of them beside which no handler may start. */
@@ -67,10 +75,17 @@ export class Worker<T> {
     const context = { store, report, stopping: this.#stop.signal }
     this.#context = context
     this.#options = { ...options, clock: client.io.clock }
-    this.#slots = new Slots(options.concurrency)
-    this.#retries = new Retries(context, `write a job of queue '${layout.name}' back`)
-    const sink = { slots: this.#slots, receive: this.#receive }
-    const topics = options.topic === undefined ? [layout.name] : [layout.name, options.topic]
+    this.#slots = new Slots(options.concurrency, options.rateLimit?.jobs)
+    this.#finished = new FinishedJobs(client.io.clock)
+    this.#writeCheck = new WriteCheck(context, options.queue, () => this.#dispatch())
+    const sink = {
+      slots: this.#slots,
+      receive: this.#receive,
+      onIdleBehind: this.#onIdleBehind,
+      onTrouble: this.#writeCheck.repeat,
+    }
+    const { topic: other, now } = options.queue
+    const topics = other === undefined ? [layout.name] : [layout.name, other]
     this.stopped = Promise.all([
       ...topics.map((topic) =>
         keepRunning(context, `take jobs from topic '${topic}'`, () =>
@@ -78,7 +93,7 @@ export class Worker<T> {
         ),
       ),
       keepRunning(context, `move the delayed jobs of queue '${layout.name}'`, () =>
-        moveDelayedJobs(context),
+        moveDelayedJobs(context, now !== undefined),
       ),
     ])
   }
@@ -87,11 +102,22 @@ export class Worker<T> {
   async stop(): Promise<void> {
     this.#stop.abort()
     this.#dispatch()
-    await Promise.allSettled(this.#attempts)
+    for (const timer of this.#rateTimers) timer.cancel()
+    await Promise.all(Array.from(this.#attempts, ({ outcome }) => outcome))
+  }
+
+  /** After {@link stop}: aborts the running jobs and writes them back as they came. */
+  handBack(): void {
+    for (const attempt of this.#attempts) attempt.handBack()
   }
 
   readonly #receive = (deliveries: readonly Delivery[]): void => {
-    const tasks = deliveries.map((delivery) => ({ delivery, job: this.#jobOf(delivery) }))
+    const tasks: Task[] = []
+    for (const delivery of deliveries) {
+      const task = { delivery, job: this.#jobOf(delivery) }
+      if (this.#finished.has(task)) this.#start(task, false, () => Promise.resolve())
+      else tasks.push(task)
+    }
     const interrupted = tasks.filter(({ delivery }) => delivery.deliveryCount > 1)
     for (const [index, task] of interrupted.sort(byInterruptions).entries()) {
       // Suspects run one by one in this order, so those behind the first had not begun.
@@ -102,6 +128,14 @@ export class Worker<T> {
     this.#waiting.push(...tasks.filter(({ delivery }) => delivery.deliveryCount <= 1))
     this.#waiting.sort(byInterruptions)
     this.#dispatch()
+  }
+
+  readonly #onIdleBehind = (delivery: Delivery): void => {
+    if (this.#holdingUp.has(delivery)) return
+    reportIfHeldUp(this.#context, { delivery, job: this.#jobOf(delivery) }).then(
+      (isReported) => isReported && this.#holdingUp.add(delivery),
+      () => {}, // The session calls again at its next renewal.
+    )
   }
 
   #jobOf({ record, partition: { topic, topicId, partition } }: Delivery): JobRecord {
@@ -122,7 +156,7 @@ export class Worker<T> {
       else this.#start(next, isSuspect(next), () => this.#run(next))
     }
     const isHeldUp = this.#waiting.length > 0 || this.#exclusiveCount > 0
-    this.#slots.setOpen(!stopping.aborted && !isHeldUp)
+    this.#slots.setOpen(!stopping.aborted && !isHeldUp && this.#writeCheck.isPassed)
   }
 
   #mayRun(task: Task): boolean {
@@ -131,14 +165,15 @@ export class Worker<T> {
   }
 
   /** @param work resolves when the job is done or copied, or its lock is lost; never rejects */
-  #start({ delivery }: Task, isExclusive: boolean, work: () => Promise<void>): void {
+  #start(task: Task, isExclusive: boolean, work: () => Promise<unknown>): void {
+    const { delivery } = task
     this.#activeCount += 1
     if (isExclusive) this.#exclusiveCount += 1
     void work().then(async () => {
       const accepted = delivery.accept()
       // The next fetch carries the acceptance, so it need not wait for it.
-      this.#slots.release(1)
-      await accepted
+      this.#slots.release(1, this.#begun.has(delivery) ? 0 : 1)
+      if (await accepted) this.#finished.confirm(task)
       this.#activeCount -= 1
       if (isExclusive) this.#exclusiveCount -= 1
       this.#dispatch()
@@ -148,18 +183,31 @@ export class Worker<T> {
   async #run(task: Task): Promise<void> {
     const { job, delivery } = task
     if (delivery.isLost) return
-    // The handler begins only after it is listed, because it may close the queue.
-    const running = Promise.resolve().then(() => attempt(job, delivery, this.#options))
-    this.#attempts.add(running)
-    try {
-      await running.finally(() => this.#attempts.delete(running))
-    } catch (error) {
-      // After a lost lock the job runs again anyway, and its signal may be why it has failed.
-      if (!delivery.isLost) await this.#retry(task, error)
-    }
+    const attempt = new Attempt(job, delivery, this.#options)
+    this.#attempts.add(attempt)
+    this.#usePermit(delivery)
+    const outcome = await attempt.outcome
+    this.#attempts.delete(attempt)
+    if (outcome.kind === 'done') this.#finished.add(task, true)
+    if (outcome.kind === 'handed back') await this.#requeue(task, job)
+    // After a lost lock the job runs again anyway, and its signal may be why it has failed.
+    if (outcome.kind !== 'failed' || delivery.isLost) return
+    if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
   }
 
-  async #retry(task: Task, cause: unknown): Promise<void> {
+  #usePermit(delivery: Delivery): void {
+    const { rateLimit, clock } = this.#options
+    if (rateLimit === undefined) return
+    this.#begun.add(delivery)
+    const timer = clock.after(rateLimit.perMs, () => {
+      this.#rateTimers.delete(timer)
+      this.#slots.release(0, 1)
+    })
+    this.#rateTimers.add(timer)
+  }
+
+  /** Like the other writes below, it resolves with false if the lock was lost before the copy. */
+  async #retry(task: Task, cause: unknown): Promise<boolean> {
     const { store, report } = this.#context
     const { attempts: attemptsMax, pauseMs: firstMs, clock } = this.#options
     const job = { ...task.job, attempts: task.job.attempts + 1 }
@@ -171,41 +219,36 @@ export class Worker<T> {
       const error = `${failure.error}. The job is too large for topic '${store.layout.name}', so it cannot be tried again`
       return this.#giveUp({ ...task, job }, { ...failure, error }, cause)
     }
-    const pauseMs = retryDelayMs(job.attempts - 1, Math.max(PAUSE_MS_MAX, firstMs), firstMs)
-    await this.#write(task, () => store.requeue({ ...job, dueMs: clock.wallMs() + pauseMs }))
+    const pauseMs =
+      delayMsOf(cause) ?? retryDelayMs(job.attempts - 1, Math.max(PAUSE_MS_MAX, firstMs), firstMs)
+    const isStored = await this.#writeCheck.write(task.delivery, () =>
+      store.requeue({ ...job, dueMs: clock.wallMs() + pauseMs }),
+    )
     const message = `Job ${job.id} of queue '${store.layout.name}' has failed in attempt ${job.attempts} of ${attemptsMax}, and runs again in ${pauseMs} ms: ${failure.error}`
     report(new QueueError('JOB_FAILED', message, { cause, jobId: job.id }))
+    return isStored
   }
 
-  #recover(task: Task, isCounted: boolean): Promise<void> {
+  #recover(task: Task, isCounted: boolean): Promise<boolean> {
     const job = { ...task.job, interruptions: task.job.interruptions + (isCounted ? 1 : 0) }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
     const error = `The job was interrupted ${job.interruptions} times, at last while it ran alone. It may crash or block its process`
     return this.#giveUp({ ...task, job }, { error, stack: null })
   }
 
-  async #giveUp(task: Task, failure: Failure, cause?: unknown): Promise<void> {
+  async #giveUp({ job, delivery }: Task, failure: Failure, cause?: unknown): Promise<boolean> {
     const { store, report } = this.#context
-    const { id: jobId } = task.job
-    await this.#write(task, () => store.writeDeadLetter(task.job, failure))
-    if (task.delivery.isLost) return
-    const message = `Job ${jobId} of queue '${store.layout.name}' is a dead letter: ${failure.error}`
-    report(new QueueError('JOB_DEAD', message, { cause, jobId }))
+    const isStored = await this.#writeCheck.write(delivery, () =>
+      store.writeDeadLetter(job, failure),
+    )
+    if (!isStored) return false
+    const message = `Job ${job.id} of queue '${store.layout.name}' is a dead letter: ${failure.error}`
+    report(new QueueError('JOB_DEAD', message, { cause, jobId: job.id }))
+    return true
   }
 
-  #requeue(task: Task, job: JobRecord): Promise<void> {
-    return this.#write(task, () => this.#context.store.requeue(job))
-  }
-
-  /** Tries until the copy is acknowledged or the lock is lost. To give up would be to lose the job. */
-  async #write({ delivery }: Task, write: () => Promise<void>): Promise<void> {
-    while (!delivery.isLost) {
-      try {
-        return await write()
-      } catch (error) {
-        if (!delivery.isLost) await sleep(this.#options.clock, this.#retries.pauseMsAfter(error))
-      }
-    }
+  #requeue({ delivery }: Task, job: JobRecord): Promise<boolean> {
+    return this.#writeCheck.write(delivery, () => this.#context.store.requeue(job))
   }
 }
 

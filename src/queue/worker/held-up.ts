@@ -1,0 +1,29 @@
+/**
+ * Tells a program when one long job keeps the others from running. Apache Kafka delivers only records
+ * within `share.partition.max.record.locks` offsets of a partition's oldest unfinished one.
+ */
+import { partitionName } from '../../base/index.ts'
+import { describeConfigsAt } from '../../client/admin/index.ts'
+import { logEnds } from '../../client/offsets/index.ts'
+import { QueueError } from '../errors.ts'
+import type { Task } from './finished-jobs.ts'
+import type { WorkerContext } from './retries.ts'
+
+const WINDOW = 'share.partition.max.record.locks'
+
+/**
+ * For a long job beside which a fetch has found nothing. Resolves with true if it has reported, and
+ * throws the client's errors.
+ */
+export async function reportIfHeldUp(
+  { store: { client, layout }, report }: WorkerContext,
+  { job, delivery: { partition, record } }: Task,
+): Promise<boolean> {
+  const { end = 0 } = (await logEnds(client, [partition])).get(partitionName(partition)) ?? {}
+  const settings = await describeConfigsAt(await client.any(), { kind: 'group', name: layout.name })
+  const window = Number(settings.find(({ name }) => name === WINDOW)?.value ?? Infinity)
+  if (end <= record.offset + window) return false
+  const message = `Job ${job.id} of queue '${layout.name}' holds up other jobs while it runs: the broker delivers only ${window} records from the oldest unfinished one (${WINDOW}). Give long jobs a queue of their own, or a shorter timeoutMs`
+  report(new QueueError('HELD_UP', message, { jobId: job.id }))
+  return true
+}

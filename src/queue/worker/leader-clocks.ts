@@ -1,0 +1,72 @@
+/**
+ * Compares a worker's clock with those of the leaders, which stamp each delayed job with the time of
+ * its append. So a delay is measured on one clock, whatever the adder's and the worker's show.
+ *
+ * Kafka's protocol tells a broker's time only in the answer to a write. So this writes a *clock
+ * probe* to the leader's lowest level, where a mover drops it.
+ */
+import { checkError } from '../../client/index.ts'
+import { sendBatches } from '../../client/producer/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch } from '../../records/index.ts'
+import { CLOCK_PROBE, recordOf } from '../storage/job-record.ts'
+import type { JobStore } from '../storage/job-store.ts'
+
+/** A leader's clock may jump too. A worker without new delayed jobs asks for no reading. */
+const READING_MS = 10_000
+/** The time of an answer that took longer is too uncertain, so the probe is repeated once. */
+const SLOW_ANSWER_MS = 250
+const JUMP_MS = 100
+
+export class LeaderClocks {
+  readonly #store: JobStore
+  readonly #ownOriginMs: number
+  /** By the id of the leader. */
+  readonly #readings = new Map<number, { aheadMs: number | null; readMs: number }>()
+
+  constructor(store: JobStore) {
+    this.#store = store
+    this.#ownOriginMs = this.#originMs()
+  }
+
+  /** This machine's clock was set, or the machine has slept. All readings so far are then wrong. */
+  get hasOwnJumped(): boolean {
+    return Math.abs(this.#originMs() - this.#ownOriginMs) > JUMP_MS
+  }
+
+  /**
+   * How far the leader's clock is ahead of this machine's, at least. So an error makes jobs late, and
+   * never early. Null if the topic does not take the leader's time. Throws the client's errors.
+   */
+  async aheadMs(leaderId: number): Promise<number | null> {
+    const { client } = this.#store
+    const askedMs = client.nowMs()
+    const known = this.#readings.get(leaderId)
+    if (known !== undefined && askedMs - known.readMs < READING_MS) return known.aheadMs
+    let aheadMs = await this.#probe(leaderId)
+    if (client.nowMs() - askedMs > SLOW_ANSWER_MS) aheadMs = await this.#probe(leaderId)
+    this.#readings.set(leaderId, { aheadMs, readMs: client.nowMs() })
+    return aheadMs
+  }
+
+  async #probe(leaderId: number): Promise<number | null> {
+    const { client, layout } = this.#store
+    const action = `read the clock of node ${leaderId} with a write to '${layout.delayed}'`
+    const topic = await client.topic(layout.delayed)
+    const levels = topic.partitions.filter((it) => it.leaderId === leaderId)
+    if (levels.length === 0) checkError(errorCodes.NOT_LEADER_OR_FOLLOWER, action)
+    const partition = Math.min(...levels.map(({ partitionIndex }) => partitionIndex))
+    const batch = buildBatch([recordOf(CLOCK_PROBE)], { timestampMs: client.io.clock.wallMs() })
+    const node = await client.node(leaderId)
+    const [result] = await sendBatches(node, topic, [{ partition, batch }], 1, client.timeoutMs)
+    const { errorCode = -1, logAppendTimeMs = -1, message } = result ?? {}
+    checkError(errorCode, action, message)
+    // A millisecond less, because both clocks are rounded down.
+    return logAppendTimeMs < 0 ? null : logAppendTimeMs - client.io.clock.wallMs() - 1
+  }
+
+  #originMs(): number {
+    const { clock } = this.#store.client.io
+    return clock.wallMs() - clock.monotonicMs()
+  }
+}
