@@ -3,6 +3,7 @@ import { defineConfig } from 'tsdown'
 import type { Rolldown, UserConfig } from 'tsdown'
 import { THREAD_ENTRIES } from './src/base/package-files.ts'
 import { LIBRARIES_FILE, librariesOf } from './tools/libraries.ts'
+import { importTracedFiles, writeTracedFiles } from './tools/traced-files.ts'
 
 /** A file with one character that Latin-1 lacks takes two bytes for each in the memory of the process that runs it. */
 const asciiOnly = {
@@ -73,7 +74,7 @@ const inject: Record<string, [string, string]> = {
 
 const common = {
   platform: 'node',
-  plugins: [asciiOnly, builtinsOnDemand],
+  plugins: [asciiOnly, builtinsOnDemand, importTracedFiles],
   target: 'node20.19',
   // Only the server's build lists its libraries, so no other may bundle one that it lacks.
   deps: { onlyBundle: [] },
@@ -110,13 +111,12 @@ export default defineConfig([
   {
     ...common,
     name: 'server',
-    plugins: [...common.plugins, libraries],
+    plugins: [...common.plugins, libraries, writeTracedFiles],
     deps: { onlyBundle: BUNDLED },
     alias,
     entry: {
       'cli/main': 'src/cli/main.ts',
       ...THREAD_ENTRIES,
-      node: 'src/node/embedded/index.ts',
       testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },
@@ -136,6 +136,16 @@ export default defineConfig([
   {
     ...common,
     entry: { 'log/backup': 'src/archive/embedded/index.ts' },
+    format: ['esm', 'cjs'],
+    outputOptions: { ...common.outputOptions, codeSplitting: false },
+    treeshake: { moduleSideEffects: false },
+    clean: false,
+  },
+  // The program's side of an embedded node. Only its thread loads the server.
+  {
+    ...common,
+    name: 'node',
+    entry: { node: 'src/node/embedded/index.ts' },
     format: ['esm', 'cjs'],
     outputOptions: { ...common.outputOptions, codeSplitting: false },
     treeshake: { moduleSideEffects: false },
@@ -162,13 +172,11 @@ export default defineConfig([
     clean: false,
   },
   // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
-  // `highwater/node` needs none: its thread loads the first.
   {
     ...common,
     deps: { onlyBundle: BUNDLED_FOR_REGISTRY },
     alias,
     entry: {
-      node: 'src/node/embedded/index.ts',
       testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },

@@ -20,7 +20,8 @@ export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, trimmed } from 
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'
 export { threadEntry } from './package-files.ts'
-export { loadPackage, moduleUrl } from './packages.ts'
+export { loadPackage, MISSING_FILES_ADVICE, moduleUrl } from './packages.ts'
+export type { LazyPackage } from './packages.ts'
 export {
   byTopic,
   comparePartitions,

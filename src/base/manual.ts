@@ -14,10 +14,10 @@ export function manualPage(page: `docs/${string}.md`, heading?: string): string 
 function pathOf(page: string): string {
   try {
     // A package finds itself by its name, from the sources and from any file of the build.
-    const manifest = createRequire(moduleUrl(import.meta.url)).resolve('highwater/package.json')
-    return join(manifest, '..', page)
+    const { resolve } = createRequire(moduleUrl(import.meta.url))
+    return resolve(join(resolve('highwater/package.json'), '..', page))
   } catch {
-    // A bundler has copied this code out of the package. The message still has to reach its reader.
+    // A bundler or a file tracer has copied this code without the manual.
     return `${page} of the package highwater`
   }
 }

@@ -1,6 +1,23 @@
 /** Loads addons, and packages that few programs need, at their first use. Bundlers leave these out. */
 import { createRequire } from 'node:module'
 
+/** The build lists these for file tracers, which cannot follow `loadPackage`. */
+export const LAZY_PACKAGES = [
+  '@aws-sdk/credential-provider-node',
+  '@node-rs/crc32',
+  'fs-native-extensions',
+  'lz4-napi',
+  'node-forge',
+  'snappy',
+  'sonic-boom',
+] as const
+
+export type LazyPackage = (typeof LAZY_PACKAGES)[number]
+
+/** What to do about a file or a package that is missing. We cannot tell which case it is. */
+export const MISSING_FILES_ADVICE =
+  'In a bundle, mark highwater as external (in Next.js: serverExternalPackages). If it is external already, deploy the whole package with its dependencies'
+
 /** Takes `import.meta.url`, which is undefined once a bundler has turned the module into CommonJS. */
 export function moduleUrl(metaUrl: string | undefined): string {
   return metaUrl ?? process.getBuiltinModule('node:url').pathToFileURL(__filename).href
@@ -10,14 +27,14 @@ export function moduleUrl(metaUrl: string | undefined): string {
  * Loads a package's main file, or another `file` of it. Throws an Error whose message completes
  * "Cannot …: ", and says what to do.
  */
-export function loadPackage(name: string, file?: string): unknown {
+export function loadPackage(name: LazyPackage, file?: string): unknown {
   try {
     const load = createRequire(moduleUrl(import.meta.url))
     return load(file === undefined ? name : `${name}/${file}`) as unknown
   } catch (cause) {
     const reason =
       (cause as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND'
-        ? `found no package '${name}'; a bundle lacks it, so install it beside the bundle or mark highwater as external`
+        ? `found no package '${name}'. ${MISSING_FILES_ADVICE}`
         : `found no build of '${name}' for ${process.platform}-${process.arch}`
     throw new Error(reason, { cause })
   }

@@ -72,7 +72,7 @@ node works
 `
 /** The same output, with a refusal in place of each part that a bundle lacks. */
 const BUNDLE_WORKS = new RegExp(
-  `^${ALL_WORKS.replaceAll(/^(snappy|lz4|console|node) .*/gm, '$1 .*Cannot .*a bundle lacks it.*external.*')}$`,
+  `^${ALL_WORKS.replaceAll(/^(snappy|lz4|console|node) .*/gm, '$1 .*Cannot .*In a bundle, mark highwater as external.*')}$`,
 )
 
 let project: Project

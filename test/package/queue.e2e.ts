@@ -106,6 +106,8 @@ test.each(['queue.js', 'queue.cjs'])('%s is one file, without code of the server
   expect(classesIn(bundle)).toEqual([])
   expect(bundle.length).toBeLessThan(BUNDLE_BYTES_MAX)
   const loads = bundle.matchAll(/(?:^import .*?|\bimport\(|\brequire\()"([^"]+)"/gm)
-  const others = Array.from(loads, ([, id = '']) => id).filter((id) => !/^(node:|url$)/.test(id))
+  const others = Array.from(loads, ([, id = '']) => id).filter(
+    (id) => !/^(node:|url$|#traced)/.test(id),
+  )
   expect(others).toEqual([])
 })

@@ -1,6 +1,6 @@
 /** Where the console's files are. In the package, this code is part of a chunk directly under `dist/`. */
 import { fileURLToPath } from 'node:url'
-import { moduleUrl, threadEntry } from '../../base/index.ts'
+import { MISSING_FILES_ADVICE, moduleUrl, threadEntry } from '../../base/index.ts'
 import { nodeDisk } from '../../io/index.ts'
 
 const here = moduleUrl(import.meta.url)
@@ -15,7 +15,7 @@ export const WORKER_ENTRY = threadEntry('console/worker')
 /** Null if the console's files are there. A bundler copies only this code. */
 export const WHY_NO_FILES = nodeDisk.exists(fileURLToPath(WORKER_ENTRY))
   ? null
-  : 'a bundle lacks its files, so mark highwater as external'
+  : `its files are missing. ${MISSING_FILES_ADVICE}`
 
 /** A checkout has the script that bundles the page. The package has the bundled page. */
 export const PAGE_SOURCE: { readonly script: URL } | { readonly folder: URL } = isCheckout

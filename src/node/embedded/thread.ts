@@ -6,7 +6,7 @@
  * Its end takes all timers, sockets, locks and further threads along. And neither event loop can
  * stall the other.
  */
-import { threadEntry } from '../../base/index.ts'
+import { MISSING_FILES_ADVICE, threadEntry } from '../../base/index.ts'
 import { hasThreadEntry, startThread } from '../../io/node/worker-threads/index.ts'
 import type { Thread } from '../../io/node/worker-threads/index.ts'
 import type { NodeOptions } from './api.ts'
@@ -49,7 +49,7 @@ export function startNodeThread(setup: Setup, { onLog, onDegraded }: Listeners):
 function openThread(data: Setup, functions: ProgramSide): Thread<NodeSide> {
   const entry = threadEntry('node/worker')
   if (!hasThreadEntry(entry)) {
-    const reason = 'a bundle lacks its files, so mark highwater as external'
+    const reason = `its files are missing. ${MISSING_FILES_ADVICE}`
     throw new NodeError('FAILED', `Cannot start a node: ${reason}`)
   }
   try {

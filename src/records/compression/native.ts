@@ -1,11 +1,12 @@
 import { loadPackage } from '../../base/index.ts'
+import type { LazyPackage } from '../../base/index.ts'
 import { RecordsError } from '../error.ts'
 
 /**
  * Returns a function that loads a native codec on first use, so that unused codecs do not slow down
  * the start. That function throws `CODEC_UNAVAILABLE` if the codec is missing, as in a bundle.
  */
-export function lazyNative(name: string): () => unknown {
+export function lazyNative(name: LazyPackage): () => unknown {
   let loaded: unknown = null
   return () => {
     if (loaded !== null) return loaded
