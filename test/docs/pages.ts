@@ -5,10 +5,13 @@ import { join } from 'node:path'
 import { projectRoot } from '../harness/processes.ts'
 import { stepsOf, type Step } from './steps.ts'
 
+/** Its recipes need other people's tools. `test/package/recipes` runs them. */
+export const RECIPES = 'docs/guides/recipes.md'
+
 /** Each part has a test file of its name. */
 export const PARTS = {
   start: find('README.md', 'docs/start/*.md'),
-  guides: find('docs/guides/*.md'),
+  guides: find('docs/guides/*.md').filter((page) => page !== RECIPES),
   others: find('docs/concepts/how-it-works.md', 'docs/operations/backup.md'),
 }
 

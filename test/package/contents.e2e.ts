@@ -6,6 +6,7 @@ import { beforeAll, expect, test } from 'vitest'
 
 import manifest from '../../package.json' with { type: 'json' }
 import { installKafkajsRegistry } from '../clients/install.ts'
+import { RECIPES } from '../docs/pages.ts'
 import { examplesOf } from '../docs/steps.ts'
 import { installFromNpm } from '../harness/install.ts'
 import { brokenLinks, brokenPointers, shippedPages } from '../harness/links.ts'
@@ -63,7 +64,8 @@ test('the examples of the README and the manual pass as strict TypeScript', asyn
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
   const scope = join(await installKafkajsRegistry(), '..', '@kafkajs')
   symlinkSync(scope, join(project.folder, 'node_modules', '@kafkajs'))
-  const files = shippedPages(installed).flatMap((page) =>
+  const pages = shippedPages(installed).filter((page) => page !== RECIPES)
+  const files = pages.flatMap((page) =>
     examplesOf(read(page)).map(({ line, code }) => {
       const file = `${page.replaceAll('/', '-')}-${line}.mts`
       writeFileSync(join(folder, file), code)

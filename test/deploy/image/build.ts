@@ -30,7 +30,7 @@ export interface Image {
   readonly config: {
     readonly User: string
     readonly Env: readonly string[]
-    readonly Entrypoint: readonly string[]
+    readonly Entrypoint: readonly string[] | null
     readonly Cmd: readonly string[]
     readonly Volumes: Readonly<Record<string, unknown>>
     readonly Healthcheck: { readonly Test: readonly string[] }
@@ -38,18 +38,41 @@ export interface Image {
 }
 
 const DOCKERFILE = 'deploy/image/Dockerfile'
-const PROGRAMS = 'sh bash env cat chmod grep ln mkdir mv nc rm setpriv touch'.split(' ')
+const PROGRAMS = 'sh bash env cat chmod chown grep ln mkdir mv nc rm setpriv touch'.split(' ')
 /** Native addons load these, and Node itself may not. */
 const LIBRARIES = ['libdl.so.2', 'libm.so.6', 'libpthread.so.0', 'librt.so.1']
 
 /** It is built once for each test run. */
 export async function buildImage(): Promise<Image> {
-  const folder = await folderOfRun('image', build)
+  const folder = await folderOfRun('image', async (output) => {
+    const firstStage = isLong
+      ? await npmAccess()
+      : [`--build-context=build=${await installTarball()}`]
+    const base = '--build-arg=BASE=localhost/base'
+    await build(output, [...firstStage, `--file=${DOCKERFILE}`, base, '.'])
+  })
+  return imageIn(folder)
+}
+
+/** Builds the Dockerfile of a user's project, on our base in place of the one that it names. */
+export async function buildProjectImage(context: string): Promise<Image> {
+  const folder = temporaryFolder('image')
+  await build(folder, [...(await npmAccess()), '--from=localhost/base', context])
+  return imageIn(folder)
+}
+
+/** Puts this program of Node into the files of an image. */
+export async function replaceNode(root: string, node: string): Promise<void> {
+  copyInto(root, node, 'usr/local/bin/node')
+  for (const library of await librariesOf([node])) copyInto(root, library, library)
+}
+
+function imageIn(folder: string): Image {
   const config = JSON.parse(readFileSync(join(folder, 'config.json'), 'utf8')) as Image['config']
   return { root: join(folder, 'root'), config }
 }
 
-async function build(folder: string): Promise<void> {
+async function build(folder: string, args: readonly string[]): Promise<void> {
   const store = join(folder, 'store')
   const storage = ['--storage-driver=vfs', `--root=${store}`, `--runroot=${temporaryFolder('run')}`]
   const buildah = async (...args: string[]): Promise<string> => {
@@ -61,12 +84,8 @@ async function build(folder: string): Promise<void> {
   await fillBase(await buildah('mount', base))
   await buildah('config', '--env=PATH=/usr/local/bin:/usr/bin', base)
   await buildah('commit', '--rm', '--quiet', base, 'localhost/base')
-  const firstStage = isLong
-    ? await npmAccess()
-    : [`--build-context=build=${await installTarball()}`]
-  const flags = ['--isolation=chroot', '--pull-never', '--format=docker', ...firstStage]
-  const names = [`--file=${DOCKERFILE}`, '--build-arg=BASE=localhost/base', '--tag=highwater']
-  await buildah('bud', ...flags, ...names, '.')
+  const flags = ['--isolation=chroot', '--pull-never', '--format=docker', '--tag=highwater']
+  await buildah('bud', ...flags, ...args)
 
   const inspected = await buildah('inspect', '--type=image', 'localhost/highwater')
   const { config } = (JSON.parse(inspected) as { Docker: Pick<Image, 'config'> }).Docker
@@ -89,19 +108,20 @@ async function installTarball(): Promise<string> {
 
 /** Lets npm in the build reach the registry as it does on this machine, and use its cache. */
 async function npmAccess(): Promise<string[]> {
-  const setting = async (name: string): Promise<string> =>
-    (await runOk('npm', ['config', 'get', name])).stdout.trim()
-  const packages = await setting('cache')
+  const packages = await npmSetting('cache')
   mkdirSync(packages, { recursive: true })
   return [
-    `--build-arg=NPM_CONFIG_REGISTRY=${await setting('registry')}`,
+    `--build-arg=NPM_CONFIG_REGISTRY=${await npmSetting('registry')}`,
     `--volume=${packages}:/root/.npm`,
   ]
 }
 
+async function npmSetting(name: string): Promise<string> {
+  return (await runOk('npm', ['config', 'get', name])).stdout.trim()
+}
+
 async function fillBase(root: string): Promise<void> {
-  const copy = (from: string, to: string): void =>
-    cpSync(realpathSync(from), join(root, to), { recursive: true })
+  const copy = (from: string, to: string): void => copyInto(root, from, to)
   for (const dir of ['bin', 'lib', 'lib64']) {
     mkdirSync(join(root, 'usr', dir), { recursive: true })
     symlinkSync(`usr/${dir}`, join(root, dir))
@@ -114,19 +134,30 @@ async function fillBase(root: string): Promise<void> {
 
   const [npm = '', ...programs] = await pathsOf(['npm', ...PROGRAMS])
   for (const program of programs) copy(program, program.replace(/.*\//, 'usr/bin/'))
-  copy(process.execPath, 'usr/local/bin/node')
+  await replaceNode(root, process.execPath)
   copy(join(realpathSync(npm), '..', '..'), 'usr/local/lib/npm')
   symlinkSync('../lib/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
-  const { stdout } = await runOk('ldd', [process.execPath, ...programs])
-  const libraries = new Set(stdout.match(/\/\S+(?= \(0x)/g))
+  const libraries = await librariesOf(programs)
   const libc = [...libraries].find((path) => path.endsWith('/libc.so.6')) ?? ''
   for (const name of LIBRARIES) libraries.add(join(dirname(libc), name))
   for (const library of libraries) copy(library, library)
 
   const certificates = process.env['NODE_EXTRA_CA_CERTS']
   if (certificates) copy(certificates, 'root/ca.pem')
-  const npmrc = ['prefer-offline=true', ...(certificates ? ['cafile=/root/ca.pem'] : [])]
+  const npmrc = [
+    `registry=${await npmSetting('registry')}`,
+    'prefer-offline=true',
+    ...(certificates ? ['cafile=/root/ca.pem'] : []),
+  ]
   writeFileSync(join(root, 'root/.npmrc'), `${npmrc.join('\n')}\n`)
+}
+
+function copyInto(root: string, from: string, to: string): void {
+  cpSync(realpathSync(from), join(root, to), { recursive: true })
+}
+
+async function librariesOf(programs: readonly string[]): Promise<Set<string>> {
+  return new Set((await runOk('ldd', programs)).stdout.match(/\/\S+(?= \(0x)/g))
 }
 
 async function pathsOf(programs: readonly string[]): Promise<string[]> {

@@ -46,12 +46,17 @@ const DEBIAN_PACKAGES = {
 }
 const PATIENCE_MS = 180_000
 
-/** Installs the tools, and builds the image. */
-export async function prepareEngine(): Promise<Engine> {
+/** Installs the tools that build and run an image. */
+export async function installEngine(): Promise<void> {
   await requireNamespaces()
   for (const [program, name] of Object.entries(DEBIAN_PACKAGES)) {
     await required(installFromDebian(program, [name]))
   }
+}
+
+/** Installs the tools, and builds Highwater's image. */
+export async function prepareEngine(): Promise<Engine> {
+  await installEngine()
   const [compose = ''] = await required(installFromCondaForge('docker-compose', ['docker-compose']))
   const read = async (file: string, variables: readonly string[] = []): Promise<Services> => {
     const envFile = join(temporaryFolder('compose'), '.env')
@@ -124,7 +129,11 @@ export class Project {
   }
 
   async whenReady(name: string): Promise<void> {
-    await this.#started(name).waitForOutput(/Highwater is ready/, PATIENCE_MS)
+    await this.waitForOutput(name, /Highwater is ready/)
+  }
+
+  async waitForOutput(name: string, pattern: RegExp): Promise<void> {
+    await this.#started(name).waitForOutput(pattern, PATIENCE_MS)
   }
 
   async whenHealthy(name: string): Promise<void> {
@@ -185,7 +194,7 @@ export class Project {
   #commandOf(name: string, command = this.#service(name).command): string[] {
     const { entrypoint } = this.#service(name)
     if (entrypoint) return [...entrypoint, ...(command ?? [])]
-    return [...this.#image.config.Entrypoint, ...(command ?? this.#image.config.Cmd)]
+    return [...(this.#image.config.Entrypoint ?? []), ...(command ?? this.#image.config.Cmd)]
   }
 
   /** The arguments of `ip` that run `command` in the service's container. */
