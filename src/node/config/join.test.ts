@@ -25,7 +25,10 @@ it('internal topics can be created before the other machines have joined', () =>
 })
 
 it('a node that listens on all interfaces advertises its entry of the list', () => {
-  const { properties } = read({ listeners: 'PLAINTEXT://0.0.0.0:19092' })
+  const { properties } = read({
+    listeners: 'PLAINTEXT://0.0.0.0:19092',
+    'advertised.listeners': '',
+  })
   expect(properties.get('listeners')).toContain('CONTROLLER://0.0.0.0:19093')
   expect(properties.get('advertised.listeners')).toBe(
     'PLAINTEXT://two:19092,CONTROLLER://two:19093',

@@ -73,7 +73,7 @@ export function withJoinSettings(given: Properties): Map<string, string> {
     ...given,
   ])
   const plan = planOf(properties)
-  if (!given.has('advertised.listeners')) {
+  if (!given.get('advertised.listeners')?.trim()) {
     const named = plan.listeners.map((it) =>
       showListener(it.name, WILDCARDS.includes(it.host) ? { ...it, host: own.host } : it),
     )
