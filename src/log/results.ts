@@ -62,6 +62,11 @@ export interface ReadOptions {
   readonly abortedTransactions?: boolean
   /** A large read from the disk then waits in a queue of its own, and holds up no other. */
   readonly isConsumer?: boolean
+  /**
+   * For a reader that uses only so many of `maxBytes` now, and comes back for the rest. The cache
+   * keeps what such a read brings, and answers it with as little as this.
+   */
+  readonly enoughBytes?: number | undefined
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
   readonly buffers?: BufferPool | undefined
 }

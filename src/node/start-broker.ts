@@ -233,11 +233,11 @@ function makeBroker(
     (name, configs) => controller.ensureTopic(name, configs),
     (brokerId) => connectTo(core, brokerId, 'dead-letters'),
   )
-  const shares = new ShareLeader(node, shareStates, deadLetterProducer, buffers)
-  core.teardown.push(() => deadLetterProducer.close())
-  core.teardown.push(() => shares.close())
   const readCache = new ReadCache(io.clock, buffers, cacheMemoryOf(core.server.admission.budget))
   core.teardown.push(() => readCache.clear())
+  const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
+  core.teardown.push(() => deadLetterProducer.close())
+  core.teardown.push(() => shares.close())
   const surveyPool = openSurveyPool(io)
   core.teardown.push(() => surveyPool?.close())
   const { tls, sasl } = core.security

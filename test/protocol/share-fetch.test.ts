@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
+import { ReadCache } from '../../src/log/index.ts'
 import {
   AlterConfigsRequest,
   AlterConfigsResponse,
@@ -181,6 +182,31 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       await queue.shares().fetch(request, caller)
       expect(held.map(({ buffer }) => buffer.byteLength)).toEqual([16_384])
     }))
+
+  it.each([1, 100])(
+    'costs a member that takes one job at a time one write, few reads and no other records, with %i in a batch',
+    (batchSize) =>
+      Queue.play(async (queue) => {
+        const COUNT = 100
+        for (let i = 0; i < COUNT; i += batchSize)
+          await queue.produce(batchSize, 0, 'x'.repeat(100))
+        await queue.sleep(5_000)
+        const a = await queue.member('a')
+        const ONE = { ...EXACT, maxRecords: 1 }
+        expect(await a.fetch(ONE)).toBe('0-0#1')
+        const { logs } = queue.node(1).running.parts
+        const writes = () => logs.get('__share_group_state', 0)?.extent?.logEnd ?? NaN
+        const writesBefore = writes()
+        const hits = vi.spyOn(ReadCache.prototype, 'find')
+        onTestFinished(() => hits.mockRestore())
+        for (let offset = 1; offset < COUNT; offset++) {
+          expect(await a.fetch(ONE, [offset - 1, offset - 1, ACCEPT])).toBe(`${offset}-${offset}#1`)
+          expect(a.offsetsSent).toEqual([offset])
+        }
+        expect(writes() - writesBefore).toBe(COUNT - 1)
+        expect(hits.mock.results.filter(({ value }) => value !== null).length).toBeGreaterThan(90)
+      }),
+  )
 
   it('wakes waiting fetches in turn: for records, room in the window, and ended locks', () =>
     Queue.play(async (queue) => {

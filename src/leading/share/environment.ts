@@ -3,6 +3,7 @@ import { partitionName } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
 import type { LogLimiter } from '../../io/index.ts'
+import type { ReadCache } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { LeadingNode } from '../lookup.ts'
@@ -18,6 +19,7 @@ export interface ShareEnv {
   readonly states: Pick<ShareStateClient, 'read' | 'write' | 'summary'>
   readonly deadLetterProducer: Pick<DeadLetterProducer, 'addressOf' | 'send'>
   readonly buffers: BufferPool
+  readonly readCache: ReadCache
   readonly log: LogLimiter
 }
 

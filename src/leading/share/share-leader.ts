@@ -1,6 +1,6 @@
 /** Serves ShareFetch and ShareAcknowledge for the partitions that this node leads (KIP-932). */
 import { partitionKey } from '../../base/index.ts'
-import type { BufferPool, Uuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
 import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
 import { LogLimiter } from '../../io/index.ts'
 import { SHARE_VERSION } from '../../metadata/index.ts'
@@ -52,11 +52,11 @@ export class ShareLeader {
     node: LeadingNode,
     states: ShareEnv['states'],
     deadLetterProducer: ShareEnv['deadLetterProducer'],
-    buffers: BufferPool,
+    memory: Pick<ShareEnv, 'buffers' | 'readCache'>,
   ) {
     this.#node = node
     const log = new LogLimiter(node.io.telemetry, node.io.clock)
-    this.#shares = new SharePartitions({ node, states, deadLetterProducer, buffers, log })
+    this.#shares = new SharePartitions({ node, states, deadLetterProducer, ...memory, log })
   }
 
   get sessionCount(): number {

@@ -81,7 +81,7 @@ export class SharePartitionDriver {
         env.states.write({ ...led.key, leaderEpoch: led.leader.epoch, stateEpoch, ...changes }),
       onAnswer: (answer) => this.#written(answer),
     })
-    this.#reader = new LogReader(led.partition, env.buffers)
+    this.#reader = new LogReader(led.partition, env)
     const parts = { window: this.#window, writer: this.#writer, changed: () => this.#changed() }
     this.#staleness = new StalenessCheck(env, led, state, { ...parts, lost: () => events.lost() })
     this.#deadLetters = new DeadLetters(env, led, { ...parts, rules: () => this.rules })
@@ -193,10 +193,7 @@ export class SharePartitionDriver {
       window.counts.deliveries += lengthOf(range)
       if (range.deliveryCount > 1) window.counts.redeliveries += lengthOf(range)
     }
-    return {
-      records: this.#reader.keep(records, selection.position, selection.positionEnd),
-      selection,
-    }
+    return { records: await this.#reader.keep(records, selection), selection }
   }
 
   /** Takes effect at once. Resolves with null when that is committed. */

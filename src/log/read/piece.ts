@@ -112,6 +112,7 @@ export class Piece {
       isCut ||
       this.offsetEnd === offsetEndMax ||
       start + maxBytes <= extent.reachBytes ||
+      end - start >= (options.enoughBytes ?? Infinity) ||
       (options.isConsumer === true &&
         end - start >= Math.max(REST_BYTES_MIN, maxBytes * REST_SHARE_MIN))
     if (!isAll) return null

@@ -145,6 +145,7 @@ export class ReadCache {
   offer(log: LogState, extent: Extent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
     if (options.isAhead === true) return this.#keep(new Piece(log, 'ahead', extent))
+    if (options.enoughBytes !== undefined) return this.#keep(new Piece(log, 'read', extent))
     const isShared = isRepeated || entry?.readings.get(extent.offset)?.isAwaited === true
     const credit = isShared ? CREDIT_READS : (entry?.credit ?? 0) - 1
     if (credit < 0) return

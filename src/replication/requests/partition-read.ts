@@ -5,7 +5,13 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import { arrangeAborted } from './aborted-list.ts'
 
-type Limits = 'maxBytes' | 'minOneBatch' | 'firstBatchBytesMax' | 'buffers' | 'cache'
+type Limits =
+  | 'maxBytes'
+  | 'enoughBytes'
+  | 'minOneBatch'
+  | 'firstBatchBytesMax'
+  | 'buffers'
+  | 'cache'
 
 export interface FetchSpec extends Pick<CachedReadOptions, Limits> {
   readonly offset: number
@@ -48,6 +54,7 @@ export function readReplica(
     const { log } = replica
     const options = {
       maxBytes: spec.maxBytes,
+      enoughBytes: spec.enoughBytes,
       offsetEndMax,
       minOneBatch: spec.minOneBatch,
       firstBatchBytesMax: spec.firstBatchBytesMax,
