@@ -59,8 +59,11 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'http',
     ],
   ],
-  ['queue', ['base', 'io', 'records', 'protocol', 'rpc', 'security', 'client']],
   ['replicated', ['base', 'io', 'wire', 'records', 'log', 'protocol', 'rpc', 'client']],
+  [
+    'queue',
+    ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'security', 'client', 'replicated'],
+  ],
   ['durability', ['base', 'metadata', 'liveness', 'security', 'replication', 'http', 'client']],
   [
     'console',

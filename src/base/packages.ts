@@ -5,6 +5,7 @@ import { createRequire } from 'node:module'
 export const LAZY_PACKAGES = [
   '@aws-sdk/credential-provider-node',
   '@node-rs/crc32',
+  'croner',
   'fs-native-extensions',
   'lz4-napi',
   'node-forge',

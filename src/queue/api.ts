@@ -11,7 +11,7 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
   readonly allowRetention?: boolean | undefined
   /** How many partitions a new queue gets. Default: 1. */
   readonly partitions?: number | undefined
-  /** Default: JSON. */
+  /** Default: JSON, which refuses what it would destroy, such as a Map. `richJson` keeps more. */
   readonly codec?: Codec<T> | undefined
   /**
    * Is told of failed jobs, and of trouble that the queue goes on retrying. Default: a warning of
@@ -37,6 +37,28 @@ export interface Queue<T = unknown> {
   add(value: T, options?: AddOptions): Promise<string>
   /** Runs jobs until {@link close}. To return means done, and to throw means again later. */
   work(handler: Handler<T>, options?: WorkOptions): void
+  /**
+   * Adds a job with this value at each due time, while the queue has workers. Every copy of a program
+   * may call it at its start; the last call for a name counts. Missed times make one job, for the
+   * latest. A job's id is the name, '@' and its due time, as `toISOString` writes it.
+   */
+  schedule(name: string, timing: Timing, value: T): Promise<void>
+  /** Resolves with false if there is no such schedule. The jobs that it has added stay. */
+  removeSchedule(name: string): Promise<boolean>
+  /** Sorted by name. */
+  schedules(): Promise<Array<Schedule<T>>>
+  counts(): Promise<JobCounts>
+  /** The jobs that wait for a worker, oldest first, or those that wait for their time. */
+  jobs(state: 'waiting' | 'delayed'): AsyncIterable<ListedJob<T>>
+  /**
+   * Resolves with true if the job was waiting or delayed: it will not start, and its own id is free
+   * again. Otherwise it runs, is done, dead or unknown, and nothing has changed.
+   */
+  cancel(id: string): Promise<boolean>
+  /** Resolves when no worker, in any process, takes another job. Running jobs go on. */
+  pause(): Promise<void>
+  resume(): Promise<void>
+  isPaused(): Promise<boolean>
   /** The jobs that have failed for good, oldest first. Taking out some moves older ones to the end. */
   deadLetters(): AsyncIterable<DeadLetter<T>>
   /** Runs the dead letters with these ids again, or all. Resolves with their number. */
@@ -56,10 +78,63 @@ export interface CloseOptions {
 }
 
 export interface AddOptions {
+  /**
+   * Up to 500 characters. Of the calls with one id within `uniqueForMs`, from any processes, only the
+   * first makes a job. So a call that has failed is safe to repeat.
+   */
+  readonly id?: string | undefined
+  /** Counts from the first call, whatever becomes of its job. Default: a day. */
+  readonly uniqueForMs?: number | undefined
   /** The job starts no earlier than this. */
   readonly delayMs?: number | undefined
   /** Makes `add` reject with the signal's reason. A job that was sent already may still run. */
   readonly signal?: AbortSignal | undefined
+}
+
+export type Timing =
+  | {
+      /** Five fields, or six with the seconds first, such as '30 2 * * MON-FRI'. */
+      readonly cron: string
+      /** Such as 'Europe/Berlin'. Default: 'UTC'. */
+      readonly timeZone?: string | undefined
+      readonly everyMs?: undefined
+    }
+  | {
+      /** At least 1,000. The due times are its multiples since 1970. */
+      readonly everyMs: number
+      readonly cron?: undefined
+      readonly timeZone?: undefined
+    }
+
+export interface Schedule<T = unknown> {
+  readonly name: string
+  readonly cron: string | null
+  readonly timeZone: string | null
+  readonly everyMs: number | null
+  /** Undefined if it cannot be decoded. */
+  readonly value: T | undefined
+  /** In milliseconds since 1970; null if there is none. */
+  readonly nextDueMs: number | null
+  readonly lastDueMs: number | null
+}
+
+export interface JobCounts {
+  /** Those that wait for a worker, or run. */
+  readonly waiting: number
+  /** Those that wait for their time, or for their next attempt. */
+  readonly delayed: number
+  readonly dead: number
+}
+
+export interface ListedJob<T = unknown> {
+  readonly id: string
+  /** Undefined if `bytes` cannot be decoded. */
+  readonly value: T | undefined
+  readonly bytes: Buffer | null
+  /** How often its handler has failed. */
+  readonly attempts: number
+  /** When a delayed job is due, in milliseconds since 1970; null for one that waits for a worker. */
+  readonly dueMs: number | null
 }
 
 export type Handler<T> = (job: Job<T>) => unknown

@@ -1,8 +1,9 @@
 /** Checks what a program passes. A misspelt option is refused, because it could lose or repeat jobs. */
 import { CONNECTION_OPTIONS, isText, ofType, whole } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
-import type { AddOptions, CloseOptions, QueueOptions, WorkOptions } from './api.ts'
+import type { AddOptions, CloseOptions, QueueOptions, Timing, WorkOptions } from './api.ts'
 import { QueueError } from './errors.ts'
+import { ID_LENGTH_MAX } from './storage/job-record.ts'
 
 const YEAR_MS = 366 * 86_400_000
 
@@ -22,7 +23,22 @@ export const QUEUE_OPTIONS: Rules<QueueOptions> = {
   now: ofType('function'),
 }
 
+export const JOB_ID = text(ID_LENGTH_MAX)
+export const JOB_STATE: Rule = {
+  wanted: "'waiting' or 'delayed'",
+  allows: (value) => value === 'waiting' || value === 'delayed',
+}
+export const SCHEDULE_NAME = text(200)
+
+export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
+  cron: text(1_000),
+  timeZone: text(100),
+  everyMs: whole(1_000, 10 * YEAR_MS),
+}
+
 export const ADD_OPTIONS: Rules<AddOptions> = {
+  id: JOB_ID,
+  uniqueForMs: whole(1, 10 * YEAR_MS),
   // A time that has just passed gives a negative delay.
   delayMs: {
     wanted: 'a number of milliseconds, up to ten years',
@@ -65,6 +81,20 @@ export function checkOptions(call: string, options: unknown, rules: Rules<object
     if (value === undefined || rule?.allows(value)) continue
     const found = typeof value === 'number' ? `${key} ${value}` : `this value of ${key}`
     throw invalid(`Cannot ${call} with ${found}: wanted ${rule?.wanted}`)
+  }
+}
+
+/** Throws QueueError. */
+export function checkArgument(call: string, name: string, value: unknown, rule: Rule): void {
+  if (!rule.allows(value)) throw invalid(`Cannot ${call} with this ${name}: wanted ${rule.wanted}`)
+}
+
+/** Half of a surrogate pair would come back from a record as another character. */
+function text(lengthMax: number): Rule {
+  return {
+    wanted: `a text of 1 to ${lengthMax} characters`,
+    allows: (value) =>
+      isText(value) && String(value).length <= lengthMax && !/\p{Surrogate}/u.test(String(value)),
   }
 }
 

@@ -1,24 +1,43 @@
 /** The object that a program holds. `api.ts` documents its members. */
-import { randomUuid } from '../base/index.ts'
+import { present, randomUuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
+import { QueueAdmin } from './admin/queue-admin.ts'
+import { takeOutInTurn } from './admin/take-out-letters.ts'
 import type {
   AddOptions,
   CloseOptions,
   Codec,
   DeadLetter,
   Handler,
+  JobCounts,
+  ListedJob,
   Queue,
   QueueOptions,
+  Schedule,
+  Timing,
   WorkOptions,
 } from './api.ts'
-import { ADD_OPTIONS, checkOptions, CLOSE_OPTIONS, invalid, WORK_OPTIONS } from './arguments.ts'
+import {
+  ADD_OPTIONS,
+  checkArgument,
+  checkOptions,
+  CLOSE_OPTIONS,
+  invalid,
+  JOB_ID,
+  JOB_STATE,
+  SCHEDULE_NAME,
+  WORK_OPTIONS,
+} from './arguments.ts'
+import { plainJson } from './codecs.ts'
 import { QueueError } from './errors.ts'
 import { asQueueError } from './explain.ts'
-import { readDeadLetters, removeDeadLetters } from './storage/dead-letters.ts'
-import { newJob } from './storage/job-record.ts'
+import { SharedState } from './state/shared-state.ts'
+import { readDeadLetters } from './storage/dead-letters.ts'
+import { newClaim, newJob } from './storage/job-record.ts'
+import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
-import { layoutOf } from './storage/layout.ts'
+import { layoutOf, topicsOf } from './storage/layout.ts'
 import { setUpQueue } from './storage/setup.ts'
 import type { SetupOptions } from './storage/setup.ts'
 import { describeFailure } from './worker/failure.ts'
@@ -34,14 +53,11 @@ const CLOSING_MS = 30_000
 /** The same after the deadline of a close. */
 const HANDING_BACK_MS = 5_000
 
-const JSON_CODEC: Codec<unknown> = {
-  encode: (value) => JSON.stringify(value),
-  decode: (bytes) => JSON.parse(bytes.toString()) as unknown,
-}
-
 export class JobQueue<T> implements Queue<T> {
   readonly name: string
   readonly #store: JobStore
+  readonly #shared: SharedState
+  readonly #admin: QueueAdmin
   readonly #options: JobQueueOptions<T>
   readonly #codec: Codec<T>
   readonly #workers: Array<Worker<T>> = []
@@ -51,6 +67,8 @@ export class JobQueue<T> implements Queue<T> {
   /** Ids are this and a count, which is cheaper than a random one for each job. */
   readonly #idPrefix: string
   #addedCount = 0
+  /** Calls of several steps, for which a close waits. */
+  readonly #calls = new Set<Promise<unknown>>()
   /** Resolves when the retries and deletions of dead letters so far have ended. */
   #removed: Promise<unknown> = Promise.resolve()
   #isClosing = false
@@ -61,7 +79,9 @@ export class JobQueue<T> implements Queue<T> {
     this.name = store.layout.name
     this.#store = store
     this.#options = options
-    this.#codec = options.codec ?? (JSON_CODEC as Codec<T>)
+    this.#shared = new SharedState(store.client, store.layout, options.report)
+    this.#admin = new QueueAdmin(store.client, store.layout, this.#shared)
+    this.#codec = options.codec ?? (plainJson((type) => warnOf(type, this.name)) as Codec<T>)
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
 
@@ -73,7 +93,7 @@ export class JobQueue<T> implements Queue<T> {
   ): Promise<JobQueue<T>> {
     try {
       const layout = layoutOf(name)
-      if (Object.values(layout).includes(options.topic)) {
+      if (options.topic !== undefined && topicsOf(layout).includes(options.topic)) {
         throw invalid(
           `Cannot give queue '${name}' the topic '${options.topic}': that is the name of one of its own. Give the queue another name`,
         )
@@ -97,9 +117,14 @@ export class JobQueue<T> implements Queue<T> {
     if (options !== undefined) checkOptions(action, options, ADD_OPTIONS)
     const delayMs = Math.ceil(options?.delayMs ?? 0)
     const dueMs = delayMs > 0 ? this.#store.client.io.clock.wallMs() + delayMs : 0
-    const id = `${this.#idPrefix}.${++this.#addedCount}`
+    if (options?.id === undefined && options?.uniqueForMs !== undefined) {
+      throw invalid(`Cannot ${action} with uniqueForMs: that needs the option id`)
+    }
+    const id = options?.id ?? `${this.#idPrefix}.${++this.#addedCount}`
     try {
-      await this.#store.add(newJob(id, this.#encode(value, action), dueMs), options?.signal)
+      const job = newJob(id, this.#encode(value, action), dueMs)
+      if (options?.id === undefined) await this.#store.add(job, options?.signal)
+      else await unlessAborted(this.#track(this.#addOnce(job, options)), options.signal)
     } catch (error) {
       if (options?.signal?.aborted && error === options.signal.reason) throw error
       throw asQueueError(error, action, this.#store.layout)
@@ -117,8 +142,71 @@ export class JobQueue<T> implements Queue<T> {
     const rateLimit = options.rateLimit && { ...options.rateLimit }
     const limits = { concurrency, attempts, pauseMs, timeoutMs, rateLimit }
     this.#workers.push(
-      new Worker(this.#store, queue.report, { handler, codec: this.#codec, queue, ...limits }),
+      new Worker(this.#store, this.#shared, queue.report, {
+        handler,
+        codec: this.#codec,
+        queue,
+        ...limits,
+      }),
     )
+  }
+
+  schedule(name: string, timing: Timing, value: T): Promise<void> {
+    return this.#call('schedule jobs in', (action) =>
+      this.#admin.schedule(name, timing, this.#encode(value, action)),
+    )
+  }
+
+  removeSchedule(name: string): Promise<boolean> {
+    return this.#call('remove a schedule of', (action) => {
+      checkArgument(action, 'name', name, SCHEDULE_NAME)
+      return this.#admin.removeSchedule(name)
+    })
+  }
+
+  async schedules(): Promise<Array<Schedule<T>>> {
+    const schedules = await this.#call('read the schedules of', () => this.#admin.schedules())
+    return schedules.map((it) => ({ ...it, value: this.#tryToDecode(it.value) }))
+  }
+
+  async counts(): Promise<JobCounts> {
+    const status = await this.#call('count the jobs of', () => this.#admin.status())
+    const count = (key: keyof JobCounts) => present(status[key], 'A missing count was thrown')
+    return { waiting: count('waiting'), delayed: count('delayed'), dead: count('dead') }
+  }
+
+  async *jobs(state: 'waiting' | 'delayed'): AsyncGenerator<ListedJob<T>> {
+    const action = `list the jobs of queue '${this.name}'`
+    if (!this.#isOpen) throw closed(action)
+    checkArgument(action, 'state', state, JOB_STATE)
+    try {
+      for await (const { job } of this.#admin.jobs(state)) {
+        const { id, value: bytes, attempts } = job
+        const dueMs = state === 'delayed' ? job.dueMs : null
+        yield { id, value: this.#tryToDecode(bytes), bytes, attempts, dueMs }
+      }
+    } catch (error) {
+      throw asQueueError(error, action, this.#store.layout)
+    }
+  }
+
+  cancel(id: string): Promise<boolean> {
+    return this.#call('cancel a job of', (action) => {
+      checkArgument(action, 'id', id, JOB_ID)
+      return this.#admin.cancel(id)
+    })
+  }
+
+  pause(): Promise<void> {
+    return this.#call('pause', () => this.#admin.pause())
+  }
+
+  resume(): Promise<void> {
+    return this.#call('resume', () => this.#admin.resume())
+  }
+
+  isPaused(): Promise<boolean> {
+    return this.#call('read the state of', () => this.#admin.isPaused())
   }
 
   async *deadLetters(): AsyncGenerator<DeadLetter<T>> {
@@ -158,6 +246,7 @@ export class JobQueue<T> implements Queue<T> {
     if (await within(client.io.clock, timeoutMs, isClosed)) return
     for (const worker of this.#workers) worker.handBack()
     if (await within(client.io.clock, HANDING_BACK_MS, isClosed)) return
+    void this.#shared.close(0)
     void client.end()
     this.#overdue.resolve()
   }
@@ -168,28 +257,54 @@ export class JobQueue<T> implements Queue<T> {
     await Promise.all(this.#workers.map((worker) => worker.stop()))
     this.#isOpen = false
     const stopped = this.#workers.map((worker) => worker.stopped)
-    const finished = Promise.all([...stopped, this.#store.settled(), this.#removed])
+    const finished = Promise.all([...stopped, this.#store.settled(), ...this.#calls])
     // What is not acknowledged by then runs again, and an `add` that still waits is rejected.
-    await within(client.io.clock, CLOSING_MS, finished)
+    const isFinished = (await within(client.io.clock, CLOSING_MS, finished)) !== null
+    await this.#shared.close(isFinished ? undefined : 0)
     await client.end()
     await finished
   }
 
-  async #removeDeadLetters(purpose: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
-    const action = `${purpose} dead letters of queue '${this.name}'`
+  /** The claim comes last, because one without its job would keep the next call from making it. */
+  async #addOnce(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
+    const { entropy, clock } = this.#store.client.io
+    const claimed = { ...job, claim: newClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
+    await this.#shared.prepareClaims()
+    await this.#store.add(claimed, signal)
+    await this.#shared.claim(claimed)
+  }
+
+  #removeDeadLetters(purpose: 'retry' | 'delete', ids?: readonly string[]): Promise<number> {
+    return this.#call(`${purpose} dead letters of`, async (action) => {
+      if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
+        throw invalid(`Cannot ${action}: wanted an array of ids, or nothing for all`)
+      }
+      const choice = { ids: ids === undefined ? null : [...ids] }
+      // In the order of the calls, also for a program that may not use the shared state.
+      const removing = this.#removed.then(() =>
+        takeOutInTurn(this.#store, this.#shared, purpose, choice),
+      )
+      this.#removed = removing.catch(() => {})
+      return (await removing).count
+    })
+  }
+
+  /** @param verb stands between "Cannot" and the queue in errors */
+  async #call<R>(verb: string, work: (action: string) => Promise<R>): Promise<R> {
+    const action = `${verb} queue '${this.name}'`
     if (!this.#isOpen) throw closed(action)
-    if (ids !== undefined && !(Array.isArray(ids) && ids.every((id) => typeof id === 'string'))) {
-      throw invalid(`Cannot ${action}: wanted an array of ids, or nothing for all`)
-    }
-    const chosen = ids === undefined ? null : [...ids]
-    // One by one, because a call copies the letters that it keeps, which another may be taking out.
-    const removing = this.#removed.then(() => removeDeadLetters(this.#store, purpose, chosen))
-    this.#removed = removing.catch(() => {})
     try {
-      return await removing
+      return await this.#track(work(action))
     } catch (error) {
       throw asQueueError(error, action, this.#store.layout)
     }
+  }
+
+  #track<R>(call: Promise<R>): Promise<R> {
+    const forget = (): boolean => this.#calls.delete(ended)
+    const ended = call.then(forget, forget)
+    this.#calls.add(ended)
+    return call
   }
 
   /** Returns a copy, so that the caller may reuse its bytes. */
@@ -213,7 +328,7 @@ export class JobQueue<T> implements Queue<T> {
     try {
       return bytes === null ? undefined : this.#codec.decode(bytes)
     } catch {
-      // That is why it is a dead letter.
+      // A listing shows the bytes instead.
       return undefined
     }
   }
@@ -221,4 +336,21 @@ export class JobQueue<T> implements Queue<T> {
 
 function closed(action: string): QueueError {
   return new QueueError('CLOSED', `Cannot ${action}: it is closed`)
+}
+
+/** Not through `onError`, which a program may take for a failure. */
+function warnOf(type: string, name: string): void {
+  const message = `A job of queue '${name}' holds a ${type}, which its handler gets in the form that JSON gives it. To keep the type, open the queue with the codec richJson`
+  process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })
+}
+
+/** Rejects with the signal's reason, and lets the call go on. */
+function unlessAborted(call: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+  if (signal === undefined) return call
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason)
+    if (signal.aborted) abort()
+    signal.addEventListener('abort', abort)
+    void call.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  })
 }

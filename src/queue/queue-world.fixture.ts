@@ -16,6 +16,7 @@ export const USERS_PORT = 9094
 export class QueueWorld extends SecuredWorld {
   /** What the queues have told their `onError`. */
   readonly reports: QueueError[] = []
+  #programCount = 0
 
   /** @param user default: none, which is the super user */
   client(user?: string, port = user === undefined ? ADMIN_PORT : USERS_PORT): ClusterClient {
@@ -31,6 +32,21 @@ export class QueueWorld extends SecuredWorld {
 
   get clientIo(): ClientIo {
     return { ...this.io, fetchJson: () => Promise.reject(new Error('A queue needs no HTTP')) }
+  }
+
+  /** A client in a process of its own, whose clock is `aheadMs` ahead. */
+  program(aheadMs = 0): { client: ClusterClient; kill: () => void } {
+    const process = this.clientMachine.process(`program ${++this.#programCount}`)
+    const { clock: own } = process.io
+    const clock = {
+      wallMs: () => own.wallMs() + aheadMs,
+      monotonicMs: () => own.monotonicMs(),
+      after: own.after.bind(own),
+      soon: own.soon.bind(own),
+    }
+    const io = { ...this.clientIo, ...process.io, clock }
+    const client = new ClusterClient(io, [{ host: 'm1', port: ADMIN_PORT }], 30_000, 'test')
+    return { client, kill: () => process.kill() }
   }
 
   open<T>(

@@ -1,3 +1,5 @@
+export { LogError, SharedTask } from '../log/embedded/machine/index.ts'
+export type { LogSettings } from './api.ts'
 export { ReplicatedLog } from './log.ts'
 export {
   cancelMoveToCluster,

@@ -1,4 +1,5 @@
 /** Implements {@link Log}, where the members are documented. */
+import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { LogError, outOfRange, SharedTask } from '../log/embedded/machine/index.ts'
 import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
@@ -56,6 +57,11 @@ export class ReplicatedLog implements Log {
   /** No part of {@link Log}. */
   get closed(): Promise<void> {
     return this.#closed.promise
+  }
+
+  /** No part of {@link Log}. */
+  get topicId(): Uuid {
+    return this.#store.records.topicId
   }
 
   commit(record: RecordInput, options?: CommitOptions): Promise<number> {

@@ -1,5 +1,6 @@
 /** `highwater queue`, and what `group` and `doctor` say about a job queue. */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
 import { countDeadLetters, JobStore, layoutOf, takeOutLetters } from '../../src/queue/index.ts'
 import { FinalError, openQueue } from '../../src/queue/package/index.ts'
 import type { Queue } from '../../src/queue/package/index.ts'
@@ -62,13 +63,14 @@ test('counts the jobs, shows why one is dead, and runs it again', async () => {
   const mails = await open('mails')
   const id = await mails.add('bad')
   await Promise.all([mails.add('good'), mails.add('later', { delayMs: 3_600_000 })])
-  expect(await countsOf('mails')).toEqual({ queue: 'mails', due: 2, delayed: 1, dead: 0 })
+  const counts = { waiting: 2, due: 2, delayed: 1, dead: 0, isPaused: false, scheduleCount: 0 }
+  expect(await countsOf('mails')).toEqual({ queue: 'mails', ...counts })
 
   const seen: string[] = []
   mails.work((job) => {
     if (seen.push(`${job.value} ${job.id}`) === 1) throw new FinalError('no such user')
   })
-  await soon(async () => expect(await ok('queue list')).toMatch(/^mails +0 +1 +1$/m))
+  await soon(async () => expect(await ok('queue list')).toMatch(/^mails +0 +1 +1 +0 +no$/m))
   expect(await ok('queue dead mails')).toMatch(/Z {2}1 attempt {2}FinalError: no such user\n$/)
   expect(JSON.parse(await ok('queue dead mails --format json'))).toMatchObject({
     id,
@@ -105,6 +107,35 @@ test('takes out only the chosen letters, and says which it cannot find', async (
   expect(stderr).toContain("there is no job queue 'smoe'")
 })
 
+test('lists and cancels jobs, pauses, keeps schedules, and deletes the queue', async () => {
+  const queue = await open('managed')
+  await queue.add('now', { id: 'a' })
+  await queue.add('later', { id: 'b', delayMs: 3_600_000 })
+  expect(await ok('queue jobs managed')).toMatch(/^a {2}since \S+ {2}0 attempts\n$/)
+  const delayed = await ok('queue jobs managed --state delayed --format json')
+  expect(JSON.parse(delayed)).toMatchObject({ id: 'b', value: '"later"' })
+  expect(await ok('queue cancel managed b --dry-run')).toContain("Would cancel job 'b'")
+  expect(await hw('queue cancel managed b x --format json')).toMatchObject({
+    code: 1,
+    stdout: '{"queue":"managed","cancelled":1,"notFound":["x"]}\n',
+  })
+
+  await ok('queue pause managed')
+  await ok('queue schedule managed report --cron @daily --time-zone Asia/Tokyo --value "r"')
+  expect((await hw('queue schedule managed report --cron never')).code).toBe(2)
+  expect(await ok('queue list')).toMatch(/^managed +1 +0 +0 +1 +yes$/m)
+  expect(await ok('queue schedules managed')).toMatch(/^report +@daily .* never .*T15:00:00/m)
+  expect(await queue.schedules()).toMatchObject([{ name: 'report', value: 'r' }])
+  await ok('queue remove-schedule managed report')
+  expect((await hw('queue remove-schedule managed report')).code).toBe(1)
+  await ok('queue resume managed')
+  expect(await queue.isPaused()).toBe(false)
+
+  expect(await ok('queue delete managed --dry-run')).toContain('1 waiting, 0 delayed, 0 dead')
+  await ok('queue delete managed')
+  expect((await hw('queue delete managed')).stderr).toContain("there is no job queue 'managed'")
+})
+
 test('a deletion spares the letters that have come since they were counted', async () => {
   await bury('spared', ['old'])
   const { ends } = await countDeadLetters(client, layoutOf('spared'))
@@ -116,7 +147,10 @@ test('a deletion spares the letters that have come since they were counted', asy
 test('looking changes nothing, and text stays text', async () => {
   const error = 'no\nforged \u001b[2J \u202e'
   await bury('text', ['a\nb'], error)
-  const before = kafka.requests().length
+  const stateEnds = async () =>
+    logEnds(client, await partitionsOf(client, ['text.queue-state'], null))
+  await ok('queue pause text')
+  const [before, endsBefore] = [kafka.requests().length, await stateEnds()]
   await ok('queue list')
   expect(await ok('queue dead text')).toMatch(/^a\\nb [ -~]+\n$/)
   const json = await ok('queue dead text --format json')
@@ -128,6 +162,9 @@ test('looking changes nothing, and text stays text', async () => {
       .slice(before)
       .map(({ api }) => api),
   )
+  // Without a batch, this request only asks a leader for the end of its log.
+  apis.delete('AppendAtEnd')
+  expect(await stateEnds()).toEqual(endsBefore)
   expect(
     [...apis].filter((api) => !/^(ApiV|Metadata|Find|List|Describe)|Fetch$/.test(api)),
   ).toEqual([])

@@ -1,13 +1,30 @@
 import type { Command } from 'commander'
+import * as cancel from './queue/cancel.ts'
 import * as create from './queue/create.ts'
 import * as dead from './queue/dead.ts'
 import * as deleteDead from './queue/delete-dead.ts'
+import * as deleteQueue from './queue/delete.ts'
+import * as jobs from './queue/jobs.ts'
 import * as list from './queue/list.ts'
+import * as pause from './queue/pause.ts'
 import * as retry from './queue/retry.ts'
+import * as schedules from './queue/schedules.ts'
 
 export function register(program: Command): void {
   const queue = program
     .command('queue')
-    .description('List and create the job queues of highwater/queue, and handle their dead letters')
-  for (const module of [list, create, dead, retry, deleteDead]) module.register(queue)
+    .description('Manage the job queues of highwater/queue: their jobs, dead letters and schedules')
+  const modules = [
+    list,
+    create,
+    jobs,
+    cancel,
+    pause,
+    schedules,
+    dead,
+    retry,
+    deleteDead,
+    deleteQueue,
+  ]
+  for (const module of modules) module.register(queue)
 }

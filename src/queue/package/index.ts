@@ -1,5 +1,6 @@
 /** `highwater/queue`: a job queue on share groups. See docs/guides/job-queue.md. */
 export type * from '../api.ts'
+export { richJson } from '../codecs.ts'
 export { FinalError, QueueError, RetryError } from '../errors.ts'
 export type { QueueErrorCode } from '../errors.ts'
-export { openQueue } from './open-queue.ts'
+export { deleteQueue, openQueue } from './open-queue.ts'

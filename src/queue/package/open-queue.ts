@@ -1,10 +1,15 @@
 /** Puts a queue on the real clock and network of the program that opens it. */
+import { CONNECTION_OPTIONS } from '../../client/options/index.ts'
+import type { ConnectionOptions } from '../../client/options/index.ts'
 import { keepingAlive } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
+import { deleteQueue as deleteFromCluster } from '../admin/queues.ts'
 import type { Queue, QueueOptions } from '../api.ts'
 import { checkOptions, QUEUE_OPTIONS } from '../arguments.ts'
 import type { QueueError, QueueErrorCode } from '../errors.ts'
+import { asQueueError } from '../explain.ts'
 import { JobQueue } from '../job-queue.ts'
+import { layoutOf } from '../storage/layout.ts'
 import { clientFor } from './client-options.ts'
 
 const WARNING_INTERVAL_MS = 60_000
@@ -25,6 +30,24 @@ export async function openQueue<T = any>(
   const queue = await keepingAlive(() => JobQueue.open(client, name, { ...options, report }))
   void keepingAlive(() => queue.closed)
   return queue
+}
+
+/**
+ * Deletes a queue with its jobs, dead letters and schedules. Resolves with false if there is none.
+ *
+ * @throws QueueError REFUSED while the queue has workers
+ */
+export async function deleteQueue(name: string, options: ConnectionOptions): Promise<boolean> {
+  checkOptions('delete a queue', options, CONNECTION_OPTIONS)
+  const layout = layoutOf(name)
+  const client = clientFor(options)
+  try {
+    return await keepingAlive(() => deleteFromCluster(client, layout))
+  } catch (error) {
+    throw asQueueError(error, `delete queue '${name}'`, layout)
+  } finally {
+    await client.end()
+  }
 }
 
 function warnings(clock: Clock): (error: QueueError) => void {

@@ -14,6 +14,7 @@ const jobs = fc.record({
   attempts: fc.nat(),
   interruptions: fc.nat(),
   dueMs: fc.maxSafeNat(),
+  claim: fc.option(fc.record({ key: texts, token: fc.nat(), fromMs: fc.nat(), untilMs: fc.nat() })),
 })
 
 const batchOf = (record: ProducedRecord): Buffer => buildBatch([{ timestampMs: 1, ...record }])

@@ -3,6 +3,7 @@
  * any Kafka producer can add a job, and any consumer can read one.
  */
 import type { ConsumedRecord, ProducedRecord } from '../../client/index.ts'
+import type { Entropy } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { RecordHeader } from '../../records/index.ts'
 
@@ -18,27 +19,46 @@ export interface JobRecord {
   readonly interruptions: number
   /** The wall time before which it must not run; 0 for none. */
   readonly dueMs: number
+  /** Null unless other jobs may be duplicates of this one. */
+  readonly claim: Claim | null
+}
+
+/** Of the jobs that claim one key for times that overlap, only one runs (state/machine.ts). */
+export interface Claim {
+  /** The job's own id, or the name of the due time or the dead letter that it stands for. */
+  readonly key: string
+  /** Random. It tells the copies of one job from those of another. */
+  readonly token: number
+  readonly fromMs: number
+  readonly untilMs: number
 }
 
 /** Why a job is a dead letter. */
 export interface Failure {
   readonly error: string
   readonly stack: string | null
+  /** Names a letter that has been copied to the end of its topic, by its first place. */
+  readonly origin?: string
 }
 
 const PREFIX = 'highwater.job.'
 /** The headers of a letter that a broker has written (KIP-1191). It has none of the job's. */
 const BROKER_PREFIX = '__dlq.errors.'
 /** An id must fit into a dead letter and into a message. */
-const ID_LENGTH_MAX = 500
+export const ID_LENGTH_MAX = 500
+const DAY_MS = 86_400_000
 /** The most that the lengths and other numbers of a record, or of a header, can take. */
 const RECORD_OVERHEAD = 24
 const HEADER_OVERHEAD = 10
 
-type Fact = 'id' | 'attempts' | 'interruptions' | 'due' | 'error' | 'stack'
+type Fact = 'id' | 'attempts' | 'interruptions' | 'due' | 'error' | 'stack' | 'claim' | 'origin'
 
 export function newJob(id: string, value: Buffer | null, dueMs = 0): JobRecord {
-  return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs }
+  return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs, claim: null }
+}
+
+export function newClaim(entropy: Entropy, key: string, fromMs: number, forMs = DAY_MS): Claim {
+  return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + forMs }
 }
 
 export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
@@ -50,6 +70,8 @@ export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
   note('attempts', job.attempts)
   note('interruptions', job.interruptions)
   note('due', job.dueMs)
+  note('claim', job.claim && claimText(job.claim, job.id))
+  note('origin', failure?.origin)
   note('error', failure?.error)
   note('stack', failure?.stack)
   return { key: job.key, value: job.value, headers }
@@ -92,9 +114,10 @@ export function jobOf(record: ConsumedRecord, place: string): JobRecord {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0
   }
-  const id = headerText(record, `${PREFIX}id`)
+  const named = headerText(record, `${PREFIX}id`)
+  const id = named && named.length <= ID_LENGTH_MAX ? named : `${place}@${record.offset}`
   return {
-    id: id && id.length <= ID_LENGTH_MAX ? id : `${place}@${record.offset}`,
+    id,
     key: record.key,
     value: record.value,
     headers: record.headers.filter(
@@ -103,6 +126,7 @@ export function jobOf(record: ConsumedRecord, place: string): JobRecord {
     attempts: count('attempts'),
     interruptions: count('interruptions'),
     dueMs: count('due'),
+    claim: claimIn(headerText(record, `${PREFIX}claim`), id),
   }
 }
 
@@ -118,6 +142,23 @@ export function failureOf(record: ConsumedRecord): Failure {
     error: `The broker has given up offset ${offset} of ${topic}-${partition}: ${message}`,
     stack: null,
   }
+}
+
+/** Null if the letter is in its first place. */
+export function originOf(record: ConsumedRecord): string | null {
+  return headerText(record, `${PREFIX}origin`)?.slice(0, ID_LENGTH_MAX / 2) ?? null
+}
+
+function claimText({ key, token, fromMs, untilMs }: Claim, id: string): string {
+  return `${token} ${fromMs} ${untilMs}${key === id ? '' : ` ${key}`}`
+}
+
+function claimIn(text: string | null, id: string): Claim | null {
+  const found =
+    text === null ? null : /^(\d{1,15}) (\d{1,15}) (\d{1,15})(?: (.{1,500}))?$/s.exec(text)
+  if (found === null) return null
+  const [, token, fromMs, untilMs, key = id] = found
+  return { key, token: Number(token), fromMs: Number(fromMs), untilMs: Number(untilMs) }
 }
 
 function headerText({ headers }: ConsumedRecord, name: string): string | null {

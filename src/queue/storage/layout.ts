@@ -9,9 +9,12 @@ export interface Layout {
   readonly delayed: string
   /** The topic of the dead letters. Brokers write theirs only to a name with this prefix. */
   readonly dead: string
+  /** The replicated log of what all programs of the queue agree on. Created at its first use. */
+  readonly state: string
 }
 
 const DEAD_PREFIX = 'dlq.'
+const STATE_SUFFIX = '.queue-state'
 
 function isQueueName(name: string): boolean {
   const isLegal = typeof name === 'string' && /^[a-z\d][\w.-]{0,199}$/i.test(name)
@@ -27,7 +30,17 @@ export function layoutOf(name: string): Layout {
       `Cannot name a queue ${JSON.stringify(name)}: allowed are 1 to 200 letters, digits, '.', '_' and '-' that begin with a letter or a digit, without 'dlq' as the first word or '${DELAYED_SUFFIX}' at the end`,
     )
   }
-  return { name, delayed: name + DELAYED_SUFFIX, dead: DEAD_PREFIX + name }
+  return {
+    name,
+    delayed: name + DELAYED_SUFFIX,
+    dead: DEAD_PREFIX + name,
+    state: name + STATE_SUFFIX,
+  }
+}
+
+/** All topics that a queue can have. */
+export function topicsOf({ name, delayed, dead, state }: Layout): string[] {
+  return [name, delayed, dead, state, `${state}.meta`]
 }
 
 /** The names of the queues whose topics are among these. */

@@ -64,7 +64,7 @@ export class FinishedJobs {
 /** Compares the values too, because an id may be given to a new job. */
 function isSameAttempt(one: JobRecord, other: JobRecord): boolean {
   const isSameValue = one.value !== null && other.value?.equals(one.value) === true
-  return isSameValue && one.attempts === other.attempts
+  return isSameValue && one.attempts === other.attempts && one.claim?.token === other.claim?.token
 }
 
 function isSameRecord(one: Delivery, other: Delivery): boolean {

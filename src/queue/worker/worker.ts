@@ -11,6 +11,9 @@ import { partitionName, retryDelayMs } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
+import { Gate } from '../state/gate.ts'
+import { Scheduler } from '../state/scheduler.ts'
+import type { SharedState } from '../state/shared-state.ts'
 import { jobOf } from '../storage/job-record.ts'
 import type { Failure, JobRecord } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
@@ -56,6 +59,7 @@ export class Worker<T> {
   readonly #slots: Slots
   readonly #writeCheck: WriteCheck
   readonly #finished: FinishedJobs
+  readonly #gate: Gate
   /** Delivered and not started, fewest interruptions first. While there are any, nothing is fetched. */
   readonly #waiting: Task[] = []
   readonly #attempts = new Set<Attempt<T>>()
@@ -65,12 +69,19 @@ export class Worker<T> {
   readonly #begun = new WeakSet<Delivery>()
   /** The long jobs of which the program has been told. */
   readonly #holdingUp = new WeakSet<Delivery>()
+  /** Tasks that wait for the gate's verdict. */
+  #admittingCount = 0
   /** Tasks that have started, and whose acceptance the leader has not answered. */
   #activeCount = 0
   /** Those of them beside which no handler may start. */
   #exclusiveCount = 0
 
-  constructor(store: JobStore, report: WorkerContext['report'], options: WorkerOptions<T>) {
+  constructor(
+    store: JobStore,
+    shared: SharedState,
+    report: WorkerContext['report'],
+    options: WorkerOptions<T>,
+  ) {
     const { client, layout } = store
     const context = { store, report, stopping: this.#stop.signal }
     this.#context = context
@@ -78,11 +89,13 @@ export class Worker<T> {
     this.#slots = new Slots(options.concurrency, options.rateLimit?.jobs)
     this.#finished = new FinishedJobs(client.io.clock)
     this.#writeCheck = new WriteCheck(context, options.queue, () => this.#dispatch())
+    this.#gate = new Gate(context, shared, () => this.#dispatch())
     const sink = {
       slots: this.#slots,
       receive: this.#receive,
       onIdleBehind: this.#onIdleBehind,
       onTrouble: this.#writeCheck.repeat,
+      onJoining: this.#gate.noteMember,
     }
     const { topic: other, now } = options.queue
     const topics = other === undefined ? [layout.name] : [layout.name, other]
@@ -95,6 +108,10 @@ export class Worker<T> {
       keepRunning(context, `move the delayed jobs of queue '${layout.name}'`, () =>
         moveDelayedJobs(context, now !== undefined),
       ),
+      keepRunning(context, `add the scheduled jobs of queue '${layout.name}'`, () =>
+        new Scheduler(context, shared, now !== undefined).run(),
+      ),
+      this.#gate.run(),
     ])
   }
 
@@ -142,7 +159,7 @@ export class Worker<T> {
     // By the topic's id, because a new topic of the same name has the same offsets.
     const job = jobOf(record, partitionName(topicId, partition))
     const isOwn = topic === this.#context.store.layout.name
-    return isOwn ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0 }
+    return isOwn ? job : { ...job, attempts: 0, interruptions: 0, dueMs: 0, claim: null }
   }
 
   #dispatch(): void {
@@ -155,13 +172,14 @@ export class Worker<T> {
       if (stopping.aborted) this.#start(next, false, () => this.#requeue(next, next.job))
       else this.#start(next, isSuspect(next), () => this.#run(next))
     }
-    const isHeldUp = this.#waiting.length > 0 || this.#exclusiveCount > 0
+    const isHeldUp = this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
     this.#slots.setOpen(!stopping.aborted && !isHeldUp && this.#writeCheck.isPassed)
   }
 
   #mayRun(task: Task): boolean {
     if (isSuspect(task)) return this.#activeCount === 0
-    return this.#exclusiveCount === 0 && this.#attempts.size < this.#options.concurrency
+    const runningCount = this.#attempts.size + this.#admittingCount
+    return this.#exclusiveCount === 0 && runningCount < this.#options.concurrency
   }
 
   /** @param work resolves when the job is done or copied, or its lock is lost; never rejects */
@@ -182,7 +200,16 @@ export class Worker<T> {
 
   async #run(task: Task): Promise<void> {
     const { job, delivery } = task
-    if (delivery.isLost) return
+    let verdict = this.#gate.admit(job, delivery)
+    if (typeof verdict !== 'string') {
+      this.#admittingCount += 1
+      verdict = await verdict
+      this.#admittingCount -= 1
+    }
+    if (delivery.isLost || verdict === 'drop') return
+    if (verdict === 'return' || this.#context.stopping.aborted) {
+      return void (await this.#requeue(task, job))
+    }
     const attempt = new Attempt(job, delivery, this.#options)
     this.#attempts.add(attempt)
     this.#usePermit(delivery)

@@ -1,11 +1,16 @@
-/** What the subcommands share: a queue's name, and the choice of dead letters. */
+/** What the subcommands share: a queue's name, the choice of dead letters, and long listings. */
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
-import { layoutOf, QueueError } from '../../../queue/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { checkQueueExists, layoutOf, QueueAdmin, QueueError } from '../../../queue/index.ts'
 import type { Layout } from '../../../queue/index.ts'
-import { failPartly, note } from '../../command-kit.ts'
+import { failPartly, note, runCommand } from '../../command-kit.ts'
+import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
-import { oneLine } from '../../output.ts'
+import { oneLine, writeOut } from '../../output.ts'
+
+/** So much text is collected for one write. The next items are read only after that write. */
+const WRITE_LENGTH = 64 * 1024
 
 export interface ChoiceOptions {
   readonly all?: true
@@ -20,6 +25,49 @@ export function withQueue(command: Command): Command {
       throw error instanceof QueueError ? new InvalidArgumentError(`${error.message}.`) : error
     }
   })
+}
+
+/** Runs a command on a queue that must exist. */
+export function runOnQueue(
+  options: CommonOptions,
+  layout: Layout,
+  work: (admin: QueueAdmin) => Promise<void>,
+): Promise<void> {
+  return runCommand(options, async (client) => {
+    await checkQueueExists(client, layout)
+    await withAdmin(client, layout, work)
+  })
+}
+
+export async function withAdmin<T>(
+  client: ClusterClient,
+  layout: Layout,
+  work: (admin: QueueAdmin) => Promise<T>,
+): Promise<T> {
+  const admin = new QueueAdmin(client, layout)
+  try {
+    return await work(admin)
+  } finally {
+    await admin.close()
+  }
+}
+
+/** Prints a line for each item, until the output is closed. Returns false if there was none. */
+export async function printLines<T>(
+  items: AsyncIterable<T>,
+  lineOf: (item: T) => string,
+): Promise<boolean> {
+  let text = ''
+  let hasAny = false
+  for await (const item of items) {
+    hasAny = true
+    text += `${lineOf(item)}\n`
+    if (text.length < WRITE_LENGTH) continue
+    if (!(await writeOut(text))) return true
+    text = ''
+  }
+  await writeOut(text)
+  return hasAny
 }
 
 /** Adds the arguments `<queue> [id...]`, and `--all`. */

@@ -6,11 +6,8 @@ import { checkQueueExists, readDeadLetters } from '../../../queue/index.ts'
 import type { Layout, StoredLetter } from '../../../queue/index.ts'
 import { examples, note, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { oneLine, writeOut } from '../../output.ts'
-import { withQueue } from './arguments.ts'
-
-/** So much text is collected for one write. The next letters are read only after that write. */
-const WRITE_LENGTH = 64 * 1024
+import { oneLine } from '../../output.ts'
+import { printLines, withQueue } from './arguments.ts'
 
 export function register(queue: Command): void {
   const command = queue
@@ -38,17 +35,8 @@ async function printLetters(
 ): Promise<void> {
   await checkQueueExists(client, layout)
   const lineOf = format === 'json' ? jsonLine : textLine
-  let text = ''
-  let isEmpty = true
-  for await (const letter of readDeadLetters(client, layout)) {
-    isEmpty = false
-    text += `${lineOf(letter)}\n`
-    if (text.length < WRITE_LENGTH) continue
-    if (!(await writeOut(text))) return
-    text = ''
-  }
-  await writeOut(text)
-  if (isEmpty && format === 'text') note(`queue '${layout.name}' has no dead letters`)
+  const hasAny = await printLines(readDeadLetters(client, layout), lineOf)
+  if (!hasAny && format === 'text') note(`queue '${layout.name}' has no dead letters`)
 }
 
 function textLine({ job, timestampMs, error }: StoredLetter): string {

@@ -1,12 +1,13 @@
 import type { Command } from 'commander'
 import { slices } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { countJobs, listQueues } from '../../../queue/index.ts'
-import type { JobCounts } from '../../../queue/index.ts'
+import { listQueues } from '../../../queue/index.ts'
+import type { Layout, QueueStatus } from '../../../queue/index.ts'
 import { examples, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
+import { withAdmin } from './arguments.ts'
 
 const QUEUES_AT_ONCE = 10
 
@@ -15,7 +16,7 @@ export function register(queue: Command): void {
     queue
       .command('list')
       .alias('ls')
-      .description('List the job queues, and count the jobs that are due, delayed and dead'),
+      .description('List the job queues, and count the jobs that are waiting, delayed and dead'),
   )
     .addHelpText(
       'after',
@@ -27,26 +28,34 @@ export function register(queue: Command): void {
     .action((options: CommonOptions) => runCommand(options, (client) => list(client, options)))
 }
 
-type Row = JobCounts & { readonly queue: string }
+/** Scripts read `due`, which is the same as `waiting`. */
+type Row = QueueStatus & { readonly queue: string; readonly due: number | null }
 
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'queue', cell: ({ queue }) => queue },
-  ...(['due', 'delayed', 'dead'] as const).map((title): Column<Row> => ({
+  ...(['waiting', 'delayed', 'dead'] as const).map((title): Column<Row> => ({
     title,
     align: 'right',
     cell: (row) => row[title] ?? 'unknown',
   })),
+  { title: 'schedules', align: 'right', cell: ({ scheduleCount }) => scheduleCount ?? 'unknown' },
+  {
+    title: 'paused',
+    cell: ({ isPaused }) => (isPaused === null ? 'unknown' : isPaused ? 'yes' : 'no'),
+  },
 ]
 
 async function list(client: ClusterClient, { format }: CommonOptions): Promise<void> {
   const queues: Row[] = []
   for (const some of slices(await listQueues(client), QUEUES_AT_ONCE)) {
-    const rows = some.map(async (layout) => ({
-      queue: layout.name,
-      ...(await countJobs(client, layout, ({ message }) => note(oneLine(message)))),
-    }))
-    queues.push(...(await Promise.all(rows)))
+    queues.push(...(await Promise.all(some.map((layout) => rowOf(client, layout)))))
   }
   if (format === 'json') printJson({ queues })
   else await printTable(COLUMNS, queues)
+}
+
+async function rowOf(client: ClusterClient, layout: Layout): Promise<Row> {
+  const onMissing = ({ message }: Error): void => note(oneLine(message))
+  const status = await withAdmin(client, layout, (admin) => admin.status(onMissing))
+  return { queue: layout.name, ...status, due: status.waiting }
 }

@@ -1,0 +1,52 @@
+import type { Command } from 'commander'
+import { counted } from '../../../base/index.ts'
+import type { Layout, QueueAdmin } from '../../../queue/index.ts'
+import { examples, failPartly, note, printJson, printText, withCommon } from '../../command-kit.ts'
+import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import { oneLine } from '../../output.ts'
+import { runOnQueue, withQueue } from './arguments.ts'
+
+type CancelOptions = CommonOptions & ConfirmOptions
+
+export function register(queue: Command): void {
+  const command = queue
+    .command('cancel')
+    .description('Cancel jobs that are waiting or delayed, so that they never start')
+  withConfirmation(withCommon(withQueue(command)))
+    .argument('<id...>', "the jobs' ids, as 'highwater queue jobs' lists them")
+    .addHelpText('after', examples('highwater queue cancel mails order-42'))
+    .action((layout: Layout, ids: string[], options: CancelOptions) =>
+      runOnQueue(options, layout, (admin) => cancel(admin, layout, new Set(ids), options)),
+    )
+}
+
+async function cancel(
+  admin: QueueAdmin,
+  { name }: Layout,
+  ids: ReadonlySet<string>,
+  options: CancelOptions,
+): Promise<void> {
+  if (!(await confirmed(options, () => findLoss(admin, name, ids)))) return
+  const notFound: string[] = []
+  for (const id of ids) if (!(await admin.cancel(id))) notFound.push(id)
+  const cancelled = ids.size - notFound.length
+  if (options.format === 'json') printJson({ queue: name, cancelled, notFound })
+  else printText(`Cancelled ${counted(cancelled, 'job')} of queue '${name}'`)
+  for (const id of notFound) {
+    note(oneLine(`Cannot cancel job '${id}' of queue '${name}': it is neither waiting nor delayed`))
+    failPartly()
+  }
+}
+
+async function findLoss(admin: QueueAdmin, name: string, ids: ReadonlySet<string>): Promise<Loss> {
+  const found = new Set<string>()
+  for (const state of ['delayed', 'waiting'] as const) {
+    for await (const { job } of admin.jobs(state)) if (ids.has(job.id)) found.add(job.id)
+  }
+  return {
+    question: found.size === 1 ? 'Cancel it?' : 'Cancel them?',
+    lines: Array.from(found, (id) => `Would cancel job '${id}' of queue '${name}'`),
+  }
+}

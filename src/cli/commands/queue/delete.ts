@@ -1,0 +1,41 @@
+import type { Command } from 'commander'
+import type { ClusterClient } from '../../../client/index.ts'
+import { checkQueueExists, deleteQueue } from '../../../queue/index.ts'
+import type { Layout } from '../../../queue/index.ts'
+import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
+import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import { withAdmin, withQueue } from './arguments.ts'
+
+type DeleteOptions = CommonOptions & ConfirmOptions
+
+export function register(queue: Command): void {
+  const command = queue
+    .command('delete')
+    .description('Delete a queue that has no workers, with its jobs, dead letters and schedules')
+  withConfirmation(withCommon(withQueue(command)))
+    .addHelpText('after', examples('highwater queue delete mails --dry-run'))
+    .action((layout: Layout, options: DeleteOptions) =>
+      runCommand(options, async (client) => {
+        if (!(await confirmed(options, () => findLoss(client, layout)))) return
+        // The check words the error.
+        if (!(await deleteQueue(client, layout))) await checkQueueExists(client, layout)
+        if (options.format === 'json') printJson({ queue: layout.name, isDeleted: true })
+        else printText(`Deleted queue '${layout.name}'`)
+      }),
+    )
+}
+
+async function findLoss(client: ClusterClient, layout: Layout): Promise<Loss> {
+  await checkQueueExists(client, layout)
+  const status = await withAdmin(client, layout, (admin) => admin.status(() => {}))
+  const [waiting, delayed, dead, schedules] = [
+    status.waiting,
+    status.delayed,
+    status.dead,
+    status.scheduleCount,
+  ].map((count) => count ?? 'unknown')
+  const line = `Would delete queue '${layout.name}' for good (jobs: ${waiting} waiting, ${delayed} delayed, ${dead} dead; schedules: ${schedules})`
+  return { question: 'Delete it?', lines: [line] }
+}

@@ -1,0 +1,137 @@
+/** `queue schedules`, `queue schedule` and `queue remove-schedule`. */
+import { InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
+import { isoTime } from '../../../base/index.ts'
+import { bytesToJson } from '../../../client/decoding/index.ts'
+import { QueueError } from '../../../queue/index.ts'
+import type { Layout, QueueAdmin, ScheduleEntry, Timing } from '../../../queue/index.ts'
+import {
+  durationArgument,
+  examples,
+  failPartly,
+  note,
+  printJson,
+  printTable,
+  printText,
+  withCommon,
+} from '../../command-kit.ts'
+import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
+import { UsageError } from '../../failure.ts'
+import { oneLine } from '../../output.ts'
+import type { Column } from '../../text/table.ts'
+import { runOnQueue, withQueue } from './arguments.ts'
+
+interface ScheduleOptions extends CommonOptions {
+  readonly cron?: string
+  readonly timeZone?: string
+  readonly every?: number
+  readonly value: string
+}
+
+export function register(queue: Command): void {
+  const listing = queue
+    .command('schedules')
+    .description("List a queue's schedules with their due times; JSON also has the value")
+  withCommon(withQueue(listing))
+    .addHelpText('after', examples('highwater queue schedules reports'))
+    .action((layout: Layout, options: CommonOptions) =>
+      runOnQueue(options, layout, (admin) => list(admin, layout, options)),
+    )
+
+  const setting = queue
+    .command('schedule')
+    .description('Create or change a schedule, which adds a job at each due time')
+  withCommon(withQueue(setting))
+    .argument('<name>', 'the name of the schedule')
+    .option('--cron <pattern>', 'five fields, or six with the seconds first')
+    .option('--time-zone <zone>', 'of --cron (default: UTC)')
+    .option('--every <duration>', 'instead of --cron, such as 5m', durationArgument)
+    .option('--value <json>', "the jobs' value", jsonArgument, '{}')
+    .addHelpText(
+      'after',
+      examples(
+        "highwater queue schedule reports nightly --cron '0 3 * * *' --time-zone Asia/Tokyo",
+      ),
+    )
+    .action((layout: Layout, name: string, options: ScheduleOptions) =>
+      runOnQueue(options, layout, (admin) => set(admin, layout, name, options)),
+    )
+
+  const removing = queue
+    .command('remove-schedule')
+    .description('Remove a schedule; the jobs that it has added stay')
+  withConfirmation(withCommon(withQueue(removing)))
+    .argument('<name>', 'the name of the schedule')
+    .addHelpText('after', examples('highwater queue remove-schedule reports nightly'))
+    .action((layout: Layout, name: string, options: CommonOptions & ConfirmOptions) =>
+      runOnQueue(options, layout, (admin) => remove(admin, layout, name, options)),
+    )
+}
+
+const timeText = (timeMs: number | null): string => (timeMs === null ? 'never' : isoTime(timeMs))
+
+const COLUMNS: readonly Column<ScheduleEntry>[] = [
+  { title: 'schedule', cell: ({ name }) => name },
+  {
+    title: 'timing',
+    cell: (it) =>
+      it.cron === null ? `every ${it.everyMs / 1000}s` : `${it.cron} (${it.timeZone})`,
+  },
+  { title: 'last', cell: ({ lastDueMs }) => timeText(lastDueMs) },
+  { title: 'next', cell: ({ nextDueMs }) => timeText(nextDueMs) },
+]
+
+async function list(admin: QueueAdmin, layout: Layout, { format }: CommonOptions): Promise<void> {
+  const schedules = await admin.schedules()
+  if (format === 'text') return printTable(COLUMNS, schedules)
+  const shown = schedules.map((it) => ({ ...it, value: bytesToJson(it.value) }))
+  printJson({ queue: layout.name, schedules: shown })
+}
+
+async function set(
+  admin: QueueAdmin,
+  { name: queue }: Layout,
+  name: string,
+  { cron, timeZone, every: everyMs, value, format }: ScheduleOptions,
+): Promise<void> {
+  try {
+    await admin.schedule(name, { cron, timeZone, everyMs } as Timing, Buffer.from(value))
+  } catch (error) {
+    const isUsage = error instanceof QueueError && error.code === 'INVALID_ARGUMENT'
+    throw isUsage ? new UsageError(error.message) : error
+  }
+  const nextDueMs = (await admin.schedules()).find((it) => it.name === name)?.nextDueMs ?? null
+  if (format === 'json') printJson({ queue, schedule: name, nextDueMs })
+  else printText(oneLine(`Schedule '${name}' of queue '${queue}' is due at ${timeText(nextDueMs)}`))
+}
+
+async function remove(
+  admin: QueueAdmin,
+  { name: queue }: Layout,
+  name: string,
+  options: CommonOptions & ConfirmOptions,
+): Promise<void> {
+  const what = `schedule '${name}' of queue '${queue}'`
+  const findLoss = async (): Promise<Loss> => {
+    const exists = (await admin.schedules()).some((it) => it.name === name)
+    return { question: 'Remove it?', lines: exists ? [`Would remove ${what}`] : [] }
+  }
+  if (!(await confirmed(options, findLoss))) return
+  const isRemoved = await admin.removeSchedule(name)
+  if (options.format === 'json') printJson({ queue, schedule: name, isRemoved })
+  else if (isRemoved) printText(oneLine(`Removed ${what}`))
+  if (isRemoved) return
+  note(oneLine(`Cannot find ${what}`))
+  failPartly()
+}
+
+function jsonArgument(text: string): string {
+  try {
+    JSON.parse(text)
+    return text
+  } catch (error) {
+    throw new InvalidArgumentError(`Wanted JSON: ${(error as Error).message}.`)
+  }
+}

@@ -1,0 +1,88 @@
+/** Finds and deletes whole queues. */
+import {
+  alterConfigs,
+  deleteGroup,
+  deleteTopics,
+  describeConfigsAt,
+  findGroup,
+  visibleTopics,
+} from '../../client/admin/index.ts'
+import { checkError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { QueueError } from '../errors.ts'
+import { layoutOf, queuesAmong, topicsOf } from '../storage/layout.ts'
+import type { Layout } from '../storage/layout.ts'
+
+/** The queues whose topics the user may see, sorted by name. */
+export async function listQueues(client: ClusterClient): Promise<Layout[]> {
+  return queuesAmong(await visibleTopics(client))
+    .sort()
+    .map(layoutOf)
+}
+
+/** Throws KafkaError if one of the queue's topics is missing. One that is hidden may exist. */
+export async function checkQueueExists(
+  client: ClusterClient,
+  { name, delayed, dead }: Layout,
+): Promise<void> {
+  const { topics } = await client.metadata([name, delayed, dead])
+  for (const topic of [name, delayed, dead]) {
+    const errorCode = topics.find((it) => it.name === topic)?.errorCode
+    if (errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
+    checkError(errorCode, `find topic '${topic}'`, `there is no job queue '${name}'`)
+  }
+}
+
+/**
+ * Deletes a queue's topics, groups and settings. Resolves with false if there is no such queue. After
+ * a failure it can be called again. Throws QueueError REFUSED while the queue has workers, which
+ * would create it anew, and the client's errors.
+ */
+export async function deleteQueue(client: ClusterClient, layout: Layout): Promise<boolean> {
+  const { topics } = await client.metadata(topicsOf(layout))
+  const visible = topics.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
+  // The topic of delayed jobs marks the others as a queue's, so it goes last.
+  const mark = topics.find(({ name }) => name === layout.delayed)?.errorCode ?? -1
+  if (mark === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
+  checkError(mark, `describe topic '${layout.delayed}'`)
+  const groups = await idleGroupsOf(client, layout)
+  // Before the groups: without their offsets, the jobs that are done would run again.
+  for (const name of topicsOf(layout)) {
+    if (name !== layout.delayed && visible.includes(name)) await deleteTopic(client, name)
+  }
+  for (const group of groups) {
+    const { errorCode, errorMessage } = await deleteGroup(client, group)
+    if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
+    checkError(errorCode, `delete group '${group}'`, errorMessage)
+  }
+  await resetSettings(client, layout.name)
+  await deleteTopic(client, layout.delayed)
+  return true
+}
+
+/** Throws if one has members. */
+async function idleGroupsOf(client: ClusterClient, { name, delayed }: Layout): Promise<string[]> {
+  const [running, moving] = [await findGroup(client, name), await findGroup(client, delayed)]
+  // A group of another kind has only the queue's name.
+  const groups = [running?.kind === 'share' ? running : null, moving].filter((it) => it !== null)
+  const hosts = new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))
+  if (hosts.size === 0) return groups.map(({ group }) => group)
+  const message = `Cannot delete queue '${name}': it has workers, at ${[...hosts].join(', ')}. Close them first. One that was killed can count for 45 s`
+  throw new QueueError('REFUSED', message)
+}
+
+/** A group's settings outlive it. */
+async function resetSettings(client: ClusterClient, name: string): Promise<void> {
+  const group = { kind: 'group', name } as const
+  const changes = (await describeConfigsAt(await client.any(), group))
+    .filter((it) => it.source === 'group' && /^(share|errors\.deadletterqueue)\./.test(it.name))
+    .map((it) => ({ name: it.name, value: null }))
+  if (changes.length > 0) await alterConfigs(client, group, changes, false)
+}
+
+async function deleteTopic(client: ClusterClient, name: string): Promise<void> {
+  const [result] = await deleteTopics(client, [{ name }])
+  if (result?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return
+  checkError(result?.errorCode ?? -1, `delete topic '${name}'`, result?.errorMessage)
+}

@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest'
+import { apply, initialState, WINNERS_MAX } from './machine.ts'
+import type { ChangeType, FieldsOf, JobRef, QueueState } from './machine.ts'
+import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
+
+const DAY_MS = 86_400_000
+
+function commit<Type extends ChangeType>(state: QueueState, type: Type, fields: FieldsOf<Type>) {
+  return apply(state, { type, ...fields }, 0)
+}
+
+function jobWith(id: string, token: number, fromMs = 0): JobRef {
+  return { id, dueMs: 0, claim: { key: id, token, fromMs, untilMs: fromMs + DAY_MS } }
+}
+
+function take(state: QueueState, nowMs: number, ...jobs: JobRef[]): unknown {
+  return commit(state, 'take', { jobs, ends: [], nowMs })
+}
+
+it('forgets an id a day after its job has started, and never while the job waits', () => {
+  const state = initialState()
+  commit(state, 'claim', { jobs: [jobWith('started', 1), jobWith('waits', 1)] })
+  take(state, 0, jobWith('started', 1))
+  take(state, 9 * DAY_MS)
+  expect([...state.winners.keys()]).toEqual(['waits'])
+  // The writer of this duplicate has crashed before it could record its claim.
+  expect(take(state, 9 * DAY_MS, jobWith('waits', 2), jobWith('waits', 1))).toEqual(['drop', 'run'])
+  take(state, 11 * DAY_MS)
+  expect([state.winners.size, state.discards.size]).toEqual([0, 0])
+})
+
+it('runs the next attempt of a job whose id has gone to a later job meanwhile', () => {
+  const state = initialState()
+  const [first, later] = [jobWith('a', 1), jobWith('a', 2, DAY_MS)]
+  expect(take(state, DAY_MS, first, later, first, jobWith('a', 3, DAY_MS + 1))).toEqual([
+    'run',
+    'run',
+    'run',
+    'drop',
+  ])
+})
+
+it('counts a job as cancelled that a worker has dropped while the caller was in doubt', () => {
+  const state = initialState()
+  const [dropped, spared] = [[jobWith('a', 1)], [jobWith('b', 1)]]
+  commit(state, 'beginCancel', { jobs: [...dropped, ...spared], nowMs: 0 })
+  expect(take(state, 0, ...dropped)).toEqual(['drop'])
+  const end = (jobs: JobRef[]) =>
+    commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: false })
+  expect([end(dropped), end(spared), take(state, 0, ...spared)]).toEqual([true, false, ['run']])
+})
+
+it('reads a snapshot back as the same state', () => {
+  const state = initialState()
+  const jobs = Array.from({ length: 2_500 }, (_, index) => jobWith(`ü\n${index % 2_000}`, index))
+  commit(state, 'claim', { jobs })
+  commit(state, 'enrol', { members: ['m'], ends: [['t-0', 7]] })
+  commit(state, 'setPaused', { isPaused: true })
+  commit(state, 'lockLetters', { owner: 'me', version: null })
+  const timing = { cron: null, timeZone: null, everyMs: 1_000 }
+  commit(state, 'setSchedule', { name: '__proto__', timing, value: 'e30=', nextDueMs: 1 })
+  expect(SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(state))).toStrictEqual(state)
+})
+
+it('forgets the oldest ids when there are too many', { tags: 'ci' }, () => {
+  const state = initialState()
+  for (let index = 0; index <= WINNERS_MAX; index++) {
+    commit(state, 'claim', { jobs: [jobWith(String(index), 1)] })
+  }
+  expect(state.winners.size + state.overflowCount).toBe(WINNERS_MAX + 1)
+  expect([state.winners.has('0'), state.winners.has(String(WINNERS_MAX))]).toEqual([false, true])
+})

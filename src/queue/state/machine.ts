@@ -1,0 +1,355 @@
+/**
+ * What all programs of one queue must agree on, and the changes to it. Pure: every copy applies the
+ * same changes in the same order. README.md says how the features use them.
+ *
+ * Changes and snapshots are stored, so their fields keep their names and meanings.
+ */
+import { present } from '../../base/index.ts'
+import type { Claim, JobRecord } from '../storage/job-record.ts'
+
+/** All copies of one job have the same id and claim. */
+export type JobRef = Pick<JobRecord, 'id' | 'claim' | 'dueMs'>
+
+/** What a worker does with a delivered job. A job that it returns goes back into the queue. */
+export type Verdict = 'run' | 'drop' | 'return'
+
+/** By partition, named with its topic's id: the offset after the last job that a worker has taken. */
+export type TakenEnds = ReadonlyArray<readonly [partition: string, end: number]>
+
+export type Timing =
+  | { readonly cron: string; readonly timeZone: string; readonly everyMs: null }
+  | { readonly cron: null; readonly timeZone: null; readonly everyMs: number }
+
+/** The job whose claim to a key has won. */
+interface Winner extends Omit<Claim, 'key'> {
+  /** Null until the job has started. A duplicate may wait just as long as it does. */
+  forgetMs: number | null
+}
+
+/** A job that must not start, because it is cancelled or a duplicate. */
+interface Discard {
+  /** `cancelling`: the caller has yet to find out whether the job still waits. */
+  readonly status: 'cancelling' | 'waiting' | 'dropped'
+  readonly dueMs: number
+  /** Null: not before a worker has dropped it. */
+  readonly forgetMs: number | null
+}
+
+export interface StoredSchedule {
+  readonly timing: Timing
+  /** In base64. */
+  value: string
+  /** Null if the timing has no more due times. */
+  nextDueMs: number | null
+  lastDueMs: number | null
+  /** A worker has set out to add the job for `nextDueMs`. */
+  isReserved: boolean
+  /** The offsets of the changes that have set the timing, and that have last moved or reserved it. */
+  readonly timingVersion: number
+  version: number
+}
+
+export interface QueueState {
+  readonly winners: Map<string, Winner>
+  /** By {@link discardKey}. */
+  readonly discards: Map<string, Discard>
+  readonly takenEnds: Map<string, number>
+  readonly schedules: Map<string, StoredSchedule>
+  /** Members of the share group that have seen `asksForAll`, oldest first. */
+  readonly members: Set<string>
+  /** Workers ask before every job, and not only before those with a claim. Never reset. */
+  asksForAll: boolean
+  isPaused: boolean
+  /** The offset of the last change to a schedule or to `isPaused`. */
+  schedulesVersion: number
+  /** Who takes dead letters out, and the offset of its last sign of life. */
+  letterLock: { readonly owner: string; readonly version: number } | null
+  sweptMs: number
+  /** How many winners were forgotten early, because there were too many. */
+  overflowCount: number
+}
+
+/** About 200 MB in each worker. */
+export const WINNERS_MAX = 1_000_000
+export const SCHEDULES_MAX = 10_000
+/** A group has at most 1,000 members. One that misses itself enrols again. */
+const MEMBERS_MAX = 2_000
+const SWEEP_INTERVAL_MS = 600_000
+/** A crash may have doubled a discarded job, so it is remembered beyond its first copy. */
+const DISCARD_MEMORY_MS = 86_400_000
+
+export function initialState(): QueueState {
+  return {
+    winners: new Map(),
+    discards: new Map(),
+    takenEnds: new Map(),
+    schedules: new Map(),
+    members: new Set(),
+    asksForAll: false,
+    isPaused: false,
+    schedulesVersion: -1,
+    letterLock: null,
+    sweptMs: 0,
+    overflowCount: 0,
+  }
+}
+
+/** Each may be applied twice, because a caller whose answer was lost commits it again. */
+const CHANGES = {
+  /** These jobs are stored. */
+  claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
+    for (const job of jobs) claim(state, job)
+  },
+
+  /** A worker wants to start these jobs. */
+  take(
+    state: QueueState,
+    { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: TakenEnds; nowMs: number },
+  ): Verdict[] {
+    if (state.isPaused) return jobs.map(() => 'return')
+    noteTaken(state, ends)
+    const verdicts = jobs.map((job) => take(state, job, nowMs))
+    if (Math.abs(nowMs - state.sweptMs) >= SWEEP_INTERVAL_MS) sweep(state, nowMs)
+    return verdicts
+  },
+
+  askForAll(state: QueueState): void {
+    state.asksForAll = true
+  },
+
+  /** A worker asks before every job from now on. `ends` covers those that it has taken without. */
+  enrol(state: QueueState, { members, ends }: { members: readonly string[]; ends: TakenEnds }) {
+    noteTaken(state, ends)
+    for (const member of members) state.members.add(member)
+    for (const member of state.members) {
+      if (state.members.size <= MEMBERS_MAX) break
+      state.members.delete(member)
+    }
+  },
+
+  setPaused(state: QueueState, { isPaused }: { isPaused: boolean }, offset: number): void {
+    state.isPaused = isPaused
+    state.asksForAll ||= isPaused
+    state.schedulesVersion = offset
+  },
+
+  beginCancel(state: QueueState, { jobs, nowMs }: { jobs: readonly JobRef[]; nowMs: number }) {
+    for (const job of jobs) {
+      if (state.discards.has(discardKey(job))) continue
+      const forgetMs = nowMs + DISCARD_MEMORY_MS
+      state.discards.set(discardKey(job), { status: 'cancelling', dueMs: job.dueMs, forgetMs })
+    }
+  },
+
+  /** Returns whether the job is cancelled. If so, its duplicates must not take its place. */
+  endCancel(
+    state: QueueState,
+    change: { jobs: readonly JobRef[]; duplicates: readonly JobRef[]; isWaiting: boolean },
+  ): boolean {
+    const { jobs, duplicates, isWaiting } = change
+    const statuses = jobs.map((job) => state.discards.get(discardKey(job))?.status)
+    const isCancelled = statuses.some((it) => (it === 'cancelling' ? isWaiting : it !== undefined))
+    if (isCancelled) for (const job of [...jobs, ...duplicates]) cancel(state, job)
+    else for (const job of jobs) state.discards.delete(discardKey(job))
+    return isCancelled
+  },
+
+  /** Returns false if there are too many. The same timing keeps its next due time, even a missed one. */
+  setSchedule(
+    state: QueueState,
+    change: { name: string; timing: Timing; value: string; nextDueMs: number },
+    offset: number,
+  ): boolean {
+    const { name, timing, value, nextDueMs } = change
+    const known = state.schedules.get(name)
+    if (known === undefined && state.schedules.size >= SCHEDULES_MAX) return false
+    if (known !== undefined && isSameTiming(known.timing, timing)) {
+      known.value = value
+      return true
+    }
+    const lastDueMs = known?.lastDueMs ?? null
+    const versions = { timingVersion: offset, version: offset }
+    state.schedules.set(name, {
+      timing,
+      value,
+      nextDueMs,
+      lastDueMs,
+      isReserved: false,
+      ...versions,
+    })
+    state.schedulesVersion = offset
+    return true
+  },
+
+  removeSchedule(state: QueueState, { name }: { name: string }, offset: number): boolean {
+    state.schedulesVersion = offset
+    return state.schedules.delete(name)
+  },
+
+  /** Returns true to the one worker that shall add the job for this due time. */
+  reserveDueTime(
+    state: QueueState,
+    { name, version, dueMs }: { name: string; version: number; dueMs: number },
+    offset: number,
+  ): boolean {
+    const schedule = state.schedules.get(name)
+    if (schedule?.version !== version || state.isPaused) return false
+    schedule.nextDueMs = dueMs
+    schedule.isReserved = true
+    schedule.version = state.schedulesVersion = offset
+    return true
+  },
+
+  /** The job for this due time is stored. */
+  passDueTime(
+    state: QueueState,
+    change: {
+      name: string
+      timingVersion: number
+      job: JobRef
+      dueMs: number
+      nextDueMs: number | null
+    },
+    offset: number,
+  ): void {
+    const { name, timingVersion, job, dueMs, nextDueMs } = change
+    claim(state, job)
+    const schedule = state.schedules.get(name)
+    if (schedule?.timingVersion !== timingVersion || schedule.nextDueMs !== dueMs) return
+    schedule.lastDueMs = dueMs
+    schedule.nextDueMs = nextDueMs
+    schedule.isReserved = false
+    schedule.version = state.schedulesVersion = offset
+  },
+
+  /** @param change `version` is that of a lock whose owner has gone silent; null for none */
+  lockLetters(
+    state: QueueState,
+    change: { owner: string; version: number | null },
+    offset: number,
+  ) {
+    const { letterLock: lock } = state
+    const isFree = lock === null || lock.owner === change.owner || lock.version === change.version
+    if (isFree) state.letterLock = { owner: change.owner, version: offset }
+    return isFree
+  },
+
+  renewLetterLock(state: QueueState, { owner }: { owner: string }, offset: number): boolean {
+    if (state.letterLock?.owner !== owner) return false
+    state.letterLock = { owner, version: offset }
+    return true
+  },
+
+  unlockLetters(state: QueueState, { owner }: { owner: string }): void {
+    if (state.letterLock?.owner === owner) state.letterLock = null
+  },
+}
+
+export type ChangeType = keyof typeof CHANGES
+export type FieldsOf<Type extends ChangeType> = Parameters<(typeof CHANGES)[Type]>[1]
+export type ResultOf<Type extends ChangeType> = ReturnType<(typeof CHANGES)[Type]>
+export type Change = { readonly type: ChangeType }
+
+export function apply(state: QueueState, change: Change, offset: number): unknown {
+  if (!Object.hasOwn(CHANGES, change.type)) {
+    throw new Error(`the change '${change.type}' needs a later version of Highwater`)
+  }
+  return CHANGES[change.type](state, change as never, offset)
+}
+
+/** Leaves the job's contents out. */
+export function refOf({ id, claim, dueMs }: JobRef): JobRef {
+  return { id, claim, dueMs }
+}
+
+/** True if the job is cancelled or a duplicate, so that a worker will drop it. */
+export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
+  const status = state.discards.get(discardKey(job))?.status
+  return status === 'waiting' || status === 'dropped' || isDuplicate(state, job)
+}
+
+function discardKey({ id, claim }: JobRef): string {
+  return `${claim?.token ?? ''} ${id}`
+}
+
+function isDuplicate({ winners }: Readonly<QueueState>, { claim }: JobRef): boolean {
+  const winner = claim === null ? undefined : winners.get(claim.key)
+  if (claim === null || winner === undefined || winner.token === claim.token) return false
+  return claim.fromMs < winner.untilMs && winner.fromMs < claim.untilMs
+}
+
+/** The first claim to a key wins. The same claim may come again, from its writer and from workers. */
+function claim(state: QueueState, job: JobRef): void {
+  if (job.claim === null || state.discards.has(discardKey(job))) return
+  const { key, token, fromMs, untilMs } = job.claim
+  if (isDuplicate(state, job)) {
+    const forgetMs = Math.max(untilMs, job.dueMs) + DISCARD_MEMORY_MS
+    state.discards.set(discardKey(job), { status: 'waiting', dueMs: job.dueMs, forgetMs })
+  } else if (fromMs > (state.winners.get(key)?.fromMs ?? -Infinity)) {
+    // The map stays in the order of the claims.
+    state.winners.delete(key)
+    state.winners.set(key, { token, fromMs, untilMs, forgetMs: null })
+    if (state.winners.size > WINNERS_MAX) forgetOldestWinners(state)
+  }
+}
+
+function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
+  claim(state, job)
+  if (state.discards.has(discardKey(job))) {
+    const forgetMs = nowMs + DISCARD_MEMORY_MS
+    state.discards.set(discardKey(job), { status: 'dropped', dueMs: 0, forgetMs })
+    return 'drop'
+  }
+  const winner = winnerOf(state, job)
+  if (winner) winner.forgetMs ??= Math.max(nowMs, winner.fromMs) + winner.untilMs - winner.fromMs
+  return 'run'
+}
+
+function cancel(state: QueueState, job: JobRef): void {
+  if (state.discards.get(discardKey(job))?.status !== 'dropped') {
+    state.discards.set(discardKey(job), { status: 'waiting', dueMs: job.dueMs, forgetMs: null })
+  }
+  const winner = winnerOf(state, job)
+  if (winner === null) return
+  // A program may use its own id again. A due time or a dead letter still makes no second job.
+  if (present(job.claim, 'A winner has a claim').key === job.id) state.winners.delete(job.id)
+  else winner.forgetMs ??= winner.untilMs + DISCARD_MEMORY_MS
+}
+
+/** Null unless this very job has won its key. */
+function winnerOf({ winners }: QueueState, { claim }: JobRef): Winner | null {
+  const winner = claim === null ? undefined : winners.get(claim.key)
+  return winner !== undefined && winner.token === claim?.token ? winner : null
+}
+
+function noteTaken({ takenEnds }: QueueState, ends: TakenEnds): void {
+  for (const [partition, end] of ends) {
+    takenEnds.set(partition, Math.max(end, takenEnds.get(partition) ?? 0))
+  }
+}
+
+function sweep(state: QueueState, nowMs: number): void {
+  state.sweptMs = nowMs
+  for (const entries of [state.winners, state.discards]) {
+    for (const [key, { forgetMs }] of entries) {
+      if (forgetMs !== null && forgetMs <= nowMs) entries.delete(key)
+    }
+  }
+  for (const [key, { status }] of state.discards) {
+    if (state.discards.size <= WINNERS_MAX) break
+    if (status === 'dropped') state.discards.delete(key)
+  }
+}
+
+/** Many at once, because each walk from the start of a map passes the entries that were deleted. */
+function forgetOldestWinners(state: QueueState): void {
+  for (const key of state.winners.keys()) {
+    if (state.winners.size <= WINNERS_MAX * 0.99) break
+    state.winners.delete(key)
+    state.overflowCount += 1
+  }
+}
+
+function isSameTiming(one: Timing, other: Timing): boolean {
+  return one.cron === other.cron && one.timeZone === other.timeZone && one.everyMs === other.everyMs
+}

@@ -1,0 +1,243 @@
+/**
+ * A program's way to the shared state of a queue (machine.ts), which is a replicated state machine.
+ * Nothing is opened or created before it is needed. A program that only adds jobs writes to the
+ * machine's log and never loads the state.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { repeat } from '../../client/consumer/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { within } from '../../io/index.ts'
+import { LogError, ReplicatedLog, ReplicatedMachine } from '../../replicated/index.ts'
+import type { LogSettings } from '../../replicated/index.ts'
+import { QueueError } from '../errors.ts'
+import type { Layout } from '../storage/layout.ts'
+import { Batcher } from './batcher.ts'
+import { apply, initialState, refOf } from './machine.ts'
+import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from './machine.ts'
+import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
+import { TopicFinder } from './topic-finder.ts'
+import type { Finding } from './topic-finder.ts'
+
+type Machine = ReplicatedMachine<QueueState, Change, unknown>
+
+/** A call that takes this long may be waiting for a topic that has been deleted. */
+const SUSPICION_MS = 1_000
+/** How long a close waits for a snapshot that is being stored. */
+const CLOSING_MS = 5_000
+
+const CHANGE_FORMAT = {
+  encode: (change: Change) => JSON.stringify(change),
+  decode: (bytes: Buffer) => JSON.parse(bytes.toString()) as Change,
+}
+
+export class SharedState {
+  readonly client: ClusterClient
+  readonly layout: Layout
+  /** Are called when the state has changed, or has been opened or dropped. They must not throw. */
+  readonly listeners = new Set<() => void>()
+  readonly #finder: TopicFinder
+  readonly #machine: Handle<Machine>
+  readonly #log: Handle<ReplicatedLog>
+  readonly #claims: Batcher<JobRef, unknown>
+  #isClosed = false
+
+  /** @param report is told of trouble with snapshots */
+  constructor(client: ClusterClient, layout: Layout, report?: (error: QueueError) => void) {
+    this.client = client
+    this.layout = layout
+    this.#finder = new TopicFinder(client, layout.state)
+    const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
+      // A machine that has stopped is opened again, and that reports what persists.
+      if (event !== 'log.machine.stopped') report?.(new QueueError('REFUSED', message))
+    }
+    this.#machine = new Handle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
+    this.#log = new Handle(client, (fork) => ReplicatedLog.open(fork, layout.state, { onEvent }))
+    this.#claims = new Batcher(client.io.clock, (jobs) => {
+      const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as Change)
+      return this.#useCreating(this.#log, (log) => log.commit(change))
+    })
+  }
+
+  /** This copy of the state, which may lag. Null unless it is open. */
+  get current(): Readonly<QueueState> | null {
+    try {
+      return this.#machine.value?.state ?? null
+    } catch (error) {
+      // The machine has stopped, and is about to be dropped.
+      if (error instanceof LogError) return null
+      throw error
+    }
+  }
+
+  /**
+   * Brings {@link current} up to date, and creates nothing. Resolves with false if the user may not
+   * know whether there is any state. Throws QueueError and the client's errors.
+   *
+   * @param turn lets one broker's word count that there is none; it picks that broker
+   */
+  async refresh(turn?: number): Promise<boolean> {
+    const isQuick = turn !== undefined && this.#machine.value === null
+    const finding = isQuick ? await this.#finder.askOne(turn) : await this.#dropIfDeleted()
+    if (typeof finding === 'string') return finding === 'absent'
+    await this.#use(this.#machine, (machine) => machine.sync())
+    return true
+  }
+
+  /** Applies a change, and returns its result. The first one creates the state. Throws QueueError. */
+  commit<Type extends ChangeType>(type: Type, fields: FieldsOf<Type>): Promise<ResultOf<Type>> {
+    const change = { type, ...fields }
+    return this.#useCreating(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>)
+  }
+
+  /** As {@link commit}, but never creates the state, which somebody may just have deleted. */
+  commitIfOpen<Type extends ChangeType>(
+    type: Type,
+    fields: FieldsOf<Type>,
+  ): Promise<ResultOf<Type> | null> {
+    if (this.#machine.value === null) return Promise.resolve(null)
+    const change = { type, ...fields }
+    return this.#use(this.#machine, (it) => it.commit(change) as Promise<ResultOf<Type>>).catch(
+      (error: unknown) => {
+        if (this.#machine.value === null) return null
+        throw error
+      },
+    )
+  }
+
+  /** Makes sure that {@link claim} has its topics and its rights. Throws QueueError. */
+  async prepareClaims(): Promise<void> {
+    if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
+  }
+
+  /** Records the claim of a job that is stored. Throws QueueError. */
+  claim(job: JobRef): Promise<unknown> {
+    return this.#claims.add(refOf(job)).outcome
+  }
+
+  /** Leaves the client open. Calls that still wait after `graceMs` are rejected. */
+  async close(graceMs = CLOSING_MS): Promise<void> {
+    this.#isClosed = true
+    await Promise.all([this.#machine.close(graceMs), this.#log.close(graceMs)])
+  }
+
+  readonly #notify = (): void => {
+    for (const listener of this.listeners) listener()
+  }
+
+  async #openMachine(client: ClusterClient, onEvent: LogSettings['onEvent']): Promise<Machine> {
+    const machine = await ReplicatedMachine.open(client, this.layout.state, {
+      initial: initialState,
+      apply,
+      changeFormat: CHANGE_FORMAT,
+      stateFormat: SNAPSHOT_FORMAT,
+      onEvent,
+    })
+    const never = (): boolean => {
+      this.#notify()
+      return false
+    }
+    machine.waitFor(never).catch(() => this.#machine.drop(machine))
+    return machine
+  }
+
+  /** A machine cannot tell a deleted topic from an outage, and would wait for ever. */
+  async #dropIfDeleted(): Promise<Finding> {
+    const [machine, log] = [this.#machine.value, this.#log.value]
+    const finding = await this.#finder.askAll()
+    const isGone = (topicId: Uuid) => typeof finding === 'string' || finding.topicId !== topicId
+    if (machine !== null && isGone(machine.log.topicId)) this.#machine.drop(machine)
+    if (log !== null && isGone(log.topicId)) this.#log.drop(log)
+    return finding
+  }
+
+  /** Tries once more if the state was deleted or has failed. Every change may be applied twice. */
+  async #useCreating<T extends Closable, R>(
+    handle: Handle<T>,
+    call: (opened: T) => Promise<R>,
+  ): Promise<R> {
+    const before = handle.value
+    try {
+      return await this.#use(handle, call)
+    } catch (error) {
+      if (before === null || handle.value === before) throw error
+      return this.#use(handle, call)
+    }
+  }
+
+  async #use<T extends Closable, R>(
+    handle: Handle<T>,
+    call: (opened: T) => Promise<R>,
+  ): Promise<R> {
+    const action = `use the shared state of queue '${this.layout.name}'`
+    if (this.#isClosed) throw new QueueError('UNAVAILABLE', `Cannot ${action}: it is closed`)
+    // Its failure leaves the call to its own timeout.
+    const suspect = (): void => void this.#dropIfDeleted().catch(() => {})
+    const timer = repeat(this.client.io.clock, SUSPICION_MS, suspect)
+    let opened = handle.value
+    try {
+      opened ??= await handle.open()
+      return await call(opened)
+    } catch (cause) {
+      if (!(cause instanceof LogError)) throw cause
+      if (opened !== null && cause.code === 'FAILED') handle.drop(opened)
+      throw new QueueError(codeOf(cause), `Cannot ${action}: ${cause.message}`, { cause })
+    } finally {
+      timer.cancel()
+    }
+  }
+}
+
+function codeOf({ code }: LogError): QueueError['code'] {
+  if (code === 'NOT_ALLOWED' || code === 'UNSUITABLE') return code
+  return ['UNAVAILABLE', 'OUT_OF_RANGE', 'CLOSED'].includes(code) ? 'UNAVAILABLE' : 'REFUSED'
+}
+
+interface Closable {
+  close(): Promise<void>
+}
+
+/** A log or a machine that opens at its first use, and again after it was dropped. */
+class Handle<T extends Closable> {
+  value: T | null = null
+  readonly #parent: ClusterClient
+  readonly #open: (client: ClusterClient) => Promise<T>
+  readonly #onChange: (() => void) | undefined
+  /** Its own, because to end the client is the only way to end all calls at once. */
+  #client: ClusterClient | null = null
+  #opening: Promise<T> | null = null
+
+  constructor(
+    parent: ClusterClient,
+    open: (client: ClusterClient) => Promise<T>,
+    onChange?: () => void,
+  ) {
+    this.#parent = parent
+    this.#open = open
+    this.#onChange = onChange
+  }
+
+  open(): Promise<T> {
+    return (this.#opening ??= this.#open((this.#client = this.#parent.fork()))
+      .then((value) => {
+        this.value = value
+        this.#onChange?.()
+        return value
+      })
+      .finally(() => (this.#opening = null)))
+  }
+
+  /** Does nothing if another has taken its place. */
+  drop(value: T): void {
+    if (this.value !== value) return
+    this.value = null
+    void this.#client?.end()
+    void value.close()
+    this.#onChange?.()
+  }
+
+  async close(graceMs: number): Promise<void> {
+    const client = this.#client
+    if (this.value !== null) await within(this.#parent.io.clock, graceMs, this.value.close())
+    void client?.end()
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * A snapshot is lines of JSON. The first has the state without its maps. Each other line has the name
+ * of a map and some of its entries, because one text for all could exceed the length of a string.
+ */
+import { slices } from '../../base/index.ts'
+import { initialState } from './machine.ts'
+import type { QueueState } from './machine.ts'
+
+const MAPS = ['winners', 'discards', 'takenEnds', 'schedules'] as const
+const ENTRIES_PER_LINE = 1_000
+const NEWLINE = 0x0a
+
+export const SNAPSHOT_FORMAT = {
+  encode(state: QueueState): Buffer {
+    const rest = Object.entries(state).filter(([, value]) => !(value instanceof Map))
+    const lines = [lineOf({ ...Object.fromEntries(rest), members: [...state.members] })]
+    for (const name of MAPS) {
+      for (const entries of slices<unknown>([...state[name]], ENTRIES_PER_LINE)) {
+        lines.push(lineOf([name, entries]))
+      }
+    }
+    return Buffer.concat(lines)
+  },
+
+  decode(bytes: Buffer): QueueState {
+    const lines = linesOf(bytes)
+    const first = lines.next().value as { members: string[] }
+    const state = { ...initialState(), ...first, members: new Set(first.members) }
+    for (const line of lines) {
+      const [name, entries] = line as [(typeof MAPS)[number], Array<[string, never]>]
+      for (const [key, value] of entries) state[name].set(key, value)
+    }
+    return state
+  },
+}
+
+function lineOf(value: unknown): Buffer {
+  return Buffer.from(`${JSON.stringify(value)}\n`)
+}
+
+function* linesOf(bytes: Buffer): Generator<unknown, void> {
+  for (let start = 0, end = 0; (end = bytes.indexOf(NEWLINE, start)) >= 0; start = end + 1) {
+    yield JSON.parse(bytes.toString('utf8', start, end))
+  }
+}

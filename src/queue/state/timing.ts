@@ -1,0 +1,30 @@
+/** When a schedule is due. Pure: the caller names the time. */
+import type * as Croner from 'croner'
+import { loadPackage } from '../../base/index.ts'
+import type { Timing } from './machine.ts'
+
+/**
+ * The first due time after `afterMs`; null if there is none. Throws an Error whose message says what
+ * is wrong with the pattern or the time zone.
+ */
+export function dueTimeAfter(timing: Timing, afterMs: number): number | null {
+  if (timing.cron === null) return (Math.floor(afterMs / timing.everyMs) + 1) * timing.everyMs
+  const { Cron } = loadPackage('croner') as typeof Croner
+  // Without a function to call, it only calculates, and sets no timer.
+  const cron = new Cron(timing.cron, { timezone: timing.timeZone })
+  return cron.nextRun(new Date(afterMs))?.getTime() ?? null
+}
+
+/** The last due time up to `nowMs`. `dueMs` is an earlier one, which may be years ago. */
+export function latestDueTime(timing: Timing, dueMs: number, nowMs: number): number {
+  let latestMs = dueMs
+  // No due time lies after `endMs` and up to `nowMs`.
+  for (let endMs = nowMs; ;) {
+    const nextMs = dueTimeAfter(timing, latestMs) ?? Infinity
+    if (nextMs > endMs) return latestMs
+    const middleMs = Math.floor((nextMs + endMs) / 2)
+    const laterMs = dueTimeAfter(timing, middleMs) ?? Infinity
+    if (laterMs <= endMs) latestMs = laterMs
+    else [latestMs, endMs] = [nextMs, middleMs]
+  }
+}

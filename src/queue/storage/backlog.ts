@@ -1,0 +1,114 @@
+/** Counts and reads the jobs that wait, as the topics and the groups' offsets show them. */
+import { partitionName } from '../../base/index.ts'
+import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.ts'
+import type { Committed, GroupRef } from '../../client/admin/index.ts'
+import { checkError, KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { isClockProbe, jobOf } from './job-record.ts'
+import type { JobRecord } from './job-record.ts'
+import type { Layout } from './layout.ts'
+import { pagesOf } from './pages.ts'
+import type { Range } from './pages.ts'
+
+/** `waiting`: for a worker. `delayed`: for its time, or for its next attempt. */
+export type JobState = 'waiting' | 'delayed'
+
+export interface StoredJob {
+  readonly job: JobRecord
+  /** When this copy was written. */
+  readonly timestampMs: number
+  /** That of its {@link Backlog}. */
+  readonly place: string
+  readonly offset: number
+}
+
+/** The part of a partition that its group has yet to take. */
+export interface Backlog extends Range {
+  /** The log's start. */
+  readonly start: number
+  /** Names the partition as workers do, in the ids of other producers' jobs. */
+  readonly place: string
+}
+
+/** Includes the jobs that run. A job that is on its way to another topic may count twice. */
+export async function countBacklog(
+  client: ClusterClient,
+  layout: Layout,
+  state: JobState,
+): Promise<number> {
+  const group = groupOf(layout, state)
+  // Each group reads the topic of its own name, also before it has an offset there.
+  const own = { topic: group.group, partition: 0 }
+  const partitions = await groupLag(client, [], await offsetsOf(client, group), [own])
+  if (partitions.some(({ end }) => end === null)) {
+    checkError(errorCodes.LEADER_NOT_AVAILABLE, `count the jobs of group '${group.group}'`)
+  }
+  return unreadRecords(partitions)
+}
+
+/** Reads the group's offsets before the ends, so that a job which moves on meanwhile stays inside. */
+export async function findBacklogs(
+  client: ClusterClient,
+  layout: Layout,
+  state: JobState,
+): Promise<Backlog[]> {
+  const group = groupOf(layout, state)
+  const { topicId } = await client.topic(group.group)
+  const partitions = await partitionsOf(client, [group.group], null)
+  const earlier = state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
+  const offsets = await offsetsOf(client, group)
+  const ends = await logEnds(client, partitions, 'read_committed')
+  return partitions.map((partition) => {
+    const name = partitionName(partition)
+    const { start = 0, end = 0 } = ends.get(name) ?? {}
+    const committed = offsets.find((it) => partitionName(it) === name)
+    const taken = committed === undefined ? start : takenEnd(committed, earlier?.get(name)?.end)
+    const place = state === 'waiting' ? partitionName(topicId, partition.partition) : name
+    return { ...partition, start, from: Math.max(start, taken), to: end, place }
+  })
+}
+
+/** Throws the client's errors. */
+export async function* readJobs(
+  client: ClusterClient,
+  backlogs: readonly Backlog[],
+): AsyncGenerator<StoredJob[]> {
+  for (const backlog of backlogs) {
+    const { place } = backlog
+    for await (const page of pagesOf(client, backlog, 'read_committed')) {
+      const stored = page.map((record) => {
+        const { timestampMs, offset } = record
+        return { job: jobOf(record, place), timestampMs, place, offset }
+      })
+      yield stored.filter(({ job }) => !isClockProbe(job))
+    }
+  }
+}
+
+/**
+ * A share group gives records out in order. So if its lag shows that some are done beyond its start
+ * offset, workers have taken at least so many, and the one at that offset.
+ *
+ * @param end from before the lag was read
+ */
+function takenEnd({ offset, lag }: Committed, end: number | undefined): number {
+  const doneCount = lag === undefined || end === undefined ? 0 : end - offset - lag
+  return doneCount > 0 ? offset + doneCount + 1 : offset
+}
+
+function groupOf({ name, delayed }: Layout, state: JobState): GroupRef {
+  return state === 'waiting' ? { group: name, kind: 'share' } : { group: delayed, kind: 'consumer' }
+}
+
+/** A group exists only after the first worker has joined it. */
+async function offsetsOf(client: ClusterClient, group: GroupRef): Promise<Committed[]> {
+  if (await client.hasNone('group')) return []
+  try {
+    return await groupOffsets(client, group)
+  } catch (error) {
+    if (error instanceof KafkaError && error.errorCode === errorCodes.GROUP_ID_NOT_FOUND) return []
+    throw error
+  }
+}

@@ -1,0 +1,41 @@
+/** Reads a stretch of a partition with bounded memory. */
+import type { TopicPartition } from '../../base/index.ts'
+import { FetchLoop } from '../../client/consumer/index.ts'
+import type { FetchedBatch } from '../../client/consumer/index.ts'
+import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
+import type { Isolation } from '../../client/offsets/index.ts'
+
+export interface Range extends TopicPartition {
+  readonly from: number
+  readonly to: number
+}
+
+/** So many records, or bytes of them, are in memory at a time. */
+const PAGE_RECORDS = 5_000
+const PAGE_BYTES = 4 * 1024 * 1024
+
+/** Yields no empty page, and leaves out what is deleted meanwhile. Throws the client's errors. */
+export async function* pagesOf(
+  client: ClusterClient,
+  range: Range,
+  isolation: Isolation = 'read_uncommitted',
+): AsyncGenerator<ConsumedRecord[]> {
+  for (let { from } = range; from < range.to;) {
+    const page: ConsumedRecord[] = []
+    let sizeBytes = 0
+    const take = ({ records, offsetEnd }: FetchedBatch): Promise<number | null> => {
+      for (const record of records) {
+        page.push(record)
+        sizeBytes += record.value?.length ?? 0
+      }
+      const isFull = page.length >= PAGE_RECORDS || sizeBytes >= PAGE_BYTES
+      return Promise.resolve(isFull ? offsetEnd : null)
+    }
+    const { signal } = new AbortController()
+    const options = { isolation, signal, take, warn: () => {} }
+    const loop = new FetchLoop(client, [{ ...range, from }], options)
+    await loop.run()
+    from = loop.positions[0]?.position ?? range.to
+    if (page.length > 0) yield page
+  }
+}
