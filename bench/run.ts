@@ -20,6 +20,7 @@ import { coordinatorCase } from './cases/coordinator.ts'
 import { dayCase } from './cases/day.ts'
 import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
+import { firstJobCase } from './cases/first-job.ts'
 import { idleCase } from './cases/idle.ts'
 import { javaCase } from './cases/java.ts'
 import { joinCase } from './cases/join.ts'
@@ -56,6 +57,7 @@ const CASES: Readonly<Record<string, Case>> = {
   limit: limitCase,
   clients: clientsCase,
   start: startCase,
+  'first-job': firstJobCase,
   memory: memoryCase,
   partitions: partitionsCase,
   produce: (table, options) => produceCase(table, { ...options, flush: false }),
