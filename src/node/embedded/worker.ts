@@ -3,7 +3,7 @@ import { nodeDisk, nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { joinParent } from '../../io/node/worker-threads/index.ts'
 import { addressesOf, portsOf, startWithAddressFile } from '../address-file/start.ts'
-import { readNodeConfig } from '../config/node-config.ts'
+import { isAlone, readNodeConfig } from '../config/node-config.ts'
 import { readServerProperties } from '../config/properties-file.ts'
 import { withProvidedValues } from '../config/provided.ts'
 import { allProperties, fromCommandLine } from '../config/server-properties.ts'
@@ -16,6 +16,15 @@ import { keepPorts } from './shared/keep-ports.ts'
 
 /** Why a start fails, where the program can do something about it. The inner errors have the same codes. */
 const REFUSALS: readonly NodeErrorCode[] = ['INVALID_CONFIG', 'LOCKED', 'ADDRESS_IN_USE']
+
+/**
+ * Each start opens all partitions of these topics, and Kafka's 50 of each take a tenth of a second.
+ * Six spread evenly when the node grows to two or three.
+ */
+const FEW_PARTITIONS = [
+  'offsets.topic.num.partitions=6',
+  'share.coordinator.state.topic.num.partitions=6',
+]
 
 // `--unhandled-rejections` in the program's NODE_OPTIONS must not let a node go on after a bug.
 process.on('unhandledRejection', (error) => {
@@ -60,10 +69,11 @@ async function run(
 function sourcesOf({ data, config, settings }: Setup): PropertySource[] {
   const file = config === undefined ? [] : [readServerProperties(nodeDisk, config, 'config')]
   const given = [...file, fromCommandLine(settings, data)]
-  const freePorts = ['http.listener=127.0.0.1:0']
+  const properties = allProperties(given)
+  const defaults = ['http.listener=127.0.0.1:0', ...(isAlone(properties) ? FEW_PARTITIONS : [])]
   // `advertised.listeners` alone decides the listeners too.
-  if (!allProperties(given).has('listeners')) freePorts.push('listeners=PLAINTEXT://127.0.0.1:0')
-  return [fromCommandLine(freePorts), ...given]
+  if (!properties.has('listeners')) defaults.push('listeners=PLAINTEXT://127.0.0.1:0')
+  return [fromCommandLine(defaults), ...given]
 }
 
 function ioOf({ wantsLog }: Setup, program: ProgramSide): Io {
