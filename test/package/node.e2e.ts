@@ -46,9 +46,15 @@ test('a directory goes to the command and back, and has one user at a time', asy
   const first = await start({ data })
   await clientOf(first.addresses).createTopic('notes')
   await clientOf(first.addresses).mustWrite('notes', 'by a program')
-  await expect(start({ data })).rejects.toMatchObject({ name: 'NodeError', code: 'LOCKED' })
+  await expect(start({ data })).rejects.toMatchObject({
+    name: 'NodeError',
+    code: 'LOCKED',
+    message: expect.stringContaining('this process already does'),
+  })
   // The refused node has not released the lock, which belongs to the whole process.
-  await expect(InstalledNode.start(project, 'shared')).rejects.toThrow('another process')
+  await expect(InstalledNode.start(project, 'shared')).rejects.toThrow(
+    `another process does (pid ${process.pid} on `,
+  )
   await first.close()
 
   const command = await InstalledNode.start(project, 'shared')
