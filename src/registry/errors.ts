@@ -35,9 +35,12 @@ const CODES = {
 export class Refusal extends Error {
   override readonly name = 'Refusal'
   readonly kind: keyof typeof CODES
+  /** Our explanation, where clients compare the message with Confluent's. */
+  readonly detail: string | undefined
 
-  constructor(kind: keyof typeof CODES, message: string) {
+  constructor(kind: keyof typeof CODES, message: string, detail?: string) {
     super(message)
+    this.detail = detail
     this.kind = kind
   }
 
@@ -52,6 +55,10 @@ export class Refusal extends Error {
 
 export function invalidSchema(reason: string): Refusal {
   return new Refusal('invalidSchema', `Invalid schema: ${reason}`)
+}
+
+export function schemaNotFound(detail: string): Refusal {
+  return new Refusal('noSchema', 'Schema not found', detail)
 }
 
 export function nodeIsStopping(): Refusal {

@@ -173,6 +173,31 @@ describe('check', () => {
     },
   )
 
+  it(
+    'tells a refusal from a missing verdict by its exit code, if asked',
+    { tags: 'ci' },
+    async () => {
+      const next = await registerHistory('codes')
+      const { url } = await asConfluent(own.url, { intercept: () => [500, {}] })
+      const codeOf = async (schema: string, more = ''): Promise<unknown> =>
+        (await own.run(`schema check codes - --detailed-exit-code${more}`, schema)).code
+      expect(await codeOf(next)).toBe(0)
+      expect(await codeOf(avro('A', 'c'))).toBe(3)
+      expect(await codeOf(avro('A', 'c'), ` --schema-registry ${url}`)).toBe(1)
+    },
+  )
+
+  it('names a command that allows what older registries accept', { tags: 'ci' }, async () => {
+    const schema = avro('my-shop.Order', 'a')
+    const { stderr } = await own.run('schema register lax -', schema)
+    const [, command = ''] = /\(highwater (.*?)\)/.exec(stderr) ?? []
+    expect(await own.ok(command.replace('SUBJECT', 'lax'))).toContain('are not validated')
+    await own.ok('schema register lax -', schema)
+    expect(await json('schema config lax --validate-new-schemas true')).toMatchObject({
+      validateNewSchemas: true,
+    })
+  })
+
   it('doubts a mistyped subject, and a file in Avro IDL', { tags: 'ci' }, async () => {
     const next = save('typo.avsc', await registerHistory('typos-value'))
     const stderr = expect.stringContaining("Did you mean subject 'typos-value'")

@@ -47,5 +47,6 @@ export const config = v.object({
   compatibilityPolicy: v.nullish(v.string()),
   compatibilityGroup: v.nullish(v.string()),
   normalize: v.nullish(v.boolean()),
+  validateNewSchemas: v.nullish(v.boolean()),
 })
 export type Config = v.InferOutput<typeof config>

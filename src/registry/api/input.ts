@@ -31,7 +31,7 @@ export function readVersion(text: string): number {
   if (text.toLowerCase() === 'latest' || text === '-1') return LATEST
   const version = /^\d+$/.test(text) ? Number(text) : 0
   if (version >= 1 && version <= INT32_MAX) return version
-  const message = `Cannot use the version '${text}': wanted 1 to ${INT32_MAX}, or latest`
+  const message = `The specified version '${text}' is not a valid version id: wanted 1 to ${INT32_MAX}, or latest`
   throw new Refusal('invalidVersion', message)
 }
 
@@ -71,17 +71,34 @@ function shaped<S extends v.GenericSchema>(shape: S, body: unknown, kind: Refusa
   const path = issue && v.getDotPath(issue)
   if (!path) throw new Refusal('badRequest', 'Cannot use the body: wanted a JSON object')
   const hint = path === 'schema' ? '. Send the text of the schema as one JSON string' : ''
-  throw new Refusal(kind, `Cannot use the field '${path}': ${issue.message.slice(0, 200)}${hint}`)
+  // Clients look for Confluent's words.
+  const opening =
+    path === 'compatibility' ? 'Invalid compatibility level' : `Cannot use the field '${path}'`
+  throw new Refusal(kind, `${opening}: ${issue.message.slice(0, 200)}${hint}`)
 }
+
+/** Confluent's registry takes a number or a boolean as a string too, as shell scripts and templates send it. */
+function unquoted<S extends v.GenericSchema>(shape: S) {
+  const unquote = (given: unknown): unknown => {
+    if (typeof given !== 'string') return given
+    if (/^(true|false)$/i.test(given)) return given.toLowerCase() === 'true'
+    return /^-?\d+$/.test(given) ? Number(given) : given
+  }
+  return v.pipe(v.unknown(), v.transform(unquote), shape)
+}
+
+const integer = unquoted(int32)
+const boolean = unquoted(v.boolean())
+const reference = v.object({ ...referenceShape.entries, version: integer })
 
 const submissionShape = v.object({
   schema: v.nullish(v.string(), ''),
   schemaType: v.nullish(v.string(), ''),
-  references: v.nullish(v.pipe(v.array(referenceShape), v.maxLength(DEPENDENCIES_MAX)), []),
+  references: v.nullish(v.pipe(v.array(reference), v.maxLength(DEPENDENCIES_MAX)), []),
   metadata: v.nullish(metadataShape, null),
-  id: v.nullish(int32, -1),
+  id: v.nullish(integer, -1),
   guid: v.nullish(v.string(), null),
-  version: v.nullish(int32, 0),
+  version: v.nullish(integer, 0),
   ruleSet: v.optional(v.unknown()),
   schemaTagsToAdd: v.optional(v.unknown()),
   schemaTagsToRemove: v.optional(v.unknown()),
@@ -129,9 +146,9 @@ const configShape = v.object({
   compatibilityPolicy: v.nullish(word(['STRICT', 'LENIENT'])),
   compatibilityGroup: v.nullish(v.string()),
   alias: v.nullish(v.pipe(v.string(), v.transform(plainSubject))),
-  normalize: v.nullish(v.boolean()),
-  validateFields: v.nullish(v.boolean()),
-  validateNewSchemas: v.nullish(v.boolean()),
+  normalize: v.nullish(boolean),
+  validateFields: v.nullish(boolean),
+  validateNewSchemas: v.nullish(boolean),
   defaultMetadata: v.nullish(metadataShape),
   overrideMetadata: v.nullish(metadataShape),
   defaultRuleSet: v.optional(v.unknown()),

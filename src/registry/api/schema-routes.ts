@@ -85,12 +85,14 @@ function byGuid(call: Call): Search {
   return { name, in: (state) => state.withGuid(name.toLowerCase()) }
 }
 
-/** Whoever may see one of its subjects may see the schema. */
-function firstVisible(call: Call, state: RegistryState, search: Search): Version {
+/** Whoever may see one of its subjects may see the schema. The query's subject comes before the others. */
+function findVisible(call: Call, state: RegistryState, search: Search): Version {
+  const asked = askedSubject(call)
   const holders = search.in(state)
   const [first] = holders
   if (first === undefined) throw new Refusal('noSchema', `Schema ${search.name} not found`)
-  const visible = holders.find(({ subject }) => call.rights.sees(subject))
+  const own = holders.filter(({ subject }) => subject === asked).toReversed()
+  const visible = [...own, ...holders].find(({ subject }) => call.rights.sees(subject))
   if (visible !== undefined) return { ...visible, schema: first.schema }
   const message = `Cannot show schema ${search.name}: that needs DESCRIBE on the topic of one of its subjects`
   throw new Refusal('forbidden', message)
@@ -114,16 +116,16 @@ async function showSchema(call: Call, search: Search) {
     deleted: _,
     id: __,
     ...view
-  } = await formattedViewOf(call, state, firstVisible(call, state, search))
+  } = await formattedViewOf(call, state, findVisible(call, state, search))
   const maxId = wantsMaxId ? state.highestId : undefined
-  return { ...(asked === subject && { subject, version }), ...view, maxId }
+  return { ...(asked !== '' && { subject, version }), ...view, maxId }
 }
 
 async function usersOf(call: Call): Promise<Version[]> {
   askedSubject(call)
   const search = byId(call)
   const state = await call.current()
-  firstVisible(call, state, search)
+  findVisible(call, state, search)
   return search
     .in(state)
     .filter(isListed(call))

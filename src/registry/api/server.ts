@@ -89,8 +89,8 @@ export class Registry {
       const answer = await this.#answer(request, await admit(), held)
       return this.#response(request, 200, await this.#bodyOf(answer))
     } catch (error) {
-      const { status, code, message } = error instanceof Refusal ? error : this.#bug(error)
-      return this.#response(request, status, JSON.stringify({ error_code: code, message }))
+      const { status, code, message, detail } = error instanceof Refusal ? error : this.#bug(error)
+      return this.#response(request, status, JSON.stringify({ error_code: code, message, detail }))
     } finally {
       this.#open.requestCount -= 1
       this.#open.bodyBytes -= held.bodyBytes

@@ -6,7 +6,7 @@ import { checkNew, register } from '../decisions/registration.ts'
 import { configInScope } from '../decisions/settings.ts'
 import { lookUp, metadataFor, readCandidate } from '../decisions/submission.ts'
 import type { Submission } from '../decisions/submission.ts'
-import { notImplemented, Refusal } from '../errors.ts'
+import { notImplemented, Refusal, schemaNotFound } from '../errors.ts'
 import { propertyOf } from '../store/metadata.ts'
 import type { Version } from '../store/records.ts'
 import { LATEST } from '../store/schema.ts'
@@ -58,7 +58,7 @@ export const subjectRoutes: Routes = {
         keys.every((key, index) => propertyOf(metadata, key) === values[index]),
     )
     if (found !== undefined) return formattedViewOf(call, state, found)
-    throw new Refusal('noSchema', `Schema not found: no version of '${subject}' has this metadata`)
+    throw schemaNotFound(`No version of subject '${subject}' has this metadata`)
   },
 
   async 'GET /subjects/:subject/versions'(call) {

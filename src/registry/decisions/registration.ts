@@ -90,7 +90,11 @@ export function checkNew(state: RegistryState, subject: string, candidate: Candi
     const message = `The metadata is too large: allowed are ${METADATA_LENGTH_MAX} characters of JSON`
     throw new Refusal('tooLarge', message)
   }
-  if (objection !== null && config.validateNewSchemas !== false) throw invalidSchema(objection)
+  if (objection !== null && config.validateNewSchemas !== false) {
+    throw invalidSchema(
+      `${objection}. Older registries accept that, and so does this one if validateNewSchemas is false (highwater schema config SUBJECT --validate-new-schemas false)`,
+    )
+  }
   const gone = references.find((it) => targetOf(state, it)?.isDeleted)
   if (gone !== undefined) {
     const target = `version ${gone.version} of subject '${gone.subject}'`

@@ -1,5 +1,5 @@
 /** A schema that a client has sent: how it is read, and which version of a subject it is. */
-import { invalidSchema, Refusal } from '../errors.ts'
+import { invalidSchema, schemaNotFound } from '../errors.ts'
 import { missingTarget, targetOf } from '../inspection/examiner.ts'
 import type { Examiner, Text } from '../inspection/examiner.ts'
 import { identities, possibleEquals } from '../inspection/identities.ts'
@@ -11,7 +11,7 @@ import type { Reference } from '../store/schema.ts'
 import type { RegistryState } from '../store/state.ts'
 import { isLive, noSubject } from './finding.ts'
 import { hasMetadata, mergedMetadata } from './metadata.ts'
-import { configInScope } from './settings.ts'
+import { configInScope, modeInScope } from './settings.ts'
 
 export interface Submission extends Text {
   readonly subject: string
@@ -36,7 +36,9 @@ export async function readCandidate(
 ): Promise<Candidate> {
   const { subject, type, text, metadata } = submission
   if (text.trim() === '') throw invalidSchema("it is empty: send its text in the field 'schema'")
-  const normalize = submission.normalize || configInScope(state, subject).normalize === true
+  const isAsked = submission.normalize || configInScope(state, subject).normalize === true
+  // As in Confluent's registry, an import stays as its source has stored it.
+  const normalize = isAsked && modeInScope(state, subject) !== 'IMPORT'
   const references = pinned(state, submission.references)
   if (normalize) references.sort((a, b) => (a.name < b.name ? -1 : 1))
   const facts = await examiner.read(state, { type, text, references }, normalize)
@@ -112,5 +114,5 @@ export async function lookUp(
     const found = await findEqual(state, examiner, candidate, versions, wanted)
     if (found !== undefined) return found
   }
-  throw new Refusal('noSchema', `Schema not found: no version of subject '${subject}' equals it`)
+  throw schemaNotFound(`No version of subject '${subject}' equals it`)
 }

@@ -17,12 +17,15 @@ import { suggestion, useRegistry } from './use-registry.ts'
 
 const HELP = `
 It checks as the subject's level demands, and also the files that a .proto file imports. A new subject takes any valid schema.
-It exits with 1 if a schema would be refused, or if the registry gives no verdict. With --format json, the first has
-"isCompatible":false, and the second "error".
+It exits with 1 if a schema would be refused, or if the registry gives no verdict. With --detailed-exit-code, a refusal
+exits with 3 instead. With --format json, a refusal has "isCompatible":false, and a missing verdict "error".
 `
+
+const REFUSED_EXIT_CODE = 3
 
 interface CheckOptions extends SubmissionOptions {
   readonly mustExist?: boolean
+  readonly detailedExitCode?: boolean
 }
 
 export function register(schema: Command): void {
@@ -33,6 +36,10 @@ export function register(schema: Command): void {
     .argument('<file>', 'Avro, Protobuf or JSON Schema; - for stdin')
     .argument('[more...]', 'further subjects, each followed by its file')
     .option('--must-exist', 'fail for a subject without versions, whose name may be mistyped')
+    .option(
+      '--detailed-exit-code',
+      'exit with 3 for a refusal, and with 1 only if there is no verdict',
+    )
   withSubmission(command)
     .addHelpText(
       'after',
@@ -82,7 +89,9 @@ async function check(
   const isCompatible = schemas.every((it) => it.isCompatible)
   if (options.format === 'json') printJson({ isCompatible, schemas })
   else for (const it of schemas) printText(withReasons(`${it.file} ${summaryOf(it)}`, it.reasons))
-  if (!isCompatible) failPartly()
+  if (isCompatible) return
+  if (options.detailedExitCode === true) process.exitCode = REFUSED_EXIT_CODE
+  else failPartly()
 }
 
 /** Any schema fits a new subject, so a mistyped name would pass every check. */

@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { LEVELS } from '../../../client/registry/index.ts'
 import type { SchemaRegistry } from '../../../client/registry/index.ts'
@@ -10,6 +10,7 @@ import type { SchemaOptions } from './use-registry.ts'
 interface ConfigOptions extends SchemaOptions {
   readonly level?: string
   readonly policy?: string
+  readonly validateNewSchemas?: 'true' | 'false'
 }
 
 const POLICIES = ['STRICT', 'LENIENT']
@@ -24,6 +25,12 @@ export function register(schema: Command): void {
       '--policy <policy>',
       'STRICT, or LENIENT: a JSON Schema may gain and lose optional properties',
       oneOf(POLICIES),
+    )
+    .addOption(
+      new Option(
+        '--validate-new-schemas <boolean>',
+        'false: also take schemas that only older registries accept, such as one with an invalid default',
+      ).choices(['true', 'false']),
     )
   withRegistry(command)
     .addHelpText(
@@ -51,16 +58,24 @@ async function configure(
   subject: string | null,
   options: ConfigOptions,
 ): Promise<void> {
-  if (options.level ?? options.policy) {
-    const changes = { compatibilityLevel: options.level, compatibilityPolicy: options.policy }
-    await registry.setConfig(subject, changes)
+  if (options.level ?? options.policy ?? options.validateNewSchemas) {
+    await registry.setConfig(subject, {
+      compatibilityLevel: options.level,
+      compatibilityPolicy: options.policy,
+      validateNewSchemas: options.validateNewSchemas && options.validateNewSchemas === 'true',
+    })
   }
   const [own, general] = await Promise.all([registry.config(subject), registry.config(null)])
   const isInherited = !own.compatibilityLevel
   const level = own.compatibilityLevel ?? general.compatibilityLevel
   const policy = own.compatibilityPolicy ?? general.compatibilityPolicy ?? 'STRICT'
-  if (options.format === 'json') return printJson({ subject, level, isInherited, policy })
+  const validateNewSchemas = own.validateNewSchemas ?? general.validateNewSchemas ?? true
+  if (options.format === 'json')
+    return printJson({ subject, level, isInherited, policy, validateNewSchemas })
   const owner = subject === null ? 'The registry' : `Subject '${subject}'`
   const more = policy === 'STRICT' ? '' : `, and the policy ${policy}`
-  printText(oneLine(`${owner} has the ${isInherited ? "registry's " : ''}level ${level}${more}`))
+  const lax = validateNewSchemas ? '' : '. New schemas are not validated'
+  printText(
+    oneLine(`${owner} has the ${isInherited ? "registry's " : ''}level ${level}${more}${lax}`),
+  )
 }

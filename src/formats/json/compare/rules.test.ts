@@ -28,6 +28,13 @@ const REFUSED: [writer: Written, reader: Written, refusal: string][] = [
   [{ multipleOf: 0.1 }, { multipleOf: 0.3 }, 'MULTIPLE_OF_EXPANDED (root)'],
   ['{"enum":[9007199254740993]}', '{"enum":[9007199254740992]}', 'ENUM_ARRAY_CHANGED (root)'],
   [{ enum: [1, '1'] }, { enum: [1] }, 'ENUM_ARRAY_NARROWED (root)'],
+  // Every value stays valid, but Confluent's registry takes `const` and `enum` for two types.
+  [{ const: 'x' }, { enum: ['x', 'y'] }, 'TYPE_CHANGED (root)'],
+  [
+    { ...STRING, const: 'x' },
+    { ...STRING, enum: ['x', 'y'] },
+    'COMBINED_TYPE_SUBSCHEMAS_CHANGED (root)',
+  ],
   [{ not: INTEGER }, { not: NUMBER }, 'NOT_TYPE_EXTENDED (root)'],
   [open({ a: STRING }), open({ a: STRING }, needing('a')), 'REQUIRED_ATTRIBUTE_ADDED a'],
   [open({}), open({ a: STRING }, needing('a')), 'REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL a'],
