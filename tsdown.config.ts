@@ -33,8 +33,8 @@ const builtinsOnDemand = {
   },
 }
 
-/** The registry loads these with the first schema of their format. The last three are Ajv's. */
-const BUNDLED_FOR_REGISTRY = [
+/** These load with the first schema of their format. The last three are Ajv's. */
+const BUNDLED = [
   '@bufbuild/protobuf',
   'jsonc-parser',
   'ajv',
@@ -43,12 +43,8 @@ const BUNDLED_FOR_REGISTRY = [
   'fast-uri',
   'json-schema-traverse',
 ]
-/** The others are in chunks that only `consume` and `produce` load, when a record needs them. */
-const BUNDLED = [...BUNDLED_FOR_REGISTRY, 'avsc', 'long', 'lossless-json', 'protobufjs']
 
 const alias = {
-  // Only its types, without its files and its RPC.
-  avsc$: 'avsc/etc/browser/avsc-types.js',
   // Its main file hides its imports from a bundler.
   'jsonc-parser$': 'jsonc-parser/lib/esm/main.js',
 }
@@ -174,7 +170,7 @@ export default defineConfig([
   // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
   {
     ...common,
-    deps: { onlyBundle: BUNDLED_FOR_REGISTRY },
+    deps: { onlyBundle: BUNDLED },
     alias,
     entry: {
       testing: 'src/testing/index.ts',

@@ -42,12 +42,11 @@ async function bundle(
     platform: 'browser',
     write: false,
     transform: { define },
-    resolve: {
-      alias: {
-        avsc$: 'avsc/etc/browser/avsc-types.js',
-        util: join(source, 'decode', 'node-util.ts'),
-      },
-    },
+    // The schema parsers import `base` as a whole. Its files that need Node are unused, and fall away.
+    external: /^node:/,
+    treeshake: { moduleSideEffects: (id) => id.startsWith(source) },
+    // Its main file hides its imports from a bundler.
+    resolve: { alias: { 'jsonc-parser$': 'jsonc-parser/lib/esm/main.js' } },
     output: {
       minify: true,
       entryFileNames: `${name}-[hash].js`,
@@ -56,6 +55,8 @@ async function bundle(
   })
   for (const chunk of output) {
     if (chunk.type !== 'chunk') continue
+    const builtin = chunk.imports.find((it) => it.startsWith('node:'))
+    if (builtin) throw new Error(`Cannot bundle the console: ${chunk.fileName} needs ${builtin}`)
     write(chunk.fileName, chunk.code)
     moduleIds.push(...chunk.moduleIds)
   }

@@ -161,9 +161,7 @@ function checkImport(file: string, room: string, specifier: string): void {
     room !== 'cli' &&
     !file.startsWith(codecs)
   ) {
-    problems.push(
-      `${file}: a node must not run codecs, which compile other people's schemas to code`,
-    )
+    problems.push(`${file}: a node must not run codecs, which have no time limit`)
   }
   const targetRoom = target[0] ?? ''
   if (targetRoom === room || targetRoom === '..') return

@@ -1,4 +1,4 @@
-/** The entry of the web worker that runs Avro and Protobuf. Each library loads when it is first needed. */
+/** The entry of the web worker that runs Avro and Protobuf. Each format loads when it is first needed. */
 import { compile } from '../../src/client/decoding/codecs/index.ts'
 import type { Codec, Schema } from '../../src/client/decoding/index.ts'
 import type { Job, Reply } from './job.ts'

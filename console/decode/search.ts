@@ -10,10 +10,13 @@ export async function search(
   { candidates, filter, format, schemas }: SearchJob,
   codecOf: (schema: Schema) => Promise<Codec>,
 ): Promise<Judged> {
+  const codecs = new Map<SchemaId, Codec>()
   const schemaById = async (id: SchemaId): Promise<Compiled> => {
     const schema = schemas.get(id)
     if (schema === undefined) throw new Error(`schema ${id} was not fetched`)
-    return { type: schema.type, codec: await codecOf(schema), schema }
+    const codec = await codecOf(schema)
+    codecs.set(id, codec)
+    return { type: schema.type, codec }
   }
   const decoder = new RecordDecoder({
     key: 'auto',
@@ -38,17 +41,17 @@ export async function search(
   }))
   const decodePart = await decoder.onDemand({ topic: '', partition: 0 }, records)
   // A schema that fits no value must not rule any out: they have to be counted as undecoded.
-  const fitting = new Set<Schema | undefined>()
+  const fitting = new Set<Codec | undefined>()
   const decode: Decode = (record, part) => {
     const shown = decodePart(record, part)
-    if (part === 'value' && shown !== 'undecoded') fitting.add(shown?.schema)
+    if (part === 'value' && shown !== 'undecoded') fitting.add(shown?.codec)
     return shown
   }
   const matcher = new Matcher(filter, format === 'hex')
   const verdicts = records.map((record) => matcher.judge(record, decode))
-  const clues = [...schemas]
-    .filter(([, schema]) => fitting.has(schema))
-    .map(([id, schema]) => [id, cluesOf(filter, schema)] as const)
+  const clues = [...codecs]
+    .filter(([, codec]) => fitting.has(codec))
+    .map(([id, codec]) => [id, cluesOf(filter, codec)] as const)
   return { verdicts, paths: matcher.paths, clues: Object.fromEntries(clues) }
 }
 

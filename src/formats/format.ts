@@ -59,6 +59,15 @@ export interface Format<Parsed> {
   compare(next: Parsed, old: Parsed, comparison: Comparison): Incompatibility[]
 }
 
+/**
+ * How much a parser checks.
+ *
+ * - `new`: all that the format demands.
+ * - `stored`: what printing and comparing need. Another registry may have accepted the schema.
+ * - `records`: only what reading and writing records needs. The schema may be anybody's file.
+ */
+export type Strictness = 'new' | 'stored' | 'records'
+
 /** The message completes "Invalid schema: ". It names the place, what was found, and what is allowed. */
 export class InvalidSchema extends Error {
   override readonly name = 'InvalidSchema'

@@ -1,3 +1,5 @@
 /** What all formats share. Each format has an `index.ts` of its own, so that it loads alone. */
 export { InvalidSchema } from './format.ts'
 export type { Comparison, Dependency, Direction, Format, Incompatibility } from './format.ts'
+export { isJsonArray, isJsonObject, JsonNumber, printJson, readJson } from './json-text.ts'
+export type { Json, JsonObject } from './json-text.ts'

@@ -60,21 +60,26 @@ const SYNTAX_ERRORS: Readonly<Record<string, string>> = {
 /**
  * A repeated key keeps its first place and its last value, as in Jackson, which reads the schemas
  * of Java's clients. Throws {@link InvalidSchema}.
+ *
+ * `isRecord` says that the text is data. That may be nested deeper, and must lose no value to a
+ * repeated key.
  */
-export function readJson(text: string, { allowsComments = false } = {}): Json {
+export function readJson(text: string, { allowsComments = false, isRecord = false } = {}): Json {
   if (text.startsWith('\uFEFF')) {
     throw new InvalidSchema('it begins with a byte order mark, which JSON does not allow')
   }
   const outermost: Json[] = []
   const open: (Json[] | Map<string, Json>)[] = [outermost]
+  const repeated: [key: string, earlier: Json, later: Json][] = []
   let key = ''
   const add = (value: Json): void => {
     const parent = open.at(-1)
-    if (parent instanceof Map) parent.set(key, value)
-    else parent?.push(value)
+    if (!(parent instanceof Map)) return void parent?.push(value)
+    if (isRecord && parent.has(key)) repeated.push([key, parent.get(key) ?? null, value])
+    parent.set(key, value)
   }
   const begin = (value: Json[] | Map<string, Json>): void => {
-    if (open.length > LEVELS_MAX) {
+    if (!isRecord && open.length > LEVELS_MAX) {
       throw new InvalidSchema(`its JSON is nested too deeply: allowed are ${LEVELS_MAX} levels`)
     }
     add(value)
@@ -100,6 +105,8 @@ export function readJson(text: string, { allowsComments = false } = {}): Json {
     },
     { disallowComments: !allowsComments },
   )
+  const lost = repeated.find(([, earlier, later]) => printJson(earlier) !== printJson(later))
+  if (lost) throw new InvalidSchema(`it has two values for the key ${quote(lost[0])}`)
   return outermost[0] ?? null
 }
 

@@ -17,7 +17,8 @@ import { fewCoordinators, ManualProducer } from '../harness/transactions.ts'
 
 const AVRO =
   '{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"item","type":["null","string"]}]}'
-const PROTO = 'syntax = "proto3"; message A {} message B { int64 id = 1; }'
+const PROTO =
+  'syntax = "proto3"; message A { int32 line_count = 1; int32 b = 2; } message B { int64 id = 1; }'
 const ORDER = '{"id":9007199254740993,"item":{"string":"hi"}}'
 const ORDER_HEX = '828080808080802002046869'
 
@@ -99,6 +100,13 @@ it('takes a Protobuf file without a registry, and numbers as Kafka writes them',
   await ok(`produce plain -f json ${flags}`, '{"key":-1.5,"value":{"id":9007199254740993}}')
   expect(await storedHex('plain')).toEqual(['bff8000000000000 088180808080808010'])
   expect(await ok(`consume plain -e -f %k=%s ${flags}`)).toBe('-1.5={"id":"9007199254740993"}')
+})
+
+it("takes Protobuf's own JSON mapping, and shows it with --proto-json", async () => {
+  await ok(`produce mapped --value-schema ${proto}`, '{"lineCount":1}')
+  const consume = `consume mapped -e --value-schema ${proto}`
+  expect(await ok(consume)).toBe('{"line_count":1,"b":0}\n')
+  expect(await ok(`${consume} --proto-json`)).toBe('{"lineCount":1}\n')
 })
 
 it('takes back an export to the byte, also a decoded one', async () => {

@@ -1,5 +1,5 @@
 /** Orders in Avro as a shop would write them, for the checks and the measurement of searching. */
-import avro from 'avsc'
+import { avroCodec } from '../../src/client/decoding/codecs/avro.ts'
 import { writeFrame } from '../../src/client/decoding/index.ts'
 import type { ClusterClient, ProducedRecord } from '../../src/client/index.ts'
 import { Producer } from '../../src/client/producer/index.ts'
@@ -45,11 +45,11 @@ export const SHOP_ROUTES = {
  * N + 0.5, and the customer `customer-M`, where M is N modulo a third of `count`: one order a day each.
  */
 export function* shopOrders(count: number, nowMs: number): Generator<ProducedRecord> {
-  const type = avro.Type.forSchema(ORDER as avro.Schema)
+  const codec = avroCodec({ type: 'AVRO', text: JSON.stringify(ORDER), references: [] })
   for (let id = 0; id < count; id++) {
     const lateMs = id % 100 === 99 ? 3_600_000 : 0
     const timestampMs = Math.round(nowMs - 3 * DAY_MS * (1 - id / count)) - lateMs
-    const payload = type.toBuffer({
+    const json = JSON.stringify({
       id,
       placed: timestampMs,
       state: STATES[id % STATES.length],
@@ -60,7 +60,7 @@ export function* shopOrders(count: number, nowMs: number): Generator<ProducedRec
     })
     yield {
       key: Buffer.from(`order-${id}`),
-      value: Buffer.from(writeFrame(SCHEMA_ID, payload)),
+      value: Buffer.from(writeFrame(SCHEMA_ID, codec.encode(json, true))),
       headers: [{ key: 'source', value: Buffer.from(id % 2 === 0 ? 'web' : 'app') }],
       timestampMs,
     }

@@ -55,7 +55,10 @@ function needsProcess(
   )
 }
 
-async function callHere(args: readonly string[], options: CommandOptions): Promise<Finished> {
+export async function callHere(
+  args: readonly string[],
+  options: CommandOptions,
+): Promise<Finished> {
   const test = testSignal.getStore()
   test?.throwIfAborted()
   const [stdout, stderr] = [new Output(), new Output()]

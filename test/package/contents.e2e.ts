@@ -88,7 +88,7 @@ test('the bill of materials and the licenses cover the server and the page of th
   const namesIn = (licenses: string): string[] => licenses.match(/(?<=^# ).*/gm) ?? []
   expect(namesIn(read('dist/licenses.txt'))).toEqual(names)
   const page = gunzipSync(readFileSync(join(installed, 'dist/console/page/licenses.txt.gz')))
-  expect(names).toEqual(expect.arrayContaining([...namesIn(page.toString()), 'avsc', 'long']))
+  expect(names).toEqual(expect.arrayContaining([...namesIn(page.toString()), 'jsonc-parser']))
   expect(names).toEqual(expect.arrayContaining(['@bufbuild/protobuf', 'ajv', 'fast-uri']))
   expect(read('dist/licenses.txt')).toMatch(/# @bufbuild.protobuf\n[^#]*Google[^#]*Apache License/)
   const { preact } = manifest.devDependencies

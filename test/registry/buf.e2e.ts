@@ -1,6 +1,10 @@
-/** Our Protobuf descriptors and texts against buf's. */
+/** Our Protobuf descriptors, texts and records against buf's. */
+import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { expect, test } from 'vitest'
-import type { Dependency } from '../../src/formats/index.ts'
+import { protobufSample } from '../../src/client/decoding/codecs/protobuf-samples.fixture.ts'
+import { protobufCodec } from '../../src/client/decoding/codecs/protobuf.ts'
+import { printJson, readJson } from '../../src/formats/index.ts'
+import type { Dependency, JsonObject } from '../../src/formats/index.ts'
 import {
   CUSTOM_OPTIONS,
   randomFile,
@@ -59,4 +63,51 @@ test('a text has the identity of the descriptor that generated code holds', asyn
     const identityOf = (it: string): string => format.identity(format.parse(it, imports, false))
     expect(identityOf(buf.descriptor(name)), name).toBe(identityOf(text))
   }
+})
+
+test('buf reads the records that we write, and we read those that it writes', async ({
+  annotate,
+}) => {
+  const samples = seeds(5, 40, 1000).map((seed, index) => {
+    const { schema, shown, fileName } = protobufSample(seed)
+    const [ours, protoJson] = [protobufCodec(schema), protobufCodec(schema, true)]
+    const bytes = ours.encode(shown, false)
+    return { seed, number: index + 1, schema, shown, fileName, ours, protoJson, bytes }
+  })
+  // One message holds all records, so that buf runs only once in each direction.
+  const imports = samples.map((it) => `import "${it.fileName}";`)
+  const fields = samples.map((it) => `${it.schema.message} f${it.number} = ${it.number};`)
+  const buf = await buildWithBuf([
+    CUSTOM_OPTIONS,
+    ...samples.map((it) => ({ name: it.fileName, text: it.schema.text })),
+    {
+      name: 'all.proto',
+      text: `syntax = "proto3"; ${imports.join('')} message All {${fields.join('')}}`,
+    },
+  ])
+
+  const writer = new BinaryWriter()
+  for (const it of samples) writer.tag(it.number, WireType.LengthDelimited).bytes(it.bytes)
+  const read = readJson(String(await buf.convert('All', writer.finish()))) as JsonObject
+  const printed = samples.map((it) => `"f${it.number}":${it.protoJson.decode(it.bytes, false)}`)
+  const reader = new BinaryReader(await buf.convert('All', `{${printed.join()}}`))
+  const written = new Map(samples.map(() => [reader.tag()[0], reader.bytes()]))
+
+  for (const { seed, number, shown, ours, protoJson, bytes } of samples) {
+    const expectSame = (found: string, wanted: string, what: string): void =>
+      expect(JSON.parse(found), `seed ${seed}: ${what}`).toEqual(JSON.parse(wanted))
+    const theirJson = printJson(read.get(`f${number}`) ?? null)
+    const theirBytes = written.get(number) ?? new Uint8Array()
+    expectSame(theirJson, protoJson.decode(bytes, false), 'its JSON of our bytes')
+    expectSame(ours.decode(theirBytes, false), shown, 'its bytes of our JSON')
+    expectSame(
+      ours.decode(protoJson.encode(theirJson, false), false),
+      shown,
+      'our bytes of its JSON',
+    )
+    // The order of fields may differ, but not what is packed or left out.
+    expect(bytes.length, `seed ${seed}`).toBe(theirBytes.length)
+  }
+  const editions = samples.filter((it) => it.schema.text.startsWith('edition')).length
+  await annotate(`${samples.length} records in both directions, ${editions} of them in editions`)
 })

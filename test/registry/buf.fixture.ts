@@ -19,6 +19,8 @@ export interface Built {
   descriptor(name: string): string
   /** A descriptor as JSON, with its custom options decoded and without the name of its file. */
   content(descriptor: string): unknown
+  /** Lets buf read a message in one format, and write it in the other. */
+  convert(type: string, input: Uint8Array | string): Promise<Buffer>
 }
 
 export async function buildWithBuf(
@@ -32,12 +34,18 @@ export async function buildWithBuf(
     writeFileSync(join(folder, name), text)
   }
   const output = join(folder, 'set.binpb')
-  await runOk(buf, ['build', folder, '--as-file-descriptor-set', '-o', output, ...flags], {
-    env: { BUF_CACHE_DIR: join(folder, 'cache') },
-  })
+  const env = { BUF_CACHE_DIR: join(folder, 'cache') }
+  await runOk(buf, ['build', folder, '--as-file-descriptor-set', '-o', output, ...flags], { env })
   const set = fromBinary(FileDescriptorSetSchema, readFileSync(output))
   const registry = createFileRegistry(set)
   return {
+    async convert(type, input) {
+      const [binary, json] = [join(folder, 'message.binpb'), join(folder, 'message.json')]
+      const [from, to] = typeof input === 'string' ? [json, binary] : [binary, json]
+      writeFileSync(from, input)
+      await runOk(buf, ['convert', output, '--type', type, '--from', from, '--to', to], { env })
+      return readFileSync(to)
+    },
     descriptor(name) {
       const file = registry.getFile(name)
       if (file === undefined) throw new Error(`buf has not built ${name}`)

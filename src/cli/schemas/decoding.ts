@@ -20,13 +20,15 @@ import type { ChosenCluster } from '../profile.ts'
 import { builtInRegistry, namedRegistry, REGISTRY_FLAG } from './registry.ts'
 import type { RegistryOptions } from './registry.ts'
 import { compileFile, compileSchema } from './sources.ts'
+import type { CodecOptions } from './sources.ts'
 
-export type DecodingOptions = RegistryOptions & {
-  readonly decode?: true
-  readonly raw?: true
-} & {
-  readonly [P in Part as `${P}Format`]?: 'auto' | 'raw' | 'hex' | NumberFormat
-} & { readonly [P in Part as `${P}Schema` | `${P}Message`]?: string }
+export type DecodingOptions = RegistryOptions &
+  CodecOptions & {
+    readonly decode?: true
+    readonly raw?: true
+  } & {
+    readonly [P in Part as `${P}Format`]?: 'auto' | 'raw' | 'hex' | NumberFormat
+  } & { readonly [P in Part as `${P}Schema` | `${P}Message`]?: string }
 
 const PARTS = ['key', 'value'] as const
 const PART_FLAGS = PARTS.flatMap((part) => [`${part}Format`, `${part}Schema`] as const)
@@ -41,8 +43,14 @@ export function withDecoding(command: Command): Command {
       '--decode',
       'decode registry frames, integers and internal topics; the default with --schema-registry, and for text on a terminal',
     )
+    .option('--proto-json', 'like --decode, with Protobuf in its standard JSON mapping')
     .addOption(
-      new Option('--raw', 'decode nothing').conflicts(['decode', 'schemaRegistry', ...PART_FLAGS]),
+      new Option('--raw', 'decode nothing').conflicts([
+        'decode',
+        'protoJson',
+        'schemaRegistry',
+        ...PART_FLAGS,
+      ]),
     )
   for (const part of PARTS) {
     command
@@ -75,8 +83,9 @@ export async function makeDecoder(
     if (options[`${part}Message`] !== undefined && options[`${part}Schema`] === undefined)
       throw new UsageError(`Cannot use --${part}-message without --${part}-schema`)
   }
+  const decodes = options.decode ?? options.protoJson ?? false
   const isAsked =
-    options.decode === true ||
+    decodes ||
     options.schemaRegistry !== undefined ||
     PART_FLAGS.some((flag) => options[flag] !== undefined && options[flag] !== 'raw')
   // A script's properties may name a registry. That must not change the bytes that it reads.
@@ -87,17 +96,17 @@ export async function makeDecoder(
     note((error as Error).message)
     return null
   })
-  const isAutomatic = isWanted || options.decode === true || registry !== null
+  const isAutomatic = isWanted || decodes || registry !== null
   const readingOf = async (part: Part): Promise<Reading> => {
     const path = options[`${part}Schema`]
-    if (path !== undefined) return compileFile(path, options[`${part}Message`])
+    if (path !== undefined) return compileFile(path, options[`${part}Message`], options)
     return options[`${part}Format`] ?? (isAutomatic ? 'auto' : 'raw')
   }
   const byId = registry?.byId.bind(registry) ?? onDemand(() => builtInRegistry(client, cluster))
   return new RecordDecoder({
     key: await readingOf('key'),
     value: await readingOf('value'),
-    schemaById: async (id) => compileSchema(await byId(id)),
+    schemaById: async (id) => compileSchema(await byId(id), options),
     decoderOf: async (topic) =>
       topic.startsWith('__')
         ? (await import('../../client/decoding/internal/index.ts')).internalDecoder(topic)

@@ -12,16 +12,23 @@ import type { ChosenCluster } from '../profile.ts'
 import { openRegistry, REGISTRY_FLAG } from './registry.ts'
 import type { RegistryOptions } from './registry.ts'
 import { compileFile, compileSchema, withMessage } from './sources.ts'
+import type { CodecOptions } from './sources.ts'
 
-export type EncodingOptions = RegistryOptions & {
-  readonly [P in Part as `${P}Format`]?: NumberFormat
-} & { readonly [P in Part as `${P}SchemaId`]?: number } & {
-  readonly [P in Part as `${P}Schema` | `${P}Subject` | `${P}Message`]?: string
-}
+export type EncodingOptions = RegistryOptions &
+  CodecOptions & {
+    readonly [P in Part as `${P}Format`]?: NumberFormat
+  } & { readonly [P in Part as `${P}SchemaId`]?: number } & {
+    readonly [P in Part as `${P}Schema` | `${P}Subject` | `${P}Message`]?: string
+  }
 
 /** Adds the flags of {@link EncodingOptions}. */
 export function withEncoding(command: Command): Command {
-  command.option(...REGISTRY_FLAG)
+  command
+    .option(...REGISTRY_FLAG)
+    .option(
+      '--proto-json',
+      'read a Protobuf Struct only in the standard JSON mapping, never as consume shows it',
+    )
   for (const part of ['key', 'value']) {
     const bySchema = [`${part}SchemaId`, `${part}Schema`]
     command
@@ -73,13 +80,14 @@ async function encoderOf(
   const message = options[`${part}Message`]
   const ofRegistry = async (found: { id: number; schema: Schema }): Promise<Encoder> => {
     try {
-      const { codec } = await compileSchema(withMessage(found.schema, message))
+      const { codec } = await compileSchema(withMessage(found.schema, message), options)
       return schemaEncoder(part, codec, found.id)
     } catch (error) {
       throw new UsageError(`Cannot use schema ${found.id}: ${(error as Error).message}`)
     }
   }
-  if (path !== undefined) return schemaEncoder(part, (await compileFile(path, message)).codec, id)
+  if (path !== undefined)
+    return schemaEncoder(part, (await compileFile(path, message, options)).codec, id)
   if (subject !== undefined) return ofRegistry(await (await registry()).latest(subject))
   if (id !== undefined) return ofRegistry({ id, schema: await (await registry()).byId(id) })
   if (message !== undefined) throw new UsageError(`Cannot use --${part}-message without a schema`)

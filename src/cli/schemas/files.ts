@@ -33,7 +33,7 @@ const TYPE_OF_EXTENSION: Readonly<Record<string, Schema['type']>> = {
 
 /** Matches comments and strings too, so that an import within one is passed over. */
 const IMPORT =
-  /\/\/.*|\/\*[^]*?\*\/|\bimport\s*(?:public|weak)?\s*["']([^"'\n]+)["']|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'/g
+  /\/\/.*|\/\*[^]*?\*\/|\bimport\s*(?:public|weak|option)?\s*["']([^"'\n]+)["']|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'/g
 
 /**
  * @param path `-` for stdin

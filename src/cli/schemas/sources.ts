@@ -5,16 +5,30 @@ import type { Compiled, Schema } from '../../client/decoding/index.ts'
 import { UsageError } from '../failure.ts'
 import { plainJson } from '../text/commented-json.ts'
 
-/** Loads the schema's library. Rejects if the schema is not valid. */
-export async function compileSchema(schema: Schema): Promise<Compiled> {
+export interface CodecOptions {
+  readonly protoJson?: true
+}
+
+/** Loads the schema's format. Rejects if the schema is not valid. */
+export async function compileSchema(
+  schema: Schema,
+  { protoJson }: CodecOptions,
+): Promise<Compiled> {
   const { compile } = await import('../../client/decoding/codecs/index.ts')
-  return { type: schema.type, codec: await compile(schema), schema }
+  return { type: schema.type, codec: await compile(schema, protoJson) }
 }
 
 /** Rejects with UsageError. */
-export async function compileFile(path: string, message: string | undefined): Promise<Compiled> {
+export async function compileFile(
+  path: string,
+  message: string | undefined,
+  options: CodecOptions,
+): Promise<Compiled> {
   try {
-    return await compileSchema(withMessage(schemaOf(decodeText(readFileSync(path))), message))
+    return await compileSchema(
+      withMessage(schemaOf(decodeText(readFileSync(path))), message),
+      options,
+    )
   } catch (error) {
     throw new UsageError(`Cannot use the schema ${path}: ${(error as Error).message}`)
   }

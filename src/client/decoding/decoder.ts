@@ -12,8 +12,6 @@ import type { Codec, DecodedParts, Part, Schema, SchemaId, Shown } from './schem
 export interface Compiled {
   readonly type: Schema['type']
   readonly codec: Codec
-  /** What it was compiled from. A search reads Avro's unions by it. */
-  readonly schema?: Schema
 }
 
 /** How to read a key or value. A schema is the user's own, for framed and for plain data. */
@@ -169,8 +167,8 @@ export class RecordDecoder {
   }
 }
 
-function showBy({ type, codec, schema }: Compiled, bytes: Uint8Array, isFramed: boolean): Shown {
+function showBy({ type, codec }: Compiled, bytes: Uint8Array, isFramed: boolean): Shown {
   const json = codec.decode(bytes, isFramed)
   const text = type === 'JSON' ? compactJson(json) : json
-  return { format: SCHEMA_NAMES[type], text, isJson: true, ...(schema && { schema }) }
+  return { format: SCHEMA_NAMES[type], text, isJson: true, codec }
 }

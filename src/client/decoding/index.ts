@@ -1,6 +1,6 @@
 /**
  * Keys and values as people read them. Pure, and free of Node's modules: the console's page imports
- * it too. What needs a library is in `codecs/`, and the internal topics are in `internal/`.
+ * it too. Avro and Protobuf are in `codecs/`, and the internal topics are in `internal/`.
  */
 export {
   fromBase64,

@@ -1,8 +1,11 @@
+import type { AvroType } from '../../formats/avro/index.ts'
+import type { Dependency } from '../../formats/index.ts'
+
 export interface Schema {
   readonly type: 'AVRO' | 'PROTOBUF' | 'JSON'
   readonly text: string
-  /** Texts of the schemas that it refers to. Each comes after those that it needs. */
-  readonly references: readonly string[]
+  /** The schemas that it refers to. Each comes after those that it needs. */
+  readonly references: readonly Dependency[]
   /** The Protobuf message to write, and to read where no frame names one. Default: the first. */
   readonly message?: string
 }
@@ -17,6 +20,8 @@ export type SchemaId = number | string
  * `isFramed` says that the bytes are the payload of a registry frame.
  */
 export interface Codec {
+  /** Only Avro has it. A search reads unions by it. */
+  readonly avroType?: AvroType
   decode(bytes: Uint8Array, isFramed: boolean): string
   encode(json: string, isFramed: boolean): Uint8Array
 }
@@ -29,8 +34,8 @@ export interface Shown {
   readonly format: string
   readonly text: string
   readonly isJson: boolean
-  /** The schema that has decoded it. */
-  readonly schema?: Schema
+  /** The codec of the schema that has decoded it. */
+  readonly codec?: Codec
 }
 
 /** What was decoded of a record. A part that is missing is shown as it is stored. */

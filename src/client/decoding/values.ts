@@ -47,7 +47,7 @@ export function toSigned(value: bigint, sizeMin = 1): Uint8Array {
   let size = sizeMin
   while (BigInt.asIntN(8 * size, value) !== value) size += 1
   const digits = BigInt.asUintN(8 * size, value).toString(16)
-  return fromHex(digits.padStart(2 * size, '0'))
+  return fromHex(size === 0 ? '' : digits.padStart(2 * size, '0'))
 }
 
 /**

@@ -5,7 +5,9 @@ import { placeOf } from './find.ts'
 import { readableReasons, registryAccess, SchemaRegistry } from './index.ts'
 import type { RegistryLogin } from './index.ts'
 
-const refer = (...subjects: string[]) => subjects.map((subject) => ({ subject, version: 1 }))
+const refer = (...subjects: string[]) =>
+  subjects.map((subject) => ({ name: `${subject}.avsc`, subject, version: 1 }))
+const named = (name: string, text = name) => ({ name: `${name}.avsc`, text })
 const ANSWERS = {
   '/schemas/ids/1': { schema: 'main', references: refer('a/b', 'c') },
   '/subjects/a%2Fb/versions/1': { schema: 'a', references: refer('c') },
@@ -28,8 +30,12 @@ function clientOf(urls: string, login?: RegistryLogin): SchemaRegistry {
 it('fetches each reference once, and lists it before those that need it', async () => {
   const { url, requests } = await startRegistry(ANSWERS)
   const client = clientOf(`${url}/`)
-  expect(await client.byId(1)).toEqual({ type: 'AVRO', text: 'main', references: ['c', 'a'] })
-  expect(await client.latest('s')).toMatchObject({ id: 7, schema: { references: ['c'] } })
+  expect(await client.byId(1)).toEqual({
+    type: 'AVRO',
+    text: 'main',
+    references: [named('c'), named('a/b', 'a')],
+  })
+  expect(await client.latest('s')).toMatchObject({ id: 7, schema: { references: [named('c')] } })
   expect(requests).toHaveLength(4)
 })
 
@@ -71,7 +77,7 @@ it('finds a reference that is soft-deleted', async () => {
     '/schemas/ids/1': { schema: 'main', references: refer('old') },
     '/subjects/old/versions/1?deleted=true': { schema: 'old' },
   })
-  expect((await clientOf(url).byId(1)).references).toEqual(['old'])
+  expect((await clientOf(url).byId(1)).references).toEqual([named('old')])
 })
 
 it.each(['', '.', '..'])('does not take the subject %j for the whole registry', async (subject) => {

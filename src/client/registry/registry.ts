@@ -175,12 +175,14 @@ export class SchemaRegistry {
 
   async #withReferences(main: Content, name: string): Promise<Schema> {
     const seen = new Set<string>()
-    const references: string[] = []
+    const references: Array<Schema['references'][number]> = []
     const collect = async (content: Content): Promise<void> => {
-      for (const { subject, version } of content.references) {
+      for (const { name: alias, subject, version } of content.references) {
         const path = versionPath(subject, version)
-        if (seen.has(path)) continue
-        if (seen.add(path).size > REFERENCES_MAX)
+        // Two files may import the same one under different names.
+        const key = `${path} ${alias}`
+        if (seen.has(key)) continue
+        if (seen.add(key).size > REFERENCES_MAX)
           throw new RegistryError(`Cannot use ${name}: it has over ${REFERENCES_MAX} references`)
         // A deleted schema still decodes its records, and so do its deleted references.
         const target = nameOf(subject, version)
@@ -188,7 +190,7 @@ export class SchemaRegistry {
           (await orAbsent(this.#cached(path, target))) ??
           (await this.#cached(`${path}?deleted=true`, target))
         await collect(referenced)
-        references.push(referenced.schema)
+        references.push({ name: alias, text: referenced.schema })
       }
     }
     await collect(main)

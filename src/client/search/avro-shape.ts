@@ -2,7 +2,8 @@
  * The outline of an Avro schema. The JSON of a value does not tell a union's wrapper from a record
  * with one field, nor a string from an enum; this does. Pure.
  */
-import type { Schema } from '../decoding/index.ts'
+import type { AvroType } from '../../formats/avro/index.ts'
+import type { Codec } from '../decoding/index.ts'
 
 export type Shape =
   | { readonly kind: 'record' | 'union'; readonly parts: Map<string, Shape> }
@@ -10,73 +11,37 @@ export type Shape =
   /** `other` is stored in a form that a search cannot predict from what is shown. */
   | { readonly kind: 'string' | 'integer' | 'null' | 'other' }
 
-interface Declaration {
-  readonly type: unknown
-  readonly name?: string
-  readonly namespace?: string
-  readonly logicalType?: string
-  readonly fields?: ReadonlyArray<{ readonly name: string; readonly type: unknown }>
-  readonly items?: unknown
-  readonly values?: unknown
+/** Of the outermost types, and of the records, which may hold themselves. */
+const shapes = new WeakMap<AvroType, Shape>()
+
+/** Undefined unless it is Avro. */
+export function shapeOf(codec: Codec | undefined): Shape | undefined {
+  const type = codec?.avroType
+  if (type === undefined) return undefined
+  if (!shapes.has(type)) shapes.set(type, outline(type))
+  return shapes.get(type)
 }
 
-/** A shape, and the name by which a union calls it. */
-type Branch = readonly [name: string, shape: Shape]
-
-const OTHER: Shape = { kind: 'other' }
-const PRIMITIVES = new Map<string, Shape>([
-  ['string', { kind: 'string' }],
-  ['int', { kind: 'integer' }],
-  ['long', { kind: 'integer' }],
-  ['null', { kind: 'null' }],
-])
-
-const shapes = new WeakMap<Schema, Shape>()
-
-/** Undefined unless it is Avro. The schema must be one that its codec has accepted. */
-export function shapeOf(schema: Schema | undefined): Shape | undefined {
-  if (schema?.type !== 'AVRO') return undefined
-  if (!shapes.has(schema)) {
-    const named = new Map<string, Shape>()
-    for (const reference of schema.references) branchOf(JSON.parse(reference), '', named)
-    shapes.set(schema, branchOf(JSON.parse(schema.text), '', named)[1])
+function outline(type: AvroType): Shape {
+  const { kind } = type
+  if (kind === 'string' || kind === 'null') return { kind }
+  if (kind === 'array' || kind === 'map') return { kind, item: outline(type.element) }
+  if (kind === 'int' || kind === 'long') {
+    return { kind: type.properties.has('logicalType') ? 'other' : 'integer' }
   }
-  return shapes.get(schema)
-}
-
-/** The rules for names are those of the section "Names" in Avro's specification 1.12. */
-function branchOf(schema: unknown, around: string, named: Map<string, Shape>): Branch {
-  if (Array.isArray(schema)) {
-    return ['', { kind: 'union', parts: new Map(schema.map((it) => branchOf(it, around, named))) }]
+  if (kind === 'union') {
+    const parts = type.branches.map(
+      (it) => ['name' in it ? it.name.full : it.kind, outline(it)] as const,
+    )
+    return { kind, parts: new Map(parts) }
   }
-  if (typeof schema === 'string') {
-    const name = named.has(fullName(schema, around)) ? fullName(schema, around) : schema
-    return [name, PRIMITIVES.get(name) ?? named.get(name) ?? OTHER]
-  }
-  const { type, name = '', namespace = around, logicalType, ...rest } = schema as Declaration
-  if (type === 'array' || type === 'map') {
-    const [, item] = branchOf(type === 'map' ? rest.values : rest.items, around, named)
-    return [type, { kind: type, item }]
-  }
-  const own = fullName(name, namespace)
-  if (type === 'enum' || type === 'fixed') {
-    named.set(own, OTHER)
-    return [own, OTHER]
-  }
-  if (type === 'record' || type === 'error') {
-    const record: Shape = { kind: 'record', parts: new Map() }
-    named.set(own, record)
-    const inside = own.split('.').slice(0, -1).join('.')
-    for (const field of rest.fields ?? [])
-      record.parts.set(field.name, branchOf(field.type, inside, named)[1])
-    return [own, record]
-  }
-  const below = branchOf(type, around, named)
-  return logicalType === undefined || type === 'string' ? below : [below[0], OTHER]
-}
-
-function fullName(name: string, namespace: string): string {
-  return name.includes('.') || !namespace ? name.replace(/^\./, '') : `${namespace}.${name}`
+  if (kind !== 'record') return { kind: 'other' }
+  const known = shapes.get(type)
+  if (known) return known
+  const record: Shape = { kind, parts: new Map() }
+  shapes.set(type, record)
+  for (const field of type.fields.values()) record.parts.set(field.name, outline(field.type))
+  return record
 }
 
 /** The shape of a record's field, a union's branch, or an item. */

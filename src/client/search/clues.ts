@@ -3,7 +3,7 @@
  * zigzag varint, so a record without these bytes cannot have that value in a field. Pure.
  */
 import { frameOf } from '../decoding/index.ts'
-import type { LineRecord, Schema, SchemaId } from '../decoding/index.ts'
+import type { Codec, LineRecord, SchemaId } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
 import { kindsAt } from './field.ts'
 import type { Filter } from './filter.ts'
@@ -16,9 +16,9 @@ export interface Clue {
   readonly bytes?: readonly number[] | undefined
 }
 
-/** One clue for each field of the filter that has one in this schema. */
-export function cluesOf({ fields = [] }: Filter, schema: Schema): Clue[] {
-  const shape = shapeOf(schema)
+/** One clue for each field of the filter that has one in this codec's schema. */
+export function cluesOf({ fields = [] }: Filter, codec: Codec): Clue[] {
+  const shape = shapeOf(codec)
   if (shape === undefined) return []
   return fields.flatMap(({ name, value }) => {
     // U+FFFD can stand for any bytes that are no UTF-8.
@@ -68,8 +68,8 @@ export function judgeByClues(
         : matcher.judge(record, decode)
     return matcher.judge(record, (_, part) => {
       const shown = decode(record, part)
-      if (part === 'value' && shown !== 'undecoded' && shown?.schema)
-        tests.set(id, clueTest(cluesOf(filter, shown.schema), filter.ignoresCase))
+      if (part === 'value' && shown !== 'undecoded' && shown?.codec)
+        tests.set(id, clueTest(cluesOf(filter, shown.codec), filter.ignoresCase))
       return shown
     })
   }

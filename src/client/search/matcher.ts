@@ -77,7 +77,7 @@ function hasKey(wanted: string, ignoresCase?: boolean): Condition {
     if (shown === 'plain') return false
     if (isWanted(shown.text)) return true
     // A schema shows a string in quotes, which nobody should have to type.
-    const document = documentOf(shown.text, shapeOf(shown.schema))
+    const document = documentOf(shown.text, shapeOf(shown.codec))
     if (document === null || Array.isArray(document.root)) return false
     return isValue(document, valuesAt(document.root, '', document.shape))
   }
@@ -94,7 +94,7 @@ function hasFields(fields: readonly Named[], paths: PathsSeen, ignoresCase?: boo
     const document =
       shown === 'plain'
         ? documentOf(lossyText(value))
-        : documentOf(shown.text, shapeOf(shown.schema))
+        : documentOf(shown.text, shapeOf(shown.codec))
     if (document === null) return null
     const { root, shape } = document
     try {
@@ -134,7 +134,7 @@ function hasText(wanted: string, showsHex: boolean, ignoresCase?: boolean): Cond
       const decoded = typeof shown === 'object' ? shown : null
       if (decoded && isInText(decoded.text)) return true
       // What a schema decodes is not shown as hex, so `42` must not find its byte 0x42.
-      if (!decoded?.schema && isInHex(record[part], showsHex && part === 'value')) return true
+      if (!decoded?.codec && isInHex(record[part], showsHex && part === 'value')) return true
       if (shown === 'undecoded') verdict = null
     }
     return verdict

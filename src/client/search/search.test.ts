@@ -114,7 +114,7 @@ it('names the paths that no record had', () => {
 
 const SCHEMA: Schema = {
   type: 'AVRO',
-  references: ['{"type":"enum","name":"x.State","symbols":["a","NEW"]}'],
+  references: [{ name: 'x.State', text: '{"type":"enum","name":"x.State","symbols":["a","NEW"]}' }],
   text: `{"type":"record","name":"Node","namespace":"x","fields":[
     {"name":"v","type":["null","string","long"]},
     {"name":"state","type":"State"},
@@ -127,7 +127,7 @@ const SCHEMA: Schema = {
 const codec = await compile(SCHEMA)
 const byAvro: Decode = ({ value }) => {
   const text = codec.decode(value ?? new Uint8Array(), false)
-  return { format: 'Avro', text, isJson: true, schema: SCHEMA }
+  return { format: 'Avro', text, isJson: true, codec }
 }
 const node = (v: string, next = 'null'): string =>
   `{"v":${v},"state":"NEW","one":{"string":"b"},"tags":{"map":{"k.1":[5,-300]}},"list":[6,7],"day":"2024-02-29","next":${next}}`
@@ -155,7 +155,7 @@ it.each([
 ])('in Avro, %s gives %s, and its clue %s the record', (condition, wanted, byClue) => {
   const filter = field(condition)
   expect(new Matcher(filter).judge({ ...RECORD, value: NESTED }, byAvro)).toBe(wanted)
-  expect(clueTest(cluesOf(filter, SCHEMA))(NESTED) ? 'passes' : 'drops').toBe(byClue)
+  expect(clueTest(cluesOf(filter, codec))(NESTED) ? 'passes' : 'drops').toBe(byClue)
 })
 
 it('no clue drops a record that matches', () => {
@@ -169,7 +169,7 @@ it('no clue drops a record that matches', () => {
       const filter = { ...field(`v=${wanted}`), ignoresCase }
       const value = codec.encode(node(json), false)
       expect(new Matcher(filter).judge({ ...RECORD, value }, byAvro)).toBe(true)
-      expect(clueTest(cluesOf(filter, SCHEMA), ignoresCase)(value)).toBe(true)
+      expect(clueTest(cluesOf(filter, codec), ignoresCase)(value)).toBe(true)
     }),
   )
 })
@@ -193,7 +193,7 @@ it('finds a long key whose bytes happen to fit a schema', () => {
 })
 
 it('gives no clue for a text that stands for damaged bytes', () => {
-  expect(cluesOf(field('v=a\ufffd'), SCHEMA)).toEqual([])
+  expect(cluesOf(field('v=a\ufffd'), codec)).toEqual([])
 })
 
 it('spares decoding by the clues of each schema, in any letter case', async () => {
@@ -202,7 +202,7 @@ it('spares decoding by the clues of each schema, in any letter case', async () =
     ['"string"', '{"type":"enum","name":"E","symbols":["NEW","PAID"]}'].map(async (type) => {
       const text = `{"type":"record","name":"R","fields":[{"name":"state","type":${type}}]}`
       const schema: Schema = { type: 'AVRO', text, references: [] }
-      return { schema, ...(await compile(schema)) }
+      return compile(schema)
     }),
   )
   const filter = { ...field('state=paid'), ignoresCase: true }
@@ -213,7 +213,7 @@ it('spares decoding by the clues of each schema, in any letter case', async () =
       const text = `{"state":"${state}"}`
       return judge({ ...RECORD, value: writeFrame(index + 1, version.encode(text, true)) }, () => {
         decoded += 1
-        return { format: 'Avro', text, isJson: true, schema: version.schema }
+        return { format: 'Avro', text, isJson: true, codec: version }
       })
     }),
   )

@@ -9,10 +9,15 @@ import { parseAvro } from './parse.ts'
 import { printAvro, toJson } from './print.ts'
 import type { AvroSchema } from './types.ts'
 
+export { parseAvro } from './parse.ts'
+export { isNamed, labelOf } from './types.ts'
+export type { AvroType, Branch, RecordType } from './types.ts'
+
 export const avroFormat: Format<AvroSchema> = {
   isLongerThan: isJsonLongerThan,
 
-  parse: parseAvro,
+  parse: (text, dependencies, isStored) =>
+    parseAvro(text, dependencies, isStored ? 'stored' : 'new'),
 
   print: ({ root, referenced }, normalize) =>
     printAvro(toJson(root, referenced, normalize ? NORMALIZED : undefined)),

@@ -1,6 +1,6 @@
 /** Reads a schema's text, and refuses what `Schema.Parser` of Apache Avro 1.12 refuses. */
 import { Effort, InvalidSchema, NESTING_MAX } from '../format.ts'
-import type { Dependency } from '../format.ts'
+import type { Dependency, Strictness } from '../format.ts'
 import { isJsonArray, isJsonObject, printJson, readJson } from '../json-text.ts'
 import type { Json, JsonObject } from '../json-text.ts'
 import { demandOnDefault, isFloatingPoint } from './defaults.ts'
@@ -34,33 +34,35 @@ const OUTERMOST: Scope = { place: 'the schema', space: '', records: [], depth: 0
 export function parseAvro(
   text: string,
   dependencies: readonly Dependency[],
-  isStored: boolean,
+  strictness: Strictness,
 ): AvroSchema {
   const [table, effort] = [new TypeTable(), new Effort()]
   const referenced = new Set<string>()
   for (const dependency of dependencies) {
     try {
-      const type = new Parser(table, effort, true).parse(dependency.text)
+      const type = new Parser(table, effort, strictness === 'new' ? 'stored' : strictness).parse(
+        dependency.text,
+      )
       if (isNamed(type)) referenced.add(type.name.full)
     } catch (error) {
       if (!(error instanceof InvalidSchema)) throw error
       throw new InvalidSchema(`in its reference "${dependency.name}", ${error.message}`)
     }
   }
-  return { root: new Parser(table, effort, isStored).parse(text), referenced }
+  return { root: new Parser(table, effort, strictness).parse(text), referenced }
 }
 
-/** Reads one text. Of a stored one, it checks neither names nor defaults. */
+/** Reads one text. It checks names and defaults only in a new one. */
 class Parser {
   readonly #table: TypeTable
   readonly #effort: Effort
-  readonly #isStored: boolean
+  readonly #strictness: Strictness
   readonly #withDefaults: [Field, Scope][] = []
 
-  constructor(table: TypeTable, effort: Effort, isStored: boolean) {
+  constructor(table: TypeTable, effort: Effort, strictness: Strictness) {
     this.#table = table
     this.#effort = effort
-    this.#isStored = isStored
+    this.#strictness = strictness
   }
 
   parse(text: string): AvroType {
@@ -107,20 +109,26 @@ class Parser {
   }
 
   #define(kind: string, json: JsonObject, outer: Scope): NamedType {
-    const name = this.#name(
-      optionalText(json, 'namespace') ?? outer.space,
-      textAt(json, 'name', outer),
-    )
+    const space = optionalText(json, 'namespace') ?? outer.space
+    // avsc allows a type without a name, and calls it by its kind in a union.
+    const isAnonymous = this.#strictness === 'records' && !json.has('name')
+    const name = isAnonymous
+      ? { simple: kind, space, full: kind }
+      : this.#name(space, textAt(json, 'name', outer))
     const place = outer.records.length === 0 ? name.simple : outer.place
     const scope = { ...outer, place, space: name.space }
     if (isPrimitive(name.full)) {
       throw refusal(outer, 'name', name.full, 'a name that no primitive type has')
     }
     this.#checkName(name.simple, 'name', outer)
-    if (name.space !== '' && !this.#isStored && !name.space.split('.').every(isIdentifier)) {
+    if (
+      name.space !== '' &&
+      this.#strictness === 'new' &&
+      !name.space.split('.').every(isIdentifier)
+    ) {
       throw refusal(scope, 'namespace', name.space, `names with dots between them, ${NAME_RULE}`)
     }
-    const aliases = aliasesOf(json, scope).map((alias) => this.#name(name.space, alias))
+    const aliases = this.#aliases(json, scope).map((alias) => this.#name(name.space, alias))
     for (const alias of aliases) this.#checkName(alias.simple, 'alias', scope)
     const definition = {
       name,
@@ -134,6 +142,7 @@ class Parser {
         : kind === 'enum'
           ? this.#enum(definition, json, scope)
           : this.#record(definition, json, scope)
+    if (isAnonymous) return type
     const first = this.#table.definitionOf(name)
     if (first === undefined) return this.#table.define(type)
     if (essenceOf(first) === essenceOf(type)) return first
@@ -147,7 +156,7 @@ class Parser {
     for (const symbol of symbols) this.#checkName(symbol, 'symbol', scope)
     checkDistinct(symbols, 'symbol', scope)
     const fallback = optionalText(json, 'default')
-    if (fallback !== undefined && !symbols.includes(fallback)) {
+    if (this.#strictness !== 'records' && fallback !== undefined && !symbols.includes(fallback)) {
       throw refusal(scope, 'default', fallback, 'one of the symbols of the enum')
     }
     return { ...definition, kind: 'enum', symbols: new Set(symbols), default: fallback }
@@ -177,16 +186,29 @@ class Parser {
       name,
       type,
       doc: optionalText(json, 'doc'),
-      default: defaultOf(json, type, scope),
+      default: this.#default(json, type, scope),
       order,
-      aliases: aliasesOf(json, scope),
+      aliases: this.#aliases(json, scope),
       properties: propertiesOf(json, FIELD_KEYS),
     }
-    if (field.default !== undefined && !this.#isStored) {
+    if (field.default !== undefined && this.#strictness === 'new') {
       this.#checkDefault(field, scope)
       this.#withDefaults.push([field, scope])
     }
     return field
+  }
+
+  #default(field: JsonObject, type: AvroType, scope: Scope): Json | undefined {
+    const value = field.get('default')
+    if (typeof value !== 'string' || !isFloatingPoint(type)) return value
+    const number = readDouble(value)
+    if (number !== undefined || this.#strictness === 'records') return number ?? value
+    throw refusal(scope, 'default', value, 'a number')
+  }
+
+  #aliases(json: JsonObject, scope: Scope): string[] {
+    if (this.#strictness === 'records' || !json.has('aliases')) return []
+    return [...new Set(textsAt(json, 'aliases', scope))]
   }
 
   /** A long namespace costs again in each name within it. */
@@ -196,7 +218,7 @@ class Parser {
   }
 
   #checkName(text: string, what: string, scope: Scope): void {
-    if (this.#isStored || isIdentifier(text)) return
+    if (this.#strictness !== 'new' || isIdentifier(text)) return
     throw refusal(scope, what, text, `a name ${NAME_RULE}`)
   }
 
@@ -214,21 +236,9 @@ function fixedOf(definition: Definition, json: JsonObject, scope: Scope): NamedT
   return { ...definition, kind: 'fixed', size: size.value }
 }
 
-function defaultOf(field: JsonObject, type: AvroType, scope: Scope): Json | undefined {
-  const value = field.get('default')
-  if (typeof value !== 'string' || !isFloatingPoint(type)) return value
-  const number = readDouble(value)
-  if (number === undefined) throw refusal(scope, 'default', value, 'a number')
-  return number
-}
-
 function propertiesOf(json: JsonObject, ownKeys: readonly string[]): JsonObject {
   const entries = [...json].filter(([key]) => !ownKeys.includes(key))
   return entries.length === 0 ? NO_PROPERTIES : new Map(entries)
-}
-
-function aliasesOf(json: JsonObject, scope: Scope): string[] {
-  return json.has('aliases') ? [...new Set(textsAt(json, 'aliases', scope))] : []
 }
 
 /** Java overlooks a value that is no string. */

@@ -1,8 +1,10 @@
 /** Refuses a new schema that protoc would refuse, since no client could load it. */
 import { INT32_MAX, INT32_MIN } from '../../base/index.ts'
+import { canBePacked, featureOf, hasPresence, isClosed, ownFeature } from './features.ts'
+import type { Feature } from './features.ts'
 import { literalText } from './print-options.ts'
 import { rangeFinder } from './ranges.ts'
-import { familyOf, SCALARS } from './scalars.ts'
+import { SCALARS } from './scalars.ts'
 import { quote } from './strings.ts'
 import {
   allMessages,
@@ -10,6 +12,7 @@ import {
   FIELD_NUMBER_MAX,
   indexOf,
   INTERNAL_NUMBERS,
+  isEdition,
   isMapEntry,
   joinName,
   messageOf,
@@ -104,8 +107,8 @@ function checkMessage(message: Tree.Message, file: Tree.File): void {
       `the keys of a map cannot be ${key.type.name}: allowed are integers, bool and string`,
     )
   }
-  if (file.syntax === 'proto2') return
-  if (extensionRanges[0])
+  if (featureOf(file, message, 'json_format') !== 'ALLOW') return
+  if (file.syntax === 'proto3' && extensionRanges[0])
     refuse(extensionRanges[0], `${name} has extensions, which proto3 does not allow`)
   if (standardOption(message.options, 'deprecated_legacy_json_field_conflicts') === 1n) return
   const jsonNameOf = (it: Tree.Field): string => it.jsonName ?? defaultJsonName(it.name)
@@ -116,7 +119,8 @@ function checkMessage(message: Tree.Message, file: Tree.File): void {
   )
 }
 
-function checkField(field: Tree.Field, name: string, { syntax }: Tree.File): void {
+function checkField(field: Tree.Field, name: string, file: Tree.File): void {
+  const { syntax } = file
   const { number, label, type } = field
   const { first, last } = INTERNAL_NUMBERS
   if (number < 1 || number > FIELD_NUMBER_MAX || (number >= first && number <= last)) {
@@ -139,24 +143,54 @@ function checkField(field: Tree.Field, name: string, { syntax }: Tree.File): voi
           ? 'is a group'
           : field.default && 'has a default'
     if (kind) refuse(field, `${name} ${kind}, which proto3 does not allow`)
-    if (
-      type.target?.kind === 'enum' &&
-      !field.extendee &&
-      placeOf(type.target).file.syntax === 'proto2'
-    ) {
+    if (type.target?.kind === 'enum' && !field.extendee && isClosed(type.target)) {
       refuse(
         field,
-        `${name} has the enum ${type.name} of a proto2 file, which proto3 does not allow`,
+        `${name} has the enum ${type.name} of a proto2 file or another closed one, which proto3 does not allow`,
       )
     }
   }
+  if (isEdition(file)) checkInEdition(field, name)
   if (field.default && !fitsDefault(field, field.default)) {
     refuse(field, `${name} cannot have the default ${literalText(field.default).slice(0, 40)}`)
   }
-  const canBePacked = label === 'repeated' && !messageOf(field) && familyOf(field) !== 'bytes'
-  if (!canBePacked && standardOption(field.options, 'packed') === 1n) {
+  if (!canBePacked(field) && standardOption(field.options, 'packed') === 1n) {
     refuse(field, `${name} cannot be packed: only repeated numbers, bools and enums can`)
   }
+}
+
+/** Features have taken the place of labels, groups and the option `packed`. */
+function checkInEdition(field: Tree.Field, name: string): void {
+  const { label, type, options, owner } = field
+  const replace = (what: string, feature: Feature): never =>
+    refuse(field, `${name} ${what}, which editions do not allow: use features.${feature}`)
+  if (label === 'optional' || label === 'required') replace(`is ${label}`, 'field_presence')
+  if (field.isGroup) replace('is a group', 'message_encoding')
+  if (standardOption(options, 'packed') !== undefined) {
+    replace('has the option packed', 'repeated_field_encoding')
+  }
+  if (label !== 'repeated' && !hasPresence(field)) {
+    if (field.default) refuse(field, `${name} has implicit presence, so it cannot have a default`)
+    if (type.target?.kind === 'enum' && isClosed(type.target)) {
+      refuse(field, `${name} has implicit presence, so it cannot have the closed enum ${type.name}`)
+    }
+  }
+  // The key and the value of a map only repeat its features.
+  if (owner && isMapEntry(owner)) return
+  const message = messageOf(field)
+  const parts = message && isMapEntry(message) ? message.fields : [field]
+  const allow = (feature: Feature, fits: (value: string) => boolean): void => {
+    const value = ownFeature(options, feature)
+    if (value === undefined || fits(value)) return
+    refuse(field, `${name} cannot have features.${feature} = ${value}`)
+  }
+  const isSingle = label === '' && !field.oneof && !field.extendee
+  allow('field_presence', (value) => isSingle && !(message && value === 'IMPLICIT'))
+  allow('repeated_field_encoding', (value) =>
+    value === 'PACKED' ? canBePacked(field) : label === 'repeated',
+  )
+  allow('utf8_validation', () => parts.some((it) => it.type.name === 'string'))
+  allow('message_encoding', () => message !== undefined && !isMapEntry(message))
 }
 
 function fitsDefault({ label, type, defaultValue }: Tree.Field, given: Tree.Literal): boolean {
@@ -198,8 +232,9 @@ function checkEnum(type: Tree.Enum, { syntax }: Tree.File): void {
   const name = placeOf(type).localName
   const [first] = type.values
   if (first === undefined) refuse(type, `the enum ${name} has no value`)
-  if (syntax === 'proto3' && first.number !== 0) {
-    refuse(first, `the first value of ${name} is ${first.number}, but must be 0 in proto3`)
+  if (!isClosed(type) && first.number !== 0) {
+    const where = syntax === 'proto3' ? syntax : 'an open enum'
+    refuse(first, `the first value of ${name} is ${first.number}, but must be 0 in ${where}`)
   }
   if (standardOption(type.options, 'allow_alias') !== 1n) {
     checkUnique(

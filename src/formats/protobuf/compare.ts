@@ -3,6 +3,7 @@
  * of Confluent's server. Messages are matched by name and fields by number. Enums may change freely.
  */
 import { Effort } from '../format.ts'
+import { effectiveLabel, isDelimited } from './features.ts'
 import { familyOf } from './scalars.ts'
 import { indexOf, isMapEntry, messageOf, placeOf } from './tree.ts'
 import type { Field, File, Message, Oneof, Scope } from './tree.ts'
@@ -90,13 +91,14 @@ function* inMessage(messages: Pair<Message>, follow: Follow): Generator<InMessag
     if (reader) {
       const kind = typeChange(writer, reader, follow)
       if (kind) yield { kind, fields: { writer, reader } }
-    } else if (writer.label === 'required') yield { kind: 'REQUIRED_FIELD_REMOVED', field: writer }
+    } else if (effectiveLabel(writer) === 'required')
+      yield { kind: 'REQUIRED_FIELD_REMOVED', field: writer }
     else if (writer.oneof && (readerOneofs.has(writer.oneof.name) || surviving.has(writer.oneof))) {
       yield { kind: 'ONEOF_FIELD_REMOVED', field: writer }
     }
   }
   for (const field of messages.reader.fields) {
-    if (field.label === 'required' && !written.has(field.number))
+    if (effectiveLabel(field) === 'required' && !written.has(field.number))
       yield { kind: 'REQUIRED_FIELD_ADDED', field }
   }
   for (const [oneof, members] of Map.groupBy(messages.reader.fields, (it) => it.oneof)) {
@@ -115,7 +117,7 @@ function* inMessage(messages: Pair<Message>, follow: Follow): Generator<InMessag
 export function kindOf(field: Field): 'scalar' | 'group' | 'map' | 'message' {
   const type = messageOf(field)
   if (type === undefined) return 'scalar'
-  return field.isGroup ? 'group' : isMapEntry(type) ? 'map' : 'message'
+  return isDelimited(field) ? 'group' : isMapEntry(type) ? 'map' : 'message'
 }
 
 function typeChange(
@@ -129,7 +131,8 @@ function typeChange(
   const [written, read] = [messageOf(writer), messageOf(reader)]
   if (written === undefined || read === undefined) {
     if (familyOf(writer) !== familyOf(reader)) return 'FIELD_SCALAR_KIND_CHANGED'
-    const differ = writer.label !== '' && reader.label !== '' && writer.label !== reader.label
+    const labels = [writer, reader].map(effectiveLabel)
+    const differ = !labels.includes('') && labels[0] !== labels[1]
     return differ && familyOf(writer) !== 'bytes' ? 'FIELD_NUMERIC_LABEL_CHANGED' : undefined
   }
   if (kind === 'map' && !isInMap) {
@@ -138,7 +141,11 @@ function typeChange(
     )
     return changes.find((it) => it !== undefined)
   }
-  if (kind !== 'group' && placeOf(written).localName !== placeOf(read).localName) {
+  if (
+    !writer.isGroup &&
+    !reader.isGroup &&
+    placeOf(written).localName !== placeOf(read).localName
+  ) {
     return 'FIELD_NAMED_TYPE_CHANGED'
   }
   follow(written, read)

@@ -6,9 +6,17 @@ import { someOf } from '../../base/index.ts'
 import type { Direction, Incompatibility } from '../format.ts'
 import { kindOf } from './compare.ts'
 import type { Difference, InMessage, Pair, TypeChange } from './compare.ts'
+import { effectiveLabel } from './features.ts'
 import { rangeFinder } from './ranges.ts'
 import { quote } from './strings.ts'
-import { FIELD_NUMBER_MAX, indexOf, INTERNAL_NUMBERS, messageOf, placeOf } from './tree.ts'
+import {
+  FIELD_NUMBER_MAX,
+  indexOf,
+  INTERNAL_NUMBERS,
+  isEdition,
+  messageOf,
+  placeOf,
+} from './tree.ts'
 import type { Field, File, Label, Message, Oneof, TypeUse } from './tree.ts'
 
 type Words = Omit<Incompatibility, 'kind'>
@@ -98,7 +106,9 @@ export class Explainer {
     const { next, old } = this.#ages(fields)
     const path = `${placeOf(nextMessage).localName}.${next.name}`
     const isLabel = kind === 'FIELD_NUMERIC_LABEL_CHANGED'
-    const [from, to] = [old, next].map((it) => (isLabel ? it.label : typeText(it, nextMessage)))
+    const [from, to] = [old, next].map((it) =>
+      isLabel ? effectiveLabel(it) : typeText(it, nextMessage),
+    )
     const changed = `The field ${next.name} (number ${next.number}) changed from ${from} to ${to}.`
     // A field that has moved into or out of a oneof, or to another syntax, cannot keep its label.
     const kept = next.oneof
@@ -209,7 +219,8 @@ function typeText(field: Field, within: Message): string {
 }
 
 function declaration(field: Field, within: Message, label: Label = field.label): string {
-  const start = label === '' || kindOf(field) === 'map' ? '' : `${label} `
+  const isAllowed = label === 'repeated' || !isEdition(placeOf(within).file)
+  const start = label === '' || !isAllowed || kindOf(field) === 'map' ? '' : `${label} `
   if (!field.isGroup) return `${start}${typeText(field, within)} ${field.name} = ${field.number};`
   return `${start}group ${field.name.replace(/^./, (it) => it.toUpperCase())} = ${field.number} { … }`
 }

@@ -109,6 +109,26 @@ export const WRITTEN_FILES: readonly Dependency[] = [
       message Last {}
       enum Sparse { reserved -5 to -3, 9 to max; reserved "GONE"; TWO = 2; ONE = 1; }`,
   },
+  {
+    name: 'modern.proto',
+    text: `
+      edition = "2024";
+      package modern;
+      import "google/protobuf/go_features.proto"; import "google/protobuf/descriptor.proto";
+      import option "custom.proto";
+      option features.(pb.go).api_level = API_OPAQUE;
+      option features.field_presence = IMPLICIT;
+      option (custom.onFile).level = HIGH;
+      local message Hidden {
+        export enum Kind { option features.enum_type = CLOSED; reserved GONE; KIND_ONE = 1; }
+        map<string, string> labels = 1 [features.utf8_validation = NONE];
+        Kind kind = 2 [features.field_presence = EXPLICIT];
+        reserved old, older;
+      }
+      message Note { int32 size = 1 [features.field_presence = EXPLICIT]; }
+      extend google.protobuf.MessageOptions { Note note = 60000; }
+      export message Noted { option (note).size = 0; }`,
+  },
 ]
 
 const INTEGERS = ['0', '1', '017', '0x7F', '2147483647']
@@ -129,6 +149,14 @@ const FLOATS = [
 ]
 const STRINGS = ['""', '"a b"', "'\"'", String.raw`"\x41\101\n\\"`, '"é" "😀"']
 const TYPE_NAMES = ['A', 'B', 'Cc', 'D_d']
+const WELL_KNOWN = {
+  duration: ['Duration'],
+  timestamp: ['Timestamp'],
+  struct: ['Struct', 'Value', 'ListValue'],
+  wrappers: ['StringValue', 'UInt64Value', 'FloatValue', 'BytesValue'],
+  field_mask: ['FieldMask'],
+  any: ['Any'],
+}
 const KEY_TYPES = [...SCALARS.keys()].filter((it) => !['float', 'double', 'bytes'].includes(it))
 
 /** A valid file in a package of its own. It imports {@link CUSTOM_OPTIONS}, and hides outer names with inner ones. */
@@ -139,25 +167,58 @@ export function randomFile(seed: number): Dependency {
 class FileMaker {
   readonly #random: Prng
   readonly #package: string
+  readonly #syntax: string
   readonly #isProto2: boolean
+  readonly #isEdition: boolean
+  /** Whether a field has presence unless it says otherwise. */
+  readonly #isExplicit: boolean
   /** The full names of the types so far. */
-  readonly #types = ['google.protobuf.Duration', 'custom.Rule']
+  readonly #types = ['custom.Rule']
   #count = 0
 
   constructor(seed: number) {
     this.#random = new Prng(seed)
     this.#package = `made.seed${seed}`
-    this.#isProto2 = this.#random.chance(0.4)
+    this.#syntax = this.#random.pick(['proto2', 'proto2', 'proto3', 'proto3', '2023', '2024'])
+    this.#isProto2 = this.#syntax === 'proto2'
+    this.#isEdition = !this.#syntax.startsWith('proto')
+    this.#isExplicit = this.#isProto2 || (this.#isEdition && this.#random.chance(0.7))
   }
 
   file(): string {
     const names = this.#someNames()
+    const [known, types] = this.#random.pick(Object.entries(WELL_KNOWN))
+    this.#types.push(...types.map((it) => `google.protobuf.${it}`))
     return [
-      `syntax = "proto${this.#isProto2 ? 2 : 3}"; package ${this.#package};`,
-      'import "google/protobuf/duration.proto"; import "custom.proto";',
+      `${this.#isEdition ? 'edition' : 'syntax'} = "${this.#syntax}"; package ${this.#package};`,
+      `import "google/protobuf/${known}.proto"; import "custom.proto";`,
+      ...this.#fileFeatures().map((it) => `option ${it};`),
       this.#optionLine('File'),
       ...names.map((name) => this.#type(name, this.#package, names, 1)),
     ].join('\n')
+  }
+
+  #fileFeatures(): string[] {
+    const features = this.#someFeatures([
+      'repeated_field_encoding = EXPANDED',
+      'message_encoding = DELIMITED',
+      'utf8_validation = NONE',
+      ...(this.#isExplicit ? ['enum_type = CLOSED'] : []),
+    ])
+    if (this.#isEdition && !this.#isExplicit) features.push('features.field_presence = IMPLICIT')
+    if (this.#syntax === '2024') {
+      features.push(
+        'features.enforce_naming_style = STYLE_LEGACY',
+        'features.default_symbol_visibility = EXPORT_ALL',
+      )
+    }
+    return features
+  }
+
+  #someFeatures(all: readonly string[]): string[] {
+    return all
+      .filter(() => this.#isEdition && this.#random.chance(0.3))
+      .map((it) => `features.${it}`)
   }
 
   #someNames(): string[] {
@@ -192,12 +253,14 @@ class FileMaker {
       ...names.map((name) => this.#type(name, scope, visible, depth + 1)),
       ...this.#several(5, () => this.#member(scope, visible, depth)),
       this.#optionLine('Message'),
-      random.chance(0.2) ? `reserved ${this.#number()}, 20000 to 20005; reserved "gone";` : '',
+      random.chance(0.2)
+        ? `reserved ${this.#number()}, 20000 to 20005; reserved ${this.#isEdition ? 'gone' : '"gone"'};`
+        : '',
     ]
-    if (this.#isProto2 && random.chance(0.3)) {
+    if (this.#syntax !== 'proto3' && random.chance(0.3)) {
       statements.push(
         'extensions 30000 to max;',
-        `extend .${scope} { optional ${this.#field(visible, 30_000)} }`,
+        `extend .${scope} { ${this.#isProto2 ? 'optional' : ''} ${this.#field(visible, 30_000)} }`,
       )
     }
     const shuffled = statements.map((it) => [random.float(), it] as const).sort(([a], [b]) => a - b)
@@ -206,7 +269,11 @@ class FileMaker {
 
   #member(scope: string, visible: string[], depth: number): string {
     const random = this.#random
-    const label = random.pick(['optional', 'repeated', this.#isProto2 ? 'required' : ''])
+    const label = random.pick([
+      this.#isEdition ? '' : 'optional',
+      'repeated',
+      this.#isProto2 ? 'required' : '',
+    ])
     const name = `${random.pick(['f', 'some_field_', 'camelCase', '_x'])}${++this.#count}`
     if (random.chance(0.2)) {
       const value = random.chance(0.5) ? 'bytes' : this.#typeName(visible)
@@ -219,7 +286,7 @@ class FileMaker {
     if (this.#isProto2 && depth < 3 && random.chance(0.1)) {
       return `${label} group G${name} = ${this.#number()} ${this.#body(`${scope}.G${name}`, visible, depth + 1)}`
     }
-    return `${label} ${this.#field(visible, this.#number(), label !== 'repeated')}`
+    return `${label} ${this.#field(visible, this.#number(), label)}`
   }
 
   #typeName(visible: string[]): string {
@@ -229,7 +296,8 @@ class FileMaker {
     return random.pick([name, `.${name}`, name.replace(/^made\./, '')])
   }
 
-  #field(visible: string[], number: number, mayHaveDefault = true): string {
+  /** @param label missing in a oneof and for an extension */
+  #field(visible: string[], number: number, label?: string): string {
     const random = this.#random
     const isScalar = random.chance(0.6)
     const type = isScalar ? random.pick([...SCALARS.keys()]) : this.#typeName(visible)
@@ -237,8 +305,16 @@ class FileMaker {
     const more = random.chance(0.1)
       ? [`(custom.tags) = "b"`, '(custom.lint) = true', '(custom.tags) = "a"']
       : []
-    if (this.#isProto2 && isScalar && mayHaveDefault && random.chance(0.5))
+    const presence = random.pick(['EXPLICIT', 'LEGACY_REQUIRED', ...(isScalar ? ['IMPLICIT'] : [])])
+    if (this.#isExplicit && isScalar && label !== 'repeated' && random.chance(0.5))
       more.push(`default = ${this.#value(type)}`)
+    else if (label === '') more.push(...this.#someFeatures([`field_presence = ${presence}`]))
+    if (label === 'repeated' && isScalar && type !== 'string' && type !== 'bytes') {
+      more.push(
+        ...this.#someFeatures([`repeated_field_encoding = ${random.pick(['PACKED', 'EXPANDED'])}`]),
+      )
+      if (!this.#isEdition && random.chance(0.3)) more.push(`packed = ${this.#value('bool')}`)
+    }
     if (number < 30_000 && random.chance(0.1))
       more.push(`json_name = "${random.pick(['j', 'field'])}${this.#count}"`)
     return `${type} ${name} = ${number}${this.#bracketed('Field', more)};`

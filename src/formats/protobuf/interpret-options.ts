@@ -1,9 +1,11 @@
 /** Turns options as they are written into values of the fields that they name. */
 import { InvalidSchema } from '../format.ts'
+import { isDelimited } from './features.ts'
 import type { Names } from './names.ts'
 import { addValue, encodeValues } from './option-bytes.ts'
 import { literalText } from './print-options.ts'
 import { scalarOf } from './scalars.ts'
+import { bytesOf } from './strings.ts'
 import { indexOf, messageOf, placeOf, refuse } from './tree.ts'
 import type { Field, Literal, Message, Option, Scalar, Values } from './tree.ts'
 
@@ -54,7 +56,7 @@ function fieldNamed(name: string, type: Message, { names, scope }: Context): Fie
   }
   const { byName } = indexOf(type.fields)
   const group = byName.get(name.toLowerCase())
-  return byName.get(name) ?? (group?.isGroup ? group : undefined)
+  return byName.get(name) ?? (group && isDelimited(group) ? group : undefined)
 }
 
 function valueOf(field: Field, literal: Literal, context: Context): Scalar | Values {
@@ -97,7 +99,7 @@ function addAny(
   if (placeOf(any).fullName !== 'google.protobuf.Any' || !urlField || !valueField) return false
   const inner = type?.kind === 'message' ? valuesOf(type, given, context) : undefined
   if (inner === undefined) return false
-  addValue(values, urlField, Buffer.from(url))
+  addValue(values, urlField, bytesOf(url))
   addValue(values, valueField, encodeValues(inner))
   return true
 }

@@ -4,8 +4,9 @@
  * printed in an order from which protoc counts the same positions again.
  */
 import { isSameList } from '../../base/index.ts'
-import { entryName, isMapEntry, messageOf, refuse } from './tree.ts'
-import type { Field, Message, Oneof, Scope } from './tree.ts'
+import { optionText } from './print-options.ts'
+import { entryName, isFeatures, isMapEntry, messageOf, refuse } from './tree.ts'
+import type { Field, Message, Oneof, Option, Scope } from './tree.ts'
 
 export interface OneofBlock {
   readonly kind: 'oneof'
@@ -64,7 +65,7 @@ function isMap(field: Field, entry: Message): boolean {
     it.name === ['key', 'value'][index] &&
     it.number === index + 1 &&
     (it.label === '' || it.label === 'optional') &&
-    it.options.written.length === 0 &&
+    featuresText(it.options.written) === featuresText(field.options.written.filter(isFeatures)) &&
     it.default === undefined &&
     (it.jsonName ?? it.name) === it.name
   return (
@@ -76,6 +77,10 @@ function isMap(field: Field, entry: Message): boolean {
     entry.fields.every(isPlain) &&
     lists.every((it) => it.length === 0)
   )
+}
+
+function featuresText(options: readonly Option[]): string {
+  return options.map((it) => optionText(it, '')).join()
 }
 
 /** Each oneof stands where its first field does. */

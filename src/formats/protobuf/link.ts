@@ -1,6 +1,7 @@
 /** Completes a file that was just read: resolves its types, and interprets its options and defaults. */
 import { assert } from '../../base/index.ts'
 import { Effort } from '../format.ts'
+import type { Strictness } from '../format.ts'
 import { interpret } from './interpret-options.ts'
 import { foldBodies } from './layout.ts'
 import { declare, Names } from './names.ts'
@@ -19,12 +20,15 @@ export interface Library {
   readonly standard: Tree.File | undefined
 }
 
-export function link(file: Tree.File, library: Library, isStored: boolean): void {
+export function link(file: Tree.File, library: Library, strictness: Strictness): void {
   declare(file)
-  const linker = new Linker(file, library, isStored)
-  if (!isStored) linker.checkNoneIsImported()
+  const linker = new Linker(file, library, strictness)
+  if (strictness === 'new') linker.checkNoneIsImported()
   const scopes: Array<[Tree.Scope & { fields?: Tree.Field[] }, string]> = [[file, file.package]]
-  for (const message of allMessages(file)) scopes.push([message, placeOf(message).fullName])
+  for (const message of allMessages(file)) {
+    scopes.push([message, placeOf(message).fullName])
+    for (const field of message.fields) field.owner = message
+  }
   for (const [{ fields = [], extensions }, scope] of scopes) {
     for (const field of [...fields, ...extensions]) linker.field(field, scope)
   }
@@ -69,16 +73,16 @@ function* sitesIn({ messages, extensions, enums }: Tree.Scope, scope: string): G
 class Linker {
   readonly #file: Tree.File
   readonly #library: Library
-  readonly #isStored: boolean
+  readonly #strictness: Strictness
   readonly #effort = new Effort()
   readonly #visible: Set<Tree.File>
   readonly #names: Names
   #everything: Names | undefined
 
-  constructor(file: Tree.File, library: Library, isStored: boolean) {
+  constructor(file: Tree.File, library: Library, strictness: Strictness) {
     this.#file = file
     this.#library = library
-    this.#isStored = isStored
+    this.#strictness = strictness
     this.#visible = this.#visibleFiles()
     this.#names = new Names(this.#visible, this.#effort, true)
   }
@@ -91,7 +95,7 @@ class Linker {
         if (file !== this.#file && it.modifier !== 'public') continue
         const imported = this.#library.get(it.name)
         if (imported) visible.add(imported)
-        else if (file === this.#file && !this.#isStored) {
+        else if (file === this.#file && this.#strictness === 'new') {
           refuse(
             it,
             `the import ${quote(it.name.slice(0, 200))} is unknown: register that file, and name it in references`,
@@ -112,6 +116,7 @@ class Linker {
   }
 
   field(field: Tree.Field, scope: string): void {
+    field.file = this.#file
     if (!SCALARS.has(field.type.name)) field.type.target = this.#type(field.type.name, scope, field)
     if (field.extendee) this.message(field.extendee, scope, field)
     const value = field.default && !messageOf(field) ? scalarOf(field, field.default) : undefined
@@ -120,11 +125,11 @@ class Linker {
 
   message(use: Tree.TypeUse, scope: string, user: Tree.Element): void {
     use.target = this.#type(use.name, scope, user)
-    if (use.target.kind === 'enum')
+    if (use.target?.kind === 'enum')
       refuse(user, `${user.name} needs a message, but ${use.name} is an enum`)
   }
 
-  #type(name: string, scope: string, user: Tree.Element): Tree.Message | Tree.Enum {
+  #type(name: string, scope: string, user: Tree.Element): Tree.TypeUse['target'] {
     const visible = this.#names.type(name, scope)
     if (visible) return visible
     // Confluent's server also finds types that protoc would not, and may have stored such a schema.
@@ -132,11 +137,13 @@ class Linker {
     const type = this.#everything.type(name, scope)
     const unknown = `the type ${name} of ${user.name} is unknown`
     if (type === undefined) {
+      // Records can do without the types that they do not use.
+      if (this.#strictness === 'records') return this.#everything.typeEndingIn(name)
       refuse(user, `${unknown}: declare it, or import its file and name that in references`)
     }
     const { file, fullName } = placeOf(type)
     const isImported = this.#visible.has(file)
-    if (!this.#isStored) {
+    if (this.#strictness === 'new') {
       const remedy = isImported
         ? `an inner name hides it, so write .${fullName}`
         : `add import ${quote(file.name)};`
@@ -151,7 +158,7 @@ class Linker {
       `google.protobuf.${kind}Options`,
     )
     assert(type?.kind === 'message', 'descriptor.proto defines every kind of options')
-    const context = { names: this.#names, scope, isStored: this.#isStored }
+    const context = { names: this.#names, scope, isStored: this.#strictness !== 'new' }
     const values = options.bytes ? decodeValues(options.bytes, type, this.#names) : new Map()
     options.values = values
     options.unknown = options.written.filter((it) => !interpret(it, type, values, context))

@@ -50,6 +50,15 @@ export class Names {
     return this.#find(name, scope, (it) => it.kind !== 'field')
   }
 
+  /** For a name that no scope around it has. protobufjs then looks into all others, and files rely on that. */
+  typeEndingIn(name: string): Message | Enum | undefined {
+    this.#effort.spend(this.#declared.size)
+    for (const [fullName, it] of this.#declared) {
+      if (it.kind !== 'field' && fullName.endsWith(`.${name}`)) return it
+    }
+    return undefined
+  }
+
   extension(name: string, scope: string): Field | undefined {
     return this.#find(name, scope, (it) => it.kind === 'field')
   }

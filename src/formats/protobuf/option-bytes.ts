@@ -1,8 +1,10 @@
 /** The values of options in Protobuf's binary format, as a descriptor holds them. */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { InvalidSchema, NESTING_MAX } from '../format.ts'
+import { isDelimited } from './features.ts'
 import type { Names } from './names.ts'
 import { familyOf, scalarNameOf } from './scalars.ts'
+import { bytesOf } from './strings.ts'
 import { indexOf, messageOf, placeOf } from './tree.ts'
 import type { Field, Message, Scalar, Values } from './tree.ts'
 
@@ -14,8 +16,8 @@ const WIRE_TYPES = new Map([
   ['bytes', WireType.LengthDelimited],
 ])
 
-function wireTypeOf(field: Field): WireType {
-  if (messageOf(field)) return field.isGroup ? WireType.StartGroup : WireType.LengthDelimited
+export function wireTypeOf(field: Field): WireType {
+  if (messageOf(field)) return isDelimited(field) ? WireType.StartGroup : WireType.LengthDelimited
   return WIRE_TYPES.get(familyOf(field)) ?? WireType.Varint
 }
 
@@ -34,7 +36,7 @@ export function encodeValues(values: Values): Uint8Array {
     for (const value of items) {
       writer.tag(field.number, wireTypeOf(field))
       if (!(value instanceof Map)) writeScalar(writer, field, value)
-      else if (!field.isGroup) writer.bytes(encodeValues(value))
+      else if (!isDelimited(field)) writer.bytes(encodeValues(value))
       else writer.raw(encodeValues(value)).tag(field.number, WireType.EndGroup)
     }
   }
@@ -75,10 +77,12 @@ function readValues(reader: BinaryReader, type: Message, names: Names, depth: nu
       )
     }
     const inner = messageOf(field)
+    // The features of an option's field may lie in this very file, and not be read yet.
+    const isGroup = inner !== undefined && wireType === WireType.StartGroup
     if (depth === 0 && field.name === 'uninterpreted_option' && !field.extendee)
       reader.skip(wireType)
-    else if (wireType === wireTypeOf(field)) {
-      const source = inner && !field.isGroup ? new BinaryReader(reader.bytes()) : reader
+    else if (isGroup || wireType === (inner ? WireType.LengthDelimited : wireTypeOf(field))) {
+      const source = inner && !isGroup ? new BinaryReader(reader.bytes()) : reader
       addValue(
         values,
         field,
@@ -95,6 +99,6 @@ function readValues(reader: BinaryReader, type: Message, names: Names, depth: nu
 function readScalar(reader: BinaryReader, field: Field): Scalar {
   const name = scalarNameOf(field)
   if (name === 'bytes') return reader.bytes()
-  if (name === 'string') return Buffer.from(reader.string(true))
+  if (name === 'string') return bytesOf(reader.string(true))
   return name === 'float' || name === 'double' ? reader[name]() : BigInt(reader[name]())
 }

@@ -45,7 +45,17 @@ describe('an invalid text', () => {
   test.each([
     [' ', 'it is empty'],
     ['nonsense', 'it is neither .proto text nor a descriptor in base64'],
-    ['edition = "2023";', 'line 1: Protobuf editions are not supported'],
+    ['edition = "2022";', 'line 1: the edition is "2022": allowed are "2023" and "2024"'],
+    ...[
+      ['optional int32 a = 1;', 'A.a is optional, which editions do not allow'],
+      ['group G = 1 {}', 'use features.message_encoding'],
+      ['repeated int32 a = 1 [packed = true];', 'use features.repeated_field_encoding'],
+      ['int32 a = 1 [features.field_presence = IMPLICIT, default = 1];', 'cannot have a default'],
+      ['A a = 1 [features.field_presence = IMPLICIT];', 'A.a cannot have features.field_presence'],
+      ['int32 a = 1 [features.message_encoding = DELIMITED];', 'cannot have features.message_enc'],
+      ['enum E { ONE = 1; }', 'must be 0 in an open enum'],
+      ['reserved "a";', 'expected an integer'],
+    ].map(([body, cause = '']) => [`edition = "2023"; message A { ${body} }`, cause]),
     ['syntax = "proto4";', 'line 1: the syntax is "proto4"'],
     ['/* a\r\n b */ // c\r\nmessage A {', "line 3: expected '}', but found the end of the text"],
     ['/* open', "line 1: a comment has no '*/'"],
@@ -136,9 +146,17 @@ describe('an invalid descriptor', () => {
     expect(refusal(descriptor({ messageType: [message] }))).toContain(cause)
   })
 
-  test('editions are refused by name', () => {
-    expect(refusal(descriptor({ syntax: 'editions', edition: 1000 }))).toContain(
-      'editions are not supported',
+  test('may set an option that it defines itself as delimited', () => {
+    const text = `edition = "2023"; import "google/protobuf/descriptor.proto";
+      option (note).size = 1;
+      message Note { int32 size = 1; }
+      extend google.protobuf.FileOptions { Note note = 60000 [features.message_encoding = DELIMITED]; }`
+    expect(serialized(serialized(text))).toBe(serialized(text))
+  })
+
+  test('an unknown edition is refused by name', () => {
+    expect(refusal(descriptor({ syntax: 'editions', edition: 1002 }))).toContain(
+      'the edition is "2026"',
     )
   })
 })

@@ -1,5 +1,4 @@
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
-import protobuf from 'protobufjs'
 import { describe, expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import type { Dependency } from '../format.ts'
@@ -126,13 +125,6 @@ describe('the layout', () => {
       }
       "
     `)
-  })
-
-  test('of a descriptor can be read by protobufjs', () => {
-    const printed = format.print(parse(serialized(parse(text))), false)
-    const order = protobuf.parse(printed, { keepCase: true }).root.lookupType('shop.Order')
-    expect(order.fields['lines']).toMatchObject({ map: true, type: '.shop.Order.Line' })
-    expect(order.oneofs['by']?.oneof).toEqual(['card'])
   })
 })
 

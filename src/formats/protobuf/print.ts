@@ -5,8 +5,8 @@ import type { BodyOf, OneofBlock, Statement } from './layout.ts'
 import { bracketedText, limitPrinted, optionText } from './print-options.ts'
 import { literalOf } from './scalars.ts'
 import { runtimeOptions } from './spell-options.ts'
-import { quote } from './strings.ts'
-import { defaultJsonName, FIELD_NUMBER_MAX, placeOf, sortedByName } from './tree.ts'
+import { bytesOf, quote } from './strings.ts'
+import { defaultJsonName, FIELD_NUMBER_MAX, isEdition, placeOf, sortedByName } from './tree.ts'
 import type * as Tree from './tree.ts'
 
 /**
@@ -18,19 +18,21 @@ import type * as Tree from './tree.ts'
 export type Style = 'plain' | 'withoutExtensions' | 'identity' | 'normalized'
 
 export function printFile(file: Tree.File, style: Style): string {
-  return new Printer(style).file(file)
+  return new Printer(style, isEdition(file)).file(file)
 }
 
 class Printer {
   readonly #style: Style
   readonly #isCanonical: boolean
+  readonly #isEdition: boolean
   readonly #lines: string[] = []
   #length = 0
   #indent = ''
   /** Which kind of statement the block had last. A blank line comes before another kind. */
   #section = ''
 
-  constructor(style: Style) {
+  constructor(style: Style, hasEdition: boolean) {
+    this.#isEdition = hasEdition
     this.#style = style
     this.#isCanonical = style === 'identity' || style === 'normalized'
   }
@@ -40,7 +42,7 @@ class Printer {
     body?.isSpelledOut && !this.#isCanonical ? undefined : body
 
   file(file: Tree.File): string {
-    this.#line('head', `syntax = "${file.syntax}";`)
+    this.#line('head', `${this.#isEdition ? 'edition' : 'syntax'} = "${file.syntax}";`)
     if (file.package !== '') this.#line('head', `package ${file.package};`)
     for (const { name, modifier } of this.#imports(file.imports)) {
       this.#line('imports', `import ${modifier && `${modifier} `}${quote(name)};`)
@@ -54,7 +56,8 @@ class Printer {
   #imports(imports: Tree.Import[]): Tree.Import[] {
     if (!this.#isCanonical) return imports
     const sorted = this.#style === 'normalized' ? sortedByName(imports, (it) => it.name) : imports
-    return sortedByName(sorted, (it) => it.modifier)
+    // protoc wants the imports for options last.
+    return sortedByName(sorted, (it) => (it.modifier === 'option' ? '~' : it.modifier))
   }
 
   #line(section: string, text: string): void {
@@ -131,7 +134,7 @@ class Printer {
   #statements(statements: readonly Statement[]): void {
     let extending: Tree.Field[] = []
     for (const [index, it] of statements.entries()) {
-      if (it.kind === 'message') this.#block('types', `message ${it.name}`, () => this.#message(it))
+      if (it.kind === 'message') this.#block('types', headOf(it), () => this.#message(it))
       else if (it.kind === 'oneof') this.#oneof(it)
       else if (it.extendee === undefined) this.#field(it)
       else {
@@ -168,7 +171,7 @@ class Printer {
   #reserved({ reservedRanges, reservedNames }: Tree.Reserving, max: number): void {
     const names = this.#style === 'normalized' ? reservedNames.toSorted() : reservedNames
     const numbers = this.#ranges(reservedRanges).map((it) => rangeText(it, max))
-    for (const items of [numbers, names.map(quote)]) {
+    for (const items of [numbers, this.#isEdition ? names : names.map(quote)]) {
       if (items.length > 0) this.#line('reserved', `reserved ${items.join(', ')};`)
     }
   }
@@ -206,7 +209,7 @@ class Printer {
       jsonName !== undefined &&
       !(this.#isCanonical && jsonName === defaultJsonName(field.name))
     ) {
-      add('json_name', { kind: 'string', bytes: Buffer.from(jsonName) })
+      add('json_name', { kind: 'string', bytes: bytesOf(jsonName) })
     }
     return options
   }
@@ -215,7 +218,7 @@ class Printer {
     // The first value is the default, so it stays the first.
     const rest = type.values.slice(1)
     if (this.#style === 'normalized') rest.sort((a, b) => a.number - b.number)
-    this.#block('types', `enum ${type.name}`, () => {
+    this.#block('types', headOf(type), () => {
       this.#reserved(type, INT32_MAX)
       this.#optionLines(type.options, 'values')
       for (const { name, number, options } of [...type.values.slice(0, 1), ...rest]) {
@@ -239,6 +242,10 @@ class Printer {
       }
     })
   }
+}
+
+function headOf({ visibility, kind, name }: Tree.Message | Tree.Enum): string {
+  return `${visibility && `${visibility} `}${kind} ${name}`
 }
 
 function rangeText({ first, last }: Tree.Range, max: number): string {

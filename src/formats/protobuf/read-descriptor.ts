@@ -1,11 +1,12 @@
 /** Reads a `FileDescriptorProto`. What it returns can be printed as text. */
 import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf'
+import { base64Decode } from '@bufbuild/protobuf/wire'
 import * as wkt from '@bufbuild/protobuf/wkt'
 import { InvalidSchema, NESTING_MAX } from '../format.ts'
 import { SCALARS, word } from './scalars.ts'
-import { unescape } from './strings.ts'
-import { defaultJsonName, NAME_LENGTH_MAX, refuse, refuseEdition } from './tree.ts'
+import { bytesOf, unescape } from './strings.ts'
+import { defaultJsonName, editionNamed, isEdition, NAME_LENGTH_MAX, refuse } from './tree.ts'
 import type * as Tree from './tree.ts'
 import { fromUninterpreted } from './uninterpreted.ts'
 
@@ -24,7 +25,7 @@ const LEVELS_BESIDE_MESSAGES = 10
 
 export function decodeDescriptor(base64: string): wkt.FileDescriptorProto {
   try {
-    return fromBinary(wkt.FileDescriptorProtoSchema, Buffer.from(base64, 'base64'), {
+    return fromBinary(wkt.FileDescriptorProtoSchema, base64Decode(base64), {
       recursionLimit: NESTING_MAX + LEVELS_BESIDE_MESSAGES,
     })
   } catch (error) {
@@ -36,29 +37,47 @@ export function decodeDescriptor(base64: string): wkt.FileDescriptorProto {
 }
 
 export function readDescriptor(name: string, proto: wkt.FileDescriptorProto): Tree.File {
-  const syntax = proto.syntax || 'proto2'
-  if (syntax === 'editions') refuseEdition(NOWHERE)
-  if (syntax !== 'proto2' && syntax !== 'proto3') {
-    refuse(NOWHERE, `the syntax is "${syntax.slice(0, 40)}": allowed are "proto2" and "proto3"`)
-  }
+  const syntax = syntaxOf(proto)
   const [publics, weaks] = [new Set(proto.publicDependency), new Set(proto.weakDependency)]
   return {
     name,
     syntax,
     package: proto.package && checked(proto.package, DOTTED_NAME),
-    imports: proto.dependency.map((name, index) => ({
-      line: 0,
-      name,
-      modifier: publics.has(index) ? 'public' : weaks.has(index) ? 'weak' : '',
-    })),
+    imports: [
+      ...proto.dependency.map((name, index): Tree.Import => ({
+        line: 0,
+        name,
+        modifier: publics.has(index) ? 'public' : weaks.has(index) ? 'weak' : '',
+      })),
+      ...proto.optionDependency.map((name): Tree.Import => ({ line: 0, name, modifier: 'option' })),
+    ],
     options: optionsOf(wkt.FileOptionsSchema, proto.options),
     messages: proto.messageType.map((it) => readMessage(it, syntax, 1)),
-    enums: proto.enumType.map(readEnum),
+    enums: proto.enumType.map((it) => readEnum(it, syntax)),
     extensions: proto.extension.map((it) => readExtension(it, syntax)),
     services: proto.service.map(readService),
     declared: new Map(),
     impliedImports: new Set(),
   }
+}
+
+function syntaxOf({ syntax, edition }: wkt.FileDescriptorProto): Syntax {
+  if (syntax === '') return 'proto2'
+  if (syntax === 'proto2' || syntax === 'proto3') return syntax
+  if (syntax !== 'editions') {
+    refuse(NOWHERE, `the syntax is "${syntax.slice(0, 40)}": allowed are "proto2" and "proto3"`)
+  }
+  return editionNamed(wkt.Edition[edition]?.replace('EDITION_', '') ?? String(edition), NOWHERE)
+}
+
+function visibilityOf({ visibility }: { visibility: wkt.SymbolVisibility }): Tree.Visibility {
+  if (visibility === wkt.SymbolVisibility.VISIBILITY_EXPORT) return 'export'
+  return visibility === wkt.SymbolVisibility.VISIBILITY_LOCAL ? 'local' : ''
+}
+
+/** An edition writes them without quotes. */
+function reservedNamesOf({ reservedName }: { reservedName: string[] }, syntax: Syntax): string[] {
+  return isEdition({ syntax }) ? reservedName.map((it) => checked(it, NAME)) : reservedName
 }
 
 function refuseNesting(): never {
@@ -107,11 +126,12 @@ function readMessage(proto: wkt.DescriptorProto, syntax: Syntax, depth: number):
   return {
     ...element(proto, wkt.MessageOptionsSchema),
     kind: 'message',
+    visibility: visibilityOf(proto),
     isSpelledOut: false,
     fields,
     oneofs: oneofs.filter((it) => !synthetic.has(it)),
     messages: proto.nestedType.map((it) => readMessage(it, syntax, depth + 1)),
-    enums: proto.enumType.map(readEnum),
+    enums: proto.enumType.map((it) => readEnum(it, syntax)),
     extensions: proto.extension.map((it) => readExtension(it, syntax)),
     extensionRanges: proto.extensionRange.map(({ start, end, options }) => ({
       line: 0,
@@ -124,7 +144,7 @@ function readMessage(proto: wkt.DescriptorProto, syntax: Syntax, depth: number):
       first: it.start,
       last: it.end - 1,
     })),
-    reservedNames: proto.reservedName,
+    reservedNames: reservedNamesOf(proto, syntax),
   }
 }
 
@@ -162,7 +182,7 @@ function labelOf({ label, proto3Optional }: wkt.FieldDescriptorProto, syntax: Sy
 }
 
 function defaultOf({ name, defaultValue }: wkt.FieldDescriptorProto, type: string): Tree.Literal {
-  if (type === 'string') return { kind: 'string', bytes: Buffer.from(defaultValue) }
+  if (type === 'string') return { kind: 'string', bytes: bytesOf(defaultValue) }
   if (type !== 'bytes') return word(checked(defaultValue, /^-?[\w.]+([+-]\d+)?$/))
   const bytes = unescape(defaultValue)
   return bytes
@@ -170,10 +190,11 @@ function defaultOf({ name, defaultValue }: wkt.FieldDescriptorProto, type: strin
     : refuse(NOWHERE, `the default of ${name} has an unknown escape`)
 }
 
-function readEnum(proto: wkt.EnumDescriptorProto): Tree.Enum {
+function readEnum(proto: wkt.EnumDescriptorProto, syntax: Syntax): Tree.Enum {
   return {
     ...element(proto, wkt.EnumOptionsSchema),
     kind: 'enum',
+    visibility: visibilityOf(proto),
     values: proto.value.map((it) => ({
       ...element(it, wkt.EnumValueOptionsSchema),
       name: checked(it.name, VALUE_NAME),
@@ -181,7 +202,7 @@ function readEnum(proto: wkt.EnumDescriptorProto): Tree.Enum {
     })),
     // Unlike that of a message, the range of an enum includes its end.
     reservedRanges: proto.reservedRange.map((it) => ({ line: 0, first: it.start, last: it.end })),
-    reservedNames: proto.reservedName,
+    reservedNames: reservedNamesOf(proto, syntax),
   }
 }
 

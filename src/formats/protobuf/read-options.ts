@@ -40,7 +40,9 @@ export function readLiteral(tokens: Tokens, depth: number): Literal {
   if (tokens.skip('<')) return readMessage(tokens, '>', depth)
   if (tokens.skip('[')) return readList(tokens, depth)
   const sign = tokens.skip('-') ? '-' : ''
-  if (tokens.kind === 'name' && sign === '') return word(tokens.take())
+  if (tokens.kind === 'name' && sign === '') {
+    return word(tokens.isLenient ? tokens.dottedName('a value') : tokens.take())
+  }
   return floatOf(tokens.text) === undefined ? tokens.fail('a value') : word(sign + tokens.take())
 }
 

@@ -5,13 +5,14 @@ import { readBracketed, readOption } from './read-options.ts'
 import { integerOf, word } from './scalars.ts'
 import { textOf } from './strings.ts'
 import { Tokens } from './tokens.ts'
-import { entryName, FIELD_NUMBER_MAX, refuse, refuseEdition } from './tree.ts'
+import { editionNamed, entryName, FIELD_NUMBER_MAX, isEdition, isFeatures, refuse } from './tree.ts'
 import type * as Tree from './tree.ts'
 
 const LABELS = ['optional', 'required', 'repeated'] as const
+const VISIBILITIES = ['export', 'local'] as const
 
-export function readText(name: string, text: string): Tree.File {
-  return new TextReader(text).file(name)
+export function readText(name: string, text: string, isLenient = false): Tree.File {
+  return new TextReader(new Tokens(text, isLenient)).file(name)
 }
 
 class TextReader {
@@ -20,8 +21,8 @@ class TextReader {
   readonly #syntax: Tree.File['syntax']
   #depth = 0
 
-  constructor(text: string) {
-    this.#tokens = new Tokens(text)
+  constructor(tokens: Tokens) {
+    this.#tokens = tokens
     this.#syntax = this.#readSyntax()
   }
 
@@ -56,7 +57,12 @@ class TextReader {
 
   #readSyntax(): Tree.File['syntax'] {
     const tokens = this.#tokens
-    if (tokens.text === 'edition') refuseEdition(tokens)
+    if (tokens.skip('edition')) {
+      tokens.expect('=')
+      const edition = editionNamed(textOf(tokens.string('a year in quotes')), tokens)
+      tokens.expect(';')
+      return edition
+    }
     if (!tokens.skip('syntax')) return 'proto2'
     tokens.expect('=')
     const syntax = textOf(tokens.string('"proto2" or "proto3"'))
@@ -70,7 +76,8 @@ class TextReader {
   #import(): Tree.Import {
     const tokens = this.#tokens
     const { line } = tokens
-    const modifier = (['public', 'weak'] as const).find((it) => tokens.skip(it)) ?? ''
+    const other = this.#syntax === '2024' ? 'option' : 'weak'
+    const modifier = (['public', other] as const).find((it) => tokens.skip(it)) ?? ''
     const name = textOf(tokens.string('the name of a file in quotes'))
     tokens.expect(';')
     return { line, name, modifier }
@@ -101,9 +108,13 @@ class TextReader {
   /** Reads what both a file and a message can hold, if it comes next. */
   #declaration(scope: Tree.Scope): boolean {
     const tokens = this.#tokens
+    const visibility =
+      this.#syntax === '2024' ? (VISIBILITIES.find((it) => tokens.skip(it)) ?? '') : ''
     if (tokens.skip('message')) {
-      scope.messages.push(this.#messageBody(emptyMessage(this.#element('a message'), true)))
-    } else if (tokens.skip('enum')) scope.enums.push(this.#enum())
+      const message = emptyMessage(this.#element('a message'), true)
+      scope.messages.push(this.#messageBody({ ...message, visibility }))
+    } else if (tokens.skip('enum')) scope.enums.push(this.#enum(visibility))
+    else if (visibility !== '') tokens.fail(`a message or an enum after ${visibility}`)
     else if (tokens.skip('extend')) {
       const name = tokens.dottedName('the name of a message')
       this.#block(null, () => scope.extensions.push(this.#field(scope, undefined, { name })))
@@ -158,6 +169,9 @@ class TextReader {
     entry.options.written.push({ line, path: ['map_entry'], value: word('true') })
     entry.fields.push(plainField(line, inner, pair[0], 'key', 1))
     entry.fields.push(plainField(line, inner, pair[1], 'value', 2))
+    // protoc hands the features of a map on to its key and its value.
+    const features = field.options.written.filter(isFeatures)
+    for (const it of entry.fields) it.options.written = features
     scope.messages.push(entry)
     return { ...field, label: 'repeated', type: { name: entry.name } }
   }
@@ -189,9 +203,11 @@ class TextReader {
 
   #reserved(owner: Tree.Reserving, max: number): void {
     const tokens = this.#tokens
+    // An edition writes the names without quotes.
+    const isBare = isEdition({ syntax: this.#syntax })
     do {
-      if (tokens.kind === 'string') owner.reservedNames.push(textOf(tokens.string('a name')))
-      else owner.reservedRanges.push(this.#range(max))
+      if (tokens.kind !== (isBare ? 'name' : 'string')) owner.reservedRanges.push(this.#range(max))
+      else owner.reservedNames.push(isBare ? tokens.take() : textOf(tokens.string('a name')))
     } while (tokens.skip(','))
     tokens.expect(';')
   }
@@ -209,11 +225,12 @@ class TextReader {
     for (const range of ranges) message.extensionRanges.push({ ...range, options: { written } })
   }
 
-  #enum(): Tree.Enum {
+  #enum(visibility: Tree.Visibility): Tree.Enum {
     const tokens = this.#tokens
     const type: Tree.Enum = {
       ...this.#element('an enum'),
       kind: 'enum',
+      visibility,
       values: [],
       reservedRanges: [],
       reservedNames: [],
@@ -261,6 +278,7 @@ function emptyMessage(element: Tree.Element, isSpelledOut: boolean): Tree.Messag
   return {
     ...element,
     kind: 'message',
+    visibility: '',
     isSpelledOut,
     fields: [],
     oneofs: [],

@@ -1,5 +1,5 @@
 /** The fifteen scalar types, and their values as text. */
-import { isUtf8 } from 'node:buffer'
+import { isUtf8 } from './strings.ts'
 import { indexOf } from './tree.ts'
 import type { Field, Literal, Scalar } from './tree.ts'
 

@@ -1,6 +1,7 @@
 /** Writes the values of options in one way, however they were written or encoded. */
 import { FieldOptions_OptionRetention } from '@bufbuild/protobuf/wkt'
 import { INT64_MIN } from '../../base/index.ts'
+import { hasPresence } from './features.ts'
 import { literalText } from './print-options.ts'
 import { floatOf, floatText, integerOf, literalOf, word } from './scalars.ts'
 import { isMapEntry, messageOf, placeOf, sortedByName, standardOption } from './tree.ts'
@@ -58,8 +59,8 @@ function spellOne(owner: Field, value: Scalar | Values, keep: Keep): Literal {
   const isEntry = type !== undefined && isMapEntry(type)
   const entries: Entry[] = []
   for (const [field, items] of value) {
-    const hasPresence = !isEntry && (field.label !== '' || field.oneof || field.extendee)
-    if (!keep(field) || (!hasPresence && items.every(isZero))) continue
+    const keepsZero = !isEntry && (field.label === 'repeated' || hasPresence(field))
+    if (!keep(field) || (!keepsZero && items.every(isZero))) continue
     const literals = inOrder(
       field,
       items.map((it) => spellOne(field, it, keep)),

@@ -1,19 +1,38 @@
 /** Protobuf's string literals, which hold bytes and have the escapes of C. */
-import { isUtf8 } from 'node:buffer'
 
 const LETTERS = 'abfnrtv\\\'"?'
 const MEANINGS = '\x07\b\f\n\r\t\v\\\'"?'
 const ESCAPE =
   /\\(?:([0-7]{1,3})|[xX](\p{AHex}{1,2})|((?:u\p{AHex}{4})(?:\\u[dD][c-fC-F]\p{AHex}{2})?|U\p{AHex}{8})|(.?))/gsu
 
+// The console's page runs this too, and a browser has no Buffer.
+const ENCODER = new TextEncoder()
+const DECODER = new TextDecoder('utf-8', { ignoreBOM: true })
+
 export function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString()
+  return DECODER.decode(bytes)
+}
+
+export function bytesOf(text: string): Uint8Array {
+  return ENCODER.encode(text)
+}
+
+/** Decoding puts U+FFFD in the place of what is no UTF-8, which then encodes to other bytes. */
+export function isUtf8(bytes: Uint8Array): boolean {
+  const again = bytesOf(textOf(bytes))
+  return again.length === bytes.length && again.every((byte, index) => byte === bytes[index])
+}
+
+/** One character for each byte. */
+function latin1Of(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => String.fromCharCode(byte)).join('')
 }
 
 /** The bytes that the text between two quotes stands for. Null if it has an unknown escape. */
 export function unescape(text: string): Uint8Array | null {
+  if (!text.includes('\\')) return bytesOf(text)
   let isValid = true
-  const asBytes = (unicode: string): string => Buffer.from(unicode).toString('latin1')
+  const asBytes = (unicode: string): string => latin1Of(bytesOf(unicode))
   const bytes = asBytes(text).replace(
     ESCAPE,
     (_, octal?: string, hex?: string, unicode?: string, letter?: string) => {
@@ -26,7 +45,7 @@ export function unescape(text: string): Uint8Array | null {
       return meaning ?? ''
     },
   )
-  return isValid ? Buffer.from(bytes, 'latin1') : null
+  return isValid ? Uint8Array.from(bytes, (it) => it.charCodeAt(0)) : null
 }
 
 function escapeOne(character: string): string {
@@ -36,9 +55,7 @@ function escapeOne(character: string): string {
 
 /** Only ASCII, as a descriptor holds the default of a `bytes` field. */
 export function escapeBytes(bytes: Uint8Array): string {
-  return Buffer.from(bytes)
-    .toString('latin1')
-    .replace(/[^ -~]|["'\\]/g, escapeOne)
+  return latin1Of(bytes).replace(/[^ -~]|["'\\]/g, escapeOne)
 }
 
 /** A literal with its quotes. Text in UTF-8 stays readable. */

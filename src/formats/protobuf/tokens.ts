@@ -1,5 +1,5 @@
 /** Splits `.proto` text into tokens, one at a time (protobuf.com/docs/language-spec). */
-import { unescape } from './strings.ts'
+import { bytesOf, unescape } from './strings.ts'
 import { NAME_LENGTH_MAX, refuse } from './tree.ts'
 
 type Kind = 'name' | 'number' | 'string' | 'symbol' | 'end'
@@ -16,8 +16,11 @@ export class Tokens {
   /** Where that token ends. */
   position = 0
   readonly #source: string
+  readonly isLenient: boolean
 
-  constructor(source: string) {
+  /** @param isLenient for values of options that protoc refuses, such as strings with unknown escapes */
+  constructor(source: string, isLenient = false) {
+    this.isLenient = isLenient
     this.#source = source
     this.take()
   }
@@ -57,12 +60,14 @@ export class Tokens {
   /** Strings that follow each other are one. */
   string(wanted: string): Uint8Array {
     if (this.kind !== 'string') this.fail(wanted)
-    const parts = []
+    const bytes = []
     while (this.kind === 'string') {
-      parts.push(unescape(this.text.slice(1, -1)) ?? refuse(this, 'a string has an unknown escape'))
+      const written = this.text.slice(1, -1)
+      const part = unescape(written) ?? (this.isLenient ? bytesOf(written) : null)
+      for (const byte of part ?? refuse(this, 'a string has an unknown escape')) bytes.push(byte)
       this.take()
     }
-    return Buffer.concat(parts)
+    return Uint8Array.from(bytes)
   }
 
   fail(wanted: string): never {

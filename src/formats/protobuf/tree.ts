@@ -92,6 +92,9 @@ export interface Field extends Element {
   /** Only an extension has it, and a place. */
   readonly extendee: TypeUse | undefined
   place?: Place
+  file?: File
+  /** The message that has it. An extension has none. */
+  owner?: Message
   defaultValue?: Scalar
   /** The group or map entry that this field's own statement declares. */
   body?: Message
@@ -100,14 +103,18 @@ export interface Field extends Element {
 export interface TypeUse {
   /** As it is written. */
   readonly name: string
-  /** Missing for `int32` and the other scalars. */
-  target?: Message | Enum
+  /** Missing for `int32` and the other scalars, and with the strictness `records` for an unknown type. */
+  target?: Message | Enum | undefined
 }
 
 export type Oneof = Element
 
+/** From edition 2024 on, a type can say whether other files may use it. */
+export type Visibility = '' | 'export' | 'local'
+
 export interface Message extends Element, Scope, Reserving {
   readonly kind: 'message'
+  readonly visibility: Visibility
   readonly fields: Field[]
   readonly oneofs: Oneof[]
   readonly extensionRanges: Array<Range & { readonly options: Options }>
@@ -122,6 +129,7 @@ export interface EnumValue extends Element {
 
 export interface Enum extends Element, Reserving {
   readonly kind: 'enum'
+  readonly visibility: Visibility
   readonly values: EnumValue[]
   place?: Place
 }
@@ -137,15 +145,18 @@ export interface Service extends Element {
 
 export interface Import extends Located {
   readonly name: string
-  readonly modifier: '' | 'public' | 'weak'
+  readonly modifier: '' | 'public' | 'weak' | 'option'
 }
 
 export type Declaration = Message | Enum | Field
 
+export const EDITIONS = ['2023', '2024'] as const
+export type Edition = (typeof EDITIONS)[number]
+
 export interface File extends Scope {
   /** As others import it. The schema itself has the empty name. */
   readonly name: string
-  readonly syntax: 'proto2' | 'proto3'
+  readonly syntax: 'proto2' | 'proto3' | Edition
   readonly package: string
   readonly imports: Import[]
   readonly options: Options
@@ -160,11 +171,22 @@ export function refuse(at: Located, cause: string): never {
   throw new InvalidSchema(at.line === 0 ? cause : `line ${at.line}: ${cause}`)
 }
 
-export function refuseEdition(at: Located): never {
-  return refuse(
-    at,
-    'Protobuf editions are not supported: allowed are the syntaxes proto2 and proto3',
+/** Refuses an edition that is unknown. */
+export function editionNamed(name: string, at: Located): Edition {
+  const allowed = EDITIONS.map((it) => `"${it}"`).join(' and ')
+  return (
+    EDITIONS.find((it) => it === name) ??
+    refuse(at, `the edition is "${name.slice(0, 40)}": allowed are ${allowed}`)
   )
+}
+
+export function isEdition({ syntax }: Pick<File, 'syntax'>): boolean {
+  return syntax !== 'proto2' && syntax !== 'proto3'
+}
+
+/** Whether an option sets features. */
+export function isFeatures({ path }: Option): boolean {
+  return path[0] === 'features'
 }
 
 export function placeOf(declaration: Declaration): Place {

@@ -17,17 +17,30 @@ const LABELS = {
   required: Label.REQUIRED,
   repeated: Label.REPEATED,
 }
+const SYNTAXES = {
+  proto2: {},
+  proto3: { syntax: 'proto3' },
+  2023: { syntax: 'editions', edition: wkt.Edition.EDITION_2023 },
+  2024: { syntax: 'editions', edition: wkt.Edition.EDITION_2024 },
+}
+const VISIBILITIES = {
+  '': {},
+  export: { visibility: wkt.SymbolVisibility.VISIBILITY_EXPORT },
+  local: { visibility: wkt.SymbolVisibility.VISIBILITY_LOCAL },
+}
 /** A registry does not know the name of a file. Confluent's server gives this one, and clients replace it. */
 const FILE_NAME = 'default'
 
 export function writeDescriptor(file: Tree.File): Uint8Array {
+  const imports = file.imports.filter((it) => it.modifier !== 'option')
   const positionsOf = (modifier: string): number[] =>
-    file.imports.flatMap((it, index) => (it.modifier === modifier ? [index] : []))
+    imports.flatMap((it, index) => (it.modifier === modifier ? [index] : []))
   const proto = create(wkt.FileDescriptorProtoSchema, {
     name: FILE_NAME,
     ...(file.package !== '' && { package: file.package }),
-    ...(file.syntax === 'proto3' && { syntax: file.syntax }),
-    dependency: [...file.imports.map((it) => it.name), ...file.impliedImports],
+    ...SYNTAXES[file.syntax],
+    dependency: [...imports.map((it) => it.name), ...file.impliedImports],
+    optionDependency: file.imports.filter((it) => it.modifier === 'option').map((it) => it.name),
     publicDependency: positionsOf('public'),
     weakDependency: positionsOf('weak'),
     messageType: file.messages.map((it) => messageProto(it, file)),
@@ -70,6 +83,7 @@ function messageProto(message: Tree.Message, file: Tree.File): wkt.DescriptorPro
   })
   return create(wkt.DescriptorProtoSchema, {
     name: message.name,
+    ...VISIBILITIES[message.visibility],
     field,
     oneofDecl,
     nestedType: message.messages.map((it) => messageProto(it, file)),
@@ -126,6 +140,7 @@ function defaultText(field: Tree.Field): string | undefined {
 function enumProto(type: Tree.Enum): MessageInitShape<typeof wkt.EnumDescriptorProtoSchema> {
   return {
     name: type.name,
+    ...VISIBILITIES[type.visibility],
     value: type.values.map((it) => ({
       name: it.name,
       number: it.number,

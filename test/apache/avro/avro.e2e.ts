@@ -1,4 +1,4 @@
-/** Apache Avro as the judge of the schema registry's Avro. */
+/** Apache Avro as the judge of the schema registry's Avro, and of our records. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -6,12 +6,16 @@ import { isDeepStrictEqual } from 'node:util'
 import { expect, test } from 'vitest'
 
 import { Prng } from '../../../src/base/index.ts'
+import { avroSample } from '../../../src/client/decoding/codecs/avro-samples.fixture.ts'
+import { avroCodec } from '../../../src/client/decoding/codecs/avro.ts'
+import { doubleText } from '../../../src/client/decoding/values.ts'
 import { avroFormat } from '../../../src/formats/avro/index.ts'
 import { parseOrNull, randomPair } from '../../../src/formats/avro/random-pairs.fixture.ts'
 import type { SchemaPair } from '../../../src/formats/avro/random-pairs.fixture.ts'
 import type { Direction } from '../../../src/formats/index.ts'
+import { printJson, readJson } from '../../../src/formats/json-text.ts'
 import { copyJars, javaToolOk } from '../../harness/apache.ts'
-import { byDepth, firstSeed } from '../../harness/depth.ts'
+import { byDepth, firstSeed, seeds } from '../../harness/depth.ts'
 import { temporaryFolder } from '../../harness/processes.ts'
 import { cachedFolder } from '../../harness/shared-folders.ts'
 
@@ -31,7 +35,7 @@ interface Answer extends Partial<Record<Direction, boolean>> {
 test('Apache Avro accepts, prints and compares random schemas as we do', async ({ annotate }) => {
   const prng = new Prng(firstSeed)
   const pairs = Array.from({ length: PAIRS }, () => randomPair(prng))
-  const theirs = await answersOfApache(pairs)
+  const theirs = await askApache<Answer>('AvroTwin.java', pairs)
   const differences = pairs
     .map((pair, index) => {
       const { hasStumbled, ...answer } = theirs[index] ?? {}
@@ -56,15 +60,53 @@ test('Apache Avro accepts, prints and compares random schemas as we do', async (
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(PAIRS / 50)
 })
 
-async function answersOfApache(pairs: readonly SchemaPair[]): Promise<Answer[]> {
+test('Apache Avro reads the records that we write, and we read those that it writes', async ({
+  annotate,
+}) => {
+  const samples = seeds(24, 240, 1200).map((seed) => {
+    const sample = avroSample(seed)
+    return { seed, ...sample, codec: avroCodec(sample.schema) }
+  })
+  const answers = await askApache<{ read: string; isAtEnd: boolean; bytes: string } | null>(
+    'AvroRecords.java',
+    samples.map(({ schema, shown, codec }) => ({
+      texts: [...schema.references, schema].map((it) => it.text),
+      bytes: Buffer.from(codec.encode(shown, false)).toString('base64'),
+    })),
+  )
+  for (const [index, { seed, shown, plain, codec }] of samples.entries()) {
+    const answer = answers[index]
+    if (!answer) continue
+    const { read, isAtEnd, bytes } = answer
+    expect([inOneSpelling(read), isAtEnd], `seed ${seed}`).toEqual([inOneSpelling(plain), true])
+    const decoded = codec.decode(Buffer.from(bytes, 'base64'), false)
+    expect(inOneSpelling(decoded), `seed ${seed}`).toBe(inOneSpelling(shown))
+  }
+  const count = answers.filter(Boolean).length
+  await annotate(
+    `${count} records in both directions; it cannot use ${samples.length - count} schemas`,
+  )
+  expect(count).toBeGreaterThanOrEqual(byDepth(15, 200, 1000))
+})
+
+/** Java has its own order for the keys of a map, and its own digits for floats, the smallest above all. */
+function inOneSpelling(json: string): string {
+  return printJson(readJson(json.replaceAll('1.4E-45', '1e-45')), {
+    sortsKeys: true,
+    spellNumber: ({ text, isInteger, value }) => (isInteger ? text : doubleText(value)),
+  })
+}
+
+/** Runs one of the Java programs beside this file, which answers each question. */
+async function askApache<Reply>(program: string, questions: readonly object[]): Promise<Reply[]> {
   const jars = await cachedFolder('avro-1.12.1', (folder) =>
     copyJars('avro/pom.xml', ['--strict-checksums'], folder),
   )
   const folder = temporaryFolder('avro')
-  const [input, output] = [join(folder, 'pairs.json'), join(folder, 'answers.json')]
-  writeFileSync(input, JSON.stringify(pairs))
-  await javaToolOk(join(import.meta.dirname, 'AvroTwin.java'), [input, output], { jars })
-  return JSON.parse(readFileSync(output, 'utf8')) as Answer[]
+  const [input, output] = [join(folder, 'questions.json'), join(folder, 'answers.json')]
+  writeFileSync(input, JSON.stringify(questions))
+  await javaToolOk(join(import.meta.dirname, program), [input, output], { jars })
+  return JSON.parse(readFileSync(output, 'utf8')) as Reply[]
 }
 
 function ourAnswer(pair: SchemaPair): Answer {

@@ -2,8 +2,9 @@
  * Avro's logical types: what the bytes or the integer of a decimal, time, UUID or duration mean.
  * The rules are those of the section "Logical Types" in Avro's specification 1.12. Pure.
  */
-import avro from 'avsc'
-import { Buffer } from 'buffer'
+import type { Branch } from '../../../formats/avro/index.ts'
+import { JsonNumber } from '../../../formats/index.ts'
+import type { Json } from '../../../formats/index.ts'
 import { fromHex, toUuid } from '../bytes.ts'
 import {
   atScale,
@@ -15,17 +16,9 @@ import {
   timeText,
   toSigned,
 } from '../values.ts'
+import { AvroInput, AvroOutput } from './avro-binary.ts'
 
-/** The part of a schema that names a logical type. */
-export interface Annotation {
-  readonly type: unknown
-  readonly logicalType?: string
-  readonly size?: number
-  readonly precision?: number
-  readonly scale?: number
-}
-
-/** `Stored` is the value of the type below. */
+/** `Stored` is the value of the type below: a bigint for an int or a long, and otherwise bytes. */
 export interface Logical<Stored = unknown> {
   /** Gives JSON. Null if the value has no such meaning, like a time of day below zero. */
   show(stored: Stored): string | null
@@ -37,17 +30,31 @@ const DIGITS = { millis: 3, micros: 6, nanos: 9 }
 const DAY_SECONDS = 86_400n
 const FIRST_DAY = '1970-01-01T'
 
+const known = new WeakMap<Branch, Logical | null>()
+
 /** Null for an unknown or invalid logical type, which the specification says to ignore. */
-export function logicalOf(annotation: Annotation): Logical | null {
-  const { type, logicalType, size } = annotation
-  const name = `${logicalType} ${String(type)}${type === 'fixed' ? ` ${size}` : ''}`
-  if (/^decimal (bytes|fixed)/.test(name)) return decimal(annotation)
+export function logicalOf(type: Branch): Logical | null {
+  if (type.properties.size === 0) return null
+  if (!known.has(type)) known.set(type, lookUp(type))
+  return known.get(type) ?? null
+}
+
+function lookUp(type: Branch): Logical | null {
+  const logicalType = type.properties.get('logicalType')
+  if (typeof logicalType !== 'string') return null
+  const name = `${logicalType} ${type.kind}${type.kind === 'fixed' ? ` ${type.size}` : ''}`
+  if (/^decimal (bytes|fixed)/.test(name)) return decimal(type)
   const [, local, unit] = /^(local-)?timestamp-(millis|micros|nanos) long$/.exec(name) ?? []
   if (unit !== undefined) return timestamp(DIGITS[unit as keyof typeof DIGITS], local ? '' : 'Z')
   return SIMPLE.get(name) ?? null
 }
 
-function decimal({ type, size, precision = 0, scale = 0 }: Annotation): Logical<Buffer> | null {
+function decimal(type: Branch): Logical<Uint8Array> | null {
+  const numberOf = (json: Json | undefined): number =>
+    json instanceof JsonNumber ? json.value : json === undefined ? 0 : Number.NaN
+  const written = type.properties.get('precision')
+  const precision = typeof written === 'string' ? Number(written) : numberOf(written)
+  const scale = numberOf(type.properties.get('scale'))
   if (!(Number.isInteger(scale) && scale >= 0 && scale <= precision && precision > 0)) return null
   return {
     show: (bytes) => decimalText({ unscaled: fromSigned(bytes), scale }),
@@ -55,32 +62,30 @@ function decimal({ type, size, precision = 0, scale = 0 }: Annotation): Logical<
       const given = parseDecimal(text)
       const unscaled = given && atScale(given, scale)
       if (unscaled === null || digitsOf(unscaled).length > precision) return null
-      const bytes = toSigned(unscaled, type === 'fixed' ? size : 1)
-      return type === 'fixed' && bytes.length !== size ? null : Buffer.from(bytes)
+      return toSigned(unscaled, type.kind === 'fixed' ? type.size : 1)
     },
   }
 }
 
-/** The bytes of a big-decimal are this record (`Conversions.BigDecimalConversion` of Avro for Java). */
-const SCALED = avro.Type.forSchema({
-  type: 'record',
-  name: 'Scaled',
-  fields: [
-    { name: 'unscaled', type: 'bytes' },
-    { name: 'scale', type: 'int' },
-  ],
-})
-
-const bigDecimal: Logical<Buffer> = {
+/** Its bytes hold the unscaled value as bytes, and the scale as an int (`Conversions.BigDecimalConversion` of Avro for Java). */
+const bigDecimal: Logical<Uint8Array> = {
   show(bytes) {
-    const { value, offset } = SCALED.decode(bytes)
-    if (offset !== bytes.length) return null
-    const { unscaled, scale } = value as { unscaled: Buffer; scale: number }
-    return decimalText({ unscaled: fromSigned(unscaled), scale })
+    const input = new AvroInput(bytes)
+    try {
+      const text = decimalText({ unscaled: fromSigned(input.bytes()), scale: input.count() })
+      return input.isAtEnd ? text : null
+    } catch {
+      // The bytes end too early.
+      return null
+    }
   },
   take(text) {
     const given = parseDecimal(text)
-    return given && SCALED.toBuffer({ ...given, unscaled: Buffer.from(toSigned(given.unscaled)) })
+    if (given === null) return null
+    const output = new AvroOutput()
+    output.bytes(toSigned(given.unscaled))
+    output.integer(given.scale)
+    return output.finish()
   },
 }
 
@@ -96,52 +101,47 @@ function timestamp(digits: number, zone: 'Z' | ''): Logical<bigint> {
   }
 }
 
-const date: Logical<number> = {
-  show: (days) => quoted(timeText(BigInt(days) * DAY_SECONDS, 0)?.slice(0, 10)),
+const date: Logical<bigint> = {
+  show: (days) => quoted(timeText(days * DAY_SECONDS, 0)?.slice(0, 10)),
   take(text) {
     const seconds = parseTime(`${text}T00:00:00Z`, 0)
-    return seconds === null ? null : Number(seconds / DAY_SECONDS)
+    return seconds === null ? null : seconds / DAY_SECONDS
   },
 }
 
-function timeOfDay<T extends number | bigint>(
-  digits: number,
-  store: (ticks: bigint) => T,
-): Logical<T> {
+function timeOfDay(digits: number): Logical<bigint> {
   return {
     show(ticks) {
-      const text = timeText(BigInt(ticks), digits)
+      const text = timeText(ticks, digits)
       return text?.startsWith(FIRST_DAY) ? quoted(text.slice(FIRST_DAY.length)) : null
     },
-    take(text) {
-      const ticks = parseTime(`${FIRST_DAY}${text}Z`, digits)
-      return ticks === null ? null : store(ticks)
-    },
+    take: (text) => parseTime(`${FIRST_DAY}${text}Z`, digits),
   }
 }
 
-const uuid: Logical<Buffer> = {
+const uuid: Logical<Uint8Array> = {
   show: (bytes) => quoted(toUuid(bytes)),
   take: (text) =>
     /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)
-      ? Buffer.from(fromHex(text.replaceAll('-', '')))
+      ? fromHex(text.replaceAll('-', ''))
       : null,
 }
 
 /** Months, days and milliseconds, each in 32 bits. It is shown as ISO 8601 writes it. */
-const duration: Logical<Buffer> = {
+const duration: Logical<Uint8Array> = {
   show(bytes) {
-    const seconds = decimalText({ unscaled: BigInt(bytes.readUInt32LE(8)), scale: 3 })
-    return quoted(`P${bytes.readUInt32LE(0)}M${bytes.readUInt32LE(4)}DT${seconds}S`)
+    const view = new DataView(bytes.buffer, bytes.byteOffset)
+    const seconds = decimalText({ unscaled: BigInt(view.getUint32(8, true)), scale: 3 })
+    return quoted(`P${view.getUint32(0, true)}M${view.getUint32(4, true)}DT${seconds}S`)
   },
   take(text) {
     const [found, months = 0, days = 0, seconds = 0, ms = ''] =
       /^P(?:(\d+)M)?(?:(\d+)D)?(?:T(\d+)(?:\.(\d{1,3}))?S)?$/.exec(text) ?? []
     const parts = [months, days, `${seconds}${ms.padEnd(3, '0')}`].map(Number)
     if (found === undefined || parts.some((part) => part >= 2 ** 32)) return null
-    const bytes = Buffer.alloc(12)
-    for (const [index, part] of parts.entries()) bytes.writeUInt32LE(part, 4 * index)
-    return bytes
+    const view = new DataView(new ArrayBuffer(12))
+    for (const [index, part] of parts.entries()) view.setUint32(4 * index, part, true)
+    return new Uint8Array(view.buffer)
   },
 }
 
@@ -149,8 +149,8 @@ const duration: Logical<Buffer> = {
 const SIMPLE = new Map<string, Logical>([
   ['big-decimal bytes', bigDecimal],
   ['date int', date],
-  ['time-millis int', timeOfDay(3, Number)],
-  ['time-micros long', timeOfDay(6, BigInt)],
+  ['time-millis int', timeOfDay(3)],
+  ['time-micros long', timeOfDay(6)],
   ['uuid fixed 16', uuid],
   ['duration fixed 12', duration],
 ])

@@ -1,88 +1,106 @@
+/** Turns Avro's binary encoding into JSON. Pure. */
+import { labelOf } from '../../../formats/avro/index.ts'
+import type { AvroType, Branch } from '../../../formats/avro/index.ts'
+import { doubleText, floatText, objectText } from '../values.ts'
+import { AvroInput } from './avro-binary.ts'
+import { logicalOf } from './avro-logical.ts'
+
 /**
- * Walks the arrays, maps, records and unions of Avro's binary encoding, and lets avsc read the
- * values in them. avsc's own walk believes the count of an array or a map, and reads on beyond the
- * end of the data. So a few bytes that do not fit their schema could ask for billions of items.
+ * In one value. A null or an empty record takes no byte, so the data's end does not bound them, and
+ * a few bytes that do not fit their schema could ask for billions.
  */
-import avro from 'avsc'
-import type { Buffer } from 'buffer'
-import { objectText } from '../values.ts'
-
-const { ArrayType, MapType, RecordType, WrappedUnionType } = avro.types
-const LONG = avro.Type.forSchema('long')
-const STRING = avro.Type.forSchema('string')
-
-/** In one value. A null or an empty record takes no byte, so the data's end does not bound them. */
 const EMPTY_ITEMS_MAX = 100_000
 
-/** Gives the JSON of a value that contains no others. */
-type ShowSimple = (type: avro.Type, value: unknown) => string
-
 /** The JSON of the one value that fills `bytes`. Throws if they do not fit the type. */
-export function readAsJson(type: avro.Type, bytes: Buffer, showSimple: ShowSimple): string {
-  const reader = new Reader(bytes, showSimple)
-  const json = reader.json(type)
-  if (reader.position < bytes.length) throw new Error('trailing data')
+export function readAsJson(type: AvroType, bytes: Uint8Array): string {
+  const input = new AvroInput(bytes)
+  const json = new Reader(input).json(type)
+  if (!input.isAtEnd) throw new Error('trailing data')
   return json
 }
 
 class Reader {
-  position = 0
+  readonly #input: AvroInput
   #emptyItems = 0
-  readonly #bytes: Buffer
-  readonly #showSimple: ShowSimple
 
-  constructor(bytes: Buffer, showSimple: ShowSimple) {
-    this.#bytes = bytes
-    this.#showSimple = showSimple
+  constructor(input: AvroInput) {
+    this.#input = input
   }
 
-  json(type: avro.Type): string {
-    if (type instanceof RecordType)
-      return objectText(type.fields.map((field) => [field.name, this.json(field.type)]))
-    if (type instanceof ArrayType) return `[${this.#items(() => this.json(type.itemsType)).join()}]`
-    if (type instanceof MapType) return this.#map(type.valuesType as avro.Type)
-    if (type instanceof WrappedUnionType) return this.#union(type.types)
-    return this.#showSimple(type, this.#simple(type))
+  json(type: AvroType): string {
+    const input = this.#input
+    switch (type.kind) {
+      case 'null':
+        return 'null'
+      case 'boolean':
+        return String(input.byte() !== 0)
+      case 'int':
+      case 'long': {
+        const value = input.integer()
+        return logicalOf(type)?.show(BigInt(value)) ?? String(value)
+      }
+      case 'float':
+        return floatText(input.float('float'))
+      case 'double':
+        return doubleText(input.float('double'))
+      case 'string':
+        return JSON.stringify(input.string())
+      case 'bytes':
+      case 'fixed': {
+        const bytes = type.kind === 'fixed' ? input.fixed(type.size) : input.bytes()
+        return logicalOf(type)?.show(bytes) ?? bytesText(bytes)
+      }
+      case 'enum':
+        return JSON.stringify(this.#choose([...type.symbols], 'enum'))
+      case 'array':
+        return `[${this.#items(() => this.json(type.element)).join()}]`
+      case 'map':
+        return this.#map(type.element)
+      case 'record':
+        return objectText(Array.from(type.fields.values(), (it) => [it.name, this.json(it.type)]))
+      case 'union':
+        return this.#branch(this.#choose(type.branches, 'union'))
+    }
   }
 
   /** Of two entries with the same key, the later one counts. */
-  #map(valuesType: avro.Type): string {
-    const entry = () => [this.#simple(STRING) as string, this.json(valuesType)] as const
+  #map(valuesType: AvroType): string {
+    const entry = () => [this.#input.string(), this.json(valuesType)] as const
     return objectText([...new Map(this.#items(entry))])
   }
 
-  #union(branches: readonly avro.Type[]): string {
-    const index = this.#long()
-    const branch = branches[index]
-    if (branch === undefined) throw new Error(`invalid union index: ${index}`)
-    if (branch.typeName === 'null') return 'null'
-    return objectText([[String(branch.branchName), this.json(branch)]])
+  #branch(branch: Branch): string {
+    return branch.kind === 'null' ? 'null' : objectText([[labelOf(branch), this.json(branch)]])
+  }
+
+  #choose<Choice>(choices: readonly Choice[], kind: string): Choice {
+    const index = this.#input.count()
+    const choice = choices[index]
+    if (choice === undefined) throw new Error(`invalid ${kind} index: ${index}`)
+    return choice
   }
 
   /** The section "Arrays" of Avro's specification: blocks with a count, until one has none. */
   #items<Item>(readItem: () => Item): Item[] {
+    const input = this.#input
     const items: Item[] = []
-    for (let count = this.#long(); count !== 0; count = this.#long()) {
+    for (let count = input.count(); count !== 0; count = input.count()) {
       // After a negative count stands the size of the block.
-      if (count < 0) this.#long()
+      if (count < 0) input.count()
       for (let left = Math.abs(count); left > 0; left--) {
-        const start = this.position
+        const start = input.position
         items.push(readItem())
-        if (this.position === start && ++this.#emptyItems > EMPTY_ITEMS_MAX)
+        if (input.position === start && ++this.#emptyItems > EMPTY_ITEMS_MAX)
           throw new Error(`truncated buffer, or more than ${EMPTY_ITEMS_MAX} empty items`)
       }
     }
     return items
   }
+}
 
-  #long(): number {
-    return this.#simple(LONG) as number
-  }
-
-  #simple(type: avro.Type): unknown {
-    const { value, offset } = type.decode(this.#bytes, this.position)
-    if (offset < 0) throw new Error('truncated buffer')
-    this.position = offset
-    return value
-  }
+/** One character for each byte. */
+function bytesText(bytes: Uint8Array): string {
+  let text = ''
+  for (const byte of bytes) text += String.fromCharCode(byte)
+  return JSON.stringify(text)
 }

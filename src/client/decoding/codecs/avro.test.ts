@@ -136,3 +136,50 @@ it('reads blocks that give their size', () => {
   const codec = codecOf({ type: 'array', items: 'int' })
   expect(codec.decode(fromHex('03 04 02 04  02 06  00'), true)).toBe('[1,2,3]')
 })
+
+it.each([
+  [['string', 'null'], null, '02'],
+  [['null', 'int', 'double'], 1.5, '04 000000000000f83f'],
+  [['null', record({ name: 'b', type: 'long', default: 7 })], {}, '02 0e'],
+  [{ type: 'array', items: ['null', 'string'] }, ['a', null], '04 020261 00 00'],
+  [logical('long', 'timestamp-millis'), 0, '00'],
+  ['bytes', '', '00'],
+])('writes the default of a missing field of the type %j', (type, value, hex) => {
+  const schema = { ...record({ name: 'a', type, default: value }), name: 'Outer' }
+  expect(toHex(codecOf(schema).encode('{}', true))).toBe(toHex(fromHex(hex)))
+})
+
+it('refuses an invalid default only when a record needs it', () => {
+  const codec = codecOf(record({ name: 'a', type: 'string', default: null }))
+  expect(toHex(codec.encode('{"a":""}', true))).toBe('00')
+  expect(() => codec.encode('{}', true)).toThrow('the default of R.a cannot hold null')
+})
+
+it('works with a type that two references define, and with a hyphen in a namespace', () => {
+  const item = { ...record({ name: 'x', type: 'int' }), name: 'my-shop.Item' }
+  const references = ['Made', 'Sold'].map((name) => ({
+    name,
+    text: JSON.stringify({ ...record({ name: 'item', type: item }), name }),
+  }))
+  const codec = avroCodec({ type: 'AVRO', text: '["Made","Sold"]', references })
+  const json = '{"Sold":{"item":{"x":1}}}'
+  expect(toHex(codec.encode(json, true))).toBe('02 02')
+  expect(codec.decode(fromHex('02 02'), true)).toBe(json)
+})
+
+it.each([
+  [
+    ['null', { type: 'record', fields: [{ name: 'a', type: 'int' }] }],
+    '02 02',
+    '{"record":{"a":1}}',
+  ],
+  [{ type: 'enum', name: 'E', symbols: ['A'], default: 'B' }, '00', '"A"'],
+  [record({ name: 'a', type: 'float', default: 'none', aliases: null }), '00000000', '{"a":0}'],
+])('reads by the schema %j, which the registry would not store', (schema, hex, json) => {
+  expect(codecOf(schema).decode(fromHex(hex), true)).toBe(json)
+})
+
+it('drops no value of a key that is given twice', () => {
+  const codec = codecOf({ type: 'map', values: 'int' })
+  expect(() => codec.encode('{"a":1,"a":2}', true)).toThrow('two values for the key "a"')
+})

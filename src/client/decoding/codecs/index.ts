@@ -1,16 +1,20 @@
 /**
- * The libraries behind these codecs compile schemas to code, and schemas are other people's text.
- * So only the command line and the page's web worker may import this folder, never a node:
- * `tools/layers.ts` checks that. Each library loads when it is first needed.
+ * The codecs read and write records by what the registry's parsers make of a schema. They have no
+ * time limit, so only the command line and the page's web worker may import this folder, never a
+ * node: `tools/layers.ts` checks that. Each format loads when it is first needed.
  */
 import { isJson } from '../bytes.ts'
 import type { Codec, Schema } from '../schema.ts'
 
-/** Rejects if the schema is not valid. */
-export async function compile(schema: Schema): Promise<Codec> {
+/**
+ * Rejects if the schema is not valid.
+ *
+ * @param isProtoJson Protobuf is shown in its own JSON mapping, and that counts where input is ambiguous
+ */
+export async function compile(schema: Schema, isProtoJson = false): Promise<Codec> {
   if (schema.type === 'AVRO') return (await import('./avro.ts')).avroCodec(schema)
-  if (schema.type === 'PROTOBUF') return (await import('./protobuf.ts')).protobufCodec(schema)
-  return JSON_CODEC
+  if (schema.type === 'JSON') return JSON_CODEC
+  return (await import('./protobuf.ts')).protobufCodec(schema, isProtoJson)
 }
 
 /** With a JSON Schema, the payload is the JSON itself. Only its syntax is checked. */

@@ -1,4 +1,6 @@
-/** Well-known Protobuf messages that stand for one value: a time or a decimal. Pure. */
+/** Well-known Protobuf messages that JSON writes as one string or number. Pure. */
+import type { Json } from '../../../formats/index.ts'
+import { defaultJsonName } from '../../../formats/protobuf/index.ts'
 import { toBase64 } from '../bytes.ts'
 import {
   decimalText,
@@ -9,55 +11,130 @@ import {
   timeText,
   toSigned,
 } from '../values.ts'
+import { VALUE } from './protobuf-layouts.ts'
+import type { Decoded } from './protobuf-reader.ts'
 
-export type Fields = Record<string, unknown>
-
-interface Meaning {
+export interface Meaning {
   /** Gives JSON. Null if the message is not valid. */
-  show(message: Fields): string | null
-  /** Gives the message as `Type.fromObject` takes it. Null if the text is not valid. */
-  take(text: string): Fields | null
-}
-
-/** The fields that Confluent's serializers write for `confluent/type/decimal.proto`. */
-export const CONFLUENT_TYPES =
-  'syntax = "proto3"; package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }'
-
-/** The digits of a 64-bit integer, which protobufjs keeps in an object. */
-export function longText(long: unknown): string {
-  return String(long)
+  show(message: Decoded): string | null
+  /** Gives the JSON of the message's fields. Null if the text is not valid. */
+  take(text: string): Readonly<Record<string, Json>> | null
 }
 
 const NANOS = 1_000_000_000n
+/** About 10,000 years. */
+const DURATION_SECONDS_MAX = 315_576_000_000n
+
+function partsOf(message: Decoded): [seconds: bigint, nanos: bigint] {
+  return [
+    BigInt(message.named('seconds') as bigint | number),
+    BigInt(message.named('nanos') as number),
+  ]
+}
+
+/** Leaves 0, 3, 6 or 9 digits after the point. */
+function trimmed(text: string): string {
+  return text.replace(/\.0+$|(000)+$/, '')
+}
 
 const timestamp: Meaning = {
   show(message) {
-    const { seconds, nanos } = message as { seconds: unknown; nanos: number }
-    const text = timeText(BigInt(longText(seconds)) * NANOS + BigInt(nanos), 9)
-    return text && nanos >= 0 && nanos < NANOS ? `"${text.replace(/\.0+$|(000)+$/, '')}Z"` : null
+    const [seconds, nanos] = partsOf(message)
+    const text = timeText(seconds * NANOS + nanos, 9)
+    return text && nanos >= 0n && nanos < NANOS ? `"${trimmed(text)}Z"` : null
   },
   take(text) {
     const ticks = parseTime(text, 9)
     if (ticks === null) return null
     const nanos = ((ticks % NANOS) + NANOS) % NANOS
-    return { seconds: String((ticks - nanos) / NANOS), nanos: Number(nanos) }
+    return { seconds: String((ticks - nanos) / NANOS), nanos: String(nanos) }
   },
 }
 
+/** Its seconds and its nanos have the same sign. */
+const duration: Meaning = {
+  show(message) {
+    const [seconds, nanos] = partsOf(message)
+    const unscaled = seconds * NANOS + nanos
+    if (unscaled % NANOS !== nanos || !isDuration(seconds)) return null
+    return `"${trimmed(decimalText({ unscaled, scale: 9 }))}s"`
+  },
+  take(text) {
+    const [, whole, fraction = ''] = /^(-?\d+)(?:\.(\d{1,9}))?s$/.exec(text) ?? []
+    if (whole === undefined || !isDuration(BigInt(whole))) return null
+    const ticks = BigInt(whole + fraction.padEnd(9, '0'))
+    return { seconds: String(ticks / NANOS), nanos: String(ticks % NANOS) }
+  },
+}
+
+function isDuration(seconds: bigint): boolean {
+  return seconds >= -DURATION_SECONDS_MAX && seconds <= DURATION_SECONDS_MAX
+}
+
+/** Its paths are in lowerCamelCase, with commas between them. */
+const fieldMask: Meaning = {
+  show(message) {
+    const paths = [...message.values.values()].flat() as string[]
+    const isReversible = paths.every(
+      (it) => /^[^,]+$/.test(it) && snakeCase(defaultJsonName(it)) === it,
+    )
+    return isReversible ? JSON.stringify(paths.map(defaultJsonName).join()) : null
+  },
+  take: (text) =>
+    text.includes('_') ? null : { paths: text === '' ? [] : text.split(',').map(snakeCase) },
+}
+
+function snakeCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (it) => `_${it.toLowerCase()}`)
+}
+
 const decimal: Meaning = {
-  show: ({ value, scale }) =>
-    typeof scale === 'number'
-      ? decimalText({ unscaled: fromSigned(value as Uint8Array), scale })
-      : null,
+  show(message) {
+    const [value, scale] = [message.named('value'), message.named('scale')]
+    if (!(value instanceof Uint8Array) || typeof scale !== 'number') return null
+    return decimalText({ unscaled: fromSigned(value), scale })
+  },
   take(text) {
     const given = parseDecimal(text)
     if (given === null) return null
     const { unscaled, scale } = given
-    return { value: toBase64(toSigned(unscaled)), precision: digitsOf(unscaled).length, scale }
+    const precision = String(digitsOf(unscaled).length)
+    return { value: toBase64(toSigned(unscaled)), precision, scale: String(scale) }
   },
 }
 
-export const MEANINGS = new Map([
-  ['.google.protobuf.Timestamp', timestamp],
-  ['.confluent.type.Decimal', decimal],
+/** Those that `consume` shows unless it is asked for Protobuf's JSON mapping. */
+export const OWN_MEANINGS = new Map([
+  ['google.protobuf.Timestamp', timestamp],
+  ['confluent.type.Decimal', decimal],
 ])
+
+/** Those of Protobuf's JSON mapping (protobuf.dev/programming-guides/json). */
+export const STANDARD_MEANINGS = new Map([
+  ['google.protobuf.Timestamp', timestamp],
+  ['google.protobuf.Duration', duration],
+  ['google.protobuf.FieldMask', fieldMask],
+])
+
+export const ANY = 'google.protobuf.Any'
+export const STRUCT = 'google.protobuf.Struct'
+export const LIST_VALUE = 'google.protobuf.ListValue'
+
+export function isWrapper(fullName: string): boolean {
+  return /^google\.protobuf\.(Double|Float|U?Int(32|64)|Bool|String|Bytes)Value$/.test(fullName)
+}
+
+/** Whether the mapping writes the message as its only field that is set. */
+export function standsForItsField(fullName: string): boolean {
+  return isStructured(fullName) || isWrapper(fullName)
+}
+
+/** The three messages that stand for any JSON. */
+export function isStructured(fullName: string): boolean {
+  return fullName === STRUCT || fullName === VALUE || fullName === LIST_VALUE
+}
+
+/** Within an `Any`, such a message stands under the key `value`. */
+export function hasSpecialForm(fullName: string): boolean {
+  return fullName === ANY || STANDARD_MEANINGS.has(fullName) || standsForItsField(fullName)
+}

@@ -1,0 +1,32 @@
+/** What the writers of Avro and Protobuf share: numbers in JSON, and the error for a value that does not fit. */
+import { JsonNumber, printJson } from '../../../formats/index.ts'
+import type { Json } from '../../../formats/index.ts'
+import { atScale, parseDecimal } from '../values.ts'
+
+/** The JSON does not fit the schema. The message names the field. */
+export class MisfitError extends Error {}
+
+export function cannotHold(path: string, given: Json, advice = ''): MisfitError {
+  return new MisfitError(`${path} cannot hold ${printJson(given)}${advice && `: ${advice}`}`)
+}
+
+/** The text of a number or of a string. Null for other JSON. */
+export function textOf(given: Json): string | null {
+  return given instanceof JsonNumber ? given.text : typeof given === 'string' ? given : null
+}
+
+/** A whole number in any spelling, such as `1e3` or `"1000"`. Null for other JSON. */
+export function integerOf(given: Json): bigint | null {
+  const text = textOf(given) ?? ''
+  if (/^-?\d+$/.test(text)) return BigInt(text)
+  const decimal = parseDecimal(text)
+  return decimal && atScale(decimal, 0)
+}
+
+/** Null if the number is too large for the type. NaN and the infinities are strings. */
+export function floatOf(given: Json, type: 'float' | 'double'): number | null {
+  if (typeof given === 'string' && /^(NaN|-?Infinity)$/.test(given)) return Number(given)
+  if (!(given instanceof JsonNumber)) return null
+  const stored = type === 'float' ? Math.fround(given.value) : given.value
+  return Number.isFinite(stored) ? stored : null
+}
