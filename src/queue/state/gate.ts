@@ -24,6 +24,8 @@ import type { SharedState } from './shared-state.ts'
 const LOOK_INTERVAL_MS = 5_000
 /** The same for a user without the right to see it, because a broker logs each denial. */
 const DENIED_INTERVAL_MS = 300_000
+/** The same while it is paused, because nothing else tells it that the queue was made anew. */
+const PAUSED_INTERVAL_MS = 1_000
 /** A worker that has not looked for this long may have been dropped from its group meanwhile. */
 const TRUST_MS = 20_000
 
@@ -92,7 +94,7 @@ export class Gate {
     stopping.addEventListener('abort', this.#wakeup.wake)
     for (let lookedTurn = -1; !stopping.aborted;) {
       // All queues of a process look at the same moment, and so share a request.
-      const intervalMs = this.#isDenied ? DENIED_INTERVAL_MS : LOOK_INTERVAL_MS
+      const intervalMs = this.#lookIntervalMs()
       const turn = Math.floor(client.nowMs() / intervalMs)
       try {
         if (turn !== lookedTurn) await this.#look(turn)
@@ -140,6 +142,11 @@ export class Gate {
     return (await outcome)?.[index] ?? null
   }
 
+  #lookIntervalMs(): number {
+    if (this.#isDenied) return DENIED_INTERVAL_MS
+    return this.#isPaused ? PAUSED_INTERVAL_MS : LOOK_INTERVAL_MS
+  }
+
   #isFresh(): boolean {
     if (!this.#isTrusted) return false
     return this.#isDenied || this.#shared.client.nowMs() - this.#lookedMs < TRUST_MS
@@ -165,6 +172,7 @@ export class Gate {
     this.#noteOverflow(state?.overflowCount ?? null)
     if (this.#isPaused === (state?.isPaused ?? false)) return
     this.#isPaused = !this.#isPaused
+    this.#wakeup.wake()
     this.#onPausedOrResumed()
   }
 
