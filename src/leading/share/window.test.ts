@@ -262,7 +262,8 @@ class Trial {
     const named = this.#model.slice(Math.max(first, startOffset), end)
     const isOwner = named.every((one) => (one.owner ?? one.formerOwner) === id)
     const refused = this.#window.acknowledge(id, [{ first, end, type }], this.#rules, this.#nowMs)
-    const wanted = end > endOffset ? 42 : isOwner ? undefined : 121
+    const isLate = type === RENEW && first < startOffset
+    const wanted = end > endOffset ? 42 : isOwner && !isLate ? undefined : 121
     assert(refused?.errorCode === wanted, `The answer is ${wanted}`)
     for (const one of refused === null ? named : []) {
       const lockEndMs = this.#nowMs + RULES.lockMs

@@ -173,7 +173,8 @@ export class ShareWindow {
   /**
    * Applies all acknowledgements, or none. Offsets below the start are passed over, as in Kafka.
    * Unlike in Kafka, a member whose lock has ended may still acknowledge a record that nobody has
-   * acquired since: to refuse would only have finished work done again.
+   * acquired since: to refuse would only have finished work done again. Nor is a renewal
+   * below the start passed over, so that its sender learns that the lock is gone.
    */
   acknowledge(
     memberId: string,
@@ -276,6 +277,9 @@ export class ShareWindow {
     }
     if (type === RENEW && !rules.mayRenew) {
       return refuse(errorCodes.INVALID_RECORD_STATE, 'share.renew.acknowledge.enable is false')
+    }
+    if (type === RENEW && first < this.start) {
+      return refuse(errorCodes.INVALID_RECORD_STATE, `offset ${first} is finished`)
     }
     const foreign = this.#runs
       .within(first, end)
