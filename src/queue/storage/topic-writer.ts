@@ -25,6 +25,13 @@ const NEEDS_NEW_PRODUCER = new Set<number>([
 
 interface Group extends PromiseWithResolvers<void> {
   readonly records: Set<ProducedRecord>
+  /** One listener for each signal, because Node warns of more than ten. */
+  readonly bySignal: Map<AbortSignal, Part>
+}
+
+interface Part {
+  readonly records: ProducedRecord[]
+  readonly promise: Promise<void>
 }
 
 export class TopicWriter {
@@ -64,17 +71,13 @@ export class TopicWriter {
       return Promise.reject(new QueueError('TOO_LARGE', message))
     }
     if (signal?.aborted) return Promise.reject(signal.reason)
-    const { records, promise } = (this.#open ??= this.#openGroup())
-    records.add(record)
-    if (signal === undefined) return promise
-    return new Promise((resolve, reject) => {
-      const abort = (): void => {
-        records.delete(record)
-        reject(signal.reason)
-      }
-      signal.addEventListener('abort', abort)
-      void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-    })
+    const group = (this.#open ??= this.#openGroup())
+    group.records.add(record)
+    if (signal === undefined) return group.promise
+    const part = group.bySignal.get(signal) ?? abortablePart(group, signal)
+    group.bySignal.set(signal, part)
+    part.records.push(record)
+    return part.promise
   }
 
   /** Resolves when the writes so far have ended, in whichever way. */
@@ -83,7 +86,11 @@ export class TopicWriter {
   }
 
   #openGroup(): Group {
-    const group: Group = { ...Promise.withResolvers<void>(), records: new Set() }
+    const group: Group = {
+      ...Promise.withResolvers<void>(),
+      records: new Set(),
+      bySignal: new Map(),
+    }
     this.#written = this.#written.then(async () => {
       await nextTurn(this.#client.io.clock)
       this.#open = null
@@ -134,4 +141,17 @@ export class TopicWriter {
       endsWithTopic: true,
     })
   }
+}
+
+/** At the signal, the part's records leave the group and its promise rejects. */
+function abortablePart(group: Group, signal: AbortSignal): Part {
+  const records: ProducedRecord[] = []
+  const { promise, resolve, reject } = Promise.withResolvers<void>()
+  const abort = (): void => {
+    for (const record of records) group.records.delete(record)
+    reject(signal.reason)
+  }
+  signal.addEventListener('abort', abort)
+  void group.promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  return { records, promise }
 }

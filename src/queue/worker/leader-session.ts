@@ -34,6 +34,8 @@ const SHORT_WAIT_MS = 100
 const IDLE_MS = 50
 /** Locks are renewed after this share of their time, which leaves room for a slow answer. */
 const RENEWAL_SHARE = 1 / 3
+/** The time for a renewal after a handler has blocked the event loop beyond the end of the locks. */
+const LATE_RENEWAL_MS = 2_000
 
 /** With these a leader says that the partition's locks are gone. */
 const ENDS_LOCKS = new Set<number>([
@@ -274,10 +276,19 @@ export class LeaderSession implements Fetcher {
   /** Ends the session if the locks run out before the leader has confirmed their renewal. */
   #watchLocks(session: ShareSession, lockedMs: number): void {
     const { client } = this.#options
+    const { clock } = client.io
+    const endMs = lockedMs + session.lockMs
+    const giveUp = (): void => {
+      if (this.#isRunning) this.#node?.close()
+    }
     this.#lockedMs = lockedMs
     this.#lockTimer?.cancel()
-    this.#lockTimer = client.io.clock.after(lockedMs + session.lockMs - client.nowMs(), () => {
-      if (this.#isRunning) this.#node?.close()
+    this.#lockTimer = clock.after(endMs - client.nowMs(), () => {
+      // Highwater takes a late renewal, unless another member has acquired the record since.
+      const wasBlocked = client.nowMs() - endMs > SHORT_WAIT_MS
+      if (wasBlocked && this.#node?.isHighwater)
+        this.#lockTimer = clock.after(LATE_RENEWAL_MS, giveUp)
+      else giveUp()
     })
   }
 
@@ -342,9 +353,9 @@ export class LeaderSession implements Fetcher {
         locks.done.set(offset, 'accept')
         this.wake()
         // A late acceptance also succeeds if another member has made a copy of the job.
-        const isLate = this.#options.client.nowMs() >= this.#lockedMs + session.lockMs
-        const { promise } = this.#acknowledged
-        return isLate ? promise.then(() => false) : promise
+        const { client } = this.#options
+        const endMs = this.#lockedMs + session.lockMs
+        return this.#acknowledged.promise.then((isStored) => isStored && client.nowMs() < endMs)
       }
       const delivery: Delivery = {
         partition,

@@ -20,8 +20,10 @@ const FIRST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 1_000
 /** After an error that only a person can end, such as a missing right. */
 const REFUSED_PAUSE_MS = 5_000
-/** An election makes a few attempts fail, which is worth no report. */
-const QUIET_FAILURES = 5
+/** An election or a restart makes attempts fail for less than this, which is worth no report. */
+const QUIET_MS = 5_000
+/** An attempt that waits for a timeout looks like an outage of its own. So many in a row are reported. */
+const QUIET_OUTAGES = 5
 /** Longer than any one attempt takes to fail. */
 const FORGETTING_MS = 180_000
 
@@ -32,7 +34,10 @@ const OUTDATED = new Set<number>([errorCodes.INVALID_RECORD_STATE, errorCodes.FE
 export class Retries {
   readonly #context: WorkerContext
   readonly #action: string
+  /** The failures of the present outage, which ends after {@link QUIET_MS} without one. */
   #count = 0
+  #outageCount = 0
+  #outageStartMs = 0
   #failedMs = -Infinity
 
   /** @param action follows "Cannot" in the reports */
@@ -46,10 +51,16 @@ export class Retries {
     if (error instanceof KafkaError && OUTDATED.has(error.errorCode)) return FIRST_PAUSE_MS
     const { store, report } = this.#context
     const nowMs = store.client.nowMs()
-    this.#count = nowMs - this.#failedMs > FORGETTING_MS ? 1 : this.#count + 1
+    if (nowMs - this.#failedMs > QUIET_MS) {
+      this.#outageCount = nowMs - this.#failedMs > FORGETTING_MS ? 1 : this.#outageCount + 1
+      this.#outageStartMs = nowMs
+      this.#count = 0
+    }
+    this.#count += 1
     this.#failedMs = nowMs
     const isPassing = mayPass(error)
-    if (!isPassing || this.#count > QUIET_FAILURES) {
+    const persists = nowMs - this.#outageStartMs >= QUIET_MS || this.#outageCount > QUIET_OUTAGES
+    if (!isPassing || persists) {
       report(asQueueError(error, this.#action, store.layout))
     }
     if (!isPassing) return REFUSED_PAUSE_MS

@@ -11,6 +11,8 @@ import type { WorkerContext } from './retries.ts'
 /** Soon enough for a worker that lives only briefly. */
 const FIRST_PAUSE_MS = 5_000
 const PAUSE_MS = 30_000
+/** After three looks in a row that have found no change. */
+const IDLE_PAUSE_MS = 120_000
 
 export class Trimmer {
   readonly #context: WorkerContext
@@ -32,9 +34,14 @@ export class Trimmer {
   async #run(): Promise<void> {
     const { store, report } = this.#context
     const { signal } = this.#stop
+    let idleCount = 0
     for (let pauseMs = FIRST_PAUSE_MS; !signal.aborted; pauseMs = PAUSE_MS) {
       try {
+        const before = this.#seen
         await this.#trim()
+        const isIdle = [...this.#seen].every(([name, offset]) => before.get(name) === offset)
+        idleCount = isIdle ? idleCount + 1 : 0
+        if (idleCount > 2) pauseMs = IDLE_PAUSE_MS
       } catch (error) {
         this.#seen.clear()
         // The share group does not exist before its first member has joined.

@@ -7,6 +7,7 @@
  * A broker gives a record up after a few deliveries. So a job runs only at the first delivery of its
  * record. One that comes again was *interrupted*, and is written anew with that fact counted.
  */
+import { setMaxListeners } from 'node:events'
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
@@ -84,6 +85,8 @@ export class Worker<T> {
   ) {
     const { client, layout } = store
     const context = { store, report, stopping: this.#stop.signal }
+    // Every part, and every job that waits for the cluster, listens to it.
+    setMaxListeners(0, context.stopping)
     this.#context = context
     this.#options = { ...options, clock: client.io.clock }
     this.#slots = new Slots(options.concurrency, options.rateLimit?.jobs)
