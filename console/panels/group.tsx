@@ -1,7 +1,6 @@
 /** One group of any kind. */
 import { useState } from 'preact/hooks'
 import { OpenChange } from '../access/change-dialog.tsx'
-import { IfAllowed } from '../parts/actions.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
 import { LagChart } from '../parts/last-hour.tsx'
@@ -12,13 +11,12 @@ import type { Group, GroupMember, GroupPartition, Place } from '../state/contrac
 import { count, number } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
 import { session, useLive } from '../state/live.ts'
-import { useListQuery, useParam } from '../state/route.ts'
+import { href, useListQuery, useParam } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import { Causes, DeleteGroup, RecordLink, SkipRecord } from './group-remedies.tsx'
 import { KINDS, outlook, stateText } from './groups.tsx'
-import { LettersLink } from './letters.tsx'
 import { ExportOffsets, MoveOffsets } from './move-offsets.tsx'
-import { DELIVERY_COLUMNS, QueueNotes, QueueSummary } from './queue.tsx'
+import { deliveryColumns, QueueNotes, QueueSummary } from './queue.tsx'
 
 export function GroupPanel() {
   const group = useParam('group')
@@ -34,9 +32,9 @@ function Details({ group, ...value }: Group & { group: string }) {
   const { state, kind, epoch, lag, uncounted, topics, queue, jobQueue, diagnosis, obstacle } = value
   const [skipped, setSkipped] = useState<Place | null>(null)
   const [isDeleting, setDeleting] = useState(false)
-  const mayChange = useStore(session)?.noChanges === null
+  const mayChange = useStore(session)?.noChanges === null && !jobQueue
   const isRead = diagnosis.findings[0]?.cause === 'only-markers'
-  const onSkip = mayChange && !queue && !jobQueue ? setSkipped : null
+  const onSkip = mayChange && !queue ? setSkipped : null
   const samples = useHistory(lag)
   return (
     <>
@@ -56,7 +54,9 @@ function Details({ group, ...value }: Group & { group: string }) {
         )}
         {jobQueue && (
           <p>
-            Job queue {jobQueue.name}: <LettersLink queue={jobQueue.name} dead={jobQueue.dead} />
+            This group belongs to{' '}
+            <a href={href('queue', { queue: jobQueue })}>job queue {jobQueue}</a>. Its offsets
+            record which jobs are done, so the console does not move or delete them.
           </p>
         )}
         {queue && <QueueSummary {...queue} isJobQueue={jobQueue !== null} />}
@@ -71,14 +71,12 @@ function Details({ group, ...value }: Group & { group: string }) {
       </div>
       <Waits {...value} />
       <Partitions {...value} onSkip={onSkip} />
-      <IfAllowed>
-        <MoveOffsets group={group} isQueue={queue !== null} topics={topics} />
-      </IfAllowed>
+      {mayChange && <MoveOffsets group={group} isQueue={queue !== null} topics={topics} />}
       <div class="controls">
         <ExportOffsets group={group} />
         {mayChange && <button onClick={() => setDeleting(true)}>Delete the group…</button>}
       </div>
-      {queue && <QueueNotes {...queue} />}
+      {queue && <QueueNotes {...queue} isJobQueue={jobQueue !== null} />}
       <OpenChange />
       {skipped && (
         <SkipRecord
@@ -172,6 +170,7 @@ function nextOf({ topic, partition, committed, lag }: GroupPartition): Place | n
 function Partitions({
   partitions,
   queue,
+  jobQueue,
   onSkip,
 }: Group & { onSkip: ((place: Place) => void) | null }) {
   const none = queue ? 'not started' : 'nothing committed'
@@ -205,7 +204,7 @@ function Partitions({
             'number',
             'lag',
           ],
-          ...(queue ? DELIVERY_COLUMNS : []),
+          ...(queue ? deliveryColumns(jobQueue !== null) : []),
           !queue && ['Consumer', (it) => it.clientId ?? '–', 'code', 'consumer'],
           partitions.rows.some((it) => it.problem) && [
             'Problem',

@@ -31,7 +31,7 @@ export function QueueSummary({
       {deadLetters === null && !isJobQueue && (
         <p class="soft">It has no dead-letter topic: a dead record is only passed over.</p>
       )}
-      {deadLetters && (
+      {deadLetters && (!isJobQueue || failingDeadLetters > 0) && (
         <p>
           Its dead-letter topic is{' '}
           {deadLetters.exists ? (
@@ -60,21 +60,24 @@ function figure(title: string, name: keyof Deliveries, whenIdle = '–'): Column
   return [title, cell, 'number']
 }
 
-export const DELIVERY_COLUMNS = [
-  figure('In flight', 'inFlight', '0'),
-  figure('Waiting', 'waiting'),
-  figure('Delivered again', 'redelivered'),
-  figure('Dead', 'dead'),
-  figure('Counted since', 'sinceMs'),
-]
+export function deliveryColumns(isJobQueue: boolean): Array<Column<GroupPartition> | false> {
+  return [
+    figure('In flight', 'inFlight', '0'),
+    figure('Waiting', 'waiting'),
+    figure('Delivered again', 'redelivered'),
+    !isJobQueue && figure('Dead', 'dead'),
+    figure('Counted since', 'sinceMs'),
+  ]
+}
 
-export function QueueNotes({ accepts }: Queue) {
+export function QueueNotes({ accepts, isJobQueue }: Queue & { isJobQueue: boolean }) {
   return (
     <>
       <p class="soft">
-        A record is dead when a member rejects it, or after its last allowed delivery. Each
-        partition's leader counts from when it loaded the queue: a new leader starts at 0, and so
-        does a queue that was idle.
+        {!isJobQueue &&
+          'A record is dead when a member rejects it, or after its last allowed delivery. '}
+        Each partition's leader counts from when it loaded the queue: a new leader starts at 0, and
+        so does a queue that was idle.
       </p>
       {accepts && (
         <>

@@ -3,7 +3,6 @@ import { Loaded, Mark, Unknown } from '../parts/text.tsx'
 import { count } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
-import { LettersLink } from './letters.tsx'
 
 /** @param hasList the page lists all groups, with their states and with what is unknown */
 export function StalledGroups({ hasList = false }) {
@@ -19,7 +18,7 @@ export function StalledGroups({ hasList = false }) {
           {deadLetters.map(({ queue, count: dead }) => (
             <p key={queue}>
               <Mark tone="warn">Queue {queue} has given up jobs:</Mark>{' '}
-              <LettersLink queue={queue} dead={dead} />
+              <a href={href('queue', { queue, show: 'dead' })}>{count(dead, 'dead letter')}</a>
             </p>
           ))}
           {quiet.map(({ group, sentence }) => (

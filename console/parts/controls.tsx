@@ -146,13 +146,14 @@ export function Form({ onSubmit, children }: Parent & { onSubmit: () => void }) 
 /** Open for as long as it is rendered. */
 export function Dialog({
   title,
+  isWide,
   onClose,
   children,
-}: Parent & { title: string; onClose: () => void }) {
+}: Parent & { title: string; isWide?: boolean; onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => dialog.current?.showModal(), [])
   return (
-    <dialog ref={dialog} aria-label={title} onClose={onClose}>
+    <dialog ref={dialog} class={isWide ? 'wide' : undefined} aria-label={title} onClose={onClose}>
       <h2 class="large">{title}</h2>
       {children}
       <p>

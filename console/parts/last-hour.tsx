@@ -31,6 +31,20 @@ export function TrafficCharts({ topic, node }: { topic?: string; node?: number }
   )
 }
 
+/** Only the records of a topic. */
+export function RecordsChart({ topic, title, unit }: Record<'topic' | 'title' | 'unit', string>) {
+  return (
+    <Loaded live={useLive('traffic', { topic, node: null })}>
+      {({ recordsIn, gaps }) => (
+        <>
+          <Chart title={title} samples={recordsIn} unit={unit} />
+          <GapNotes gaps={recordsIn.some((it) => it.isPartial) ? [DOTTED, ...gaps] : gaps} />
+        </>
+      )}
+    </Loaded>
+  )
+}
+
 /** A consumer group's lag: what the nodes remember, and after it `samples`, which the page has taken. */
 export function LagChart({ group, samples }: { group: string; samples: readonly Sample[] }) {
   const { value, error } = useLive('pastLag', { group })

@@ -12,7 +12,7 @@ import { ROWS_MAX, setParams, useListQuery, useParam } from '../state/route.ts'
 export type Column<Row> = readonly [
   title: string,
   cell: (row: Row) => ComponentChildren,
-  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word' | 'prose' | undefined,
+  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word' | 'prose' | 'name' | 'actions' | undefined,
   sort?: string | ((row: Row) => SortKey),
 ]
 
@@ -28,6 +28,8 @@ interface Props<Row> {
   empty?: ComponentChildren
   /** The parameter of the address that holds the order. A page's second table needs its own. */
   orderParam?: string
+  /** On a phone, each row becomes a block of labelled cells, and nothing is out of sight. */
+  isStacked?: boolean
 }
 
 /**
@@ -37,7 +39,7 @@ interface Props<Row> {
 const DRAWN_PER_LISTED = 20
 
 export function Table<Row>(props: Props<Row>) {
-  const { label, rows, keyOf, classOf, empty, orderParam = 'order' } = props
+  const { label, rows, keyOf, classOf, empty, orderParam = 'order', isStacked } = props
   const { column: chosen, isDescending } = parseOrder(useParam(orderParam))
   const drawnMax = DRAWN_PER_LISTED * useListQuery().limit
   if (rows.length === 0) return empty ? <p class="soft">{empty}</p> : null
@@ -46,7 +48,7 @@ export function Table<Row>(props: Props<Row>) {
   const sorted = typeof sort === 'function' ? sortedBy(rows, sort, isDescending) : rows
   return (
     <div class="scroll" role="group" aria-label={label} tabIndex={0}>
-      <table aria-label={label}>
+      <table aria-label={label} class={isStacked ? 'stacked' : undefined}>
         <thead>
           <tr>
             {columns.map((column) => (
@@ -57,8 +59,10 @@ export function Table<Row>(props: Props<Row>) {
         <tbody>
           {sorted.slice(0, drawnMax).map((row, index) => (
             <tr key={keyOf?.(row) ?? index} class={classOf?.(row)}>
-              {columns.map(([, cell, kind]) => (
-                <td class={kind}>{cell(row)}</td>
+              {columns.map(([title, cell, kind]) => (
+                <td class={kind} data-title={isStacked && title}>
+                  {cell(row)}
+                </td>
               ))}
             </tr>
           ))}
@@ -95,13 +99,15 @@ function Heading<Row>({ column, orderParam }: { column: Column<Row>; orderParam:
   )
 }
 
-/** Says how much of a list is left out, and offers more. */
-export function More({ total, shown }: { total: number; shown?: number }) {
+/** Says how much of a list is left out, and offers more. The total `more` means that the rest was not counted. */
+export function More({ total, shown }: { total: number | 'more'; shown?: number }) {
   const { limit } = useListQuery()
-  if (total <= (shown ?? limit)) return null
+  if (total !== 'more' && total <= (shown ?? limit)) return null
   return (
     <p class="soft">
-      {number(shown ?? limit)} of {number(total)} shown.{' '}
+      {total === 'more'
+        ? `The first ${number(shown ?? limit)} are shown.`
+        : `${number(shown ?? limit)} of ${number(total)} shown.`}{' '}
       {limit < ROWS_MAX && (
         <button class="link" onClick={() => setParams({ rows: Math.min(limit * 2, ROWS_MAX) })}>
           Show more

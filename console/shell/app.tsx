@@ -17,7 +17,7 @@ darkQuery.addEventListener('change', ({ matches }) => systemIsDark.set(matches))
 
 export function App() {
   const page = pageNamed(usePage())
-  const subject = useParam('topic') + useParam('group') + useParam('subject')
+  const subject = useParam('topic') + useParam('group') + useParam('queue') + useParam('subject')
   const main = useRef<HTMLElement>(null)
   useLayoutEffect(() => {
     document.title = [visible(subject), page?.title, 'Highwater'].filter(Boolean).join(' · ')

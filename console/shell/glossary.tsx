@@ -9,6 +9,7 @@ const TERMS = Object.entries({
   committed: 'The leader knows that every replica in sync has the record. Consumers may read it.',
   controller:
     'A node that helps to choose leaders. More than half of the controllers, a quorum, must be up.',
+  'dead letter': 'A job or record that a queue has given up. It is kept in a topic of its own.',
   'durable end': "The offset of the first record that is not on this node's disk yet.",
   epoch: 'A number that goes up each time a leader is chosen.',
   fenced: 'A fenced broker is down or not ready, and gets no work. An unfenced one serves.',
@@ -23,7 +24,7 @@ const TERMS = Object.entries({
     "The operating system's memory for files. It survives a killed process, but not a power cut.",
   partition: 'One ordered log. A topic has one or more.',
   queue:
-    'A share group. Its members take single records, also from the same partition, and acknowledge each.',
+    'A share group. Its members take single records, also from the same partition, and acknowledge each. A job queue adds delays, retries and schedules.',
   rack: 'Nodes that can lose power together, as named by the setting broker.rack.',
   replica: "One node's copy of a partition.",
   segment: 'One of the files that hold a replica.',

@@ -10,7 +10,6 @@ import { Events } from '../panels/events.tsx'
 import { ExposurePanel } from '../panels/exposure.tsx'
 import { GroupPanel } from '../panels/group.tsx'
 import { Groups } from '../panels/groups.tsx'
-import { LettersPanel } from '../panels/letters.tsx'
 import { NodePanel } from '../panels/node.tsx'
 import { ManageTopic } from '../panels/manage-topic.tsx'
 import { Nodes } from '../panels/nodes.tsx'
@@ -38,6 +37,10 @@ function schemaPanel(name: 'Subjects' | 'SubjectPanel' | 'SchemaWithId'): Compon
   return onDemand('Schemas', async () => (await import('../schemas/index.ts'))[name])
 }
 
+function queuePanel(name: 'Queues' | 'QueuePanel' | 'OldLettersAddress'): ComponentType {
+  return onDemand('Queues', async () => (await import('../queues/index.ts'))[name])
+}
+
 export const PAGES: readonly Page[] = [
   { name: 'overview', title: 'Overview', key: 'o', Panel: Overview },
   { name: 'walk', title: 'Walk of a record', key: 'w', Panel: WalkPanel },
@@ -47,6 +50,7 @@ export const PAGES: readonly Page[] = [
   { name: 'messages', title: 'Messages', key: 'm', parent: 'topics', Panel: withTopic(Messages) },
   { name: 'schemas', title: 'Schemas', key: 'h', Panel: schemaPanel('Subjects') },
   { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
+  { name: 'queues', title: 'Queues', key: 'q', Panel: queuePanel('Queues') },
   { name: 'transactions', title: 'Transactions', key: 'r', Panel: Transactions },
   { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
   { name: 'users', title: 'Users', key: 'a', Panel: Users },
@@ -62,7 +66,8 @@ export const PAGES: readonly Page[] = [
   { name: 'subject', title: 'Subject', parent: 'schemas', Panel: schemaPanel('SubjectPanel') },
   { name: 'schema', title: 'Schema', parent: 'schemas', Panel: schemaPanel('SchemaWithId') },
   { name: 'group', title: 'Group', parent: 'groups', Panel: GroupPanel },
-  { name: 'letters', title: 'Dead letters', parent: 'groups', Panel: LettersPanel },
+  { name: 'queue', title: 'Queue', parent: 'queues', Panel: queuePanel('QueuePanel') },
+  { name: 'letters', title: 'Queue', parent: 'queues', Panel: queuePanel('OldLettersAddress') },
 ]
 
 export interface Section {
@@ -75,9 +80,9 @@ export const SECTIONS: readonly Section[] = [
   { title: 'Overview', pages: ['overview'] },
   { title: 'Topics', pages: ['topics', 'messages', 'schemas', 'transactions'] },
   { title: 'Groups', pages: ['groups'] },
+  { title: 'Queues', pages: ['queues'] },
   { title: 'Durability', pages: ['walk', 'exposure', 'plug'] },
-  { title: 'Cluster', pages: ['nodes', 'settings', 'events'] },
-  { title: 'Access', pages: ['users', 'acls', 'quotas'] },
+  { title: 'Cluster', pages: ['nodes', 'settings', 'events', 'users', 'acls', 'quotas'] },
 ]
 
 export function pageNamed(name: string): Page | undefined {

@@ -171,7 +171,7 @@ test('the header has a few sections, and every page that has a shortcut is two c
   const { page } = tab
   const reached = new Set<string>()
   const sections = await page.locator('header nav a').all()
-  assert.ok(sections.length <= 7)
+  assert.ok(sections.length <= 6)
   for (const section of sections) {
     await section.click()
     await section.and(page.locator('[aria-current]')).waitFor()

@@ -8,6 +8,7 @@ import type { Changes, MessageCalls } from '../contract/index.ts'
 import { BadRequest, int32, natural, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { checkGroupsExist } from '../views/groups.ts'
+import { checkIsNoQueueGroup } from '../views/job-queues.ts'
 
 const ofPartition = { group: v.string(), topic: topicName, partition: int32 }
 
@@ -22,8 +23,10 @@ export const planSkip: Endpoint<MessageCalls['planSkip']> = {
 
 export const skipRecord: Endpoint<Changes['skipRecord']> = {
   query: v.object({ ...ofPartition, offset: natural }),
-  async run({ client }, { group, topic, partition, offset }) {
+  async run({ cluster, client }, { group, topic, partition, offset }) {
     await checkGroupsExist(client)
+    const found = await admin.describeGroup(client, group)
+    await checkIsNoQueueGroup(cluster, found, `skip a record of group '${group}'`)
     await groups.skipRecord(
       client,
       await groups.planSkip(client, group, { topic, partition }, offset),
@@ -35,10 +38,12 @@ export const skipRecord: Endpoint<Changes['skipRecord']> = {
 
 export const deleteGroup: Endpoint<Changes['deleteGroup']> = {
   query: v.object({ group: v.string() }),
-  async run({ client }, { group }) {
+  async run({ cluster, client }, { group }) {
     const action = `delete group '${group}'`
     await checkGroupsExist(client)
-    const obstacle = groups.whyNotNow(await admin.describeGroup(client, group))
+    const found = await admin.describeGroup(client, group)
+    await checkIsNoQueueGroup(cluster, found, action)
+    const obstacle = groups.whyNotNow(found)
     if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
     const { errorCode, errorMessage } = await admin.deleteGroup(client, group)
     checkError(errorCode, action, errorMessage)

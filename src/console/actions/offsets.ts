@@ -25,6 +25,7 @@ import {
 } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { checkGroupsExist } from '../views/groups.ts'
+import { checkIsNoQueueGroup } from '../views/job-queues.ts'
 
 export const planOffsets: Endpoint<Questions['planOffsets']> = {
   query: v.object({
@@ -79,10 +80,11 @@ const move = v.object({
 
 export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
   query: v.object({ group: v.string(), moves: v.pipe(v.array(move), v.minLength(1)) }),
-  async run({ client }, { group, moves }) {
+  async run({ cluster, client }, { group, moves }) {
     const action = `move the offsets of group '${group}'`
     await checkGroupsExist(client)
     const found = await describeGroup(client, group)
+    await checkIsNoQueueGroup(cluster, found, action)
     const obstacle = await obstacleOf(client, found, moves)
     if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
     // A commit replaces the metadata that the consumer has stored with its offset. A share

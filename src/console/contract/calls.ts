@@ -3,7 +3,7 @@ import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
 import type { Clue, Filter, PathsSeen } from '../../client/search/index.ts'
 import type { PlannedSkip, Skip } from './groups.ts'
-import type { Letter, LetterChoice } from './letters.ts'
+import type { JobList, JobState, LetterChoice, ListedSchedule } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { RegistryBroker, SchemaCalls } from './schemas.ts'
 import type { NewTopic, PurgeCut, TopicDefaults, TopicPlan, TopicSize } from './topics.ts'
@@ -34,7 +34,8 @@ export interface MessageCalls extends SchemaCalls {
   scan: { query: ScanQuery; value: Scan }
   record: { query: { topic: string; partition: number; offset: number }; value: Message }
   lines: { query: { topic: string; partition: number; offsets: number[] }; value: Lines }
-  letters: { query: ListQuery & { queue: string }; value: Listed<Letter> }
+  jobs: { query: ListQuery & { queue: string; state: JobState }; value: JobList }
+  schedules: { query: ListQuery & { queue: string }; value: Listed<ListedSchedule> }
 }
 
 /** Calls that change the cluster. */
@@ -52,6 +53,11 @@ export interface Changes extends AccessChanges {
   deleteGroup: { query: { group: string }; value: Done }
   retryLetters: { query: LetterChoice; value: Done }
   deleteLetters: { query: LetterChoice; value: Done }
+  cancelJob: { query: { queue: string; id: string }; value: Done }
+  pauseQueue: { query: { queue: string }; value: Done }
+  resumeQueue: { query: { queue: string }; value: Done }
+  removeSchedule: { query: { queue: string; name: string }; value: Done }
+  deleteQueue: { query: { queue: string }; value: Done }
   produce: { query: NewMessage; value: Produced }
   walk: { query: WalkSettings; value: Done }
 }

@@ -92,8 +92,8 @@ export interface Group extends Lag {
   partitions: { rows: readonly GroupPartition[]; total: number }
   /** Null unless it is a share group. */
   queue: Queue | null
-  /** Null unless it runs the jobs of a job queue, or moves the delayed ones. */
-  jobQueue: { name: string; dead: number | null } | null
+  /** The job queue whose jobs it runs or delays. Null for any other group. */
+  jobQueue: string | null
 }
 
 export interface GroupMember {

@@ -5,7 +5,7 @@
 
 import type { AccessViews } from './access.ts'
 import type { Group, GroupRow, StalledGroups } from './groups.ts'
-import type { LetterCount } from './letters.ts'
+import type { JobQueueDetail, JobQueueRow } from './job-queues.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
 import type { MissingTopic, TopicDetail, TopicRow } from './topics.ts'
@@ -36,7 +36,8 @@ export interface Views extends AccessViews {
   }
   group: { query: ListQuery & { group: string }; value: Group }
   stalledGroups: { query: NoQuery; value: StalledGroups }
-  letterCount: { query: { queue: string }; value: LetterCount }
+  jobQueues: { query: ListQuery; value: Listed<JobQueueRow> }
+  jobQueue: { query: { queue: string }; value: JobQueueDetail }
   nodes: { query: NoQuery; value: readonly NodeRow[] }
   nodeReplicas: { query: ListQuery & { node: number }; value: NodeReplicas }
   traffic: { query: { topic: string | null; node: number | null }; value: Traffic }

@@ -25,6 +25,7 @@ import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { AllTopics } from './all-topics.ts'
 import { findingsOf } from './findings.ts'
+import { QueueWatches } from './queue-watches.ts'
 import { Shared } from './shared.ts'
 import { UserLink } from './user-link.ts'
 import type { User } from './user-link.ts'
@@ -64,6 +65,7 @@ export class Cluster {
   readonly findings: Shared<Findings>
   readonly readings: Shared<AllReadings>
   readonly backup: Shared<GatheredBackup>
+  readonly queues: QueueWatches
   readonly #link: UserLink | null
   readonly #shared = new Map<unknown, { client: ClusterClient; answer: Shared<unknown> }>()
 
@@ -78,6 +80,7 @@ export class Cluster {
     this.findings = this.share(2_000, (client) => this.#check(client))
     this.readings = this.share(400, (client) => this.#readAllReplicas(client))
     this.backup = this.share(5_000, (client) => this.#measureBackup(client))
+    this.queues = new QueueWatches(this.#newClient())
   }
 
   /** Where the nodes' HTTP routes are. Null: at their `http.listener`. */
@@ -89,7 +92,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     const closed = Array.from(this.#shared.values(), ({ client }) => client.close())
-    await Promise.all([...closed, this.#link?.close()])
+    await Promise.all([...closed, this.queues.close(), this.#link?.close()])
   }
 
   /** Runs `work` with connections of its own. */
@@ -183,12 +186,13 @@ export class Cluster {
       else await client.node(id).catch(() => down.add(id))
     })
     await Promise.all(tried)
-    const others = brokers.filter(({ id }) => id !== this.setup.session.nodeId && !down.has(id))
+    const isOwn = ({ id }: Broker): boolean => id === this.setup.session.nodeId
+    const others = brokers.filter((it) => !isOwn(it) && !down.has(it.id))
     const [own, peers] = await Promise.all([
-      findHttpNodes(client, clusterId, [], [this.setup.http]),
+      findHttpNodes(client, clusterId, brokers.filter(isOwn), [this.setup.http]),
       findHttpNodes(client, clusterId, others, this.#link && others),
     ])
-    const missing = new Map(peers.missing)
+    const missing = new Map([...own.missing, ...peers.missing])
     for (const id of down) missing.set(id, 'it is down')
     const found = new Map([...own.found, ...peers.found])
     return { brokers, racks: racksOf({ brokers }), down, found, missing }

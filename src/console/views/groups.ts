@@ -120,7 +120,7 @@ export const group: Endpoint<Views['group']> = {
       waits: firstOf(waits, limit),
       partitions: firstOf(inOrder(rows, order, BY_PARTITION), limit),
       queue: facts?.queue ?? null,
-      jobQueue: await jobQueueOf(cluster, client, described, lags),
+      jobQueue: await jobQueueOf(cluster, described),
     }
   },
 }

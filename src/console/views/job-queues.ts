@@ -1,49 +1,145 @@
-/** How many dead letters the queues of `highwater/queue` have. */
+/** The queues of `highwater/queue`: their counts, rates and workers. These views reveal no job. */
 import * as v from 'valibot'
-import type { GroupDescription, PartitionLag } from '../../client/admin/index.ts'
-import { queueDelayedBy } from '../../client/groups/index.ts'
-import { orMissing } from '../../client/index.ts'
+import { findGroup, listGroups, unreadRecords } from '../../client/admin/index.ts'
+import type { GroupRef, PartitionLag } from '../../client/admin/index.ts'
+import { DELAYED_SUFFIX, orMissing } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
+  backlogLag,
   checkQueueExists,
   countDeadLetters,
   layoutOf,
-  QueueError,
   queuesAmong,
+  topicsOf,
 } from '../../queue/index.ts'
-import type { Layout } from '../../queue/index.ts'
-import type { Group, StalledGroups, Views } from '../contract/index.ts'
+import type { Layout, QueueAdmin } from '../../queue/index.ts'
+import type { JobQueueRow, QueueWorker, StalledGroups, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
-import { BadRequest, topicName } from '../core/endpoint.ts'
-import type { Endpoint } from '../core/endpoint.ts'
+import { BadRequest, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+import { queueFacts } from './queue.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of queues. */
 const COUNTED_MAX = 50
 
-export const letterCount: Endpoint<Views['letterCount']> = {
-  query: v.object({ queue: topicName }),
-  everyMs: 1_000,
-  async run({ client }, { queue }) {
-    const layout = queueLayout(queue)
-    await checkQueueExists(client, layout)
-    return countDeadLetters(client, layout)
+type OnMissing = (error: Error) => void
+
+const BY_COLUMN = {
+  queue: (it: JobQueueRow) => it.queue,
+  waiting: (it: JobQueueRow) => it.waiting,
+  delayed: (it: JobQueueRow) => it.delayed,
+  dead: (it: JobQueueRow) => it.dead,
+  incoming: (it: JobQueueRow) => it.rates?.incoming,
+  finished: (it: JobQueueRow) => it.rates?.finished,
+}
+
+/** Counting takes several requests for each queue. So the list is cut by name, and sorted after that. */
+export const jobQueues: Endpoint<Views['jobQueues']> = {
+  query: v.object(listQuery),
+  everyMs: 2_000,
+  async run(context, { search, limit, order }) {
+    const found = (await queueNames(context.cluster)).filter((name) => matches(name, search))
+    const names = inOrder(found, order === '-queue' ? order : 'queue', { queue: String })
+    const unlisted: Error[] = []
+    const groups = await listGroups(context.client, (error) => unlisted.push(error))
+    const states = new Map(groups.map(({ group, state }) => [group, state]))
+    const counted = names.slice(0, limit).map(async (name): Promise<JobQueueRow> => {
+      const { row } = await countQueue(context, layoutOf(name))
+      const state = states.get(name) ?? (unlisted.length > 0 ? null : 'Empty')
+      return { ...row, hasWorkers: state === null ? null : state !== 'Empty' }
+    })
+    const rows = (await Promise.all(counted)).sort((a, b) => urgencyOf(b) - urgencyOf(a))
+    return { rows: inOrder(rows, order, BY_COLUMN), total: names.length }
   },
 }
 
-/** Throws BadRequest. */
-export function queueLayout(name: string): Layout {
-  try {
-    return layoutOf(name)
-  } catch (error) {
-    throw error instanceof QueueError ? new BadRequest(error.message) : error
-  }
+function urgencyOf({ waiting, dead, isPaused, hasWorkers }: JobQueueRow): number {
+  if (waiting && hasWorkers === false && !isPaused) return 3
+  return dead ? 2 : Number(isPaused)
+}
+
+export const jobQueue: Endpoint<Views['jobQueue']> = {
+  query: v.object({ queue: topicName }),
+  everyMs: 1_000,
+  async run(context, { queue }) {
+    const { cluster, client } = context
+    const layout = layoutOf(queue)
+    await checkQueueExists(client, layout)
+    const { row, partitions } = await countQueue(context, layout)
+    const unknown = new Set(row.unknown)
+    const onMissing: OnMissing = ({ message }) => void unknown.add(message)
+    const [workers, letters, topics] = await Promise.all([
+      orMissing(workersOf(context, queue, partitions), onMissing),
+      orMissing(countDeadLetters(client, layout), onMissing),
+      cluster.topics.get(),
+    ])
+    return {
+      ...row,
+      hasWorkers: workers && workers.length > 0,
+      workers,
+      running: workers?.every(({ running }) => running !== null)
+        ? workers.reduce((sum, { running }) => sum + (running ?? 0), 0)
+        : null,
+      // A dialog shows this count, and takes out the letters below these ends.
+      dead: letters?.count ?? null,
+      letterEnds: letters?.ends ?? null,
+      topics: topicsOf(layout).filter((name) => topics.some(({ topic }) => topic === name)),
+      unknown: [...unknown],
+    }
+  },
+}
+
+/** `partitions` are those that the workers read; null if they are unknown. */
+function countQueue(
+  { cluster, client }: Context,
+  layout: Layout,
+): Promise<{ row: Omit<JobQueueRow, 'hasWorkers'>; partitions: PartitionLag[] | null }> {
+  return cluster.queues.use(layout, async ({ admin, meter }) => {
+    const unknown = new Set<string>()
+    const onMissing: OnMissing = ({ message }) => void unknown.add(message)
+    const [status, partitions] = await Promise.all([
+      admin.status(onMissing),
+      orMissing(backlogLag(client, layout, 'waiting'), onMissing),
+    ])
+    const rates = partitions && meter.add({ atMs: client.nowMs(), ...totalsOf(partitions) })
+    return { row: { queue: layout.name, ...status, rates, unknown: [...unknown] }, partitions }
+  })
+}
+
+function totalsOf(partitions: readonly PartitionLag[]): { incoming: number; finished: number } {
+  const incoming = partitions.reduce((sum, { end }) => sum + (end ?? 0), 0)
+  return { incoming, finished: incoming - unreadRecords(partitions) }
+}
+
+async function workersOf(
+  { cluster, client }: Context,
+  queue: string,
+  partitions: readonly PartitionLag[] | null,
+): Promise<QueueWorker[]> {
+  const members = (await findGroup(client, queue))?.members ?? []
+  if (members.length === 0) return []
+  const facts = partitions && (await queueFacts(cluster, client, queue, partitions))
+  return members.map(({ memberId, clientId, host }) => {
+    return { memberId, clientId, host, running: facts?.inFlightWith(memberId) ?? null }
+  })
+}
+
+/** Throws KafkaError if the queue does not exist. */
+export async function withQueueAdmin<T>(
+  { cluster, client }: Context,
+  queue: string,
+  work: (admin: QueueAdmin) => Promise<T>,
+): Promise<T> {
+  const layout = layoutOf(queue)
+  await checkQueueExists(client, layout)
+  return cluster.queues.use(layout, ({ admin }) => work(admin))
 }
 
 /** The most letters first. */
 export async function queuesWithLetters(
   cluster: Cluster,
   client: ClusterClient,
-  onMissing: (error: Error) => void,
+  onMissing: OnMissing,
 ): Promise<StalledGroups['deadLetters']> {
   const names = await queueNames(cluster)
   if (names.length > COUNTED_MAX)
@@ -56,16 +152,28 @@ export async function queuesWithLetters(
   return all.filter(({ count }) => count > 0).sort((a, b) => b.count - a.count)
 }
 
+/** The queue whose jobs this group runs or delays. Null for any other group. */
 export async function jobQueueOf(
   cluster: Cluster,
-  client: ClusterClient,
-  group: GroupDescription,
-  partitions: readonly PartitionLag[],
-): Promise<Group['jobQueue']> {
-  const name = group.kind === 'share' ? group.group : queueDelayedBy(group, partitions)
-  if (name === null || !(await queueNames(cluster)).includes(name)) return null
-  const letters = await orMissing(countDeadLetters(client, layoutOf(name)), () => {})
-  return { name, dead: letters?.count ?? null }
+  { group, kind }: GroupRef,
+): Promise<string | null> {
+  const isDelaying = kind !== 'share' && group.endsWith(DELAYED_SUFFIX)
+  if (kind !== 'share' && !isDelaying) return null
+  const name = isDelaying ? group.slice(0, -DELAYED_SUFFIX.length) : group
+  return (await queueNames(cluster)).includes(name) ? name : null
+}
+
+/** Throws BadRequest for a group of a job queue. Its offsets record which jobs are done. */
+export async function checkIsNoQueueGroup(
+  cluster: Cluster,
+  group: GroupRef,
+  action: string,
+): Promise<void> {
+  const queue = await jobQueueOf(cluster, group)
+  if (queue === null) return
+  throw new BadRequest(
+    `Cannot ${action}: it belongs to job queue '${queue}', whose jobs would be lost or run again. Use the page Queues to cancel jobs or to delete the queue`,
+  )
 }
 
 async function queueNames(cluster: Cluster): Promise<string[]> {

@@ -49,7 +49,8 @@ async function answer({ extra, body, signal, askParent }: ThreadRequest): Promis
 
 function refuse(error: Error): ThreadResponse {
   const isRefusal =
-    error instanceof BadRequest || ['ArgumentError', 'KafkaError'].includes(error.name)
+    error instanceof BadRequest ||
+    ['ArgumentError', 'KafkaError', 'QueueError'].includes(error.name)
   const part = error instanceof PartlyDone && { done: error.done }
   return json(isRefusal ? 400 : 502, { error: error.message, ...part })
 }

@@ -4,13 +4,13 @@ import { configure } from '../actions/configure.ts'
 import { createTopic, topicDefaults } from '../actions/create-topic.ts'
 import { flush } from '../actions/flush.ts'
 import { deleteGroup, planSkip, skipRecord } from '../actions/groups.ts'
-import { deleteLetters, retryLetters } from '../actions/letters.ts'
+import * as queueChanges from '../actions/job-queues.ts'
 import { exportOffsets, moveOffsets, planImport, planOffsets } from '../actions/offsets.ts'
 import { produce } from '../actions/produce.ts'
 import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../actions/topics.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
 import { lines, ranges, record, scan } from '../messages/calls.ts'
-import { letters } from '../messages/letters.ts'
+import { jobs, schedules } from '../messages/jobs.ts'
 import { registryBrokers } from '../schemas/brokers.ts'
 import { schemaCalls } from '../schemas/calls.ts'
 import { events } from '../views/events.ts'
@@ -18,7 +18,7 @@ import { allDisksLost, exposure, plug } from '../views/exposure.ts'
 import { group, groups } from '../views/groups.ts'
 import { doctor, findings, nodes, session } from '../views/health.ts'
 import { pastLag, traffic } from '../views/history.ts'
-import { letterCount } from '../views/job-queues.ts'
+import { jobQueue, jobQueues } from '../views/job-queues.ts'
 import { nodeReplicas } from '../views/node.ts'
 import { ends, replicas } from '../views/replicas.ts'
 import { segments } from '../views/segments.ts'
@@ -44,7 +44,8 @@ export const views: Endpoints<Views> = {
   groups,
   group,
   stalledGroups,
-  letterCount,
+  jobQueues,
+  jobQueue,
   nodes,
   nodeReplicas,
   traffic,
@@ -74,7 +75,8 @@ export const messageCalls: Endpoints<MessageCalls> = {
   record,
   lines,
   planSkip,
-  letters,
+  jobs,
+  schedules,
 }
 
 export const changes: Endpoints<Changes> = {
@@ -88,8 +90,7 @@ export const changes: Endpoints<Changes> = {
   moveOffsets,
   skipRecord,
   deleteGroup,
-  retryLetters,
-  deleteLetters,
+  ...queueChanges,
   produce,
   walk: startWalk,
 }

@@ -1,7 +1,7 @@
 /** Counts and reads the jobs that wait, as the topics and the groups' offsets show them. */
 import { partitionName } from '../../base/index.ts'
 import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.ts'
-import type { Committed, GroupRef } from '../../client/admin/index.ts'
+import type { Committed, GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
@@ -38,6 +38,15 @@ export async function countBacklog(
   layout: Layout,
   state: JobState,
 ): Promise<number> {
+  return unreadRecords(await backlogLag(client, layout, state))
+}
+
+/** The lag in each partition that the jobs' group reads. Throws if the end of one is unknown. */
+export async function backlogLag(
+  client: ClusterClient,
+  layout: Layout,
+  state: JobState,
+): Promise<PartitionLag[]> {
   const group = groupOf(layout, state)
   // Each group reads the topic of its own name, also before it has an offset there.
   const own = { topic: group.group, partition: 0 }
@@ -45,7 +54,7 @@ export async function countBacklog(
   if (partitions.some(({ end }) => end === null)) {
     checkError(errorCodes.LEADER_NOT_AVAILABLE, `count the jobs of group '${group.group}'`)
   }
-  return unreadRecords(partitions)
+  return partitions
 }
 
 /** Reads the group's offsets before the ends, so that a job which moves on meanwhile stays inside. */

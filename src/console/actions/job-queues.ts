@@ -1,0 +1,78 @@
+/** The changes to a job queue. Each `done` is logged as an event, so it names no job. */
+import * as v from 'valibot'
+import { counted } from '../../base/index.ts'
+import * as queues from '../../queue/index.ts'
+import type { Changes } from '../contract/index.ts'
+import { BadRequest, natural, topicName } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import { withQueueAdmin } from '../views/job-queues.ts'
+
+const ofQueue = { queue: topicName }
+
+export const retryLetters = takingOut('retry', (what, queue) => `Put ${what} back into ${queue}`)
+export const deleteLetters = takingOut('delete', (what, queue) => `Deleted ${what} of ${queue}`)
+
+function takingOut(
+  purpose: 'retry' | 'delete',
+  sentence: (what: string, queue: string) => string,
+): Endpoint<Changes['retryLetters']> {
+  return {
+    query: v.object({ ...ofQueue, id: v.nullable(v.string()), ends: v.array(natural) }),
+    async run({ client }, { queue, id, ends }) {
+      // A letter moves to the end of its topic when a newer one is taken out.
+      const choice = id === null ? { ids: null, ends } : { ids: [id] }
+      const layout = queues.layoutOf(queue)
+      const { count, notFound } = await queues.takeOutLetters(client, layout, purpose, choice)
+      if (notFound.length > 0)
+        throw new BadRequest(
+          `Cannot ${purpose} the dead letter: the queue has no such job any more`,
+        )
+      return { done: sentence(counted(count, 'dead letter'), `queue ${queue}`) }
+    },
+  }
+}
+
+export const cancelJob: Endpoint<Changes['cancelJob']> = {
+  query: v.object({ ...ofQueue, id: v.string() }),
+  async run(context, { queue, id }) {
+    if (await withQueueAdmin(context, queue, (admin) => admin.cancel(id)))
+      return { done: `Cancelled a job of queue ${queue}` }
+    throw new BadRequest('Cannot cancel the job: it has started, or is no longer in the queue')
+  },
+}
+
+export const pauseQueue: Endpoint<Changes['pauseQueue']> = {
+  query: v.object(ofQueue),
+  async run(context, { queue }) {
+    await withQueueAdmin(context, queue, (admin) => admin.pause())
+    return { done: `Paused queue ${queue}` }
+  },
+}
+
+export const resumeQueue: Endpoint<Changes['resumeQueue']> = {
+  query: v.object(ofQueue),
+  async run(context, { queue }) {
+    await withQueueAdmin(context, queue, (admin) => admin.resume())
+    return { done: `Resumed queue ${queue}` }
+  },
+}
+
+export const removeSchedule: Endpoint<Changes['removeSchedule']> = {
+  query: v.object({ ...ofQueue, name: v.string() }),
+  async run(context, { queue, name }) {
+    if (await withQueueAdmin(context, queue, (admin) => admin.removeSchedule(name)))
+      return { done: `Removed schedule ${JSON.stringify(name)} of queue ${queue}` }
+    throw new BadRequest('Cannot remove the schedule: it has been removed already')
+  },
+}
+
+export const deleteQueue: Endpoint<Changes['deleteQueue']> = {
+  query: v.object(ofQueue),
+  async run({ cluster, client }, { queue }) {
+    if (!(await queues.deleteQueue(client, queues.layoutOf(queue))))
+      throw new BadRequest(`Cannot delete queue '${queue}': it has been deleted already`)
+    await cluster.queues.forget(queue)
+    cluster.topics.forget()
+    return { done: `Deleted queue ${queue}` }
+  },
+}

@@ -1,0 +1,92 @@
+/** The queues of `highwater/queue`. A null figure means "unknown", unless its comment says something else. */
+
+export type JobState = 'waiting' | 'delayed' | 'dead'
+
+export interface JobQueueRow {
+  queue: string
+  /** The jobs that are due, with those that run. */
+  waiting: number | null
+  delayed: number | null
+  dead: number | null
+  isPaused: boolean | null
+  scheduleCount: number | null
+  hasWorkers: boolean | null
+  /** Per second. Null also until it has been measured. */
+  rates: JobRates | null
+  /** Why a figure is unknown. */
+  unknown: readonly string[]
+}
+
+/** A job counts once for each of its attempts. */
+export interface JobRates {
+  /** Jobs that became due. */
+  incoming: number
+  /** Jobs that a worker has finished with, whether they have succeeded or failed. */
+  finished: number
+}
+
+export interface JobQueueDetail extends JobQueueRow {
+  workers: readonly QueueWorker[] | null
+  running: number | null
+  /** The end offset of each partition of the dead letters' topic. */
+  letterEnds: number[] | null
+  /** The queue's own topics that exist. */
+  topics: readonly string[]
+}
+
+export interface QueueWorker {
+  memberId: string
+  clientId: string
+  host: string
+  running: number | null
+}
+
+export interface ListedJob {
+  id: string
+  /** When it became due, or a dead letter. Of a delayed job, when it will be due. */
+  timeMs: number
+  /** How often its handler has failed. */
+  attempts: number
+  /** How often a worker has had it and never answered. */
+  interruptions: number
+  /** Null: the job has none. */
+  value: JobValue | null
+  /** Null unless it is a dead letter. */
+  error: string | null
+  stack: string | null
+  /** A dead letter that another group has written into the queue's topic. It cannot run. */
+  isForeign: boolean
+}
+
+export interface JobValue {
+  /** The value as text, or else in hex. */
+  text: string
+  sizeBytes: number
+  /** `text` has only the start of the value. */
+  isCut: boolean
+}
+
+export interface JobList {
+  rows: readonly ListedJob[]
+  /** More jobs match. They are not counted, since that would read them all. */
+  hasMore: boolean
+}
+
+export interface ListedSchedule {
+  name: string
+  /** It has either `cron` and `timeZone`, or `everyMs`. */
+  cron: string | null
+  timeZone: string | null
+  everyMs: number | null
+  value: JobValue
+  /** Null: there is none. */
+  nextDueMs: number | null
+  lastDueMs: number | null
+}
+
+export interface LetterChoice {
+  queue: string
+  /** Null: all letters below `ends`, so that those stay which the user has not seen. */
+  id: string | null
+  ends: number[]
+}

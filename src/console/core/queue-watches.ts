@@ -1,0 +1,61 @@
+/**
+ * Keeps what one user's pages know of job queues. A queue's shared state is costly to load, and a
+ * rate needs earlier samples. Both must outlast a page, which subscribes anew whenever its address changes.
+ */
+import type { ClusterClient } from '../../client/index.ts'
+import type { Timer } from '../../io/index.ts'
+import { QueueAdmin } from '../../queue/index.ts'
+import type { Layout } from '../../queue/index.ts'
+import { RateMeter } from './rate-meter.ts'
+
+/** Longer than the rest between two updates of a view. */
+const IDLE_MS = 20_000
+
+export interface QueueWatch {
+  readonly admin: QueueAdmin
+  readonly meter: RateMeter
+}
+
+interface Entry extends QueueWatch {
+  users: number
+  idle?: Timer
+}
+
+export class QueueWatches {
+  readonly #client: ClusterClient
+  readonly #entries = new Map<string, Entry>()
+
+  /** @param client is closed with this object */
+  constructor(client: ClusterClient) {
+    this.#client = client
+  }
+
+  async use<T>(layout: Layout, work: (watch: QueueWatch) => Promise<T>): Promise<T> {
+    const entry = this.#entries.get(layout.name) ?? {
+      admin: new QueueAdmin(this.#client, layout),
+      meter: new RateMeter(),
+      users: 0,
+    }
+    this.#entries.set(layout.name, entry)
+    entry.idle?.cancel()
+    entry.users += 1
+    try {
+      return await work(entry)
+    } finally {
+      if (--entry.users === 0 && this.#entries.get(layout.name) === entry)
+        entry.idle = this.#client.io.clock.after(IDLE_MS, () => void this.forget(layout.name))
+    }
+  }
+
+  async forget(queue: string): Promise<void> {
+    const entry = this.#entries.get(queue)
+    this.#entries.delete(queue)
+    entry?.idle?.cancel()
+    await entry?.admin.close()
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#entries.keys()].map((queue) => this.forget(queue)))
+    await this.#client.close()
+  }
+}

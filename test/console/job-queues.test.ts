@@ -1,0 +1,214 @@
+/** The console's routes for job queues, on a simulated node and with the rights of its users. */
+import { expect, test } from 'vitest'
+import { Cluster } from '../../src/console/core/cluster.ts'
+import { bind } from '../../src/console/core/endpoint.ts'
+import type { Changes, MessageCalls, Views } from '../../src/console/contract/index.ts'
+import { changes, messageCalls, views } from '../../src/console/worker/routes.ts'
+import type { FetchJson } from '../../src/io/index.ts'
+import { FinalError } from '../../src/queue/index.ts'
+import { ADMIN_PORT, QueueWorld } from '../../src/queue/queue-world.fixture.ts'
+import { ask, errorsIn, grant } from '../harness/rights/requests.ts'
+
+const HOUR_MS = 3_600_000
+const DEFAULTS = { queue: 'mails', search: '', limit: 50 }
+
+/** Runs a test in simulated time, on a node that has the routes which the console asks. */
+function inWorld(check: (world: QueueWorld) => Promise<void>) {
+  return (): Promise<void> => {
+    const world = new QueueWorld()
+    return world.run(async () => {
+      await world.start(1, { 'http.listener': '127.0.0.1:9644' })
+      await check(world)
+    })
+  }
+}
+
+/** The console's back end for one user, or for the super user. Each call is about `mails` by default. */
+function consoleOf(world: QueueWorld, user?: string) {
+  const fetchJson: FetchJson = () => Promise.reject(new Error('It must use the Kafka port'))
+  const address = { host: 'm1', port: ADMIN_PORT }
+  const link = { address, tls: null, sasl: null, secret: '' }
+  const cluster = new Cluster(
+    { ...world.io, fetchJson },
+    {
+      session: {
+        nodeId: 1,
+        noChanges: null,
+        noMessages: null,
+        hasRegistry: false,
+        startAgain: null,
+      },
+      kafka: [address],
+      http: address,
+      registryUrl: null,
+      user: { principal: `User:${user ?? 'ANONYMOUS'}`, clientHost: '127.0.0.1', link },
+    },
+  )
+  const caller =
+    <Table extends Record<keyof Table, { value: unknown }>>(table: Parameters<typeof bind>[0]) =>
+    <Name extends keyof Table & string>(name: Name, query: object = {}) => {
+      const run = bind(table, name, { ...DEFAULTS, ...query })
+      const { signal } = new AbortController()
+      const answer = cluster.withClient((client) => run({ cluster, client, signal }))
+      return answer as Promise<Table[Name]['value']>
+    }
+  return {
+    view: caller<Views>(views),
+    read: caller<MessageCalls>(messageCalls),
+    change: caller<Changes>(changes),
+  }
+}
+
+/** Leaves `mails` without a worker, with the dead letter `bad`, two waiting jobs and two delayed ones. */
+async function fillMails(world: QueueWorld) {
+  const failing = await world.open<string>('mails')
+  await failing.add('to nobody', { id: 'bad' })
+  failing.work(() => {
+    throw new FinalError('Cannot send', { cause: new Error('no such mailbox') })
+  })
+  await world.until(() => world.reports.some(({ code }) => code === 'JOB_DEAD'))
+  await failing.close()
+  const mails = await world.open<string>('mails')
+  await mails.add('to ann', { id: 'ann' })
+  await mails.add('x'.repeat(9_000), { id: 'large' })
+  await mails.add('to cid', { id: 'cid', delayMs: HOUR_MS + 1_000 })
+  await mails.add('to bob', { id: 'bob', delayMs: HOUR_MS })
+  await mails.schedule('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, 'nightly')
+  return mails
+}
+
+test(
+  'the list counts each queue, and puts one with jobs but no worker first',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const { view } = consoleOf(world)
+    const calm = await world.open('calm')
+    calm.work(() => {})
+    await fillMails(world)
+    await world.sleep(5_000)
+    expect(await view('jobQueues')).toMatchObject({
+      total: 2,
+      rows: [
+        { queue: 'mails', waiting: 2, delayed: 2, dead: 1, scheduleCount: 1, hasWorkers: false },
+        { queue: 'calm', waiting: 0, delayed: 0, dead: 0, isPaused: false, hasWorkers: true },
+      ],
+    })
+    expect(await view('jobQueues', { limit: 1 })).toMatchObject({
+      total: 2,
+      rows: [{ queue: 'calm' }],
+    })
+    expect(await view('jobQueues', { search: 'MAIL' })).toMatchObject({ total: 1 })
+    await expect(view('jobQueue', { queue: 'none' })).rejects.toThrow("no job queue 'none'")
+  }),
+)
+
+test(
+  'rates follow the jobs that come and go, and a worker shows how many it runs',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const { view } = consoleOf(world)
+    const mails = await world.open<number>('mails')
+    let jobMs = 500
+    mails.work(() => world.sleep(jobMs))
+    await world.sleep(5_000)
+    expect((await view('jobQueue')).rates).toBeNull()
+    for (let second = 0; second < 12; second++) {
+      await Promise.all([world.sleep(1_000), view('jobQueue')])
+      await Promise.all([1, 2, 3, 4, 5].map((it) => mails.add(it)))
+    }
+    const { rates } = await view('jobQueue')
+    expect([rates?.incoming, rates?.finished].map((it) => Math.round(it ?? 0))).toEqual([5, 2])
+    jobMs = 60_000
+    await world.sleep(2_000)
+    expect(await view('jobQueue')).toMatchObject({ running: 1, workers: [{ running: 1 }] })
+  }),
+)
+
+test(
+  'jobs are listed by state, searched and cut, and a dead letter has its causes',
+  inWorld(async (world) => {
+    const { read } = consoleOf(world)
+    await fillMails(world)
+    const idsOf = async (query: object) => (await read('jobs', query)).rows.map(({ id }) => id)
+    expect((await read('jobs', { state: 'waiting' })).rows).toMatchObject([
+      { id: 'ann', value: { text: '"to ann"', isCut: false }, error: null },
+      { id: 'large', value: { sizeBytes: 9_002, isCut: true } },
+    ])
+    expect((await read('jobs', { state: 'waiting', limit: 1 })).hasMore).toBe(true)
+    expect((await read('jobs', { state: 'waiting', limit: 2 })).hasMore).toBe(false)
+    expect(await idsOf({ state: 'delayed' })).toEqual(['bob', 'cid'])
+    expect(await idsOf({ state: 'delayed', search: 'TO CID' })).toEqual(['cid'])
+    expect((await read('jobs', { state: 'dead', search: 'mailbox' })).rows).toMatchObject([
+      { id: 'bad', attempts: 1, error: expect.stringMatching(/Cannot send.*no such mailbox/) },
+    ])
+    expect((await read('schedules')).rows).toMatchObject([
+      { name: 'report', cron: '0 3 * * *', value: { text: '"nightly"' } },
+    ])
+  }),
+)
+
+test(
+  'a pause holds the jobs back, a cancelled job never runs, and only a queue without workers is deleted',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const { view, change } = consoleOf(world)
+    const mails = await fillMails(world)
+    await change('pauseQueue')
+    const ran: string[] = []
+    mails.work(({ id }) => void ran.push(id))
+    await change('cancelJob', { id: 'large' })
+    await expect(change('cancelJob', { id: 'large' })).rejects.toThrow('no longer in the queue')
+    await change('removeSchedule', { name: 'report' })
+    await expect(change('removeSchedule', { name: 'report' })).rejects.toThrow('removed already')
+    await change('retryLetters', { id: 'bad', ends: [] })
+    await world.sleep(10_000)
+    const status = { isPaused: true, waiting: 2, dead: 0, scheduleCount: 0 }
+    expect([ran, await view('jobQueue')]).toMatchObject([[], status])
+
+    await change('resumeQueue')
+    await world.sleep(10_000)
+    expect(ran.sort()).toEqual(['ann', 'bad'])
+    await expect(change('deleteQueue')).rejects.toThrow(/worker/)
+    await mails.close()
+    await change('deleteQueue')
+    expect(await view('jobQueues')).toEqual({ rows: [], total: 0 })
+  }),
+)
+
+test(
+  "the console neither moves nor deletes the offsets of a queue's groups",
+  inWorld(async (world) => {
+    const { view, change } = consoleOf(world)
+    await fillMails(world)
+    for (const group of ['mails', 'mails.delayed']) {
+      const place = { topic: group, partition: 0, offset: 0 }
+      const query = { group, ...place, moves: [{ ...place, current: null }] }
+      for (const name of ['moveOffsets', 'skipRecord', 'deleteGroup'] as const)
+        await expect(change(name, query)).rejects.toThrow("it belongs to job queue 'mails'")
+      expect((await view('group', { group })).jobQueue).toBe('mails')
+    }
+  }),
+)
+
+test(
+  'a user who may only describe the topics can neither read the jobs nor change the queue',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    await fillMails(world)
+    const creations = ['mails', 'dlq.mails'].flatMap((resourceName) =>
+      ['DESCRIBE', 'DESCRIBE_CONFIGS'].map((it) => grant('alice', `${it} TOPIC`, { resourceName })),
+    )
+    expect(errorsIn(await ask(await world.admin(), 'CreateAcls', { creations }))).toEqual([])
+    await world.sleep(1_000)
+    const { view, read, change } = consoleOf(world, 'alice')
+    expect(await view('jobQueue')).toMatchObject({ dead: 1, waiting: null, workers: null })
+    for (const state of ['waiting', 'delayed', 'dead'])
+      await expect(read('jobs', { state })).rejects.toThrow(/AUTHORIZATION/)
+    await expect(read('schedules')).rejects.toThrow(/AUTHORIZATION/)
+    const query = { id: 'ann', name: 'report' }
+    for (const name of ['cancelJob', 'pauseQueue', 'removeSchedule', 'deleteQueue'] as const)
+      await expect(change(name, query)).rejects.toThrow(/AUTHORIZATION/)
+    const unchanged = { waiting: 2, isPaused: false, scheduleCount: 1 }
+    expect(await consoleOf(world).view('jobQueue')).toMatchObject(unchanged)
+  }),
+)
