@@ -53,6 +53,18 @@ test('a skip ends the delays and pauses that it covers, under fake timers too', 
   expect(await next()).toBe('tomorrow 1')
 })
 
+test('a skip makes a schedule due, and a reset ends it and a pause', { tags: 'ci' }, async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const { queue, next } = await work(kafka.settingsFor('queue'))
+  await queue.schedule('report', { cron: '@yearly' }, 'report')
+  await kafka.time.skip('366d')
+  expect(await next()).toBe('report 1')
+  await queue.pause()
+  await kafka.reset()
+  await queue.add('mail', { id: 'a' })
+  expect([await next(), await queue.schedules()]).toEqual(['mail 1', []])
+})
+
 test('a job that runs during a skip keeps its lock', async () => {
   const kafka = await cluster({ brokers: 1 })
   const { promise: finished, resolve: finish } = Promise.withResolvers<void>()
