@@ -3,6 +3,8 @@ import { mayPass, UnreachableError } from './errors.ts'
 
 const FIRST_MS = 50
 const LONGEST_MS = 1_000
+/** Pauses above `4 * FIRST_MS` take at most this share of the outage so far, so that a short one stays short. */
+const OUTAGE_SHARE = 1 / 4
 
 /** What a retry needs of a `ClusterClient`. */
 interface Waiter {
@@ -16,7 +18,7 @@ export class Backoff {
   readonly #client: Waiter
   readonly #budgetMs: number
   #retryCount = 0
-  #endMs: number | null = null
+  #startMs: number | null = null
 
   constructor(client: Waiter, budgetMs: number) {
     this.#client = client
@@ -26,15 +28,16 @@ export class Backoff {
   /** Waits, or returns false at once if the budget is used up. The first call starts the budget. */
   async pause(): Promise<boolean> {
     const nowMs = this.#client.nowMs()
-    this.#endMs ??= nowMs + this.#budgetMs
-    if (nowMs >= this.#endMs) return false
-    await this.#client.pause(retryDelayMs(this.#retryCount, LONGEST_MS, FIRST_MS))
+    const outageMs = nowMs - (this.#startMs ??= nowMs)
+    if (outageMs >= this.#budgetMs) return false
+    const longestMs = Math.min(LONGEST_MS, Math.max(4 * FIRST_MS, outageMs * OUTAGE_SHARE))
+    await this.#client.pause(retryDelayMs(this.#retryCount, longestMs, FIRST_MS))
     this.#retryCount += 1
     return true
   }
 
   reset(): void {
-    this.#endMs = null
+    this.#startMs = null
     this.#retryCount = 0
   }
 }
