@@ -1,11 +1,11 @@
 /** Finds the node that runs on the directory of `--data`. */
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { UnreachableError } from '../client/index.ts'
 import { isFileLocked } from '../io/index.ts'
 import { HOST_LOCK, readRunningNode } from '../node/address-file/index.ts'
 import type { Addresses } from '../node/address-file/index.ts'
-import { existsSync } from 'node:fs'
 
 export interface FoundNode extends Addresses {
   readonly clusterId: string

@@ -55,7 +55,6 @@ import { startBroker } from './start-broker.ts'
 import { checkEvidence, forgetRestore } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
 import { establishIdentity } from './storage/identity.ts'
-import type { Identity } from './storage/identity.ts'
 import { LastRun } from './storage/last-run.ts'
 import { openLogs } from './storage/open-logs.ts'
 import { checkRestoredCluster } from './storage/restored-cluster.ts'
@@ -112,7 +111,8 @@ export class StartGivenUp extends Error {
 }
 
 /** Resolves with a function that the node calls before it unlocks its log dirs. */
-export type OnLocked = (config: NodeConfig, identity: Identity) => Promise<() => void>
+export type OnLocked = (node: LockedNode) => Promise<() => void>
+export type LockedNode = Pick<NodeCore, 'config' | 'identity' | 'logs'>
 
 interface StartContext {
   readonly teardown: Teardown
@@ -267,7 +267,7 @@ async function startCore(
     // controller compares it with the last registration.
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
-  if (onLocked !== undefined) teardown.push(await onLocked(config, identity))
+  if (onLocked !== undefined) teardown.push(await onLocked({ config, identity, logs }))
   const lastRun = new LastRun(io.disk, { ...identity, config, logs }, metadata)
   const detector = startDetector(io, config, teardown)
   const shared = { config, security, identity, logs, metadata, lastRun, leadership, detector }

@@ -95,7 +95,9 @@ test('a node starts on a full disk and deletes data, time after time', async () 
     takeTheLastBlock()
     await node.start()
     takeTheLastBlock()
-    await command('topic', verb, topic, ...flags)
+    // The node can be found by its directory even now.
+    const found = await highwater(['topic', verb, topic, ...flags, '--data', node.logDir])
+    expect(found.code, found.stderr).toBe(0)
     await expect.poll(freeBytes).toBeGreaterThan(8 * MIB)
     await reserveIsWhole()
   }

@@ -311,7 +311,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'node.address.failed': [
     'The node cannot write or remove `highwater.address` in its first log directory. It serves, but `--data` and new processes with `shared` do not find it.',
-    'Free some space or correct the rights, and restart the node. Until then use `--bootstrap`.',
+    'Free some inodes or correct the rights, and restart the node. Until then use `--bootstrap`.',
   ],
   'node.formatted': ['The node formatted its empty directories at its first start.'],
   'node.shared.differs': [

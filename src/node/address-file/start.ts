@@ -1,14 +1,14 @@
 /** Starts a node on a real machine, and keeps its address file (`format.ts`). */
 import { dirname } from 'node:path'
 import manifest from '../../../package.json' with { type: 'json' }
-import { DiskError, fileIdOf, sleep, thisProcess } from '../../io/index.ts'
+import { DiskError, fileIdOf, sleep, thisProcess, writeWholeFile } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { endpointOf } from '../../metadata/index.ts'
 import type { PropertySource } from '../config/server-properties.ts'
 import type { RunningNode } from '../node-core.ts'
 import { startNode } from '../start-node.ts'
-import type { Identity } from '../storage/identity.ts'
+import type { LockedNode } from '../start-node.ts'
 import { ADDRESS_FILE, ADDRESS_LOCK, describeOwner, readRunningNode } from './format.ts'
 import type { Addresses, AddressFile, Ports, Sharing } from './format.ts'
 
@@ -22,8 +22,8 @@ export async function startWithAddressFile(
   sharing?: Sharing,
 ): Promise<RunningNode> {
   let writer: AddressWriter | undefined
-  const node = await startNode(io, sources, givenUp, async ({ logDirs }, identity) => {
-    const opened = (writer = new AddressWriter(io, logDirs[0] as string, identity, sharing))
+  const node = await startNode(io, sources, givenUp, async (locked) => {
+    const opened = (writer = new AddressWriter(io, locked, sharing))
     await opened.write(null, sharing?.ports ?? {})
     return () => opened.close()
   }).catch((error: unknown) => {
@@ -33,18 +33,18 @@ export async function startWithAddressFile(
   return node
 }
 
-/** A node serves without the file too, above all on a full disk. So a failure is only a warning. */
+/** A node serves without the file too, so a failure is only a warning. */
 class AddressWriter {
   readonly #io: Io
   readonly #dir: string
-  readonly #identity: Identity
+  readonly #node: LockedNode
   readonly #sharing: Sharing | undefined
   #unlock: (() => void) | null = null
 
-  constructor(io: Io, dir: string, identity: Identity, sharing: Sharing | undefined) {
+  constructor(io: Io, node: LockedNode, sharing: Sharing | undefined) {
     this.#io = io
-    this.#dir = dir
-    this.#identity = identity
+    this.#dir = node.config.logDirs[0] as string
+    this.#node = node
     this.#sharing = sharing
   }
 
@@ -55,13 +55,16 @@ class AddressWriter {
       const file: AddressFile = {
         owner: thisProcess(),
         version: manifest.version,
-        ...this.#identity,
+        ...this.#node.identity,
         directory: fileIdOf(this.#dir),
         at,
         ports,
         settings: this.#sharing?.settings ?? null,
       }
-      disk.writeFile(`${path}.part`, Buffer.from(`${JSON.stringify(file)}\n`))
+      // On a full disk the bytes come from the log dir's reserve. Its one inode is for the node's start.
+      disk.writeFile(`${path}.part`, Buffer.alloc(0))
+      const content = Buffer.from(`${JSON.stringify(file)}\n`)
+      await writeWholeFile(this.#node.logs.diskOf(this.#dir), `${path}.part`, content)
       await disk.renameLater(`${path}.part`, path, 'file')
       this.#unlock ??= await this.#lock()
     } catch (error) {

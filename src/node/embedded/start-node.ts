@@ -2,11 +2,11 @@
 import type { EmbeddedNode, NodeOptions } from './api.ts'
 import { aborted } from './errors.ts'
 import type { NodeError } from './errors.ts'
+import type { Serving } from './link.ts'
 import { setupOf } from './options.ts'
 import { joinSharedNode } from './shared/shared-node.ts'
 import { startNodeThread } from './thread.ts'
 import type { NodeThread } from './thread.ts'
-import type { Serving } from './link.ts'
 
 /**
  * Starts the same node as `highwater start`, and resolves when it serves clients. It keeps the

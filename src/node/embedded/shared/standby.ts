@@ -5,12 +5,24 @@
  * lock just keeps all guests from starting a thread at once. Guests poll, because the kernel tells
  * nobody that it has released the locks of a dead process.
  */
-import { DiskError, fileIdOf, isFileLocked, keepingAlive } from '../../../io/index.ts'
-import { nodeClock, nodeDisk, sleep, thisProcess } from '../../../io/index.ts'
-import { describeOwner, HOST_LOCK } from '../../address-file/format.ts'
-import { readAddressFile, readRunningNode } from '../../address-file/format.ts'
-import type { Addresses, AddressFile, Ports } from '../../address-file/format.ts'
 import manifest from '../../../../package.json' with { type: 'json' }
+import {
+  DiskError,
+  fileIdOf,
+  isFileLocked,
+  keepingAlive,
+  nodeClock,
+  nodeDisk,
+  sleep,
+  thisProcess,
+} from '../../../io/index.ts'
+import {
+  describeOwner,
+  HOST_LOCK,
+  readAddressFile,
+  readRunningNode,
+} from '../../address-file/format.ts'
+import type { Addresses, AddressFile, Ports } from '../../address-file/format.ts'
 import type { LogLine } from '../api.ts'
 import { NodeError } from '../errors.ts'
 import type { Setup } from '../link.ts'
