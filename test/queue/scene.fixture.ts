@@ -68,9 +68,12 @@ export class Scene {
     return scene
   }
 
-  /** Each call stands for another program. */
-  async open<T = string>(options: Partial<QueueOptions<T>> = {}): Promise<Queue<T>> {
-    const queue = await openQueue<T>(this.name, {
+  /** Each call stands for another program. `open` may be that of another version. */
+  async open<T = string>(
+    options: Partial<QueueOptions<T>> = {},
+    open = openQueue,
+  ): Promise<Queue<T>> {
+    const queue = await open<T>(this.name, {
       brokers: this.broker.bootstrap,
       onError: (error) => this.errors.push(error),
       ...options,

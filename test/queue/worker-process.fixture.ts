@@ -7,8 +7,11 @@ import type { Ended } from '../harness/processes.ts'
 
 /** A job's value, which tells the handler what to do. */
 export interface Order {
-  /** `crash` ends the process at once, and `block` stops its event loop for `ms`. The others take so long. */
-  readonly to: 'succeed' | 'fail once' | 'fail' | 'crash' | 'block'
+  /**
+   * `crash` ends the process at once. `compute` stops its event loop for `ms`, and `block` then also
+   * waits for the signal. The others take so long.
+   */
+  readonly to: 'succeed' | 'fail once' | 'fail' | 'crash' | 'compute' | 'block'
   readonly ms?: number
 }
 

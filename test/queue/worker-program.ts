@@ -15,8 +15,9 @@ function say(event: string, id: string | null): void {
 
 async function handle({ id, value: { to, ms = 0 }, attempt, signal }: Job<Order>): Promise<void> {
   say('started', id)
-  if (to === 'block') {
+  if (to === 'compute' || to === 'block') {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
+    if (to === 'compute') return say('done', id)
     await new Promise((resolve) => signal.addEventListener('abort', resolve))
     return say((signal.reason as QueueError).code, id)
   }

@@ -1,0 +1,305 @@
+/**
+ * Own ids, schedules, cancelling, pausing and the limits of a worker, on a real broker and in real
+ * time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on the simulated world.
+ *
+ * @module-tag long
+ */
+import { createRequire } from 'node:module'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { describe, expect, test } from 'vitest'
+
+import { commitOffsets, outsider } from '../../src/client/offsets/commit.ts'
+import { TEST_CLOCK } from '../../src/client/options/index.ts'
+import { nodeClientIo } from '../../src/io/index.ts'
+import { deleteQueue, FinalError, RetryError } from '../../src/queue/package/index.ts'
+import type { Job, openQueue, Queue, QueueOptions } from '../../src/queue/package/index.ts'
+import { installCommit } from '../deploy/earlier-version.ts'
+import { testsApache } from '../harness/broker.ts'
+import { required } from '../harness/install.ts'
+import {
+  addAll,
+  HOUR_MS,
+  lettersOf,
+  LOCK_MS,
+  numbered,
+  sharedBroker,
+  until,
+  whenCount,
+  whenLetters,
+} from './scene.fixture.ts'
+import type { Scene } from './scene.fixture.ts'
+import type { Order } from './worker-process.fixture.ts'
+
+const EMPTY = { waiting: 0, delayed: 0, dead: 0 }
+
+const sceneOf = sharedBroker()
+
+function openMany(scene: Scene, count: number): Promise<Array<Queue<string>>> {
+  return Promise.all(Array.from({ length: count }, () => scene.open()))
+}
+
+/** Returns the values that the queues' workers get. */
+function collect(...queues: Array<Queue<string>>): string[] {
+  const values: string[] = []
+  for (const queue of queues) queue.work(({ value }) => values.push(value), { concurrency: 5 })
+  return values
+}
+
+async function listed(queue: Queue<string>, state: 'waiting' | 'delayed'): Promise<unknown[]> {
+  const values: unknown[] = []
+  for await (const { value } of queue.jobs(state)) values.push(value)
+  return values
+}
+
+/** The options of a program whose machine's clock is wrong. */
+function withClockOffBy(offMs: number): Partial<QueueOptions<string>> {
+  const options = { [TEST_CLOCK]: { ...nodeClientIo().clock, wallMs: () => Date.now() + offMs } }
+  return options as Partial<QueueOptions<string>>
+}
+
+describe.concurrent('shared state', () => {
+  test('three programs that add the same ids at once, and again later, make one job of each', async (context) => {
+    const scene = sceneOf(context)
+    const queues = await openMany(scene, 3)
+    const ran = collect(...queues)
+    const ids = numbered(50)
+    const addEach = () => Promise.all(queues.flatMap((it) => ids.map((id) => it.add(id, { id }))))
+    await addEach()
+    await whenCount(ran, ids.length)
+    await addEach()
+    await scene.whenUnfinished(0)
+    expect(ran.toSorted()).toEqual(ids)
+  })
+
+  test('three workers make one job of each due time, and one for all the times that were missed', async (context) => {
+    const scene = sceneOf(context)
+    const [queue, others] = [await scene.open(), await openMany(scene, 2)]
+    const queues = [queue, ...others]
+    await Promise.all(queues.map((it) => it.schedule('tick', { cron: '* * * * * *' }, 'value')))
+    await sleep(5_000)
+    const startMs = Date.now()
+    const duesMs: number[] = []
+    for (const it of queues) it.work(({ id }) => duesMs.push(Date.parse(id.replace('tick@', ''))))
+    await whenCount(duesMs, 6)
+    expect(await queue.removeSchedule('tick')).toBe(true)
+    await scene.whenUnfinished(0)
+    expect(new Set(duesMs).size).toBe(duesMs.length)
+    expect(Math.min(...duesMs)).toBeGreaterThan(startMs - 1_000)
+    expect(await queue.schedules()).toEqual([])
+  })
+
+  test('a cancelled job is not counted, listed or run, and its id is free again', async (context) => {
+    const scene = sceneOf(context)
+    const queue = await scene.open()
+    const [kept = '', waiting = ''] = await addAll(queue, ['kept', 'waiting'])
+    await queue.add('delayed', { id: 'reminder', delayMs: HOUR_MS })
+    expect(await queue.counts()).toEqual({ waiting: 2, delayed: 1, dead: 0 })
+    expect(await listed(queue, 'waiting')).toEqual(['kept', 'waiting'])
+    expect(await queue.cancel(waiting)).toBe(true)
+    expect(await queue.counts()).toEqual({ waiting: 1, delayed: 1, dead: 0 })
+
+    const ran = collect(await scene.open())
+    await whenCount(ran, 1)
+    expect(await listed(queue, 'delayed')).toEqual(['delayed'])
+    expect([await queue.cancel('reminder'), await queue.cancel(kept)]).toEqual([true, false])
+    expect(await listed(queue, 'delayed')).toEqual([])
+    await queue.add('anew', { id: 'reminder' })
+    await until('an empty queue', async () => expect(await queue.counts()).toEqual(EMPTY))
+    await scene.whenUnfinished(0)
+    expect(ran).toEqual(['kept', 'anew'])
+  })
+
+  test('the workers of other programs take no job while the queue is paused', async (context) => {
+    const scene = sceneOf(context)
+    const queue = await scene.open()
+    const ran = collect(...(await openMany(scene, 2)))
+    await queue.add('before')
+    await whenCount(ran, 1)
+    await queue.pause()
+    await addAll(queue, numbered(20))
+    await sleep(3_000)
+    expect([ran, await queue.isPaused()]).toEqual([['before'], true])
+    await queue.resume()
+    await whenCount(ran, 21)
+    expect(ran.toSorted()).toEqual(['before', ...numbered(20)])
+  })
+
+  test('dead letters keep their causes, and run once when two programs retry them at once', async (context) => {
+    const scene = sceneOf(context)
+    const [queue, other] = [await scene.open(), await scene.open()]
+    const ran: string[] = []
+    let isMended = false
+    const handle = ({ value }: Job<string>): void => {
+      if (!isMended) throw new FinalError('No mail', { cause: new Error('mailbox is full') })
+      ran.push(value)
+    }
+    queue.work(handle, { concurrency: 5 })
+    await addAll(queue, numbered(20))
+    expect((await whenLetters(queue, 20))[0]?.error).toContain('mailbox is full')
+    isMended = true
+    const counts = await Promise.all([queue.retryDeadLetters(), other.retryDeadLetters()])
+    await scene.whenUnfinished(0)
+    expect([counts.toSorted(), ran.toSorted()]).toEqual([[0, 20], numbered(20)])
+  })
+
+  test('a queue is deleted only without workers, and its name then gives an empty one', async (context) => {
+    const scene = sceneOf(context)
+    const options = { brokers: scene.broker.bootstrap }
+    const queue = await scene.open()
+    await queue.add('old', { id: 'same' })
+    await queue.add('delayed', { delayMs: HOUR_MS })
+    await whenCount(collect(queue), 1)
+    await expect(deleteQueue(scene.name, options)).rejects.toMatchObject({ code: 'REFUSED' })
+    await queue.close()
+    expect(await deleteQueue(scene.name, options)).toBe(true)
+
+    const next = await scene.open()
+    expect(await next.counts()).toEqual(EMPTY)
+    await next.add('new', { id: 'same' })
+    const ran = collect(next)
+    await until('the new job', () => expect(ran).toEqual(['new']))
+  })
+})
+
+describe.concurrent('a worker', () => {
+  test('keeps its rate limit, and the pause that a handler names', async (context) => {
+    const queue = await sceneOf(context).open()
+    await addAll(queue, numbered(5))
+    const startsMs: number[] = []
+    const handle = ({ value, attempt }: Job<string>): void => {
+      startsMs.push(performance.now())
+      if (value.endsWith('0') && attempt === 1) throw new RetryError('busy', { delayMs: 6_000 })
+    }
+    queue.work(handle, { concurrency: 5, pauseMs: HOUR_MS, rateLimit: { jobs: 2, perMs: 1_000 } })
+    await whenCount(startsMs, 6)
+    const [firstMs = NaN, , , , fifthMs = NaN, retryMs = NaN] = startsMs
+    expect(fifthMs - firstMs).toBeGreaterThan(1_900)
+    expect(retryMs - firstMs).toBeGreaterThanOrEqual(6_000)
+  })
+
+  test.for([-600_000, 600_000])(
+    "keeps a delay although the adder's clock is off by %i ms, and its own the other way",
+    async (offMs, context) => {
+      const scene = sceneOf(context)
+      const adder = await scene.open(withClockOffBy(offMs))
+      const ran = collect(await scene.open(withClockOffBy(-offMs)))
+      await adder.add('first')
+      await whenCount(ran, 1)
+      const addedMs = performance.now()
+      await adder.add('delayed', { delayMs: 5_000 })
+      await whenCount(ran, 2)
+      expect(performance.now() - addedMs).toBeGreaterThanOrEqual(5_000)
+    },
+  )
+
+  test('hands its job back at the deadline of close, without a failed attempt', async (context) => {
+    const scene = sceneOf(context)
+    const [queue, next] = [await scene.open(), await scene.open()]
+    const jobs: Array<Job<string>> = []
+    await queue.add('long')
+    queue.work((job) => (jobs.push(job), new Promise(() => {})))
+    await whenCount(jobs, 1)
+    await queue.close({ timeoutMs: 100 })
+    next.work((job) => jobs.push(job))
+    await whenCount(jobs, 2)
+    expect(jobs).toMatchObject([{ signal: { reason: { code: 'CLOSED' } } }, { attempt: 1 }])
+  })
+
+  test('runs a job once that computes for longer than its lock', async (context) => {
+    const scene = sceneOf(context)
+    const queue = await scene.open<Order>()
+    const id = await queue.add({ to: 'compute', ms: LOCK_MS + 5_000 })
+    const worker = scene.startWorker()
+    await until('its end', () => expect(worker.ids('done')).toEqual([id]))
+    await scene.whenUnfinished(0)
+    expect([worker.ids('started'), await lettersOf(queue)]).toEqual([[id], []])
+  })
+
+  test('runs 3,000 jobs behind a long one, or on Apache Kafka reports that it cannot', async (context) => {
+    const scene = sceneOf(context)
+    const queue = await scene.open()
+    const gate = scene.gate()
+    const jobId = await queue.add('long')
+    await addAll(queue, numbered(3_000))
+    const ran: string[] = []
+    queue.work(({ value }) => (value === 'long' ? gate.opened : ran.push(value)), {
+      concurrency: 100,
+    })
+    if (testsApache) {
+      await until('a report', () =>
+        expect(scene.errors).toMatchObject([{ code: 'HELD_UP', jobId }]),
+      )
+      gate.open()
+    }
+    await whenCount(ran, 3_000)
+  })
+
+  test('does not start under the name of a consumer group', async (context) => {
+    const scene = sceneOf(context)
+    const commit = { topic: await scene.createSource(), partition: 0, offset: 0 }
+    await until('a commit', async () => {
+      const node = await scene.client.coordinator(scene.name)
+      expect(await commitOffsets(node, outsider(scene.name), [commit])).toMatchObject([
+        { errorCode: 0 },
+      ])
+    })
+    await expect(scene.open()).rejects.toMatchObject({ code: 'UNSUITABLE' })
+  })
+})
+
+describe.concurrent('beside programs of commit c93a9008', () => {
+  async function openEarlier(scene: Scene): Promise<Queue<string>> {
+    const [main = ''] = await required(installCommit('c93a9008'))
+    const earlier: unknown = createRequire(main)(join(main, '../../queue/package/index.ts'))
+    return scene.open({}, (earlier as { openQueue: typeof openQueue }).openQueue)
+  }
+
+  test('a new program runs the jobs, the delayed jobs and the dead letters that an old one has left', async (context) => {
+    const scene = sceneOf(context)
+    const old = await openEarlier(scene)
+    await old.add('dead')
+    old.work(() => Promise.reject(new Error('as ordered')), { attempts: 1 })
+    await whenLetters(old, 1)
+    await old.close()
+    const adder = await openEarlier(scene)
+    const addedMs = performance.now()
+    await Promise.all([adder.add('waiting'), adder.add('delayed', { delayMs: 8_000 })])
+
+    const queue = await scene.open()
+    const ran = collect(queue)
+    expect(await queue.retryDeadLetters()).toBe(1)
+    await whenCount(ran, 3)
+    expect(performance.now() - addedMs).toBeGreaterThanOrEqual(8_000)
+    expect(ran.toSorted()).toEqual(['dead', 'delayed', 'waiting'])
+  })
+
+  test("old and new workers share each other's jobs, delays and retries, and run each once", async (context) => {
+    const scene = sceneOf(context)
+    const [queue, old] = [await scene.open(), await openEarlier(scene)]
+    const [added, byNew, byOld]: [string[], string[], string[]] = [[], [], []]
+    const handlerFor = (ran: string[]) => (job: Job<string>) => {
+      if (job.value.endsWith('7') && job.attempt === 1) throw new Error('either may get the retry')
+      ran.push(job.value)
+    }
+    queue.work(handlerFor(byNew), { concurrency: 5 })
+    old.work(handlerFor(byOld), { concurrency: 5 })
+    await until('a share for both', async () => {
+      const values = numbered(9, `after ${added.length}`)
+      added.push(...values)
+      const adds = values.map((value, index) => {
+        const delayMs = 300 * (index % 3)
+        return index % 2 === 0
+          ? old.add(value, { delayMs })
+          : queue.add(value, { delayMs, id: value })
+      })
+      await Promise.all(adds)
+      expect(Math.min(byNew.length, byOld.length)).toBeGreaterThan(100)
+    })
+    // The old worker cannot promise to obey.
+    await expect(queue.pause()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+    await queue.resume()
+    await until('an empty queue', async () => expect(await queue.counts()).toEqual(EMPTY))
+    expect([...byNew, ...byOld].toSorted()).toEqual(added.toSorted())
+  })
+})
