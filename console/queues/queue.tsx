@@ -175,8 +175,7 @@ function Workers({ queue, workers, topics }: JobQueueDetail) {
         empty={workers && 'No program is working on this queue.'}
         columns={[
           ['Worker', (it) => it.memberId, 'name'],
-          ['Client', (it) => it.clientId, undefined, (it) => it.clientId],
-          ['Host', (it) => it.host, undefined, (it) => it.host],
+          ['Host', (it) => it.host.replace(/^\//, ''), undefined, (it) => it.host],
           ['Running', (it) => number(it.running), 'number', (it) => it.running],
         ]}
         isStacked

@@ -5,12 +5,18 @@ import { More, Table } from '../parts/table.tsx'
 import { Loaded, Time } from '../parts/text.tsx'
 import { read } from '../state/calls.ts'
 import type { JobQueueDetail, ListedSchedule } from '../state/contract.ts'
-import { duration } from '../state/format.ts'
+import { number } from '../state/format.ts'
 import { session } from '../state/live.ts'
 import { useListQuery } from '../state/route.ts'
 import { useStore } from '../state/store.ts'
 import type { OnAction } from './actions.tsx'
 import { excerpt, useAnswer, WholeValue } from './parts.tsx'
+
+const UNITS = [
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1_000],
+] as const
 
 interface Props {
   detail: JobQueueDetail
@@ -46,6 +52,7 @@ export function Schedules({ detail, changes, onAction }: Props) {
     <>
       <p class="soft">
         A schedule makes one job at each due time, while the queue has a worker and is not paused.
+        The times are in your own time zone.
       </p>
       <div class="controls">
         <Search label="Search schedules" />
@@ -92,6 +99,12 @@ function Rule({ cron, timeZone, everyMs }: ListedSchedule) {
       <code>{cron}</code> in {timeZone ?? 'UTC'}
     </>
   ) : (
-    <>every {duration(everyMs)}</>
+    <>every {interval(everyMs)}</>
   )
+}
+
+/** In the largest unit that needs no rounding. */
+function interval(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, it]) => ms % it === 0) ?? ['ms', 1]
+  return `${number(ms / unitMs)} ${unit}`
 }

@@ -1,6 +1,7 @@
 /** The console while nodes die and return, and with less than full access. */
 import assert from 'node:assert/strict'
 import { listBrokers } from '../../src/client/admin/index.ts'
+import { openQueue } from '../../src/queue/package/index.ts'
 import { eventually } from '../harness/eventually.ts'
 import { PATIENCE_MS, soon, Tab } from './browser.ts'
 import { Site, withClient } from './site.ts'
@@ -119,6 +120,13 @@ test('console.access=read hides every change, and /health takes any Origin', asy
   await tab.go('manage?topic=t')
   await tab.sees('This console cannot add partitions, purge or delete')
   assert.deepEqual(await tab.page.locator(BUTTONS).allInnerTexts(), [])
+  const mails = await openQueue('mails', { brokers: site.cluster.bootstrap })
+  await mails.add('to ann', { id: 'ann' })
+  await mails.close()
+  await tab.go('queue?queue=mails')
+  await tab.sees('This console cannot change the queue')
+  await tab.sees('"to ann"')
+  assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), ['ann'])
   const statusOf = async (path: string): Promise<number> =>
     (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
   assert.deepEqual(

@@ -36,7 +36,6 @@ export interface JobQueueDetail extends JobQueueRow {
 
 export interface QueueWorker {
   memberId: string
-  clientId: string
   host: string
   running: number | null
 }

@@ -8,8 +8,8 @@ import { QueueAdmin } from '../../queue/index.ts'
 import type { Layout } from '../../queue/index.ts'
 import { RateMeter } from './rate-meter.ts'
 
-/** Longer than the rest between two updates of a view. */
-const IDLE_MS = 20_000
+/** Longer than it takes to count a long list of queues, and to rest after that. */
+const IDLE_MS = 45_000
 
 export interface QueueWatch {
   readonly admin: QueueAdmin

@@ -1,5 +1,6 @@
 /** The queues of `highwater/queue`: their counts, rates and workers. These views reveal no job. */
 import * as v from 'valibot'
+import { slices } from '../../base/index.ts'
 import { findGroup, listGroups, unreadRecords } from '../../client/admin/index.ts'
 import type { GroupRef, PartitionLag } from '../../client/admin/index.ts'
 import { DELAYED_SUFFIX, orMissing } from '../../client/index.ts'
@@ -21,6 +22,8 @@ import { queueFacts } from './queue.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of queues. */
 const COUNTED_MAX = 50
+/** A connection answers in order. With all queues at once, the last requests would time out. */
+const QUEUES_AT_ONCE = 5
 
 type OnMissing = (error: Error) => void
 
@@ -42,13 +45,20 @@ export const jobQueues: Endpoint<Views['jobQueues']> = {
     const names = inOrder(found, order === '-queue' ? order : 'queue', { queue: String })
     const unlisted: Error[] = []
     const groups = await listGroups(context.client, (error) => unlisted.push(error))
-    const states = new Map(groups.map(({ group, state }) => [group, state]))
-    const counted = names.slice(0, limit).map(async (name): Promise<JobQueueRow> => {
+    const states = new Map(
+      groups.filter(({ kind }) => kind === 'share').map((it) => [it.group, it.state]),
+    )
+    const rowOf = async (name: string): Promise<JobQueueRow> => {
       const { row } = await countQueue(context, layoutOf(name))
       const state = states.get(name) ?? (unlisted.length > 0 ? null : 'Empty')
       return { ...row, hasWorkers: state === null ? null : state !== 'Empty' }
-    })
-    const rows = (await Promise.all(counted)).sort((a, b) => urgencyOf(b) - urgencyOf(a))
+    }
+    const rows: JobQueueRow[] = []
+    for (const some of slices(names.slice(0, limit), QUEUES_AT_ONCE)) {
+      context.signal.throwIfAborted()
+      rows.push(...(await Promise.all(some.map(rowOf))))
+    }
+    rows.sort((a, b) => urgencyOf(b) - urgencyOf(a))
     return { rows: inOrder(rows, order, BY_COLUMN), total: names.length }
   },
 }
@@ -116,11 +126,12 @@ async function workersOf(
   queue: string,
   partitions: readonly PartitionLag[] | null,
 ): Promise<QueueWorker[]> {
-  const members = (await findGroup(client, queue))?.members ?? []
+  const group = await findGroup(client, queue)
+  const members = group?.kind === 'share' ? group.members : []
   if (members.length === 0) return []
   const facts = partitions && (await queueFacts(cluster, client, queue, partitions))
-  return members.map(({ memberId, clientId, host }) => {
-    return { memberId, clientId, host, running: facts?.inFlightWith(memberId) ?? null }
+  return members.map(({ memberId, host }) => {
+    return { memberId, host, running: facts?.inFlightWith(memberId) ?? null }
   })
 }
 
