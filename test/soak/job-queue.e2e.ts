@@ -8,5 +8,5 @@ import { test } from 'vitest'
 import { firstSeed as seed } from '../harness/depth.ts'
 import { jobQueue } from './job-queue.ts'
 
-test('each of 100,000 jobs ends as done or as a dead letter', ({ annotate }) =>
+test('none of 100,000 jobs is lost, and no id or due time makes two', ({ annotate }) =>
   jobQueue({ jobs: 100_000, rounds: 1, seed }, annotate))
