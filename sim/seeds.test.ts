@@ -38,7 +38,8 @@ const BACKUP_RARE =
 const QUEUE_COMMON = 'jobs, delayed jobs, failed attempts, dead letters'
 const QUEUE_RARE =
   'records of a topic, time limits, lost locks, repeats, letters of crashing jobs, ' +
-  'retried letters, trimmed records, closes with running jobs'
+  'retried letters, trimmed records, closes with running jobs, duplicates, due times, ' +
+  'cancelled jobs, pauses, concurrent retries, restarts with unwritable topics, working backups'
 const REGISTRY =
   'registrations, incompatible schemas, soft deletions, permanent deletions, reads by id'
 const REPLICATED_COMMON = 'commits, syncs, openings from a snapshot'

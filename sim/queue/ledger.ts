@@ -2,6 +2,8 @@
 import type { Prng } from '../../src/base/index.ts'
 import type { Job, StoredLetter } from '../../src/queue/index.ts'
 import { Violation } from '../violation.ts'
+import { Cancellations } from './cancellations.ts'
+import { DueTimes } from './due-times.ts'
 import { hasFaults } from './profile.ts'
 import type { JobKind } from './profile.ts'
 import type { Scene } from './scene.ts'
@@ -14,6 +16,7 @@ const ROUNDING_MS = 1
 const LONG_KINDS: readonly JobKind[] = ['slow', 'hanging']
 const LONG_JOBS_MAX = 3
 
+/** One call of `add` or `schedule`. Calls with the same own id have different values. */
 export interface Entry {
   /** The job's value. */
   readonly number: number
@@ -23,8 +26,13 @@ export interface Entry {
   /** How many attempts of a flaky job fail. */
   readonly failures: number
   readonly delayMs: number
+  readonly hasOwnId: boolean
   id: string | null
-  isConfirmed: boolean
+  /** In world time. The second is Infinity unless the call has succeeded. */
+  readonly addedMs: number
+  confirmedMs: number
+  /** It has started, or was a dead letter. So the queue has not taken it for a duplicate. */
+  isJob: boolean
   isDone: boolean
   /** How often somebody has asked to retry its dead letter. */
   retries: number
@@ -35,6 +43,10 @@ export interface Entry {
 }
 
 export class Ledger {
+  readonly dueTimes: DueTimes
+  /** When `pause` has resolved. Infinity from the next call of `resume`. */
+  pausedMs = Infinity
+  readonly #cancellations: Cancellations
   readonly #scene: Scene
   readonly #prng: Prng
   readonly #entries: Entry[] = []
@@ -44,6 +56,8 @@ export class Ledger {
   constructor(scene: Scene) {
     this.#scene = scene
     this.#prng = scene.world.prng('jobs')
+    this.dueTimes = new DueTimes(scene)
+    this.#cancellations = new Cancellations(scene.world)
   }
 
   /** Nothing has happened so far that could interrupt a job. */
@@ -51,27 +65,42 @@ export class Ledger {
     return !hasFaults(this.#scene.profile) && this.#crashCount === 0
   }
 
-  /** Delays are measured by the nodes' clocks, which drift apart. Those of the programs do not count. */
+  /**
+   * Delays are measured by the nodes' clocks, which drift apart, and a new leader goes on by its own.
+   * Those of the programs do not count.
+   */
   get #clockErrorMs(): number {
-    const { world, profile } = this.#scene
-    if (profile.faults > 0 && profile.faultKinds.includes('clockJump')) return Infinity
-    const driftPpm = Math.max(...profile.nodes.map((node) => Math.abs(node.driftPpm)))
-    return (2 * world.nowMs * driftPpm) / 1e6
+    const { profile, driftMs } = this.#scene
+    const skewMs = hasFaults(profile) && profile.nodes.length > 1 ? profile.queue.nodeSkewMs : 0
+    return 2 * skewMs + driftMs
   }
 
-  /** Makes up a job, which the caller adds at once. */
-  draw(mayDelay: boolean): Entry {
-    const { world, profile } = this.#scene
+  /** Makes up a job, which the caller adds at once with its delay and its own id. */
+  drawJob(): Entry {
+    const { delayMsMax, ownIdChance } = this.#scene.profile.queue
     const prng = this.#prng
-    const delayMs = mayDelay && prng.chance(0.2) ? prng.int(1, profile.queue.delayMsMax) : 0
+    const delayMs = prng.chance(0.2) ? prng.int(1, delayMsMax) : 0
+    return this.enter(this.#drawKind(), delayMs, prng.chance(ownIdChance) ? this.#drawId() : null)
+  }
+
+  /** The same without options, for the existing topic. */
+  drawRecord(): Entry {
+    return this.enter(this.#drawKind())
+  }
+
+  enter(kind: JobKind, delayMs = 0, ownId: string | null = null): Entry {
+    const { world, profile } = this.#scene
     const entry: Entry = {
       number: this.#entries.length,
-      kind: this.#drawKind(),
+      kind,
       isMended: false,
-      failures: prng.int(1, profile.queue.attempts - 1),
+      failures: this.#prng.int(1, profile.queue.attempts - 1),
       delayMs,
-      id: null,
-      isConfirmed: false,
+      hasOwnId: ownId !== null,
+      id: ownId,
+      addedMs: world.nowMs,
+      confirmedMs: Infinity,
+      isJob: false,
       isDone: false,
       retries: 0,
       dueMs: [Infinity, world.nowMs + delayMs],
@@ -79,6 +108,38 @@ export class Ledger {
     }
     this.#entries.push(entry)
     return entry
+  }
+
+  /** Mostly a job that waits for its time or for a worker. Null if there is none with a known id. */
+  pickToCancel(): Entry | null {
+    const { nowMs } = this.#scene.world
+    const known = this.#entries.filter(({ id }) => id !== null)
+    const delayed = known.filter(({ dueMs }) => (dueMs.at(-1) ?? 0) > nowMs)
+    const unstarted = known.filter(({ isJob }) => !isJob)
+    const choices = [delayed, delayed, unstarted, known].filter(({ length }) => length > 0)
+    return choices.length === 0 ? null : this.#prng.pick(this.#prng.pick(choices).slice(-6))
+  }
+
+  /** Call it right before `cancel`. Returns the function that takes the answer. */
+  cancelling(entry: Entry): (isCancelled: boolean) => void {
+    const { world } = this.#scene
+    // An own id may belong to another call's job.
+    const wasStored = !entry.hasOwnId && entry.confirmedMs < world.nowMs
+    const wasDone = wasStored && entry.isDone
+    const note = this.#cancellations.begin(String(entry.id))
+    world.note(`operator: cancels ${entry.id}`)
+    return (isCancelled) => {
+      note(isCancelled)
+      world.note(`operator: cancel of ${entry.id} says ${isCancelled}`)
+      this.#scene.count(isCancelled ? 'cancelled jobs' : 'cancels that came too late')
+      if (isCancelled && wasDone && this.isUndisturbed) {
+        throw new Violation('cancel', `it says true of ${nameOf(entry)}, which is done`)
+      }
+      const isDelayed = world.nowMs < entry.addedMs + entry.delayMs - this.#clockErrorMs
+      if (wasStored && isDelayed && !this.#cancellations.mayBeCancelled(entry)) {
+        throw new Violation('cancel', `it says false of ${nameOf(entry)}, which is delayed`)
+      }
+    }
   }
 
   entryOf(bytes: Buffer | null): Entry {
@@ -89,7 +150,7 @@ export class Ledger {
 
   /** @param id null for a record of the existing topic */
   confirmed(entry: Entry, id: string | null): void {
-    entry.isConfirmed = true
+    entry.confirmedMs = this.#scene.world.nowMs
     if (id !== null) this.#checkId(entry, id)
     this.#scene.count(id === null ? 'records of a topic' : 'jobs')
     if (entry.delayMs > 0) this.#scene.count('delayed jobs')
@@ -99,7 +160,16 @@ export class Ledger {
   started({ value: entry, id, attempt }: Job<Entry>): void {
     const { world, profile } = this.#scene
     const what = `attempt ${attempt} of ${nameOf(entry)}`
-    this.#checkId(entry, id)
+    if (entry.addedMs > this.pausedMs && entry.kind !== 'scheduled') {
+      throw new Violation('paused', `${what} starts, and was added during the pause`)
+    }
+    const isNew = this.#found(entry, id)
+    if (entry.kind === 'scheduled') return isNew ? undefined : this.#repeated(id)
+    // After a fault, the letter of a job may outlast the copy that was cancelled.
+    const mayBeRetried = entry.retries > 0 && !this.isUndisturbed
+    if (this.#cancellations.cancelledMs(entry) < world.nowMs && !mayBeRetried) {
+      throw new Violation('cancel', `${what} starts, although cancel has said true`)
+    }
     const dueMs = entry.dueMs[attempt]
     if (dueMs === undefined || attempt > profile.queue.attempts) {
       throw new Violation('attempts', `${what} is one too many`)
@@ -108,9 +178,7 @@ export class Ledger {
       throw new Violation('early', `${what} starts ${Math.round(dueMs - world.nowMs)} ms too soon`)
     }
     const starts = (entry.starts[attempt] = (entry.starts[attempt] ?? 0) + 1)
-    if (starts <= 1 + entry.retries) return
-    if (this.isUndisturbed) throw new Violation('repeated', `${what} runs again without a fault`)
-    this.#scene.count('repeats')
+    if (starts > 1 + entry.retries) this.#repeated(what)
   }
 
   /** The attempt fails, in `afterMs` at the earliest. */
@@ -130,17 +198,20 @@ export class Ledger {
   checkEnd(letters: readonly StoredLetter[]): void {
     const dead = new Set(letters.map((letter) => this.checkLetter(letter)))
     this.#scene.count('dead letters', letters.length)
+    this.dueTimes.checkEnd()
     for (const entry of this.#entries) {
-      const hasBegun = entry.isConfirmed || entry.starts.length > 0
+      const hasBegun = entry.confirmedMs < Infinity || entry.isJob
       if (!hasBegun || entry.isDone || dead.has(entry)) continue
-      throw new Violation('lost job', `${nameOf(entry)} is neither done nor a dead letter`)
+      if (this.#cancellations.mayBeCancelled(entry)) continue
+      if (this.#isDuplicate(entry)) this.#scene.count('duplicates')
+      else throw new Violation('lost job', `${nameOf(entry)} is neither done nor a dead letter`)
     }
   }
 
   /** Checks that the job was given up for a reason, and returns it. */
   checkLetter({ job, error }: StoredLetter): Entry {
     const entry = this.entryOf(job.value)
-    this.#checkId(entry, job.id)
+    this.#found(entry, job.id)
     if (this.#hasFailedForGood(entry, job.attempts)) return entry
     const mayBeInterrupted = hasFaults(this.#scene.profile) || this.#crashCount >= INTERRUPTIONS_MAX
     if (job.interruptions < INTERRUPTIONS_MAX || !mayBeInterrupted) {
@@ -155,10 +226,46 @@ export class Ledger {
     return attempts === this.#scene.profile.queue.attempts && dueMs[attempts + 1] !== undefined
   }
 
+  /** The queue has treated this call as a job. Returns true the first time. */
+  #found(entry: Entry, id: string): boolean {
+    if (entry.kind === 'scheduled') return this.dueTimes.found(id, entry.number)
+    this.#checkId(entry, id)
+    if (entry.isJob) return false
+    entry.isJob = true
+    const rival = this.#rivalsOf(entry).find((it) => !this.#cancellations.mayBeCancelled(it))
+    if (rival === undefined || this.#cancellations.mayBeCancelled(entry)) return true
+    throw new Violation('two jobs', `${nameOf(rival)} and ${nameOf(entry)} have the id ${id}`)
+  }
+
+  /** Another job has its id, and was not cancelled before this one was added. */
+  #isDuplicate(entry: Entry): boolean {
+    const holdsId = (rival: Entry): boolean =>
+      rival.retries > 0 || this.#cancellations.cancelledMs(rival) >= entry.addedMs
+    return !entry.isJob && this.#rivalsOf(entry).some(holdsId)
+  }
+
+  #rivalsOf(entry: Entry): Entry[] {
+    return this.#entries.filter((it) => it !== entry && it.isJob && it.id === entry.id)
+  }
+
+  #repeated(what: string): void {
+    if (this.isUndisturbed) throw new Violation('repeated', `${what} runs again without a fault`)
+    this.#scene.count('repeats')
+  }
+
   #checkId(entry: Entry, id: string): void {
+    if (entry.hasOwnId && entry.id === id) return
     entry.id ??= id
     if (entry.id === id && (this.#ids.get(id) ?? entry) === entry) this.#ids.set(id, entry)
     else throw new Violation('id', `${nameOf(entry)} has the id ${id}, which is not its own`)
+  }
+
+  /** Often that of a call without an answer, as after a crash, or that of a recent one. */
+  #drawId(): string {
+    const earlier = this.#entries.filter(({ hasOwnId }) => hasOwnId)
+    const unanswered = earlier.filter(({ confirmedMs }) => confirmedMs === Infinity)
+    const choice = this.#prng.pick([[], [], unanswered, earlier.slice(-8)])
+    return choice.length === 0 ? `order ${earlier.length}` : String(this.#prng.pick(choice).id)
   }
 
   #drawKind(): JobKind {

@@ -4,9 +4,11 @@
  * Faults. Those of the cluster profile, except lost and rotting disks, and those of `mishaps.ts`,
  * which strike the programs and the nodes that they depend on.
  *
- * Checks. `ledger.ts` has those of the jobs, and `program.ts` those of one process.
+ * Checks. `ledger.ts` and `due-times.ts` have those of the jobs, and `program.ts` those of one process.
  */
 import type { Prng } from '../../src/base/index.ts'
+import type { Timing } from '../../src/queue/index.ts'
+import { STORE_URL } from '../backup/profile.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
 import { World } from '../index.ts'
@@ -33,9 +35,10 @@ export type MishapKind = (typeof MISHAP_KINDS)[number]
 
 /** A `flaky` job fails a few times, a `doomed` one always, and a `final` one throws FinalError. */
 const ODD_KINDS = ['slow', 'flaky', 'doomed', 'final', 'undecodable', 'hanging'] as const
-export type JobKind = (typeof ODD_KINDS)[number] | 'quick' | 'crashing'
+export type JobKind = (typeof ODD_KINDS)[number] | 'quick' | 'crashing' | 'scheduled'
 
 export interface QueuePlan {
+  /** At the start. The first program raises it to 2. */
   readonly shareVersion: 1 | 2
   readonly partitions: number
   /** The records of an existing topic are jobs too. */
@@ -54,6 +57,18 @@ export interface QueuePlan {
   /** How often a program closes its queue and starts again. That is no fault. */
   readonly restarts: number
   readonly mishapKinds: readonly MishapKind[]
+  /** The share of the jobs that are added with an id of their own. */
+  readonly ownIdChance: number
+  /** Of the schedule, which is due each second. Null: there is none. */
+  readonly timing: Timing | null
+  readonly cancels: boolean
+  readonly pauses: boolean
+  /** How far the wall clocks are off from the start. That is no fault. */
+  readonly programSkewMs: number
+  readonly nodeSkewMs: number
+  readonly hasBackup: boolean
+  /** The faults include that of `unwritable.ts`. */
+  readonly hasUnwritableTopics: boolean
 }
 
 export interface QueueProfile extends ClusterProfile {
@@ -64,9 +79,11 @@ export function drawQueue(seed: number, bounds: ProfileBounds = {}): QueueProfil
   const prng = new World({ seed }).prng('queue profile')
   // Three nodes cost three times as much, and a program's faults need only one.
   const cluster = drawOfSize(seed, prng.chance(0.6) ? 1 : 3)
-  const queue = drawPlan(prng)
   const isCalm = prng.chance(0.2)
-  const ticks = prng.int(30, 70)
+  const mayLoseReplica = cluster.replicationFactor === 3 && cluster.minInsyncReplicas < 3
+  const queue = drawPlan(prng, mayLoseReplica && !isCalm && bounds.faultsMax !== 0)
+  // A queue's first cancel or pause takes up to five seconds.
+  const ticks = prng.int(30, 70) + (queue.cancels || queue.pauses ? 50 : 0)
   const faults = isCalm ? 0 : prng.int(1, 8)
   const gapMs = (ticks * TICK_MS) / (faults + 1)
   const properties = propertiesOf(queue)
@@ -99,7 +116,11 @@ export function hasFaults({ faults, network }: QueueProfile): boolean {
   return faults > 0 || Boolean(network.cutChance) || Boolean(network.stallChance)
 }
 
-function drawPlan(prng: Prng): QueuePlan {
+export function mayJumpNodeClocks({ faults, faultKinds }: QueueProfile): boolean {
+  return faults > 0 && faultKinds.includes('clockJump')
+}
+
+function drawPlan(prng: Prng, mayBeUnwritable: boolean): QueuePlan {
   const lockMs = prng.pick([1_000, 1_500])
   return {
     shareVersion: prng.pick([1, 2]),
@@ -117,10 +138,18 @@ function drawPlan(prng: Prng): QueuePlan {
     retriesLetters: prng.chance(0.5),
     restarts: prng.pick([0, 0, 1, 5]),
     mishapKinds: [prng.pick(MISHAP_KINDS), ...MISHAP_KINDS.filter(() => prng.chance(0.25))],
+    ownIdChance: prng.pick([0, 0.3, 0.9]),
+    timing: prng.pick([null, null, { everyMs: 1_000 }, { cron: '* * * * * *' }]),
+    cancels: prng.chance(0.4),
+    pauses: prng.chance(0.25),
+    programSkewMs: prng.pick([0, 3_000, 3_000, 3_600_000]),
+    nodeSkewMs: prng.pick([0, 0, 2_000]),
+    hasBackup: prng.chance(0.25),
+    hasUnwritableTopics: prng.chance(0.3) && mayBeUnwritable,
   }
 }
 
-function propertiesOf({ lockMs }: QueuePlan): [string, string][] {
+function propertiesOf({ lockMs, hasBackup }: QueuePlan): [string, string][] {
   const timing = (kind: string) => ({
     [`group.${kind}.min.session.timeout.ms`]: SESSION_MS,
     [`group.${kind}.session.timeout.ms`]: SESSION_MS,
@@ -133,5 +162,6 @@ function propertiesOf({ lockMs }: QueuePlan): [string, string][] {
     'group.share.min.record.lock.duration.ms': lockMs,
     'group.share.record.lock.duration.ms': lockMs,
     'log.flush.before.ack': true,
+    ...(hasBackup && { 'backup.url': STORE_URL, 'backup.interval.ms': 4_000 }),
   }).map(([key, value]) => [key, String(value)])
 }

@@ -5,6 +5,7 @@ import type { Clock, Timer } from '../../src/io/index.ts'
 import { JobQueue, QueueError } from '../../src/queue/index.ts'
 import type { Machine, SimProcess } from '../index.ts'
 import { Violation } from '../violation.ts'
+import { SCHEDULE } from './due-times.ts'
 import { Handler } from './handler.ts'
 import { nameOf } from './ledger.ts'
 import type { Entry, Ledger } from './ledger.ts'
@@ -40,6 +41,8 @@ export class Program {
     this.#ledger = ledger
     this.#concurrency = concurrency
     this.#prng = scene.world.prng(name)
+    const { programSkewMs } = scene.profile.queue
+    this.machine.jumpWall(this.#prng.int(-programSkewMs, programSkewMs))
     this.#start()
   }
 
@@ -47,8 +50,31 @@ export class Program {
     return this.#adds.size > 0
   }
 
+  get isReady(): boolean {
+    return this.queue !== null && this.process?.isFrozen === false
+  }
+
   get hasEnded(): boolean {
     return this.#isOver && this.#aliveCount === 0
+  }
+
+  /** Resolves with null if the call has failed, the process has died, or there is no open queue. */
+  async call<T>(use: (queue: JobQueue<Entry>) => Promise<T>): Promise<T | null> {
+    const { queue, process } = this
+    if (queue === null || process === null) return null
+    const died = new Promise<null>((resolve) => process.own({ die: () => resolve(null) }))
+    const answered = use(queue).catch((error: unknown) => {
+      if (!process.isDead) this.check(error)
+      return null
+    })
+    return Promise.race([answered, died])
+  }
+
+  /** Sets the schedule, if the run has one, with a value that it has not had. */
+  async schedule(): Promise<void> {
+    const { timing } = this.#scene.profile.queue
+    if (timing === null || this.#scene.isCalm) return
+    await this.call((queue) => queue.schedule(SCHEDULE, timing, this.#ledger.enter('scheduled')))
   }
 
   /** As on SIGTERM: closes the queue. Another process follows. */
@@ -125,6 +151,7 @@ export class Program {
     const handler = new Handler(this.#scene, this.#ledger, process, concurrency)
     if (concurrency > 0) queue.work(handler.handle, { concurrency, attempts, pauseMs, timeoutMs })
     this.queue = queue
+    this.#scene.spawn(this.schedule())
     this.#scene.spawn(this.#addJobs(process, queue))
     await this.#stop.promise
 
@@ -145,12 +172,13 @@ export class Program {
     const adds = (this.#adds = new Set<Entry>())
     while (this.queue === queue && !this.#scene.isCalm) {
       for (let count = prng.pick([1, 1, 2, 6]); count > 0; count--) {
-        const entry = this.#ledger.draw(true)
+        const entry = this.#ledger.drawJob()
         const confirm = (id: string): void => {
           this.#scene.world.note(`program: ${process.name} has added ${nameOf(entry)}`)
           this.#ledger.confirmed(entry, id)
         }
-        const added = queue.add(entry, { delayMs: entry.delayMs }).then(confirm, this.check)
+        const options = { delayMs: entry.delayMs, id: entry.id ?? undefined }
+        const added = queue.add(entry, options).then(confirm, this.check)
         adds.add(entry)
         this.#scene.spawn(added.finally(() => adds.delete(entry)))
       }
@@ -167,6 +195,7 @@ export class Program {
   /** Fails the seed unless the run explains this error of the queue. */
   readonly check = (error: unknown): void => {
     const { world, profile } = this.#scene
+    if (error instanceof Violation) return world.fail(error)
     const { code, message } = error as QueueError
     if (code === 'JOB_FAILED' || code === 'JOB_DEAD') return
     world.note(`program: ${this.machine.name} is told ${code}: ${message}`)

@@ -15,17 +15,18 @@ import { poisonReturnedMemory } from '../poison.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
+import { watchBackup } from './backup.ts'
 import { endsOf, lettersOf, whatWaits } from './inspector.ts'
 import { Ledger } from './ledger.ts'
 import { Mishaps } from './mishaps.ts'
+import { Operator } from './operator.ts'
 import { TICK_MS } from './profile.ts'
 import type { QueueProfile } from './profile.ts'
 import { Program } from './program.ts'
 import { LAYOUT, ORDERS, Scene } from './scene.ts'
+import { restartWhileUnwritable } from './unwritable.ts'
 
 const RUN_MS_MAX = 15 * 60_000
-/** The time that the queue gets to drain after the last fault. */
-const REST_MS_MAX = 120_000
 /** The inspector soon asks another node. */
 const INSPECTING_MS = 3_000
 
@@ -49,8 +50,9 @@ class QueueRun {
   readonly #client: ClusterClient
   readonly #nemesis: Nemesis
   readonly #prng: Prng
-  /** The first one only adds, and retries dead letters. */
+  /** The first one runs no jobs. */
   readonly #programs: Program[] = []
+  readonly #operator: Operator
 
   constructor(scene: Scene) {
     const { world, cluster, profile } = scene
@@ -59,27 +61,31 @@ class QueueRun {
     this.#process = world.machine('inspector').process('inspector')
     this.#client = scene.clientOn(this.#process, this.#process.io.clock, INSPECTING_MS)
     this.#nemesis = new Nemesis(world, cluster, clientOf(this.#process), profile)
+    this.#operator = new Operator(scene, this.#ledger, this.#client, this.#programs)
     this.#prng = world.prng('queue run')
     scene.onConfirmed = () => this.#nemesis.answered(this.#prng.pick(cluster.nodes).id)
   }
 
   async scenario(): Promise<void> {
     const scene = this.#scene
-    const { workers, hasTopic, retriesLetters } = scene.profile.queue
+    const { workers, hasTopic, retriesLetters, hasUnwritableTopics } = scene.profile.queue
     await this.#startNodes()
     if (hasTopic) await this.#createTopic()
     for (const [index, concurrency] of [0, ...workers].entries()) {
       this.#programs.push(new Program(scene, this.#ledger, `app${index}`, concurrency))
     }
-    const loops = Promise.all([hasTopic && this.#produce(), retriesLetters && this.#keepRetrying()])
+    const loops = Promise.all([hasTopic && this.#produce(), this.#operator.run()])
     scene.spawn(loops)
     await this.#storm()
-    scene.isCalm = true
     this.#nemesis.heal()
+    if (hasUnwritableTopics) {
+      await restartWhileUnwritable(scene, this.#ledger, this.#client, this.#programs)
+    }
+    scene.isCalm = true
     await loops
     await this.#drain()
     if (retriesLetters) {
-      await this.#retryLetters()
+      await this.#operator.retryLetters()
       await this.#drain()
     }
     await this.#judge()
@@ -96,20 +102,22 @@ class QueueRun {
       }),
     ]
     for (const node of cluster.nodes) await node.format(records)
+    const { hasBackup, nodeSkewMs } = profile.queue
+    if (hasBackup) watchBackup(this.#scene)
     for (const node of cluster.nodes) {
-      // Checking the nodes' invariants after each step would take a quarter of the time.
-      node.onServing = () => {
-        if (node.process !== null) node.process.afterStep = null
-      }
+      node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
       node.start()
     }
     this.#scene.spawn(keepRunning(cluster, this.#process, () => false))
-    await this.#until(() => (cluster.nodes.every(({ isUp }) => isUp) ? null : 'a node is down'), 50)
+    await this.#scene.until(
+      () => (cluster.nodes.every(({ isUp }) => isUp) ? null : 'a node is down'),
+      50,
+    )
   }
 
   async #createTopic(): Promise<void> {
     const topic = { name: ORDERS, partitions: 2, configs: { 'retention.ms': '-1' } }
-    await this.#until(async () => {
+    await this.#scene.until(async () => {
       await createTopic(this.#client, topic).catch((error: unknown) => {
         if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
       })
@@ -126,7 +134,9 @@ class QueueRun {
     while (!this.#scene.isCalm) {
       try {
         producer ??= await Producer.open(client, ORDERS, { ...options, idempotence: 'required' })
-        const entries = Array.from({ length: this.#prng.int(1, 4) }, () => this.#ledger.draw(false))
+        const entries = Array.from({ length: this.#prng.int(1, 4) }, () =>
+          this.#ledger.drawRecord(),
+        )
         for (const { number } of entries) {
           producer.add({ key: null, value: Buffer.from(String(number)), headers: [] })
         }
@@ -138,34 +148,6 @@ class QueueRun {
       }
       await client.pause(this.#prng.int(1, 2_000))
     }
-  }
-
-  async #keepRetrying(): Promise<void> {
-    while (!this.#scene.isCalm) {
-      await this.#client.pause(this.#prng.int(500, 3_000))
-      await this.#retryLetters()
-    }
-  }
-
-  /** Runs some dead letters again, most of them with their cause mended. */
-  async #retryLetters(): Promise<void> {
-    const letters = await lettersOf(this.#client).catch((error: unknown) => {
-      if (mayPass(error)) return []
-      throw error
-    })
-    const [program] = this.#programs
-    const { queue = null, process = null } = program ?? {}
-    const chosen = letters.filter(() => this.#prng.chance(0.6))
-    if (queue === null || process === null || process.isFrozen || chosen.length === 0) return
-    for (const entry of chosen.map((letter) => this.#ledger.checkLetter(letter))) {
-      entry.retries += 1
-      entry.isMended ||= ['hanging', 'crashing'].includes(entry.kind) || this.#prng.chance(0.7)
-    }
-    const died = new Promise<void>((resolve) => process.own({ die: () => resolve() }))
-    const retried = queue
-      .retryDeadLetters(chosen.map(({ job }) => job.id))
-      .then((count) => this.#scene.count('retried letters', count), program?.check)
-    await Promise.race([retried, died])
   }
 
   async #storm(): Promise<void> {
@@ -193,17 +175,19 @@ class QueueRun {
   }
 
   #drain(): Promise<void> {
-    return this.#until(async () => {
+    return this.#scene.until(async () => {
       const isOpen = this.#programs.every(({ queue }) => queue !== null)
       if (!isOpen) return 'a program has no open queue'
       if (this.#programs.some(({ isAdding }) => isAdding)) return 'an add is not answered'
-      return whatWaits(this.#client, this.#topics)
+      // A call that has failed may still take effect, so each look repeats these.
+      const obstacle = (await this.#operator.resume()) ?? (await this.#operator.endSchedule())
+      return obstacle ?? whatWaits(this.#client, this.#topics)
     }, 700)
   }
 
   async #judge(): Promise<void> {
     const client = this.#client
-    await this.#until(async () => {
+    await this.#scene.until(async () => {
       const letters = await lettersOf(client)
       const ends = await endsOf(client, this.#topics)
       this.#ledger.checkEnd(letters)
@@ -215,25 +199,6 @@ class QueueRun {
     }, 700)
     for (const program of this.#programs) program.end()
     const haveEnded = (): boolean => this.#programs.every(({ hasEnded }) => hasEnded)
-    await this.#until(() => (haveEnded() ? null : 'a program has not ended'), 200)
-  }
-
-  /** Waits until nothing is missing, and the cluster has said so. */
-  async #until(look: () => Promise<string | null> | string | null, everyMs: number): Promise<void> {
-    const { world } = this.#scene
-    const endMs = world.nowMs + REST_MS_MAX
-    for (;;) {
-      let missing: string | null
-      try {
-        missing = await look()
-      } catch (error) {
-        if (!(error instanceof KafkaError) && !mayPass(error)) throw error
-        missing = (error as Error).message
-      }
-      if (missing === null) return
-      world.note(`not at rest: ${missing}`)
-      if (world.nowMs > endMs) throw new Violation('liveness', missing)
-      await this.#client.pause(everyMs)
-    }
+    await this.#scene.until(() => (haveEnded() ? null : 'a program has not ended'), 200)
   }
 }

@@ -1,10 +1,12 @@
 /** What all parts of a run of the queue profile share. */
-import { ClusterClient } from '../../src/client/index.ts'
+import { ClusterClient, KafkaError, mayPass } from '../../src/client/index.ts'
 import type { Clock } from '../../src/io/index.ts'
 import { layoutOf } from '../../src/queue/index.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import type { SimProcess, World } from '../index.ts'
+import { Violation } from '../violation.ts'
+import { mayJumpNodeClocks } from './profile.ts'
 import type { QueueProfile } from './profile.ts'
 
 export const LAYOUT = layoutOf('mails')
@@ -12,6 +14,8 @@ export const LAYOUT = layoutOf('mails')
 export const ORDERS = 'orders'
 /** That of `openQueue`. */
 const TIMEOUT_MS = 30_000
+/** The time that the queue gets to drain after the last fault. */
+const REST_MS_MAX = 120_000
 
 export class Scene {
   readonly world: World
@@ -31,6 +35,14 @@ export class Scene {
     this.cluster = new Cluster(world, profile)
   }
 
+  /** How far two clocks may have moved apart since the start. */
+  get driftMs(): number {
+    const { world, profile } = this
+    if (mayJumpNodeClocks(profile)) return Infinity
+    const driftPpm = Math.max(...profile.nodes.map((node) => Math.abs(node.driftPpm)))
+    return (2 * world.nowMs * driftPpm) / 1e6
+  }
+
   clientOn({ io }: SimProcess, clock: Clock = io.clock, timeoutMs = TIMEOUT_MS): ClusterClient {
     const addresses = this.profile.nodes.map(({ host }) => ({ host, port: KAFKA_PORT }))
     const fetchJson = () => Promise.reject(new Error('There is no HTTP'))
@@ -44,5 +56,24 @@ export class Scene {
   /** Lets a loop run beside the others. If it throws, the seed fails. */
   spawn(loop: Promise<unknown>): void {
     loop.catch((error: unknown) => this.world.fail(error))
+  }
+
+  /** Waits until nothing is missing, and the cluster has said so. */
+  async until(look: () => Promise<string | null> | string | null, everyMs: number): Promise<void> {
+    const { world } = this
+    const endMs = world.nowMs + REST_MS_MAX
+    for (;;) {
+      let missing: string | null
+      try {
+        missing = await look()
+      } catch (error) {
+        if (!(error instanceof KafkaError) && !mayPass(error)) throw error
+        missing = (error as Error).message
+      }
+      if (missing === null) return
+      world.note(`not at rest: ${missing}`)
+      if (world.nowMs > endMs) throw new Violation('liveness', missing)
+      await new Promise<void>((resolve) => world.schedule(everyMs, 'look again', resolve))
+    }
   }
 }

@@ -108,6 +108,8 @@ import { acceptedBeforeItsCopy } from './accepted-before-its-copy.ts'
 import { moverCommitsFirst } from './mover-commits-first.ts'
 import { trimmerTakesWaitingJobs } from './trimmer-takes-waiting-jobs.ts'
 import { redeliveredJobRunsInPlace } from './redelivered-job-runs-in-place.ts'
+import { idClaimedOnlyByItsWriter } from './id-claimed-only-by-its-writer.ts'
+import { deletedJobsTakenForAGap } from './deleted-jobs-taken-for-a-gap.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -201,6 +203,8 @@ export const exhibits: readonly Exhibit[] = [
   moverCommitsFirst,
   trimmerTakesWaitingJobs,
   redeliveredJobRunsInPlace,
+  idClaimedOnlyByItsWriter,
+  deletedJobsTakenForAGap,
   registryForgetsHighestId,
   registryMissesTombstone,
   changeAppliedTwice,

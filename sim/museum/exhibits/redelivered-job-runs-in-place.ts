@@ -2,12 +2,11 @@ import type { Exhibit } from '../exhibit.ts'
 
 export const redeliveredJobRunsInPlace: Exhibit = {
   name: 'redelivered-job-runs-in-place',
-  title: 'A job that crashes its worker runs at each delivery, until the broker drops it',
+  title: 'A job that crashes its worker runs at each delivery, until the broker gives it up',
   source: 'KIP-932, KIP-1191',
   profile: 'queue',
-  needs: ({ nodes, queue }) =>
-    nodes.length === 1 && queue.crashingJobs > 0 && queue.shareVersion === 1,
-  complaint: /^lost job:/,
+  needs: ({ nodes, queue }) => nodes.length === 1 && queue.crashingJobs > 0,
+  complaint: /^needless letter:/,
   seeds: 10,
   patches: [
     {

@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const idClaimedOnlyByItsWriter: Exhibit = {
+  name: 'id-claimed-only-by-its-writer',
+  title: "A worker starts a job with an own id before anybody has recorded the job's claim",
+  source: 'the design of the job queue',
+  profile: 'queue',
+  needs: ({ nodes, queue }) => nodes.length === 1 && queue.ownIdChance > 0.5 && !queue.cancels,
+  complaint: /^two jobs:/,
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/queue/state/machine.ts',
+      find: 'nowMs: number): Verdict {\n  claim(state, job)\n',
+      replace: 'nowMs: number): Verdict {\n',
+    },
+  ],
+}

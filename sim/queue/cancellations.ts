@@ -1,0 +1,47 @@
+/** Every call of `cancel`, and what its answer says about the jobs with that id. */
+import type { World } from '../index.ts'
+
+/** The times of its `add`, as in the ledger. */
+interface AddedJob {
+  readonly id: string | null
+  readonly addedMs: number
+  readonly confirmedMs: number
+}
+
+interface Call {
+  readonly beganMs: number
+  /** Infinity until it is answered. A call that has failed may take effect at any later time. */
+  endedMs: number
+  answer: boolean | null
+}
+
+export class Cancellations {
+  readonly #world: World
+  readonly #callsById = new Map<string | null, Call[]>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** Returns the function that takes the call's answer. */
+  begin(id: string): (answer: boolean) => void {
+    const call: Call = { beganMs: this.#world.nowMs, endedMs: Infinity, answer: null }
+    this.#callsById.set(id, [...(this.#callsById.get(id) ?? []), call])
+    return (answer) => {
+      call.answer = answer
+      call.endedMs = this.#world.nowMs
+    }
+  }
+
+  mayBeCancelled({ id, addedMs }: AddedJob): boolean {
+    const calls = this.#callsById.get(id) ?? []
+    return calls.some(({ answer, endedMs }) => answer !== false && endedMs >= addedMs)
+  }
+
+  /** When a call that came after the job's confirmation has said true. Infinity if none has. */
+  cancelledMs({ id, confirmedMs }: AddedJob): number {
+    const calls = this.#callsById.get(id) ?? []
+    const later = calls.filter(({ answer, beganMs }) => answer === true && beganMs > confirmedMs)
+    return Math.min(...later.map(({ endedMs }) => endedMs))
+  }
+}

@@ -1,0 +1,134 @@
+/** What people do to a running queue, each time through any of its programs. */
+import type { Prng } from '../../src/base/index.ts'
+import { mayPass } from '../../src/client/index.ts'
+import type { ClusterClient } from '../../src/client/index.ts'
+import { SCHEDULE } from './due-times.ts'
+import { lettersOf } from './inspector.ts'
+import type { Ledger } from './ledger.ts'
+import { mayJumpNodeClocks } from './profile.ts'
+import type { Program } from './program.ts'
+import type { Scene } from './scene.ts'
+
+export class Operator {
+  readonly #scene: Scene
+  readonly #ledger: Ledger
+  readonly #client: ClusterClient
+  readonly #programs: readonly Program[]
+  readonly #prng: Prng
+  /** A `resume` has failed, and may still take effect. */
+  #mayResumeLate = false
+
+  constructor(scene: Scene, ledger: Ledger, client: ClusterClient, programs: readonly Program[]) {
+    this.#scene = scene
+    this.#ledger = ledger
+    this.#client = client
+    this.#programs = programs
+    this.#prng = scene.world.prng('operator')
+  }
+
+  /** Resolves when the faults have ended, and all its calls are answered. */
+  async run(): Promise<void> {
+    const { retriesLetters, cancels, pauses, timing } = this.#scene.profile.queue
+    await Promise.all([
+      retriesLetters && this.#repeat(3_000, () => this.retryLetters()),
+      cancels && this.#repeat(800, () => this.#cancel()),
+      cancels && this.#repeat(3_000, () => this.#cancel()),
+      pauses && this.#repeat(3_000, () => this.#pause()),
+      timing !== null && this.#repeat(1_000, () => this.#changeSchedule()),
+    ])
+  }
+
+  /** Runs some dead letters again, most with their cause mended, and often from two programs at once. */
+  async retryLetters(): Promise<void> {
+    const prng = this.#prng
+    const letters = await lettersOf(this.#client).catch((error: unknown) => {
+      if (mayPass(error)) return []
+      throw error
+    })
+    const chosen = letters.filter(() => prng.chance(0.6))
+    const callers = this.#ready().filter((_, index) => index === 0 || prng.chance(0.6))
+    if (chosen.length === 0 || callers.length === 0) return
+    for (const entry of chosen.map((letter) => this.#ledger.checkLetter(letter))) {
+      entry.isMended ||= ['hanging', 'crashing'].includes(entry.kind) || prng.chance(0.7)
+      // A job that fails again is a new letter, which the next caller may find.
+      entry.retries += entry.isMended ? 1 : callers.length
+    }
+    if (callers.length > 1) this.#scene.count('concurrent retries')
+    const ids = chosen.map(({ job }) => job.id)
+    const calls = callers.map((program) => program.call((queue) => queue.retryDeadLetters(ids)))
+    for (const count of await Promise.all(calls)) this.#scene.count('retried letters', count ?? 0)
+  }
+
+  /** Resumes the queue. Returns what keeps it from running, or null. */
+  async resume(): Promise<string | null> {
+    if (!this.#scene.profile.queue.pauses) return null
+    const program = this.#anyProgram()
+    if (program === null) return 'no program can resume the queue'
+    this.#ledger.pausedMs = Infinity
+    const isResumed = await program.call((queue) => queue.resume().then(() => true))
+    this.#mayResumeLate ||= isResumed === null
+    return isResumed === null ? 'the queue may be paused' : null
+  }
+
+  /** Removes the schedule once it has caught up. Returns what keeps it from that, or null. */
+  async endSchedule(): Promise<string | null> {
+    const { cluster, profile } = this.#scene
+    if (profile.queue.timing === null) return null
+    const schedules = await this.#readSchedules()
+    if (schedules === null) return 'the schedule cannot be read'
+    const nowMs = Math.min(...cluster.nodes.map(({ machine }) => machine.wallMs))
+    const isBehind = schedules.some(({ nextDueMs }) => (nextDueMs ?? 0) < nowMs - 1_000)
+    if (isBehind && !mayJumpNodeClocks(profile)) return 'the schedule is behind'
+    const wasThere = await this.#anyProgram()?.call((queue) => queue.removeSchedule(SCHEDULE))
+    return wasThere === false ? null : 'the schedule is not removed'
+  }
+
+  async #repeat(pauseMsMax: number, step: () => Promise<void>): Promise<void> {
+    for (;;) {
+      await this.#client.pause(this.#prng.int(1, pauseMsMax))
+      if (this.#scene.isCalm) return
+      await step()
+    }
+  }
+
+  async #cancel(): Promise<void> {
+    const [program, entry] = [this.#anyProgram(), this.#ledger.pickToCancel()]
+    if (program === null || entry === null) return
+    const onAnswer = this.#ledger.cancelling(entry)
+    await program.call((queue) => queue.cancel(String(entry.id)).then(onAnswer))
+  }
+
+  async #pause(): Promise<void> {
+    const { world } = this.#scene
+    const isPaused = await this.#anyProgram()?.call((queue) => queue.pause().then(() => true))
+    if (isPaused === true && !this.#mayResumeLate) {
+      world.note('operator: the queue is paused')
+      this.#ledger.pausedMs = world.nowMs
+      this.#scene.count('pauses')
+    }
+    await this.#client.pause(this.#prng.int(1, 2_500))
+    await this.resume()
+  }
+
+  async #changeSchedule(): Promise<void> {
+    await this.#anyProgram()?.schedule()
+    await this.#readSchedules()
+  }
+
+  async #readSchedules() {
+    const schedules = (await this.#anyProgram()?.call((queue) => queue.schedules())) ?? null
+    for (const { lastDueMs } of schedules ?? []) {
+      if (lastDueMs !== null) this.#ledger.dueTimes.confirmed(lastDueMs)
+    }
+    return schedules
+  }
+
+  #ready(): Program[] {
+    return this.#programs.filter(({ isReady }) => isReady)
+  }
+
+  #anyProgram(): Program | null {
+    const ready = this.#ready()
+    return ready.length === 0 ? null : this.#prng.pick(ready)
+  }
+}
