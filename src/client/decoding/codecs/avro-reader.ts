@@ -1,6 +1,6 @@
 /** Turns Avro's binary encoding into JSON. Pure. */
 import { labelOf } from '../../../formats/avro/index.ts'
-import type { AvroType, Branch } from '../../../formats/avro/index.ts'
+import type { AvroType, Branch, RecordType } from '../../../formats/avro/index.ts'
 import { doubleText, floatText, objectText } from '../values.ts'
 import { AvroInput } from './avro-binary.ts'
 import { logicalOf } from './avro-logical.ts'
@@ -57,10 +57,19 @@ class Reader {
       case 'map':
         return this.#map(type.element)
       case 'record':
-        return objectText(Array.from(type.fields.values(), (it) => [it.name, this.json(it.type)]))
+        return this.#record(type)
       case 'union':
         return this.#branch(this.#choose(type.branches, 'union'))
     }
+  }
+
+  /** A search spends most of its time here, so it builds no list for `objectText`. */
+  #record({ fields }: RecordType): string {
+    let text = ''
+    for (const { name, type } of fields.values()) {
+      text += `${text && ','}${JSON.stringify(name)}:${this.json(type)}`
+    }
+    return `{${text}}`
   }
 
   /** Of two entries with the same key, the later one counts. */

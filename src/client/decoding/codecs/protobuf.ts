@@ -63,7 +63,7 @@ function messageAt(file: File, indexes: readonly number[]): Message {
 
 /**
  * A client that counts in a descriptor, as Python's does, also counts the entry of each map. So after
- * a map, an index can mean two messages. Java's counts, unless only the other one fits the bytes.
+ * a map, an index can mean two messages. We take Java's, unless only the other one fits the bytes.
  */
 function readFramed(layouts: Layouts, file: File, indexes: number[], bytes: Uint8Array): Decoded {
   const read = (type: Message): Decoded => readMessage(layouts, layouts.of(type), bytes)
