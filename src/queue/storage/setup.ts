@@ -63,6 +63,8 @@ const DELIVERIES_MIN = 5
 /** The most that a broker with default settings allows. */
 const DELIVERIES_WANTED = 10
 
+/** The first stands for that of the movers' group, whose settings a worker need not be allowed to read. */
+const SESSIONS = ['consumer.session.timeout.ms', 'share.session.timeout.ms']
 const HEARTBEATS_PER_SESSION = 5
 
 /** The bits of READ and WRITE among a topic's authorized operations (KIP-430). */
@@ -88,7 +90,7 @@ export async function setUpQueue(
         const group = await setUpGroup(client, layout)
         const limits = await setUpTopics(client, layout, options, found)
         await unlessRefused(() => setUpBrokerLetters(client, layout, group, shareVersion))
-        const sessionMs = Number(settingOf(group, 'consumer.session.timeout.ms'))
+        const sessionMs = Math.min(...SESSIONS.map((key) => Number(settingOf(group, key))))
         return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
         if (!mayPass(error) || !(await backoff.pause())) throw error

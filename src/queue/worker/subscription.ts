@@ -34,17 +34,22 @@ export class Subscription {
   readonly #sessions = new Map<number, { session: LeaderSession; ended: Promise<void> }>()
   /** The latest failure since the leaders were looked up. */
   #failure: unknown = null
+  /** Of the topic, when the leaders were last looked up. */
+  #partitionCount = Infinity
 
   /** Begins to join. The caller must call {@link run}. */
   constructor(context: WorkerContext, topic: string, sink: Sink) {
-    const { client, layout } = context.store
+    const { client, layout, limits } = context.store
     this.#context = context
     this.#topic = topic
     this.#sink = sink
     this.#wakeup = new Wakeup(client.io.clock)
     this.#retries = new Retries(context, `take jobs from topic '${topic}'`)
+    // A member that has all partitions misses no job by hearing late of a new assignment.
+    const intervalMsMin = (count: number): number =>
+      count >= this.#partitionCount ? (limits.heartbeatMsMax ?? 0) : 0
     // A share member that was dropped joins again, and keeps its locks.
-    const options = { groupId: layout.name, topics: [topic], warn: () => {} }
+    const options = { groupId: layout.name, topics: [topic], intervalMsMin, warn: () => {} }
     this.#member = new Membership(client, 'share', options)
     sink.onJoining(topic, this.#member.memberId)
   }
@@ -92,6 +97,7 @@ export class Subscription {
     const { store, stopping } = this.#context
     const leaders = partitions.length > 0 ? await findLeaders(store.client, [this.#topic]) : null
     if (stopping.aborted) return
+    this.#partitionCount = leaders?.size ?? Infinity
     const byLeader = Map.groupBy(partitions, (it) => leaders?.get(partitionName(it)) ?? -1)
     const lacksLeader = byLeader.delete(-1)
     this.#assign(byLeader)

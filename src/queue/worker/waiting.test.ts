@@ -101,7 +101,7 @@ it(
     await world.sleep(60_000)
     const requestCount = sends.mock.calls.filter(([{ name }]) => !name.startsWith('Broker')).length
     // In a minute: heartbeats of two groups, looks for shared state, and four fetches.
-    expect(requestCount / QUEUE_COUNT).toBeLessThan(40)
+    expect(requestCount / QUEUE_COUNT).toBeLessThan(35)
     expect(program.connectionCount).toBeLessThanOrEqual(QUEUE_COUNT + 5)
 
     const [first, ...others] = workers
