@@ -106,7 +106,11 @@ test('a queue is awaited, its locks end in a skip, and its dead records reach th
     'share.record.lock.duration.ms': 15_000,
   })
   const slow = Promise.withResolvers<Verdict>()
-  const verdicts = { tea: 'accept', jam: 'reject', pie: slow.promise } as const
+  const verdicts: Record<'tea' | 'jam' | 'pie', Verdict | Promise<Verdict>> = {
+    tea: 'accept',
+    jam: 'reject',
+    pie: slow.promise,
+  }
   const deliveries = worker(kafka, (value) => verdicts[value as keyof typeof verdicts])
   onTestFinished(() => slow.resolve('accept'))
   const members = await jobs.stable({ members: 1 })
@@ -135,7 +139,9 @@ test('a queue is awaited, its locks end in a skip, and its dead records reach th
   ]).toEqual([1, 1, 1, 1, 1])
 
   kafka.answer('ShareFetch', { group: 'jobs' }, 'SHARE_SESSION_NOT_FOUND')
-  slow.resolve('accept')
+  // A late accept would count, since no other member has acquired the record.
+  verdicts.pie = 'accept'
+  slow.resolve('release')
   await jobs.caughtUp()
   expect(deliveries).toEqual(['tea 1', 'jam 1', 'pie 1', 'pie 2'])
   expect(await jobs.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 3 }])
