@@ -153,7 +153,13 @@ export default defineConfig([
     name: 'queue',
     entry: { queue: 'src/queue/package/index.ts' },
     format: ['esm', 'cjs'],
-    outputOptions: { ...common.outputOptions, codeSplitting: false },
+    // The replicated log is a chunk that loads at its first use. Jest cannot `import()` it.
+    outputOptions: (options, format) => ({
+      ...options,
+      ...common.outputOptions,
+      chunkFileNames: `queue-[name]-[hash].${format === 'cjs' ? 'cjs' : 'js'}`,
+      dynamicImportInCjs: false,
+    }),
     treeshake: { moduleSideEffects: false },
     clean: false,
   },

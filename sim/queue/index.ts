@@ -1,7 +1,10 @@
+import { loadReplicatedLog } from '../../src/queue/index.ts'
 import type { Simulation } from '../seeds.ts'
 import { describeQueue, drawQueue } from './profile.ts'
 import type { QueueProfile } from './profile.ts'
 import { runQueue } from './run.ts'
+
+await loadReplicatedLog()
 
 /** Programs that add jobs and work on them with the real `highwater/queue`, and their cluster. */
 export const queue: Simulation<QueueProfile> = {

@@ -52,7 +52,7 @@ export interface Queue<T = unknown> {
   jobs(state: 'waiting' | 'delayed'): AsyncIterable<ListedJob<T>>
   /**
    * Resolves with true if the job was waiting or delayed: it will not start, and its own id is free
-   * again. Otherwise it runs, is done, dead or unknown, and nothing has changed.
+   * again, unless it has been a dead letter. Otherwise it runs, is done, dead or unknown, and nothing has changed.
    */
   cancel(id: string): Promise<boolean>
   /** Resolves when no worker, in any process, takes another job. Running jobs go on. */

@@ -9,6 +9,9 @@ import type { DeadLetter, Queue } from './api.ts'
 import type { QueueError } from './errors.ts'
 import { JobQueue } from './job-queue.ts'
 import type { JobQueueOptions } from './job-queue.ts'
+import { loadReplicatedLog } from './state/replicated-log.ts'
+
+await loadReplicatedLog()
 
 export const ADMIN_PORT = 9092
 export const USERS_PORT = 9094

@@ -1,5 +1,3 @@
-export { LogError, SharedTask } from '../log/embedded/machine/index.ts'
-export type { LogSettings } from './api.ts'
 export { ReplicatedLog } from './log.ts'
 export {
   cancelMoveToCluster,

@@ -92,22 +92,55 @@ const SERVER_CLASSES = [
   'NodeSecurity',
   'ShareLeader',
 ]
-const BUNDLE_BYTES_MAX = 500_000
+/** Of what every program loads. The CommonJS build, which is the larger, has 520,000. */
+const LOADED_BYTES_MAX = 530_000
 
-test.each(['queue.js', 'queue.cjs'])('%s is one file, without code of the server', (name) => {
-  const dist = join(project.folder, 'node_modules/highwater/dist')
-  const read = (file: string): string => readFileSync(join(dist, file), 'utf8')
-  const classesIn = (code: string): string[] =>
-    SERVER_CLASSES.filter((it) => code.includes(`${it} = class`) || code.includes(`class ${it} `))
-  const chunks = readdirSync(dist).filter((file) => file.endsWith('.js'))
-  expect(classesIn(chunks.map(read).join(''))).toEqual(SERVER_CLASSES)
+test.each(['js', 'cjs'])(
+  'queue.%s loads one more file at once and the replicated log later, without code of the server',
+  (extension) => {
+    const dist = join(project.folder, 'node_modules/highwater/dist')
+    const read = (file: string): string => readFileSync(join(dist, file), 'utf8')
+    const classesIn = (code: string): string[] =>
+      SERVER_CLASSES.filter((it) => code.includes(`${it} = class`) || code.includes(`class ${it} `))
+    const chunks = readdirSync(dist).filter((file) => file.endsWith('.js'))
+    expect(classesIn(chunks.map(read).join(''))).toEqual(SERVER_CLASSES)
 
-  const bundle = read(name)
-  expect(classesIn(bundle)).toEqual([])
-  expect(bundle.length).toBeLessThan(BUNDLE_BYTES_MAX)
-  const loads = bundle.matchAll(/(?:^import .*?|\bimport\(|\brequire\()"([^"]+)"/gm)
-  const others = Array.from(loads, ([, id = '']) => id).filter(
-    (id) => !/^(node:|url$|#traced)/.test(id),
-  )
-  expect(others).toEqual([])
+    const entry = `queue.${extension}`
+    const named = read(entry).matchAll(/"\.\/(queue-[^"]+)"/g)
+    const own = [entry, ...new Set(Array.from(named, ([, file = '']) => file))]
+    const loaded = own.filter((file) => !read(file).includes('ReplicatedMachine = class'))
+    expect([own.length, loaded.length]).toEqual([3, 2])
+    expect(loaded.map(read).join('').length).toBeLessThan(LOADED_BYTES_MAX)
+    const code = own.map(read).join('\n')
+    expect(classesIn(code)).toEqual([])
+    const loads = code.matchAll(/(?:^import .*?|\bimport\(|\brequire\()"([^"]+)"/gm)
+    const others = Array.from(loads, ([, id = '']) => id).filter(
+      (id) => !/^(node:|url$|#traced)/.test(id) && !own.includes(id.slice('./'.length)),
+    )
+    expect(others).toEqual([])
+  },
+)
+
+const LAZY_PROGRAM = `${REQUIRES}
+const loaded = () => Object.keys(require.cache).filter((it) => /dist.queue|croner/.test(it)).length
+void (async () => {
+  const node = await startNode({ data: './data' })
+  const mails = await openQueue('mails', { brokers: node.addresses })
+  await mails.add('mail')
+  await new Promise((resolve) => mails.work(resolve))
+  const counts = [loaded()]
+  await mails.add('mail', { id: 'own' })
+  counts.push(loaded())
+  await mails.schedule('report', { cron: '@daily' }, 'mail')
+  console.log(...counts, loaded())
+  await mails.close()
+  await node.close()
+})()
+`
+
+test('an own id loads the replicated log, a cron pattern its library, and plain jobs neither', async () => {
+  project.write('lazy.cjs', LAZY_PROGRAM)
+  const options = { cwd: temporaryFolder('program'), env: { NODE_OPTIONS: undefined } }
+  const { stdout } = await runOk(process.execPath, [join(project.folder, 'lazy.cjs')], options)
+  expect(stdout).toBe('2 3 4\n')
 })

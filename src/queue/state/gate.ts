@@ -9,7 +9,6 @@ import { partitionName } from '../../base/index.ts'
 import { pause } from '../../client/consumer/index.ts'
 import type { AssignedPartition } from '../../client/consumer/index.ts'
 import { mayPass } from '../../client/index.ts'
-import { SharedTask } from '../../replicated/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { Retries } from '../worker/retries.ts'
@@ -52,10 +51,7 @@ export class Gate {
   #lookedMs = -Infinity
   /** False until a look has begun after a delivery, and so after the worker has joined its group. */
   #isTrusted = false
-  readonly #thoroughLook = new SharedTask(async () => {
-    await this.#look()
-    this.#isTrusted = true
-  })
+  #looking: Promise<void> | null = null
   #isDenied = false
   #isPaused = false
   #overflowCount: number | null = null
@@ -133,7 +129,7 @@ export class Gate {
   /** Null if the state was dropped meanwhile. */
   async #ask(job: JobRecord): Promise<Verdict | null> {
     const missesState = job.claim !== null && this.#shared.current === null
-    if (!this.#isFresh() || (missesState && !this.#isDenied)) await this.#thoroughLook.request()
+    if (!this.#isFresh() || (missesState && !this.#isDenied)) await this.#lookThoroughly()
     const state = this.#shared.current
     if (state === null && this.#isDenied && job.claim?.key === job.id) this.#reportDenied(job)
     if (state === null) return this.#isFresh() ? 'run' : null
@@ -150,6 +146,15 @@ export class Gate {
   #isFresh(): boolean {
     if (!this.#isTrusted) return false
     return this.#isDenied || this.#shared.client.nowMs() - this.#lookedMs < TRUST_MS
+  }
+
+  /** Callers share a look, but only one that begins after their call. */
+  async #lookThoroughly(): Promise<void> {
+    // Its own callers get its failure.
+    await this.#looking?.catch(() => {})
+    this.#looking ??= this.#look().finally(() => (this.#looking = null))
+    await this.#looking
+    this.#isTrusted = true
   }
 
   async #look(turn?: number): Promise<void> {

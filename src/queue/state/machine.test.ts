@@ -44,7 +44,8 @@ it('counts a job as cancelled that a worker has dropped while the caller was in 
   const state = initialState()
   const [dropped, spared] = [[jobWith('a', 1)], [jobWith('b', 1)]]
   commit(state, 'beginCancel', { jobs: [...dropped, ...spared], nowMs: 0 })
-  expect(take(state, 0, ...dropped)).toEqual(['drop'])
+  // Its id is free at once, in case the caller has died.
+  expect(take(state, 0, ...dropped, jobWith('a', 2))).toEqual(['drop', 'run'])
   const end = (jobs: JobRef[]) =>
     commit(state, 'endCancel', { jobs, duplicates: [], isWaiting: false })
   expect([end(dropped), end(spared), take(state, 0, ...spared)]).toEqual([true, false, ['run']])

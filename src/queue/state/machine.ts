@@ -296,6 +296,8 @@ function claim(state: QueueState, job: JobRef): void {
 function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
   claim(state, job)
   if (state.discards.has(discardKey(job))) {
+    // The caller of `cancel` may have died before its last step.
+    cancel(state, job)
     const forgetMs = nowMs + DISCARD_MEMORY_MS
     state.discards.set(discardKey(job), { status: 'dropped', dueMs: 0, forgetMs })
     return 'drop'

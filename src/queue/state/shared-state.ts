@@ -7,13 +7,18 @@ import type { Uuid } from '../../base/index.ts'
 import { repeat } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { within } from '../../io/index.ts'
-import { LogError, ReplicatedLog, ReplicatedMachine } from '../../replicated/index.ts'
-import type { LogSettings } from '../../replicated/index.ts'
+import type {
+  LogError,
+  LogSettings,
+  ReplicatedLog,
+  ReplicatedMachine,
+} from '../../replicated/client/index.ts'
 import { QueueError } from '../errors.ts'
 import type { Layout } from '../storage/layout.ts'
 import { Batcher } from './batcher.ts'
 import { apply, initialState, refOf } from './machine.ts'
 import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from './machine.ts'
+import { isLogError, loadReplicatedLog } from './replicated-log.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { TopicFinder } from './topic-finder.ts'
 import type { Finding } from './topic-finder.ts'
@@ -51,7 +56,10 @@ export class SharedState {
       if (event !== 'log.machine.stopped') report?.(new QueueError('REFUSED', message))
     }
     this.#machine = new Handle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
-    this.#log = new Handle(client, (fork) => ReplicatedLog.open(fork, layout.state, { onEvent }))
+    this.#log = new Handle(client, async (fork) => {
+      const { ReplicatedLog } = await loadReplicatedLog()
+      return ReplicatedLog.open(fork, layout.state, { onEvent })
+    })
     this.#claims = new Batcher(client.io.clock, (jobs) => {
       const change = CHANGE_FORMAT.encode({ type: 'claim', jobs } as Change)
       return this.#useCreating(this.#log, (log) => log.commit(change))
@@ -64,7 +72,7 @@ export class SharedState {
       return this.#machine.value?.state ?? null
     } catch (error) {
       // The machine has stopped, and is about to be dropped.
-      if (error instanceof LogError) return null
+      if (isLogError(error)) return null
       throw error
     }
   }
@@ -125,6 +133,7 @@ export class SharedState {
   }
 
   async #openMachine(client: ClusterClient, onEvent: LogSettings['onEvent']): Promise<Machine> {
+    const { ReplicatedMachine } = await loadReplicatedLog()
     const machine = await ReplicatedMachine.open(client, this.layout.state, {
       initial: initialState,
       apply,
@@ -178,7 +187,7 @@ export class SharedState {
       opened ??= await handle.open()
       return await call(opened)
     } catch (cause) {
-      if (!(cause instanceof LogError)) throw cause
+      if (!isLogError(cause)) throw cause
       if (opened !== null && cause.code === 'FAILED') handle.drop(opened)
       throw new QueueError(codeOf(cause), `Cannot ${action}: ${cause.message}`, { cause })
     } finally {

@@ -1,0 +1,5 @@
+/** The log and the machine without the moves, which need the embedded log's engine. */
+export type { LogError } from '../../log/embedded/machine/index.ts'
+export type { LogSettings } from '../api.ts'
+export { ReplicatedLog } from '../log.ts'
+export { ReplicatedMachine } from '../state-machine.ts'
