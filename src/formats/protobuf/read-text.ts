@@ -59,7 +59,9 @@ class TextReader {
     const tokens = this.#tokens
     if (tokens.skip('edition')) {
       tokens.expect('=')
-      const edition = editionNamed(textOf(tokens.string('a year in quotes')), tokens)
+      const year = textOf(tokens.string('a year in quotes'))
+      // The edition 2026 encodes records as 2024 does.
+      const edition = editionNamed(tokens.isLenient && year === '2026' ? '2024' : year, tokens)
       tokens.expect(';')
       return edition
     }

@@ -18,7 +18,7 @@ export class Tokens {
   readonly #source: string
   readonly isLenient: boolean
 
-  /** @param isLenient for values of options that protoc refuses, such as strings with unknown escapes */
+  /** @param isLenient takes what does not matter to records, such as an unknown escape in an option */
   constructor(source: string, isLenient = false) {
     this.isLenient = isLenient
     this.#source = source

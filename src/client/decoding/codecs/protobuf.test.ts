@@ -148,8 +148,8 @@ it.each([
   expect(codec.decode(fromHex(indexes + hex), true)).toBe(json)
 })
 
-it('follows the features of an edition', () => {
-  const codec = fileCodec(`edition = "2023";
+it.each([2023, 2024, 2026])('follows the features of the edition %i', (year) => {
+  const codec = fileCodec(`edition = "${year}";
     message M {
       int32 a = 1;
       int32 b = 2 [features.field_presence = IMPLICIT];
