@@ -23,7 +23,7 @@ export interface LogConfig {
    * flush.
    */
   readonly flushMessages: number
-  /** `flush.ms`: the background flusher's next turn flushes a log that is unflushed this long. */
+  /** `flush.ms`: the background flusher flushes a log that has been unflushed this long. */
   readonly flushMs: number
   /**
    * Every append is acknowledged after a flush (`flush.before.ack`, with `auto` already resolved).
@@ -33,7 +33,9 @@ export interface LogConfig {
   readonly cleanupDelete: boolean
   /** `cleanup.policy` has `compact`: offsets may have gaps, keys are compacted. */
   readonly cleanupCompact: boolean
-  /** `delete.retention.ms`: how long compaction keeps tombstones and spent transaction markers. */
+  /**
+   * `delete.retention.ms`: how long compaction keeps tombstones and obsolete transaction markers.
+   */
   readonly deleteRetentionMs: number
   /** `min.compaction.lag.ms`: a segment with a younger record is not compacted. */
   readonly minCompactionLagMs: number
@@ -45,7 +47,7 @@ export interface LogConfig {
   readonly fileDeleteDelayMs: number
   /** `preallocate`: a new segment file gets its full size at once. */
   readonly preallocate: boolean
-  /** `max.message.bytes`: the largest batch. Those who append check it; the engine does not. */
+  /** `max.message.bytes`: the largest batch. The callers of `append` check it; the log does not. */
   readonly maxMessageBytes: number
 }
 

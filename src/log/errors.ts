@@ -97,7 +97,10 @@ export class LogError extends Error {
   }
 }
 
-/** The reason of a NO_SPACE that is about memory: too many bytes wait for the device. */
+/**
+ * The cause of a NO_SPACE error that is not about disk space: too many bytes are queued in memory
+ * for a slow device.
+ */
 export class SlowDevice extends Error {}
 
 /** True if the disk has no room, and false if it is only slow. */

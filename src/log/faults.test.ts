@@ -67,7 +67,7 @@ async function reopened(
 }
 
 describe('a full disk', () => {
-  test('refuses the append and leaves no part of it, wherever the write ended; reads go on; writing goes on when space is back', async () => {
+  test('refuses an append without leaving a part of it, allows reads, and takes appends again when there is space', async () => {
     const log = await open()
     for (let i = 0; i < 3; i++) log.append(numbered(1, i), EPOCH)
     const { sizeBytes } = log
@@ -89,7 +89,7 @@ describe('a full disk', () => {
     await close()
   })
 
-  test('at any step of a roll: the append is refused, a smaller one may still fit, nothing overlaps', async () => {
+  test('at any step of a roll refuses the append, may still take a smaller one, and leaves no overlapping offsets', async () => {
     const config = { ...SMALL, segmentBytes: 400 }
     const steps: [DiskAction, RegExp][] = [
       ['create', /0003\.log$/],
@@ -126,25 +126,22 @@ describe('a full disk', () => {
     ['write', /index$/],
     ['write', /leader-epoch/],
     ['rename', /leader-epoch/],
-  ])(
-    'index entries and epochs wait if %s %s fails; the recovery point waits with them',
-    async (step, where) => {
-      const log = await open()
-      faults.fault = (action, path) => (action === step && where.test(path) ? 'NO_SPACE' : null)
-      for (let i = 0; i < 30; i++) log.append(batch(), EPOCH)
-      await log.flush()
-      expect(log.durableEnd).toBe(30)
-      await clock.advance(10_000)
-      expect(failures).toEqual([])
-      faults.fault = () => null
-      await clock.advance(10_000)
-      await clock.advance(2000)
-      expect(realDisk.readFile(`${paths[0]}/recovery-point-offset-checkpoint`).toString()).toBe(
-        '0\n1\nt 0 30\n',
-      )
-      expect((await readAll(log, 1)).length).toBe(30)
-    },
-  )
+  ])('delays index entries, epochs and the recovery point if %s %s fails', async (step, where) => {
+    const log = await open()
+    faults.fault = (action, path) => (action === step && where.test(path) ? 'NO_SPACE' : null)
+    for (let i = 0; i < 30; i++) log.append(batch(), EPOCH)
+    await log.flush()
+    expect(log.durableEnd).toBe(30)
+    await clock.advance(10_000)
+    expect(failures).toEqual([])
+    faults.fault = () => null
+    await clock.advance(10_000)
+    await clock.advance(2000)
+    expect(realDisk.readFile(`${paths[0]}/recovery-point-offset-checkpoint`).toString()).toBe(
+      '0\n1\nt 0 30\n',
+    )
+    expect((await readAll(log, 1)).length).toBe(30)
+  })
 
   test('refuses to create a partition, and creates it later', async () => {
     await open()
@@ -159,7 +156,7 @@ describe('a full disk', () => {
 })
 
 describe('a failed write', () => {
-  test('fails its log dir for good, once, with a name; the other dir goes on', async () => {
+  test('takes its log dir offline and is reported once, while the other log dir stays online', async () => {
     const log = await open(2)
     const other = await manager.openOrCreate('u', 0, freshUuid(), SMALL)
     expect(other.logDir).not.toBe(log.logDir)
@@ -200,7 +197,7 @@ describe('a failed sync', () => {
     ['of the directory', 'syncDirectory', /t-0$/],
     ['of partition.metadata', 'sync', /partition\.metadata$/],
     ['of the log dir', 'syncDirectory', /log-\d+-\d+$/],
-  ])('%s: no acknowledgement, then or later', async (_name, step, where) => {
+  ])('%s prevents every acknowledgement, then and later', async (_name, step, where) => {
     for (const code of ['IO', 'NO_SPACE'] as const) {
       const log = await open()
       log.append(batch(), EPOCH)
@@ -223,7 +220,7 @@ describe('a failed sync', () => {
     }
   })
 
-  test('of one log, while the sync of another in the dir still runs: neither is acknowledged after it', async () => {
+  test('of one log also rejects the running flush of another log in the same log dir', async () => {
     const log = await open()
     const other = await manager.openOrCreate('u', 0, freshUuid(), SMALL)
     log.append(batch(), EPOCH)
@@ -233,7 +230,7 @@ describe('a failed sync', () => {
     expect(both.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
   })
 
-  test('in the background fails the dir as well', async () => {
+  test('in the background takes the log dir offline too', async () => {
     const log = await open()
     log.append(batch(), EPOCH)
     faults.fault = (action, path) => (action === 'sync' && path.endsWith('.log') ? 'IO' : null)
@@ -245,7 +242,7 @@ describe('a failed sync', () => {
 })
 
 describe('a failed read', () => {
-  test('is damage to what lies there: told to the reader, and the dir goes on', async () => {
+  test('is reported to the reader as damage, and the log dir stays online', async () => {
     const log = await open()
     for (let i = 0; i < 3; i++) log.append(batch(), EPOCH)
     faults.fault = (action, path) => (action === 'read' && path.endsWith('.log') ? 'IO' : null)
@@ -258,7 +255,7 @@ describe('a failed read', () => {
     expect(failures).toEqual([])
   })
 
-  test('while a partition is loaded keeps that partition away, and no other', async () => {
+  test('while a partition is opened affects only that partition', async () => {
     const log = await open()
     for (let i = 0; i < 3; i++) log.append(batch(), EPOCH)
     ;(await manager.openOrCreate('u', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
@@ -272,7 +269,7 @@ describe('a failed read', () => {
   })
 })
 
-test('a process without descriptors is told so, and goes on when it has some again', async () => {
+test('an append fails with TOO_MANY_FILES without file descriptors, and succeeds when there are some again', async () => {
   const log = await open()
   faults.fault = (action, path) =>
     action === 'create' && path.endsWith('.log') ? 'TOO_MANY_FILES' : null
@@ -284,14 +281,14 @@ test('a process without descriptors is told so, and goes on when it has some aga
   expect(failures).toEqual([])
 })
 
-test('a scrub that could not read does not pass for one that found nothing', async () => {
+test('a scrub that cannot read fails instead of reporting that it found nothing', async () => {
   const log = await open()
   log.append(batch(), EPOCH)
   faults.fault = (action) => (action === 'read' ? 'TOO_MANY_FILES' : null)
   await expect(scrub(log, async () => {})).rejects.toMatchObject({ code: 'TOO_MANY_FILES' })
 })
 
-test('a dir that cannot be opened is offline from the start; with no other there is no start', async () => {
+test('a log dir that cannot be opened is offline from startup, and startup fails if there is no other', async () => {
   const log = await open(2)
   const [one, two] = paths as [string, string]
   await manager.close()
@@ -307,7 +304,7 @@ test('a dir that cannot be opened is offline from the start; with no other there
   })
 })
 
-test('an older copy lowers its checkpoint also when a full disk has refused its first open', async () => {
+test('an older copy of a log lowers its checkpoint, also if its first open failed on a full disk', async () => {
   const log = await open()
   for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
   await manager.close()
@@ -322,7 +319,7 @@ test('an older copy lowers its checkpoint also when a full disk has refused its 
   expect(checkpoint.toString()).toBe('0\n1\nt 0 5\n')
 })
 
-test('a dir that cannot be listed is offline from the start', async () => {
+test('a log dir that cannot be listed is offline from startup', async () => {
   await open(2)
   await manager.close()
   const list = (path: string) => {
@@ -337,18 +334,21 @@ test('a dir that cannot be listed is offline from the start', async () => {
 test.each([
   ['IO', 'FAILED'],
   ['TOO_MANY_FILES', 'TOO_MANY_FILES'],
-] as const)('%s at the read of a topic id is LogError %s', async (cause, code) => {
-  await open()
-  await manager.close()
-  const readFile = (path: string) => {
-    if (path.endsWith('partition.metadata')) throw new DiskError(cause, 'read', path)
-    return realDisk.readFile(path)
-  }
-  manager = (await openManager(paths, { disk: { ...faults.disk, readFile } })).manager
-  expect(() => manager.get('t', 0)?.belongsTo(freshUuid())).toThrow(
-    expect.objectContaining({ name: 'LogError', code }),
-  )
-})
+] as const)(
+  'the disk error %s while a topic id is read becomes LogError %s',
+  async (cause, code) => {
+    await open()
+    await manager.close()
+    const readFile = (path: string) => {
+      if (path.endsWith('partition.metadata')) throw new DiskError(cause, 'read', path)
+      return realDisk.readFile(path)
+    }
+    manager = (await openManager(paths, { disk: { ...faults.disk, readFile } })).manager
+    expect(() => manager.get('t', 0)?.belongsTo(freshUuid())).toThrow(
+      expect.objectContaining({ name: 'LogError', code }),
+    )
+  },
+)
 
 test('after a fault in each disk call in turn, every durable record survives a restart', async () => {
   // The n-th operation that changes the disk fails, for every n until nothing fails any more.

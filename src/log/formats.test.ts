@@ -45,7 +45,7 @@ const writer = writerOn(realDisk)
 const hex = (path: string): string => realDisk.readFile(path).toString('hex')
 const text = (path: string): string => realDisk.readFile(path).toString('utf8')
 
-describe('indexes', () => {
+describe('the format of indexes', () => {
   test('an offset index entry is the offset relative to the base and the position, int32 each', () => {
     const path = `${dir}/a.index`
     const index = new OffsetIndex(writer, path, 1000)
@@ -78,7 +78,7 @@ describe('indexes', () => {
     )
   })
 
-  test('the zeros behind the entries of a preallocated index are no entries', () => {
+  test('the zeros after the entries of a preallocated index are not read as entries', () => {
     const path = `${dir}/b.index`
     const bytes = Buffer.alloc(8 * 1000)
     for (let i = 0; i < 300; i++) {
@@ -118,7 +118,7 @@ describe('producer snapshots', () => {
     '00000004' +
     '000000000000004d'
 
-  test('version 1, CRC-32C of what follows it, count, 46 bytes an entry', () => {
+  test('have version 1, a CRC-32C of the rest, a count, and 46 bytes for each entry', () => {
     const bytes = encodeSnapshot([entry])
     const body = Buffer.from(golden.slice(12), 'hex')
     const crc = crc32c(body).toString(16).padStart(8, '0')
@@ -126,7 +126,7 @@ describe('producer snapshots', () => {
     expect(decodeSnapshot(bytes, 0)).toEqual([entry])
   })
 
-  test('an empty one is ten bytes, and nothing of a producer that has only markers is remembered', () => {
+  test('take ten bytes when empty, and store no batch for a producer that has written only markers', () => {
     expect(encodeSnapshot([]).length).toBe(10)
     const marked = { ...newProducerEntry(5, 0), epoch: 1, coordinatorEpoch: 3 }
     const bytes = encodeSnapshot([marked])
@@ -134,7 +134,7 @@ describe('producer snapshots', () => {
     expect(decodeSnapshot(bytes, 0)).toEqual([marked])
   })
 
-  test('a flipped bit anywhere, and every missing byte, is found', () => {
+  test('are rejected if any bit is flipped or any byte is missing', () => {
     const bytes = encodeSnapshot([entry])
     for (let i = 0; i < bytes.length * 8; i++) {
       const damaged = Buffer.from(bytes)
@@ -147,8 +147,8 @@ describe('producer snapshots', () => {
   })
 })
 
-describe('checkpoints', () => {
-  test('version, count, one entry a line', () => {
+describe('checkpoint files', () => {
+  test('have a version, a count, and one entry per line', () => {
     expect(encodeCheckpoint(['orders 0 15', 'a-b 3 0'])).toBe('0\n2\norders 0 15\na-b 3 0\n')
     expect(encodeCheckpoint([])).toBe('0\n0\n')
     expect(
@@ -159,7 +159,7 @@ describe('checkpoints', () => {
     ).toBe('0\n2\n0 0\n4 17\n')
   })
 
-  test('what is not exactly one is none', () => {
+  test('are rejected if they differ from the format in any way', () => {
     expect(decodeOffsets('0\n2\norders 0 15\na-b 3 0\n')).toEqual(
       new Map([
         ['orders-0', 15],
@@ -201,7 +201,7 @@ describe('checkpoints', () => {
 })
 
 describe('names and small files', () => {
-  test('files are named by twenty digits', () => {
+  test('segment files are named by twenty digits', () => {
     expect(offsetFileName(0, '.log')).toBe('00000000000000000000.log')
     expect(offsetFileName(9_007_199_254_740_991, '.timeindex')).toBe(
       '00009007199254740991.timeindex',
@@ -211,7 +211,7 @@ describe('names and small files', () => {
     expect(offsetOfFileName('123.log', '.log')).toBeNull()
   })
 
-  test('directories are named by topic and partition, and fit when they are renamed', () => {
+  test('directories are named by topic and partition, and stay within the length limit when they are renamed', () => {
     expect(parsePartitionDirName('a-b-12')).toEqual({ topic: 'a-b', partition: 12 })
     for (const name of ['lost+found', '-1', 'a-', 'a-01', 'a-1x', 'a-2147483648', 'highwater'])
       expect(parsePartitionDirName(name)).toBeNull()
@@ -297,7 +297,7 @@ describe('names and small files', () => {
     }
   })
 
-  test('.kafka_cleanshutdown counts by being there', () => {
+  test('.kafka_cleanshutdown marks a clean shutdown whatever it contains', () => {
     realDisk.writeFile(`${dir}/.kafka_cleanshutdown`, Buffer.alloc(0))
     expect(readCleanShutdown(realDisk, dir)).toEqual({ clean: true, brokerEpoch: null })
     realDisk.writeFile(`${dir}/.kafka_cleanshutdown`, Buffer.from('{"version":0,"brokerEpoch":42}'))
@@ -310,8 +310,8 @@ describe('names and small files', () => {
   })
 })
 
-describe('a partition after a clean stop', () => {
-  test('has the files of Kafka with the contents of Kafka', async () => {
+describe('a partition after a clean shutdown', () => {
+  test('has the same files and contents as in Apache Kafka', async () => {
     const path = temporaryDirectory()
     const { manager } = await openManager(path)
     const log = await manager.openOrCreate('orders', 0, 'Yda3nY5TQeqEnZv5zk0u2A', {

@@ -8,16 +8,16 @@ import { applyRetention } from './maintenance.ts'
 import { RetentionClock } from './retention-clock.ts'
 
 /**
- * After an unclean stop the logs in use are recovered at once; the others follow when the start is
- * over.
+ * After an unclean shutdown, the logs that are in use are recovered at once. The others follow
+ * after this delay, when startup is over.
  */
 const RECOVERY_DELAY_MS = 2000
 /** As Kafka's `log.initial.task.delay.ms`. */
 const FIRST_RETENTION_MS = 30_000
 /**
- * Retention takes the logs in at most this many groups. Deleting segments rewrites a checkpoint with
- * a line for every log, and the logs of a group share that write. One write for each log would make
- * the work grow with the square of their number.
+ * Retention takes the logs in at most this many groups. Deleting segments rewrites a checkpoint
+ * with an entry for every log, and the logs of a group share that write. One write for each log
+ * would make the work grow with the square of their number.
  */
 const RETENTION_GROUPS_MAX = 256
 

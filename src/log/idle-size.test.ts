@@ -26,7 +26,7 @@ const PROGRAM = `
     return heapUsed + arrayBuffers
   }
 
-  function areAllSettled() {
+  function areAllFullyFlushed() {
     const path = dir + '/recovery-point-offset-checkpoint'
     const text = support.realDisk.exists(path) ? support.realDisk.readFile(path).toString() : ''
     return text.match(/ 1$/gm)?.length === [...manager.list()].length
@@ -47,7 +47,7 @@ const PROGRAM = `
       await log.flush()
       await support.readAll(log)
     }))
-    while (!areAllSettled()) await clock.advance(1000)
+    while (!areAllFullyFlushed()) await clock.advance(1000)
     return { empty: (empty - before) / COUNT, rested: ((await liveBytes()) - before) / COUNT }
   }
 
@@ -59,7 +59,7 @@ const PROGRAM = `
 `
 
 test(
-  'an open log stays small while it is empty, and when it rests after a record',
+  'an open log uses little memory while it is empty, and when it is idle after a record',
   { tags: 'long' },
   () => {
     // Compiled code would count as memory, and V8 makes and drops it at varying times.

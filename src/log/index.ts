@@ -21,14 +21,14 @@ export { readJournal } from './journal/replay.ts'
 export type { JournalFrame } from './journal/replay.ts'
 export type { LogErrorCode } from './errors.ts'
 export { FLUSH_BUCKETS_MS } from './flush/flush-times.ts'
-export type { FlushFigures } from './flush/flush-times.ts'
+export type { FlushStats } from './flush/flush-times.ts'
 export { LogManager } from './log-manager.ts'
 export { ReadCache } from './read/read-cache.ts'
 export type { CachedReadOptions, CacheMemory } from './read/read-cache.ts'
 export type {
   CleanerSettings,
   FutureLog,
-  JournalFigures,
+  JournalStats,
   LogDeps,
   LogDirStatus,
   LogManagerOptions,
@@ -57,8 +57,8 @@ export {
   refuseUnfinishedRestore,
 } from './restore/log-dir.ts'
 export type { Fate } from './names.ts'
-export { Pacer } from './tasks/pacer.ts'
-export { keepAside } from './maintenance.ts'
+export { Throttler } from './tasks/throttler.ts'
+export { copyToStrayDir } from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
 export type { FetchBatches } from './damage/replacement.ts'
 export type {

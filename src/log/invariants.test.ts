@@ -28,7 +28,7 @@ function breakFlushes(): void {
   vi.spyOn(LogEnds.prototype, 'flushTarget').mockReturnValue({ logEnd: 999, truncations: 0 })
 }
 
-describe('the ends of a log', () => {
+describe('the offsets of a log', () => {
   function sound(): { ends: LogEnds; health: DirHealth } {
     const health = new DirHealth('/log', () => {})
     const ends = new LogEnds('t-0', health, { logStart: 2, checkpointStart: 2 })
@@ -45,7 +45,7 @@ describe('the ends of a log', () => {
     ['an append that lowers the log end', (ends) => ends.appended(7)],
     ['a flush beyond the log end', (ends) => ends.flushed({ logEnd: 9, truncations: 0 })],
     ['a flush from another history', (ends) => ends.flushed({ logEnd: 8, truncations: 1 })],
-    ['a recovery point above the durable end', (ends) => ends.settled(5)],
+    ['a recovery point above the durable end', (ends) => ends.advanceRecoveryPoint(5)],
     ['a high watermark above the log end', (ends) => ends.committed(9)],
     ['a log start above the high watermark', (ends) => ends.deletedBefore(6)],
     ['a log start that falls', (ends) => ends.deletedBefore(1)],
@@ -133,7 +133,10 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
       'does not write unflushed batches again',
       () => vi.spyOn(RewritingWindow.prototype, 'rewriteUpTo').mockReturnValue(),
     ],
-    ['would cut verified batches', () => vi.spyOn(Segment.prototype, 'note').mockReturnValue()],
+    [
+      'would cut verified batches',
+      () => vi.spyOn(Segment.prototype, 'indexBatch').mockReturnValue(),
+    ],
     [
       'keeps an epoch beyond the log end',
       () => {
@@ -176,7 +179,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
   })
 })
 
-test('the costly checks find a producer whose batch was truncated', async () => {
+test('checkInvariants finds a producer whose last batch was truncated', async () => {
   const lives = new Lives(1)
   const log = await lives.open()
   log.append(batch(), EPOCH)
@@ -187,7 +190,7 @@ test('the costly checks find a producer whose batch was truncated', async () => 
   expect(() => log.checkInvariants()).toThrow(/last batch of producer 7/)
 })
 
-describe('wrong input fails no assertion', () => {
+describe('no assertion fails if', () => {
   test('a leader names a negative offset', async () => {
     const lives = new Lives(1)
     const log = await lives.open()

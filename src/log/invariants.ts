@@ -1,6 +1,7 @@
 /**
- * What holds for every open log between any two events, and takes too long to check in production.
- * The simulator checks it after each step. `log-ends.ts` asserts the order of the ends as they move.
+ * The invariants of an open log that are too costly to check in production. They hold between any
+ * two events, and the simulator checks them after each step. `log-ends.ts` asserts the order of the
+ * ends as they move.
  */
 import { assert } from '../base/index.ts'
 import { activeSegment, sizeOf } from './log-state.ts'
@@ -21,14 +22,21 @@ export function checkLog(log: LogState): void {
   checkSealed(log)
   checkEpochs(log)
   // A truncation reloads the producers in several steps.
-  if (!log.backlog.isHalfCut) checkProducers(log)
+  if (!log.backlog.isTruncationIncomplete) checkProducers(log)
 }
 
 /** The lists of segments, epochs and missing ranges are replaced at each change. */
 function versionOf({ ends, segments, epochs, producers, backlog }: LogState): unknown[] {
   const { logStart, highWatermark, durableEnd, logEnd, truncations } = ends
   const offsets = [logStart, highWatermark, durableEnd, logEnd]
-  return [...offsets, truncations, segments, epochs.entries, producers.missing, backlog.isHalfCut]
+  return [
+    ...offsets,
+    truncations,
+    segments,
+    epochs.entries,
+    producers.missing,
+    backlog.isTruncationIncomplete,
+  ]
 }
 
 function checkSegments(log: LogState): void {
@@ -46,9 +54,9 @@ function checkSegments(log: LogState): void {
 /** Fails if somebody has changed a sealed segment without `noteRewrite`. */
 function checkSealed(log: LogState): void {
   const { name, segments } = log
-  const skipped = segments.slice(0, sealedSegmentsOf(log).countSettled())
+  const skipped = segments.slice(0, sealedSegmentsOf(log).countFullySynced())
   assert(
-    skipped.every(({ isSettled }) => isSettled),
+    skipped.every(({ isFullySynced }) => isFullySynced),
     `A flush of ${name} skips only what is durable`,
   )
   assert(sizeOfLog(log) === sizeOf(log), `The size of ${name} is that of its segments`)

@@ -102,14 +102,17 @@ export class LogEnds {
     this.#durableEnd = Math.max(this.#durableEnd, logEnd)
   }
 
-  /** Moves the recovery point: what derives from the records below `offset` is durable too. */
-  settled(offset: number): void {
+  /**
+   * Call it when the records below `offset` are durable, and so are their indexes, leader epochs
+   * and producer snapshots.
+   */
+  advanceRecoveryPoint(offset: number): void {
     if (offset > this.#durableEnd) throw this.bug(`move the recovery point to ${offset}`)
     this.#recoveryPoint = Math.max(this.#recoveryPoint, offset)
   }
 
   /** Lowers the recovery point, because the records from `offset` on are about to be truncated. */
-  unsettled(offset: number): void {
+  lowerRecoveryPoint(offset: number): void {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset)
   }
 
@@ -143,13 +146,16 @@ export class LogEnds {
     this.#highWatermark = Math.min(this.#highWatermark, logEnd)
   }
 
-  /** All records were removed, and the log begins anew at `offset`, above or below its old ends. */
+  /** All records were removed, and the log restarts at `offset`, above or below its old ends. */
   emptied(offset: number): void {
     this.#logStart = this.#highWatermark = offset
     this.truncated(offset)
   }
 
-  /** A failed assertion about this log: takes its log dir offline, and returns what to throw. */
+  /**
+   * Reports a failed assertion about this log: takes its log dir offline, and returns what to
+   * throw.
+   */
   bug(action: string): Error {
     return this.#health.bug(
       `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, ${this.#truncations} truncations`,

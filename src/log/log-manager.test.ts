@@ -44,8 +44,8 @@ async function open(dirs: string | string[], options: OpenOptions = {}): Promise
 
 const text = (path: string): string => realDisk.readFile(path).toString('utf8')
 
-describe('identity', () => {
-  test('an empty dir is formatted when asked, and keeps its directory id', async () => {
+describe('opening log dirs', () => {
+  test('formats an empty one on request, and keeps its directory id afterwards', async () => {
     const path = directory()
     const first = await open(path)
     const id = first.dirs[0]?.directoryId
@@ -54,7 +54,7 @@ describe('identity', () => {
     expect((await open(path, { format: false })).dirs[0]?.directoryId).toBe(id)
   })
 
-  test('without it, the start is refused', async () => {
+  test('refuses an unformatted one unless formatting is requested', async () => {
     await expect(open(directory(), { format: false })).rejects.toMatchObject({
       code: 'NOT_FORMATTED',
     })
@@ -73,7 +73,7 @@ describe('identity', () => {
     await expect(open(path)).rejects.toMatchObject({ code: 'UNREADABLE' })
   })
 
-  test('a refusal of one dir gives back the locks of the others, as clean as they were', async () => {
+  test('releases the other log dirs, still marked as clean, if one is refused', async () => {
     const [good, bad] = [directory(), directory()]
     await (await open(good)).close()
     realDisk.writeFile(
@@ -85,7 +85,7 @@ describe('identity', () => {
     await (await open(good)).close()
   })
 
-  test('one partition in two dirs is refused, with both names', async () => {
+  test('refuses a partition that is in two log dirs, and names both', async () => {
     const [one, two] = [directory(), directory()]
     const manager = await open(one)
     await manager.openOrCreate('t', 0, freshUuid(), SMALL)
@@ -94,7 +94,7 @@ describe('identity', () => {
     await expect(open([one, two])).rejects.toThrow(`it has a copy of t-0, as has ${one}`)
   })
 
-  test('a start that is refused leaves the log dirs as they were', async () => {
+  test('leaves the log dirs as they were if startup is refused', async () => {
     const [one, two] = [directory(), directory()]
     const first = await open(two)
     for (let partition = 0; partition < 5; partition++) {
@@ -113,8 +113,8 @@ describe('identity', () => {
   })
 })
 
-describe('partitions', () => {
-  test('what is created is found after a restart, with its topic id; what is not a partition is left alone', async () => {
+describe('the log manager', () => {
+  test('finds created partitions and their topic ids after a restart, and leaves other directories alone', async () => {
     const path = directory()
     const ids = [freshUuid(), freshUuid()]
     const manager = await open(path)
@@ -133,7 +133,7 @@ describe('partitions', () => {
     expect(realDisk.exists(`${path}/lost+found`)).toBe(true)
   })
 
-  test('listing, topic ids and configs open no log', async () => {
+  test('opens no log to list partitions, topic ids and configs', async () => {
     const path = directory()
     const manager = await open(path)
     for (let i = 0; i < 3; i++)
@@ -152,7 +152,7 @@ describe('partitions', () => {
     expect(text(`${path}/recovery-point-offset-checkpoint`)).toBe('0\n3\nt 0 1\nt 1 1\nt 2 1\n')
   })
 
-  test('new partitions go to the dir with the fewest', async () => {
+  test('creates a partition in the log dir with the fewest', async () => {
     const manager = await open([directory(), directory(), directory()])
     for (let i = 0; i < 7; i++) await manager.openOrCreate('t', i, freshUuid(), SMALL)
     const counts = new Map<string, number>()
@@ -160,7 +160,7 @@ describe('partitions', () => {
     expect([...counts.values()].sort((a, b) => a - b)).toEqual([2, 2, 3])
   })
 
-  test('none goes into the dir of the metadata, and what lies there already is served', async () => {
+  test('creates no partition in the metadata log dir, but serves those that are there already', async () => {
     const [data, metadata] = [directory(), directory()]
     const before = await open(metadata)
     ;(await before.openOrCreate('old', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
@@ -194,7 +194,7 @@ describe('partitions', () => {
     })
   })
 
-  test('a deleted one is gone at once, its files after the delay, and its waiters are told', async () => {
+  test('unlists a deleted partition at once, rejects its waiters, and removes its files after the delay', async () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock })
@@ -220,7 +220,7 @@ describe('partitions', () => {
     await expect.poll(() => clock.advance(61_000).then(names)).toEqual([])
   })
 
-  test('the remains of an interrupted deletion are removed', async () => {
+  test('removes the remains of an interrupted deletion', async () => {
     const path = directory()
     await (await open(path)).close()
     realDisk.makeDirectory(`${path}/t-0.${'0'.repeat(32)}-delete/x`)
@@ -231,7 +231,7 @@ describe('partitions', () => {
     expect(realDisk.list(path).filter(({ name }) => name.endsWith('-delete'))).toEqual([])
   })
 
-  test('but only when a power cut cannot bring back its old name any more', async () => {
+  test('removes the remains of a deletion only when a power cut can no longer bring back the old name', async () => {
     const path = directory()
     await (await open(path)).close()
     const rest = `${path}/t-0.${'0'.repeat(32)}-delete`
@@ -254,7 +254,7 @@ describe('partitions', () => {
     expect([isRemovedEarly, realDisk.exists(rest)]).toEqual([false, false])
   })
 
-  test('a recreated partition inherits nothing from its predecessor, whatever the checkpoints say', async () => {
+  test('lets a recreated partition inherit nothing from its predecessor, whatever the checkpoints say', async () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock })
@@ -314,7 +314,7 @@ test('a deleted partition is created in no log dir until its deletion is durable
   expect([early, await created]).toEqual([[], one])
 })
 
-test('checkpoints that name a partition which is not there say nothing of one that is made later', async () => {
+test('a new partition does not inherit the checkpoint entries of a missing one with its name', async () => {
   const path = directory()
   await (await open(path)).close()
   for (const name of ['recovery-point', 'log-start', 'replication']) {
@@ -324,7 +324,7 @@ test('checkpoints that name a partition which is not there say nothing of one th
   expect([log.logStart, log.logEnd, log.highWatermark]).toEqual([0, 0, 0])
 })
 
-test('nor do they when a full disk refused to make it at first', async () => {
+test('a new partition does not inherit old checkpoint entries if its first creation failed on a full disk', async () => {
   const path = directory()
   await (await open(path)).close()
   realDisk.writeFile(`${path}/log-start-offset-checkpoint`, Buffer.from('0\n1\nt 0 500\n'))
@@ -343,8 +343,8 @@ test('nor do they when a full disk refused to make it at first', async () => {
   expect((await (await open(crashed)).get('t', 0)?.open())?.logStart).toBe(0)
 })
 
-describe('stop and start', () => {
-  test('a clean stop says so, with the broker epoch; the mark is gone before anything can be written', async () => {
+describe('shutdown and startup of the log manager', () => {
+  test('a clean shutdown leaves a marker with the broker epoch, and startup removes it before any write', async () => {
     const path = directory()
     const manager = await open(path)
     expect(manager.previousBrokerEpoch).toBeNull()
@@ -354,7 +354,7 @@ describe('stop and start', () => {
     expect(realDisk.exists(`${path}/.kafka_cleanshutdown`)).toBe(false)
   })
 
-  test('high watermark, log start and recovery point come back; the high watermark within the log', async () => {
+  test('the high watermark, log start and recovery point are restored, and the high watermark stays within the log', async () => {
     const path = directory()
     const manager = await open(path)
     const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
@@ -368,7 +368,7 @@ describe('stop and start', () => {
     expect([again?.logStart, again?.highWatermark, again?.durableEnd]).toEqual([4, 8, 10])
   })
 
-  test('the first recovery point is written down at once, and what a crash left is settled without delay', async () => {
+  test('the first recovery point is checkpointed at once, and a recovered log is fully flushed without delay', async () => {
     const path = directory()
     const clock = new MovableClock()
     const log = await (await open(path, { clock })).openOrCreate('t', 0, freshUuid(), SMALL)
@@ -386,7 +386,7 @@ describe('stop and start', () => {
     expect(text(`${copy}/recovery-point-offset-checkpoint`)).toBe('0\n1\nt 0 15\n')
   })
 
-  test('the high watermark is written down as often as it is configured', async () => {
+  test('the high watermark is checkpointed at the configured interval', async () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock, highWatermarkIntervalMs: 60_000 })
@@ -411,7 +411,7 @@ describe('stop and start', () => {
     expect((await (await open(copy)).get('t', 0)?.open())?.logStart).toBe(6)
   })
 
-  test('logs that nobody used since a crash are recovered in the background, and only then a stop is clean', async () => {
+  test('unused logs are recovered in the background after a crash, and only then is a shutdown clean', async () => {
     const path = directory()
     const first = await open(path)
     ;(await first.openOrCreate('t', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
@@ -432,7 +432,7 @@ describe('stop and start', () => {
     expect(realDisk.exists(`${two}/.kafka_cleanshutdown`)).toBe(true)
   })
 
-  test('a stop without changes writes nothing into a partition', async () => {
+  test('a shutdown without changes writes nothing into a partition', async () => {
     const path = directory()
     const manager = await open(path)
     ;(await manager.openOrCreate('t', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
@@ -449,7 +449,7 @@ describe('stop and start', () => {
     expect(after).toEqual(before)
   })
 
-  test('closing twice, and using a log that is closed', async () => {
+  test('closing twice is harmless, and using a closed log fails with CLOSED', async () => {
     const manager = await open(directory())
     const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     await manager.close()
@@ -459,8 +459,8 @@ describe('stop and start', () => {
   })
 })
 
-describe('a log of its own', () => {
-  test('settles without a write of the checkpoint, which has a line for every other log', async () => {
+describe('the metadata log', () => {
+  test('is fully flushed without a write of the checkpoint, which has an entry for every other log', async () => {
     const [path, clock] = [directory(), new MovableClock()]
     const manager = await open(path, { clock })
     await manager.openOrCreate('t', 0, freshUuid(), SMALL)
@@ -473,7 +473,7 @@ describe('a log of its own', () => {
     writeSoon.mockRestore()
   })
 
-  test('is verified in full at every load, and in no checkpoint', async () => {
+  test('is verified in full at every open, and is in no checkpoint', async () => {
     const path = directory()
     const config = { ...SMALL, cleanupDelete: false }
     const manager = await open(path)
@@ -495,26 +495,30 @@ describe('a log of its own', () => {
   })
 })
 
-test('many partitions: few files open, little memory, a quick start', { tags: 'ci' }, async () => {
-  const count = isLong ? 10_000 : 1_400
-  const path = directory()
-  const manager = await open(path)
-  await Promise.all(
-    Array.from({ length: count }, (_, i) =>
-      manager.openOrCreate(`topic-${i >> 5}`, i & 31, freshUuid(), SMALL),
-    ),
-  )
-  for (let i = 1; i < 1_400; i += 2) {
-    const log = await manager.get(`topic-${i >> 5}`, i & 31)?.open()
-    log?.append(batch(), EPOCH)
-  }
-  expect(manager.openFileCount).toBeLessThanOrEqual(500)
-  await manager.close()
-  const again = await open(path)
-  expect([...again.list()].length).toBe(count)
-  expect([
-    (await again.get('topic-7', 3)?.open())?.logEnd,
-    (await again.get('topic-7', 4)?.open())?.logEnd,
-  ]).toEqual([1, 0])
-  expect(again.openFileCount).toBeLessThanOrEqual(10)
-})
+test(
+  'a log manager with many partitions keeps few files open, and opens logs only on demand',
+  { tags: 'ci' },
+  async () => {
+    const count = isLong ? 10_000 : 1_400
+    const path = directory()
+    const manager = await open(path)
+    await Promise.all(
+      Array.from({ length: count }, (_, i) =>
+        manager.openOrCreate(`topic-${i >> 5}`, i & 31, freshUuid(), SMALL),
+      ),
+    )
+    for (let i = 1; i < 1_400; i += 2) {
+      const log = await manager.get(`topic-${i >> 5}`, i & 31)?.open()
+      log?.append(batch(), EPOCH)
+    }
+    expect(manager.openFileCount).toBeLessThanOrEqual(500)
+    await manager.close()
+    const again = await open(path)
+    expect([...again.list()].length).toBe(count)
+    expect([
+      (await again.get('topic-7', 3)?.open())?.logEnd,
+      (await again.get('topic-7', 4)?.open())?.logEnd,
+    ]).toEqual([1, 0])
+    expect(again.openFileCount).toBeLessThanOrEqual(10)
+  },
+)

@@ -1,4 +1,7 @@
-/** The entry to all logs of a node: opens and closes the log dirs, and runs the background work. */
+/**
+ * Manages all logs of a node, like Kafka's LogManager: opens and closes the log dirs, and runs the
+ * background work.
+ */
 import { partitionName } from '../base/index.ts'
 import type { TopicPartition, Uuid } from '../base/index.ts'
 import type { AwaitedDisk } from '../io/index.ts'
@@ -24,7 +27,7 @@ import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
 import { StoredLog } from './dirs/stored-log.ts'
 import { Cleaner } from './compaction/cleaner.ts'
-import { refuseWaiters } from './maintenance.ts'
+import { rejectWaiters } from './maintenance.ts'
 
 const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
@@ -34,7 +37,7 @@ const ONE_MOVE_AT_FULL_SPEED = { movesAtOnce: 1, bytesPerSecond: Infinity }
 export class LogManager {
   /** Called when new damage is found in a listed log. */
   onDamage: (log: PartitionLog) => void = () => {}
-  /** Null if the options ask for none. */
+  /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null
   /** Moves logs between the log dirs. */
   readonly moves: Moves
@@ -79,7 +82,7 @@ export class LogManager {
       await manager.#catalog.finishChanges()
       manager.#catalog.findMissing()
     } catch (error) {
-      for (const dir of manager.#dirs) await dir.giveBack()
+      for (const dir of manager.#dirs) await dir.undoOpen()
       throw error
     }
     if (options.configsKnown === undefined) manager.#startBackgroundWork()
@@ -95,14 +98,14 @@ export class LogManager {
     return this.#dirs.reduce((sum, { writer }) => sum + writer.files.openCount, 0)
   }
 
-  /** The broker epoch of the last clean stop; null unless all log dirs name the same one. */
+  /** The broker epoch of the last clean shutdown; null unless all log dirs name the same one. */
   get previousBrokerEpoch(): number | null {
     const epochs = new Set(this.#dirs.map((dir) => dir.lastStop.brokerEpoch))
     const [epoch] = epochs
     return epochs.size === 1 ? (epoch ?? null) : null
   }
 
-  /** True if a log dir's file system takes names that differ only in letter case for one. */
+  /** True if a log dir's file system is case-insensitive. */
   get ignoresCase(): boolean {
     const otherSpelling = META_PROPERTIES.toUpperCase()
     return this.#dirs.some(({ disk, path }) => disk.exists(`${path}/${otherSpelling}`))
@@ -112,7 +115,10 @@ export class LogManager {
     return this.#scrubber.status
   }
 
-  /** Takes a log dir offline, because its user has left it in a state that only a start can mend. */
+  /**
+   * Takes a log dir offline, because the caller has left it in a state that only a restart can
+   * repair.
+   */
   failDir(path: string, cause: LogError): LogError {
     return this.#dirAt(path).health.fail(cause)
   }
@@ -137,12 +143,12 @@ export class LogManager {
     return this.#catalog.list()
   }
 
-  /** The listed logs that are open. */
+  /** The open logs, without the metadata log. */
   *opened(): Generator<PartitionLog> {
     for (const { opened } of this.list()) if (opened !== null) yield opened
   }
 
-  /** The compacted logs whose last round has failed. */
+  /** The compacted logs whose last round of compaction has failed. */
   uncleanable(): UncleanableLog[] {
     return [...this.opened()].flatMap((log) => {
       const status = log.isUncleanable ? log.compaction : null
@@ -176,27 +182,27 @@ export class LogManager {
   }
 
   /**
-   * Removes a log that the metadata does not give to this node from the catalog. Its files stay.
-   * Rejects with LogError.
+   * Removes a log from the catalog, because the metadata does not assign it to this node. Its files
+   * stay. Rejects with LogError.
    */
   markStray(log: StoredLog): Promise<void> {
     return this.#catalog.markStray(log)
   }
 
   /** Renames a stray that has this partition's name but another topic id. Rejects with LogError. */
-  makeWayFor(topic: string, partition: number, topicId: Uuid): Promise<void> {
-    return this.#catalog.makeWayFor({ topic, partition }, topicId)
+  renameConflictingStray(topic: string, partition: number, topicId: Uuid): Promise<void> {
+    return this.#catalog.renameConflictingStray({ topic, partition }, topicId)
   }
 
   /**
-   * The partitions that have no directory in any log dir, although the start found checkpointed
-   * records of them, or the traces of a move.
+   * The partitions that have no directory in any log dir, although startup found checkpoint entries
+   * that show records for them, or a directory that a move left behind.
    */
   missing(): MissingLog[] {
     return this.#catalog.missing()
   }
 
-  /** Removes the checkpoint lines of a {@link missing} partition. Rejects with LogError. */
+  /** Removes the checkpoint entries of a {@link missing} partition. Rejects with LogError. */
   forgetMissing(which: TopicPartition): Promise<void> {
     return this.#catalog.forgetMissing(which)
   }
@@ -277,7 +283,7 @@ export class LogManager {
   #startBackgroundWork(): void {
     this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastStop.clean))
     this.#scrubber.start()
-    for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.keepUp()
+    for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.start()
     this.cleaner?.start()
     this.moves.resume()
   }
@@ -297,7 +303,7 @@ export class LogManager {
     this.#catalog.dropDir(dir, error)
     this.moves.dropDir(dir)
     for (const { home, opened } of this.#unlisted.values()) {
-      if (home === dir && opened !== null) refuseWaiters(opened.state, error)
+      if (home === dir && opened !== null) rejectWaiters(opened.state, error)
     }
     this.#options.onDirFailure?.(dir, error)
   }

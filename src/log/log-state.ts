@@ -45,11 +45,14 @@ export interface LogState {
    */
   segments: readonly Segment[]
   readonly ends: LogEnds
-  /** Called in the middle of the change, so it may only take a note. */
+  /** Called when the log start moves. The change is still under way, so it must not use the log. */
   onStartMoved: (() => void) | null
   /** Where retention has last moved the log start to since the log opened; 0 if it has not. */
   retainedFrom: number
-  /** The offsets that clients have last deleted, in requests with no other deletion in between. */
+  /**
+   * The range that the latest DeleteRecords requests have deleted, with no other deletion in
+   * between.
+   */
   trimmed: { readonly offset: number; readonly offsetEnd: number } | null
 
   readonly writtenEnd: WrittenEnd
@@ -60,9 +63,12 @@ export interface LogState {
   readonly directory: DirectorySync
   readonly backlog: Backlog
   readonly lock: LogLock
-  /** Null until the first append, and after a truncation. */
+  /**
+   * The newest offsets, still in the page cache. Null until the first append, and after a
+   * truncation.
+   */
   hot: HotRange | null
-  /** Null until the first read, and after a truncation. */
+  /** Where recent reads have ended. Null until the first read, and after a truncation. */
   hints: ReadHints | null
   /** Gets a copy of each append, while readers wait at the end of the log. */
   tailCache: TailCache | null
@@ -97,8 +103,10 @@ export interface LogEnv {
   producerExpirationMs(): number
   /** A log's share of the node's stale producers: see producers/stale-producers.ts. */
   staleProducersKept(): number
-  /** Asks the background flusher to settle the log in due time. Set `backlog.sinceMs` first. */
-  wantsSettling(log: LogState): void
+  /**
+   * Tells the background flusher that the log needs a full flush. Set `backlog.dirtySinceMs` first.
+   */
+  needsFullFlush(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
   flushed(startedMs: number): number
   /** Reports newly found damage in the log with this name. */
@@ -109,7 +117,10 @@ export interface LogEnv {
   noteStray(name: string, message?: string): void
 }
 
-/** Somebody who waits until the records below `offsetEnd` are durable. Exactly one method is called. */
+/**
+ * A caller that waits until the records below `offsetEnd` are durable. Exactly one method is
+ * called.
+ */
 export interface DurabilityWaiter {
   readonly offsetEnd: number
   resolve(): void
@@ -118,12 +129,12 @@ export interface DurabilityWaiter {
 
 /** What a log needs from the commit queue of its log dir: see flush/commit-queue.ts. */
 export interface DurabilityWaiters {
-  /** Flushes the log if necessary, and then answers the waiter. */
+  /** Flushes the log if necessary, and then resolves or rejects the waiter. */
   add(log: LogState, waiter: DurabilityWaiter): void
-  /** Calls `append` at the end of this turn of the loop, in time for that turn's flush. */
+  /** Calls `append` at the end of this turn of the event loop, in time for that turn's flush. */
   beforeRound(append: () => void): void
   /** Rejects the log's waiters that need a record at or above `offset`. */
-  refuseFrom(log: LogState, offset: number, error: LogError): void
+  rejectFrom(log: LogState, offset: number, error: LogError): void
 }
 
 /** What a log needs from the commit journal of its log dir. Promises reject with LogError. */
@@ -145,7 +156,7 @@ export function checkUsable(log: LogState): void {
 }
 
 /**
- * For work that waits for the disk or a peer while the log goes on. Call it before the work, and
+ * For work that waits for the disk or a peer while the log continues. Call it before the work, and
  * its result after each wait. The result returns false once the log was truncated or closed, or one
  * of the given segments was removed. Appends do not count as changes.
  */
@@ -163,7 +174,7 @@ export function closedError(name: string): LogError {
   return new LogError('CLOSED', `Log ${name} is closed`)
 }
 
-/** Why a log that is closed, or whose log dir has failed, cannot be used. */
+/** The error for a log that is closed, or whose log dir has failed. */
 export function unusableError(log: LogState): LogError {
   return log.env.health.failure ?? closedError(log.name)
 }
@@ -218,7 +229,7 @@ export function unsyncedBytesOf(log: LogState): number {
 /** What an open log remembers about its compaction. */
 export class CompactionState {
   /**
-   * The log is compacted below this offset: its line in `cleaner-offset-checkpoint`. Any number
+   * The log is compacted below this offset: its entry in `cleaner-offset-checkpoint`. Any number
    * tells recovery and reads to accept gaps.
    *
    * - null: the log was never compacted and has never copied a gap from its leader.
@@ -228,7 +239,10 @@ export class CompactionState {
   cleanEnd: number | null
   /** The wall time when the last round ended; null if there was none since the log opened. */
   cleanedAtMs: number | null = null
-  /** The wall time from which a round would remove all tombstones and markers that wait for it. */
+  /**
+   * The wall time from which a round would remove all tombstones and markers that have a delete
+   * horizon.
+   */
   removalDueMs: number
   /** Why the last round failed, and when (monotonic); null if it did not. */
   failure: { readonly message: string; readonly atMs: number } | null = null

@@ -1,18 +1,19 @@
 /**
  * What a node does to an open log besides serving it: retention, compaction, scrubbing, copying
- * records aside, and closing. `partition-log.ts` has what requests do.
+ * records to a stray directory, and closing. `partition-log.ts` has what requests do.
  *
- * Work that changes files first waits for the pause of a move. Functions reject with LogError.
+ * If the log is paused for a move to another log dir, work that changes files waits until it
+ * resumes. Functions reject with LogError.
  */
 import { compact } from './compaction/round.ts'
 import type { RoundOptions, RoundResult } from './compaction/round.ts'
-import { scrubLog } from './damage/examine.ts'
+import { scrubLog } from './damage/check-segment.ts'
 import type { LogError } from './errors.ts'
-import { checkpointUpTo, seal } from './flush/log-flush.ts'
+import { checkpointUpTo, flushForClose } from './flush/log-flush.ts'
 import { closedError, unusableError } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { KeptAside } from './recovery/keep-aside.ts'
+import { StrayDir } from './recovery/keep-aside.ts'
 import { retain } from './write/retain.ts'
 
 /**
@@ -47,18 +48,19 @@ export async function scrub(
   return log.whenUnpaused((state) => scrubLog(state, mayRead))
 }
 
-/** Makes the records below `offset` durable, and keeps recovery from ever cutting them. */
+/**
+ * Makes the records below `offset` durable, and checkpoints the recovery point, so that recovery
+ * never truncates them.
+ */
 export function checkpoint(log: PartitionLog, offset: number): Promise<void> {
   return log.whenUnpaused((state) => checkpointUpTo(state, offset))
 }
 
-/** Copies the sound batches from `offset` on into a `…-stray` directory, and returns its path. */
-export function keepAside(log: PartitionLog, offset: number): Promise<string> {
+/** Copies the valid batches from `offset` on into a `…-stray` directory, and returns its path. */
+export function copyToStrayDir(log: PartitionLog, offset: number): Promise<string> {
   const { state, logStart } = log
   const from = Math.max(offset, logStart)
-  return state.env.health.guard(() =>
-    new KeptAside(state).keepBatches(from, batchesFrom(log, from)),
-  )
+  return state.env.health.guard(() => new StrayDir(state).keepBatches(from, batchesFrom(log, from)))
 }
 
 async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buffer> {
@@ -73,18 +75,18 @@ async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buf
   }
 }
 
-/** Rejects everybody who waits for a flush. */
-export function refuseWaiters(log: LogState, error: LogError): void {
-  log.env.commits.refuseFrom(log, -1, error)
+/** Rejects all callers that wait for a flush of the log. */
+export function rejectWaiters(log: LogState, error: LogError): void {
+  log.env.commits.rejectFrom(log, -1, error)
 }
 
-/** Flushes the log and leaves its files as Kafka does at a clean stop. */
+/** Flushes the log and leaves its files as Kafka does at a clean shutdown. */
 export async function closeLog({ state: log }: PartitionLog): Promise<void> {
   if (log.phase !== 'open') return
   log.phase = 'closing'
   await log.lock.run('end', async () => {
     try {
-      if (log.env.health.failure === null) await seal(log)
+      if (log.env.health.failure === null) await flushForClose(log)
     } finally {
       closeFiles(log)
     }
@@ -95,7 +97,7 @@ export async function closeLog({ state: log }: PartitionLog): Promise<void> {
 export async function abandonLog({ state: log }: PartitionLog): Promise<void> {
   const { journal, health, writer } = log.env
   log.phase = 'closed'
-  refuseWaiters(log, closedError(log.name))
+  rejectWaiters(log, closedError(log.name))
   await log.lock.run('end', () => {
     journal?.forget(log)
     closeFiles(log)
@@ -105,6 +107,6 @@ export async function abandonLog({ state: log }: PartitionLog): Promise<void> {
 
 function closeFiles(log: LogState): void {
   log.phase = 'closed'
-  refuseWaiters(log, unusableError(log))
+  rejectWaiters(log, unusableError(log))
   for (const segment of log.segments) segment.close()
 }

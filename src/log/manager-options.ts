@@ -1,9 +1,9 @@
-/** What a LogManager takes, and what it tells about its log dirs. */
+/** The options of a LogManager, and the status that it reports for its log dirs. */
 import type { BufferPool, TopicPartition, Uuid } from '../base/index.ts'
 import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { LogError } from './errors.ts'
-import type { FlushFigures } from './flush/flush-times.ts'
+import type { FlushStats } from './flush/flush-times.ts'
 
 export interface LogDeps {
   readonly disk: Disk
@@ -20,13 +20,13 @@ export interface LogManagerOptions {
   /** The entries of `dirs` that get a new partition only if no other one works. Default: none. */
   readonly cordonedDirs?: () => readonly string[]
   /**
-   * Asked before recovery cuts a metadata log that was closed cleanly. If true, opening that log
-   * fails with UNREADABLE instead.
+   * Called before recovery truncates a metadata log that was closed cleanly. If true, opening that
+   * log fails with UNREADABLE instead.
    */
   readonly isOnlyMetadataCopy?: () => boolean
   /**
-   * Asked when a log has lost the flushed records from `offset` up to `offsetEnd`. Returns how far a
-   * snapshot of the log's user covers them, or null. The log then goes on from there.
+   * Called when a log has lost the flushed records from `offset` up to `offsetEnd`. Returns how far
+   * a snapshot of the log's user covers them, or null. The log then continues from there.
    */
   readonly snapshotWithin?: (offset: number, offsetEnd: number) => number | null
   readonly clusterId: string
@@ -34,7 +34,7 @@ export interface LogManagerOptions {
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */
   readonly format: boolean
   /**
-   * The configuration of a log found on disk. Asked when the log opens, and before retention and
+   * The configuration of a log found on disk. Called when the log opens, and before retention and
    * compaction.
    */
   readonly configOf: (topic: string) => LogConfig
@@ -74,7 +74,8 @@ export interface LogManagerOptions {
   /** `log.scrub.bytes.per.second`; default 8 MiB. */
   readonly scrubBytesPerSecond?: number
   /**
-   * Each append reaches the page cache before it returns, even if the loop blocks. Default false.
+   * Each append reaches the page cache before it returns, even if the event loop blocks. Default
+   * false.
    */
   readonly writesNow?: boolean
   /** Memory for queued writes. By default it is not reused. */
@@ -118,7 +119,7 @@ export interface MoveSettings {
   readonly bytesPerSecond: number
 }
 
-/** The copy that a move is making. */
+/** The copy that a move between log dirs is making: Kafka's future replica. */
 export interface FutureLog extends TopicPartition {
   readonly logDir: string
   readonly sizeBytes: number
@@ -149,16 +150,16 @@ export interface LogDirStatus {
   readonly isCordoned: boolean
   /** The failure that took the log dir offline; null while it works. */
   readonly failure: LogError | null
-  /** How long flushes of records took since the start. */
-  readonly flushTimes: FlushFigures
+  /** How long flushes of records took since startup. */
+  readonly flushTimes: FlushStats
   /** Null when the commit journal is disabled. */
-  readonly journalFigures: JournalFigures | null
+  readonly journalFigures: JournalStats | null
   /** Names of directories that look like partitions but are no replicas of this node. */
   readonly strays: readonly string[]
 }
 
 /** Statistics of one log dir's journal since the process started. */
-export interface JournalFigures {
+export interface JournalStats {
   /** Size of the ring; 0 while there is none. */
   readonly sizeBytes: number
   /** The part of the ring that a replay would need now. */

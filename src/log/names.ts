@@ -35,13 +35,16 @@ export const CLEAN_ENDS = 'cleaner-offset-checkpoint'
 export const JOURNAL = 'highwater.journal'
 /** Also Highwater's own. Marks a log dir whose unflushed segments have no gaps between them. */
 export const CONTIGUOUS = 'highwater.contiguous'
-/** Also Highwater's own. Holds space for deleting data on a full disk, and outlives a clean stop. */
+/**
+ * Also Highwater's own. Holds the disk space that a node needs to delete data on a full disk, and
+ * outlives a clean shutdown.
+ */
 export const RESERVE = 'highwater.reserve'
-/** In a partition's directory while its log lacks records that another replica may have. */
+/** Exists in a partition's directory while its log lacks records that another replica may have. */
 export const LOST = 'highwater.lost'
 /** A restore from a backup writes this first. Nothing starts on a log dir that has it. */
 export const RESTORING = 'highwater.restoring'
-/** Its name once the restore is complete, until the node has first run. */
+/** The name of that file from the end of the restore until the node has first run. */
 export const RESTORED = 'highwater.restored'
 /** Begins the name of a folder with what the log dir held before a restore. It is made only on request. */
 export const BEFORE_RESTORE = 'highwater.before.'
@@ -83,7 +86,7 @@ export type Fate = 'delete' | 'stray' | 'future'
 /**
  * What a partition's directory is renamed to when it has to leave its place:
  * `topic-partition.id-fate`, as Apache Kafka names it (LocalLog.java, `logDeleteDirName`,
- * `logStrayDirName`); a long topic name is cut.
+ * `logStrayDirName`); a long topic name is shortened.
  *
  * @param id 32 hex digits
  * @param lengthMax the longest name that the file system takes
@@ -158,7 +161,10 @@ export function parsePartitionDirName(name: string): TopicPartition | null {
   return partition <= INT32_MAX ? { topic: name.slice(0, dash), partition } : null
 }
 
-/** Like {@link parsePartitionDirName}, but null for what no replica of a topic can be named. */
+/**
+ * Like {@link parsePartitionDirName}, but also null for an invalid topic name and for the metadata
+ * log.
+ */
 export function replicaOfDirName(name: string): TopicPartition | null {
   const which = parsePartitionDirName(name)
   return which !== null && isTopicName(which.topic) && name !== METADATA_PARTITION ? which : null

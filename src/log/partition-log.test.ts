@@ -53,7 +53,7 @@ function segments(): string[] {
 
 const all = { maxBytes: 1_000_000, offsetEndMax: Infinity, minOneBatch: true }
 
-describe('append', () => {
+describe('appending to a partition log', () => {
   test('stamps offset and epoch into the bytes it was given', async () => {
     const log = await open()
     log.append(batch({ records: 3 }), { leaderEpoch: 4 })
@@ -71,7 +71,7 @@ describe('append', () => {
     expect([log.latestEpoch, log.epochAt(2), log.epochAt(3)]).toEqual([5, 4, 5])
   })
 
-  test('a follower keeps offsets and epochs across segments and gaps, and refuses batches that do not fit', async () => {
+  test('as a follower keeps offsets and epochs across segments and gaps, and refuses batches that do not fit', async () => {
     const log = await open({ ...SMALL, segmentBytes: 300 })
     const fetched = [0, 3, 6, 20, 23, 26].map(
       (baseOffset, i) => batch({ records: 3, baseOffset, leaderEpoch: i >> 1, mark: i }).buffer,
@@ -113,7 +113,7 @@ describe('append', () => {
     expect(Buffer.concat(await readAll(log))).toEqual(Buffer.concat([...fetched, next]))
   })
 
-  test('what a follower fetches at once makes no segment larger than it may be', async () => {
+  test('as a follower keeps segments within segment.bytes, however large the fetch is', async () => {
     const log = await open({ ...SMALL, segmentBytes: 500 })
     const fetched = Array.from({ length: 20 }, (_, baseOffset) => batch({ baseOffset }).buffer)
     log.appendFollower(Buffer.concat(fetched))
@@ -122,7 +122,7 @@ describe('append', () => {
     expect(Buffer.concat(await readAll(log))).toEqual(Buffer.concat(fetched))
   })
 
-  test('rolls by size, by time between records, by full index, and when asked; never an empty segment', async () => {
+  test('rolls by size, by time between records, by a full index and on request, but never an empty segment', async () => {
     const log = await open({ ...SMALL, segmentBytes: 1000, segmentMs: 1000, indexSizeMaxBytes: 60 })
     log.roll()
     expect(segments()).toEqual([])
@@ -148,7 +148,7 @@ describe('append', () => {
     expect(baseOffsets(await readAll(log)).length).toBe(84)
   })
 
-  test('the time by which a segment ages comes back with a restart', async () => {
+  test('rolls by the age of the segment also after a restart', async () => {
     const config = { ...SMALL, segmentMs: 1000 }
     let log = await open(config)
     log.append(batch({ timestampMs: T0 }), EPOCH)
@@ -160,7 +160,7 @@ describe('append', () => {
     expect(segments().length).toBe(2)
   })
 
-  test('a preallocated segment is as good as another, and has its true size after a stop', async () => {
+  test('works with a preallocated segment, which has its true size after a shutdown', async () => {
     const config = { ...SMALL, preallocate: true }
     let log = await open(config)
     log.append(batch(), EPOCH)
@@ -172,8 +172,8 @@ describe('append', () => {
   })
 })
 
-describe('read', () => {
-  test('whole batches from the one that holds the offset, up to the bound, as many as fit', async () => {
+describe('reading a partition log', () => {
+  test('returns whole batches from the one that holds the offset, up to the bound and the size limit', async () => {
     const log = await open()
     for (let i = 0; i < 5; i++) log.append(batch({ records: 2, mark: i }), EPOCH)
     const size = log.sizeBytes / 5
@@ -200,7 +200,7 @@ describe('read', () => {
     expect(await read(-1, {})).toBe('outOfRange')
   })
 
-  test('a batch larger than all limits is read whole, alone', async () => {
+  test('returns a batch that is larger than all limits whole and alone', async () => {
     const log = await open({ ...SMALL, segmentBytes: 10_000_000 })
     log.append(batch({ valueBytes: 3_000_000 }), EPOCH)
     log.append(batch(), EPOCH)
@@ -208,7 +208,7 @@ describe('read', () => {
     expect(result).toMatchObject({ kind: 'batches', offsetEnd: 1 })
   })
 
-  test('recent records are returned synchronously, older ones off the event loop', async () => {
+  test('returns recent records synchronously, and older ones from the thread pool', async () => {
     const config = { ...LOG_CONFIG_DEFAULTS, segmentBytes: 100_000_000 }
     const clock = new MovableClock()
     let log = await open(config, { clock })
@@ -233,7 +233,7 @@ describe('read', () => {
     await last
   })
 
-  test('a consumer that follows the end finds each batch without the index', async () => {
+  test('needs no index for a consumer that follows the log end', async () => {
     const faults = new FaultyDisk()
     const log = await open(SMALL, { disk: faults.disk })
     let offset = 0
@@ -250,7 +250,7 @@ describe('read', () => {
     }
   })
 
-  test('in front of the log start there is nothing, also while its segment is still there', async () => {
+  test('below the log start is out of range, also while the segment still exists', async () => {
     const log = await open()
     for (let i = 0; i < 6; i++) log.append(batch(), EPOCH)
     log.highWatermark = 6
@@ -262,7 +262,7 @@ describe('read', () => {
 
   // Finding the place takes one read, the batches another.
   test.each([0, 1])(
-    'a segment that goes while it is read is out of range, not an error (after %i reads)',
+    'is out of range, and no error, if the segment is deleted after %i reads',
     async (before) => {
       const reads = new PatientDisk('.log', 'readLater')
       const log = await reopenedWithSegments({ disk: reads.disk })
@@ -287,7 +287,7 @@ describe('read', () => {
     return reopen(config, options)
   }
 
-  test('many readers, appends and rolls at the same time', async () => {
+  test('returns every batch to many readers during appends and rolls', async () => {
     const log = await reopenedWithSegments()
     const readers = Array.from({ length: 10 }, async (_, reader) => {
       let offset = reader * 3
@@ -308,8 +308,8 @@ describe('read', () => {
   })
 })
 
-describe('times', () => {
-  test('the first record at or after a time, whatever the order of times; the first of the largest', async () => {
+describe('a lookup by time', () => {
+  test('finds the first record at or after the time, or the first with the largest, in any order of timestamps', async () => {
     const log = await open({ ...SMALL, segmentBytes: 600 })
     const times = [5, 3, 9, 9, 1, 20, 7, 30, 2, 30, 4, 4, 4, 8]
     for (const time of times) log.append(batch({ timestampMs: T0 + time }), EPOCH)
@@ -322,7 +322,7 @@ describe('times', () => {
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 7, timestampMs: T0 + 30 })
   })
 
-  test('what is appended during a search is found by it, whole', async () => {
+  test('returns no wrong record while batches are appended during the search', async () => {
     const log = await open()
     log.append(batch({ timestampMs: T0 + 5000 }), EPOCH)
     log.append(batch({ timestampMs: T0 }), EPOCH)
@@ -344,7 +344,7 @@ describe('times', () => {
     expect(found === null || found.timestampMs === T0 + 6000).toBe(true)
   })
 
-  test('the largest time is that of what is left', async () => {
+  test('ignores deleted records when it looks for the largest timestamp', async () => {
     const log = await open()
     for (const ms of [100, 50, 60]) log.append(batch({ timestampMs: T0 + ms }), EPOCH)
     log.highWatermark = 3
@@ -352,7 +352,7 @@ describe('times', () => {
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 2, timestampMs: T0 + 60 })
   })
 
-  test('records within a batch, compressed or not, and the time of the append', async () => {
+  test('finds records in compressed and plain batches, and uses the log append time', async () => {
     const log = await open()
     log.append(batch({ records: 3, codec: 'zstd', timestampMs: T0 }), EPOCH)
     log.append(batch({ records: 3, timestampMs: T0 + 5, logAppendTimeMs: T0 + 50 }), EPOCH)
@@ -362,8 +362,8 @@ describe('times', () => {
   })
 })
 
-describe('truncation', () => {
-  test('cuts to the batch that holds the offset; the end, the high watermark and the epochs follow', async () => {
+describe('truncating a partition log', () => {
+  test('removes the batch that holds the offset, and lowers the log end, high watermark and epochs', async () => {
     const log = await open({ ...SMALL, segmentBytes: 400 })
     for (let i = 0; i < 12; i++)
       log.append(batch({ records: 2, mark: i, timestampMs: T0 + (i === 5 ? 100 : i) }), {
@@ -384,7 +384,7 @@ describe('truncation', () => {
     expect(baseOffsets(await readAll(log))).toEqual([0, 2, 4, 6, 8, 10])
   })
 
-  test('the checkpointed recovery point never lies above the end: what comes there later is verified', async () => {
+  test('lowers the checkpointed recovery point to the new end, so that later appends are verified', async () => {
     const log = await open()
     for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
     const clock = new MovableClock()
@@ -396,7 +396,7 @@ describe('truncation', () => {
     )
   })
 
-  test('what is appended after a cut is dirty, although as much was flushed before', async () => {
+  test('makes later appends count as dirty, although those positions were flushed before', async () => {
     const log = await open()
     for (let i = 0; i < 4; i++) log.append(batch(), EPOCH)
     await log.flush()
@@ -408,7 +408,7 @@ describe('truncation', () => {
     expect([log.durableEnd, log.dirtyBytes]).toEqual([3, 0])
   })
 
-  test('refuses waiters for truncated records, but not those for the rest', async () => {
+  test('rejects the waiters for truncated records, but not those for the rest', async () => {
     const log = await open()
     for (let i = 0; i < 4; i++) log.append(batch(), EPOCH)
     const truncating = log.truncateTo(2)
@@ -419,7 +419,7 @@ describe('truncation', () => {
     expect(log.durableEnd).toBe(2)
   })
 
-  test('anew at an offset ahead or behind, and again after a restart', async () => {
+  test('fully restarts it at a higher or lower offset, which survives a reopen', async () => {
     const log = await open()
     for (let i = 0; i < 4; i++) log.append(batch(), EPOCH)
     await log.truncateFully(100)
@@ -442,7 +442,7 @@ describe('retention', () => {
     return { log, clock }
   }
 
-  test('by time: whole segments, not above the high watermark, the active one too', async () => {
+  test('by time deletes whole segments below the high watermark, including the active one', async () => {
     const { log, clock } = await aging()
     const nowMs = clock.wallMs()
     for (let i = 0; i < 12; i++)
@@ -463,7 +463,7 @@ describe('retention', () => {
     expect(log.append(batch(), EPOCH)).toMatchObject({ baseOffset: 32 })
   })
 
-  test('by size: as many as leave no less than allowed', async () => {
+  test('by size deletes segments as long as retention.bytes remain', async () => {
     const { log, clock } = await aging({ retentionMs: -1, retentionBytes: 1000 })
     for (let i = 0; i < 20; i++) log.append(batch({ records: 2 }), EPOCH)
     log.highWatermark = log.logEnd
@@ -474,7 +474,7 @@ describe('retention', () => {
     expect(baseOffsets(await readAll(log))[0]).toBe(log.logStart)
   })
 
-  test('a clock that jumps forward by years removes nothing; one that jumps back keeps', async () => {
+  test('deletes nothing when the clock jumps forward or back by years', async () => {
     const { log, clock } = await aging({ retentionMs: 3_600_000 })
     const nowMs = clock.wallMs()
     for (let i = 0; i < 12; i++) log.append(batch({ timestampMs: nowMs }), EPOCH)
@@ -487,7 +487,7 @@ describe('retention', () => {
     expect(log.logStart).toBe(0)
   })
 
-  test('a compacted topic keeps everything but what lies in front of the log start', async () => {
+  test('deletes only the segments below the log start in a compacted topic', async () => {
     const { log, clock } = await aging({
       cleanupDelete: false,
       cleanupCompact: true,

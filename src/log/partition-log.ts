@@ -38,7 +38,7 @@ import { rollUnlessEmpty } from './write/roll.ts'
 import { restartAtTruncation, runLater } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
-import { confirmEnds, restartAt, truncateEnd } from './write/truncate.ts'
+import { syncStartAndEnd, restartAt, truncateEnd } from './write/truncate.ts'
 import { compactionStatus, planCompaction, replacingEndOf } from './compaction/plan.ts'
 import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 
@@ -66,7 +66,7 @@ export class PartitionLog {
   /** Null once the log has a configuration of its own. */
   #configOf: ConfigOf | null
   /** The number of running repairs and rescans, which may still complete the producer state. */
-  #mending = 0
+  #runningRepairs = 0
   #rescan: SharedTask | null = null
 
   constructor(which: TopicPartition, { log, outcome }: LoadedLog, configOf: ConfigOf | null) {
@@ -76,7 +76,7 @@ export class PartitionLog {
     this.#state = log
     this.#configOf = configOf
     // There is nothing to repair: this only rescans the producers.
-    if (needsRescan(log)) void this.#mend(Promise.resolve())
+    if (needsRescan(log)) void this.#rescanAfter(Promise.resolve())
   }
 
   /** The path of the partition's directory. */
@@ -95,8 +95,8 @@ export class PartitionLog {
   }
 
   /**
-   * Resolves when appends may go on after a move between log dirs, or when a request has waited
-   * long enough for that. Null if there is nothing to wait for.
+   * Appends are paused at the end of a move between log dirs. This resolves when they may continue,
+   * or when the wait of requests times out. Null if there is nothing to wait for.
    */
   get pause(): Promise<void> | null {
     return this.#pause?.requestWait ?? null
@@ -116,7 +116,10 @@ export class PartitionLog {
     return this.#log.ends.logStart
   }
 
-  /** Retention moves the log start unasked. The listener must not use the log. */
+  /**
+   * The listener is called when the log start moves, for example by retention. The listener must
+   * not use the log.
+   */
   set onStartMoved(listener: () => void) {
     this.#state.onStartMoved = listener
   }
@@ -140,8 +143,8 @@ export class PartitionLog {
   }
 
   /**
-   * Resolves at the end of this turn of the loop, if the log has appends that are written only
-   * then. Otherwise null. See {@link AppendOptions.mayGather}.
+   * Resolves at the end of this turn of the event loop, if the log has appends that are written
+   * only then. Otherwise null. See {@link AppendOptions.mayGather}.
    */
   get gathering(): Promise<void> | null {
     const log = this.#state
@@ -223,11 +226,14 @@ export class PartitionLog {
     return Array.isArray(checkFetched(batches, logEnd, this.#log.listed))
   }
 
-  /** Damage that may still be repaired hides batches, so a duplicate may go unnoticed. */
-  get hasHiddenBatches(): boolean {
+  /**
+   * True if the producer state lacks damaged batches that may still be repaired. The log may then
+   * fail to detect a duplicate.
+   */
+  get mayMissDuplicates(): boolean {
     const { producers, ends } = this.#log
     const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > ends.logStart)
-    return isIncomplete && (this.#mending > 0 || this.damage.length > 0)
+    return isIncomplete && (this.#runningRepairs > 0 || this.damage.length > 0)
   }
 
   /** False when the log would accept a gap in the producer's sequence numbers. */
@@ -286,7 +292,10 @@ export class PartitionLog {
     return entry === undefined ? null : describeProducer(entry)
   }
 
-  /** Resolves when the records below `offsetEnd` are durable. Rejects with TRUNCATED if they go. */
+  /**
+   * Resolves when the records below `offsetEnd` are durable. Rejects with TRUNCATED if they are
+   * truncated first.
+   */
   whenDurable(offsetEnd: number): Promise<void> {
     if (!this.isUsable) return Promise.reject(unusableError(this.#state))
     return whenDurable(this.#state, offsetEnd)
@@ -306,8 +315,8 @@ export class PartitionLog {
    * A truncation is running, or has failed halfway. After a failure, `truncateTo(logEnd)` finishes
    * it. Until then the producer state may be incomplete.
    */
-  get isHalfCut(): boolean {
-    return this.#state.backlog.isHalfCut
+  get isTruncationIncomplete(): boolean {
+    return this.#state.backlog.isTruncationIncomplete
   }
 
   /** Removes all batches that reach `offset` or beyond. Append nothing until it resolves. */
@@ -324,8 +333,8 @@ export class PartitionLog {
    * Makes both ends of a newly opened log durable: its first segment, which an empty log gets only
    * now, and a truncation that a killed process may have left in the page cache only.
    */
-  confirmEnds(): Promise<void> {
-    return this.whenUnpaused(confirmEnds)
+  syncStartAndEnd(): Promise<void> {
+    return this.whenUnpaused(syncStartAndEnd)
   }
 
   /**
@@ -341,7 +350,10 @@ export class PartitionLog {
     return this.whenUnpaused((log) => trimBefore(log, Math.min(offset, this.highWatermark)))
   }
 
-  /** Retention may have deleted the records below this. From here to the log start, clients have. */
+  /**
+   * Retention may have deleted the records below this offset. Those from here to the log start were
+   * deleted by DeleteRecords.
+   */
   get expiredEnd(): number {
     return expiredEndOf(this.#state)
   }
@@ -360,7 +372,7 @@ export class PartitionLog {
 
   /** Replaces damaged batches with those of another replica, once they prove to be the same. */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
-    return this.whenUnpaused((log) => this.#mend(repairDamage(log, damage, fetch)))
+    return this.whenUnpaused((log) => this.#rescanAfter(repairDamage(log, damage, fetch)))
   }
 
   /** The last round of compaction has failed. */
@@ -375,7 +387,8 @@ export class PartitionLog {
 
   /**
    * Records below this offset may have replaced older ones; 0 if the log was never compacted. A
-   * follower that truncates below it must copy the log anew, because the replaced records are gone.
+   * follower that truncates below it must copy the whole log again, because the replaced records
+   * are gone.
    */
   get replacingEnd(): number {
     return replacingEndOf(this.#log)
@@ -394,7 +407,7 @@ export class PartitionLog {
     producers.trim(env.staleProducersKept())
   }
 
-  // Only this room calls the methods from here on.
+  // Only code in src/log calls the methods from here on.
 
   /** Throws AssertionError: see invariants.ts. */
   checkInvariants(): void {
@@ -406,7 +419,7 @@ export class PartitionLog {
     return this.#search((log) => planCompaction(log, context))
   }
 
-  /** Also of a log that is not usable. A move replaces it, so do not keep it. */
+  /** The state, even if the log is not usable. A move replaces the object, so do not keep it. */
   get state(): LogState {
     return this.#state
   }
@@ -421,7 +434,9 @@ export class PartitionLog {
     this.#pause = pause
   }
 
-  /** Closes the files, and goes on with those in this log dir. Only in a pause. */
+  /**
+   * Closes the files, and continues with their copies in the log dir `env`. The log must be paused.
+   */
   continueIn(env: LogEnv): void {
     this.#state = relocate(this.#state, env)
   }
@@ -433,7 +448,7 @@ export class PartitionLog {
     pause?.end()
     // Closing the files has ended a running repair or rescan.
     if (pause?.isRenaming !== true || !this.isUsable) return
-    if (needsRescan(this.#state)) void this.#mend(Promise.resolve())
+    if (needsRescan(this.#state)) void this.#rescanAfter(Promise.resolve())
     if (this.damage.length > 0) this.#state.env.damaged(this.#state.name)
   }
 
@@ -448,8 +463,8 @@ export class PartitionLog {
   }
 
   /** Waits for the repair, and then adds what has become readable to the producer state. */
-  async #mend<T>(repair: Promise<T>): Promise<T> {
-    this.#mending += 1
+  async #rescanAfter<T>(repair: Promise<T>): Promise<T> {
+    this.#runningRepairs += 1
     try {
       return await repair
     } finally {
@@ -458,7 +473,7 @@ export class PartitionLog {
         await rescanProducers(this.#state)
       })
       await this.#rescan.request()
-      this.#mending -= 1
+      this.#runningRepairs -= 1
     }
   }
 
@@ -471,11 +486,11 @@ export class PartitionLog {
         const found = await runLater(restartAtTruncation(log, () => steps(log)))
         if (log === this.#state) return found
       } catch (error) {
-        // The log has moved under the search.
+        // The log has moved to another log dir during the search.
         if (log !== this.#state) continue
         if (error instanceof RecordsError) throw new LogError('UNREADABLE', error.message, error)
         const failure = log.env.health.failed(error)
-        // If a segment was deleted or swapped under the search, search the current ones.
+        // If a segment was deleted or swapped during the search, search the current ones.
         await log.compaction.swap?.done
         if (failure.code !== 'CLOSED' || log.segments === segments) throw failure
       }

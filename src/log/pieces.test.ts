@@ -11,8 +11,8 @@ import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './logs.fixtu
 const dir = temporaryDirectory()
 afterAll(() => realDisk.removeTree(dir))
 
-describe('a cache of open files', () => {
-  test('opens no more than it may, and what was closed opens again', async () => {
+describe('the cache of open files', () => {
+  test('stays within its limit, and reopens the files that it has closed', async () => {
     const writer = writerOn(realDisk, { openFilesMax: 3 })
     const files = Array.from({ length: 10 }, (_, i) => new LogFile(writer, `${dir}/f${i}`))
     for (const [i, file] of files.entries()) {
@@ -31,7 +31,7 @@ describe('a cache of open files', () => {
     expect(writer.files.openCount).toBe(0)
   })
 
-  test('keeps what was used lately, and what is in use, above the limit if need be', async () => {
+  test('keeps files that are in use open, above the limit if necessary', async () => {
     const writer = writerOn(realDisk, { openFilesMax: 2 })
     const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(
       (name) => new LogFile(writer, `${dir}/${name}`),
@@ -47,13 +47,13 @@ describe('a cache of open files', () => {
     expect(writer.files.openCount).toBeLessThanOrEqual(2)
   })
 
-  test('does not make files that are gone', () => {
+  test('does not recreate a missing file', () => {
     const writer = writerOn(realDisk, { openFilesMax: 2 })
     expect(() => new LogFile(writer, `${dir}/gone`).read(Buffer.alloc(1), 0)).toThrow('ENOENT')
     expect(realDisk.exists(`${dir}/gone`)).toBe(false)
   })
 
-  test('gives up descriptors of its own when the process has none left', () => {
+  test('closes files when the process has no descriptors left', () => {
     const faults = new FaultyDisk()
     const writer = writerOn(faults.disk, { openFilesMax: 100 })
     const files = Array.from({ length: 5 }, (_, i) => new LogFile(writer, `${dir}/g${i}`))
@@ -65,7 +65,7 @@ describe('a cache of open files', () => {
   })
 })
 
-describe('steps', () => {
+describe('read steps', () => {
   const writer = writerOn(realDisk, { openFilesMax: 10 })
   realDisk.writeFile(`${dir}/digits`, Buffer.from('0123456789'))
   const file = new LogFile(writer, `${dir}/digits`)
@@ -78,7 +78,7 @@ describe('steps', () => {
     return text
   }
 
-  test('give the same however they are run; only cold ones take a promise', async () => {
+  test('give the same result however they are run, and only cold reads need a promise', async () => {
     expect(runNow(digits(() => false))).toBe('0123')
     expect(await runLater(digits(() => true))).toBe('0123')
     expect(run(digits(() => true))).toBe('0123')
@@ -87,7 +87,7 @@ describe('steps', () => {
     expect(await mixed).toBe('0123')
   })
 
-  test('an error reaches the caller, on and off the loop', async () => {
+  test('pass an error to the caller, on the event loop and in the thread pool', async () => {
     function* failing(): Steps<string> {
       yield { file, position: 0, sizeBytes: 1, hot: false }
       throw new Error('no')
@@ -108,7 +108,7 @@ describe('steps', () => {
 })
 
 describe('a shared task', () => {
-  test('callers that ask during a run share the next run', async () => {
+  test('gives the next run to all callers that ask during a run', async () => {
     const finish: (() => void)[] = []
     const task = new SharedTask(() => new Promise((resolve) => finish.push(resolve)))
     const first = task.request()
@@ -124,7 +124,7 @@ describe('a shared task', () => {
     expect(finish.length).toBe(2)
   })
 
-  test('a request right at the end of a run joins the next run instead of starting another', async () => {
+  test('lets a request at the very end of a run join the next run instead of starting another', async () => {
     const finish: (() => void)[] = []
     const task = new SharedTask(() => new Promise((resolve) => finish.push(resolve)))
     const atTheEnd = task.request().then(() => task.request())
@@ -147,7 +147,7 @@ describe('a shared task', () => {
     expect(runsWhenIdle).toEqual([2])
   })
 
-  test('a failed run rejects its own callers, not those of the next run', async () => {
+  test('rejects the callers of a failed run, but not those of the next run', async () => {
     let runs = 0
     const task = new SharedTask(() =>
       ++runs === 1 ? Promise.reject(new Error('no')) : Promise.resolve(),
@@ -159,7 +159,7 @@ describe('a shared task', () => {
   })
 })
 
-describe('what retention lets go', () => {
+describe('retention counts as expired', () => {
   const log = { logStart: 0, highWatermark: 100, nowMs: 1000 }
   const config = { ...LOG_CONFIG_DEFAULTS, retentionMs: 100, retentionBytes: -1 }
   const segment = (
@@ -172,7 +172,7 @@ describe('what retention lets go', () => {
     timestampMs,
   })
 
-  test('by age: only from the beginning, strictly older than allowed', () => {
+  test('by age only segments at the front that are strictly older than retention.ms', () => {
     expect(countExpired([segment(10, 899), segment(20, 900), segment(30, 1)], log, config)).toBe(1)
     expect(countExpired([segment(10, 1), segment(20, 1)], log, config)).toBe(2)
     expect(
@@ -180,14 +180,14 @@ describe('what retention lets go', () => {
     ).toBe(0)
   })
 
-  test('by size: what can go without falling below', () => {
+  test('by size as many segments as leave at least retention.bytes', () => {
     const bySize = { ...config, retentionMs: -1, retentionBytes: 15 }
     expect(countExpired([segment(10, 1), segment(20, 1), segment(30, 1)], log, bySize)).toBe(1)
     expect(countExpired([segment(10, 1, 100), segment(20, 1, 14)], log, bySize)).toBe(0)
     expect(countExpired([segment(10, 1)], log, { ...bySize, retentionBytes: 0 })).toBe(1)
   })
 
-  test('nothing above the high watermark, nothing of an empty last segment, nothing without the policy', () => {
+  test('nothing above the high watermark, no empty last segment, and nothing without the delete policy', () => {
     expect(
       countExpired([segment(10, 1), segment(20, 1)], { ...log, highWatermark: 19 }, config),
     ).toBe(1)
@@ -195,7 +195,7 @@ describe('what retention lets go', () => {
     expect(countExpired([segment(10, 1)], log, { ...config, cleanupDelete: false })).toBe(0)
   })
 
-  test('what lies in front of the log start, with any policy', () => {
+  test('the segments below the log start, with any cleanup policy', () => {
     const compact = { ...config, cleanupDelete: false }
     expect(
       countExpired(

@@ -1,5 +1,6 @@
 /**
- * What the log answers. Refusals the protocol knows are values of these types, never exceptions.
+ * The results of a log's operations. An error that Kafka's protocol has a code for is returned as
+ * one of these values, and never thrown.
  */
 import type { BufferPool } from '../base/index.ts'
 
@@ -64,7 +65,7 @@ export interface ReadOptions {
   readonly isConsumer?: boolean
   /**
    * For a reader that uses only so many of `maxBytes` now, and comes back for the rest. The cache
-   * keeps what such a read brings, and answers it with as little as this.
+   * keeps the result of such a read, and may answer it with as few bytes as this.
    */
   readonly enoughBytes?: number | undefined
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
@@ -143,7 +144,7 @@ export interface ActiveProducer {
 export interface RecoveryOutcome {
   /** Bytes whose checksums were verified: all that lay above the recovery point. */
   readonly verifiedBytes: number
-  /** What was cut off at the end; null when nothing was. */
+  /** What recovery truncated at the end; null if it truncated nothing. */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes, removed excess bytes and damage. */
   readonly rebuilt: readonly string[]
@@ -160,10 +161,10 @@ export interface CutTail {
 
 /** A damaged range of a `.log` file. */
 export interface Damage {
-  /** First byte, where a sound batch ends. */
+  /** First byte, where a valid batch ends. */
   readonly position: number
   /**
-   * Where the next sound batch begins, or the segment ends. The same as `position` where bytes are
+   * Where the next valid batch begins, or the segment ends. The same as `position` where bytes are
    * missing at the end.
    */
   readonly positionEnd: number

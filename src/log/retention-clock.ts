@@ -3,14 +3,14 @@
  *
  * When the wall clock jumps ahead of the monotonic one, either the machine has slept or the clock
  * is wrong, and a process cannot tell which. So a jump alone makes nothing older: it counts only as
- * far as the monotonic clock confirms an age. What is written after a jump then goes on time, and
- * what was written before it goes as if the clock had not jumped.
+ * far as the monotonic clock confirms an age. Records that are written after a jump then expire on
+ * time, and those from before it expire as if the clock had not jumped.
  */
 import type { Clock } from '../io/index.ts'
 
 /** The wall clock may run this far ahead of the monotonic one without counting as a jump. */
 const SLACK_MS = 60_000
-/** Beyond this many, the oldest jump counts as part of the next, and so is believed later. */
+/** Beyond this many, the oldest jump counts as part of the next, and so takes effect later. */
 const JUMPS_MAX = 1000
 
 export interface WallTime {
@@ -31,7 +31,7 @@ export function ageOf(timestampMs: number, quietMs: number, now: WallTime): numb
 
 export class RetentionClock {
   readonly #clock: Clock
-  /** The wall time minus the monotonic time at the start. */
+  /** The wall time minus the monotonic time at startup. */
   readonly #offsetMs: number
   /** When `jumpedMs` was seen to change (monotonic), oldest first. */
   readonly #jumps: { readonly atMs: number; readonly jumpedMs: number }[] = []

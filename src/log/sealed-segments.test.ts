@@ -42,7 +42,7 @@ async function oldLog(lives: Lives): Promise<PartitionLog> {
   return lives.reopenAfter('stop')
 }
 
-describe.each([false, true])('with a journal: %s', (hasJournal) => {
+describe.each([false, true])('in a log with many segments (journal: %s)', (hasJournal) => {
   test('no request visits all segments a second time', async () => {
     const lives = new Lives(1, { hasJournal, retentionMs: -1 })
     const { world } = lives
@@ -82,7 +82,7 @@ describe.each([false, true])('with a journal: %s', (hasJournal) => {
   })
 })
 
-test('a lookup visits few leader epochs', () => {
+test('a lookup in a log with many leader epochs visits few of them', () => {
   const entries = Array.from({ length: 1000 }, (_, epoch) => ({ epoch, startOffset: epoch * 10 }))
   const epochs = new LeaderEpochs(entries)
   const visited = new Set<(typeof entries)[number]>()

@@ -1,13 +1,17 @@
 /**
- * What is worth knowing about all segments of a log but the active one, so that no request has to
- * visit each. It is worked out at its first use, and again after the segments have changed.
+ * Cached totals and lookups over a log's sealed segments (all but the active one), so that no
+ * request has to visit each of them. They are computed at first use, and again after the segments
+ * have changed.
  */
 import { countWhile } from '../base/index.ts'
 import { activeSegment, sizeOf } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segments/segment.ts'
 
-/** By the list of segments, which is replaced at each roll, deletion, truncation and compaction. */
+/**
+ * Keyed by the array of segments, which is replaced at each roll, deletion, truncation and
+ * compaction.
+ */
 const known = new WeakMap<readonly Segment[], SealedSegments>()
 
 export function sealedSegmentsOf({ segments }: LogState): SealedSegments {
@@ -29,24 +33,26 @@ export function sizeOfLog(log: LogState): number {
   return sealedSegmentsOf(log).sizeBytes + activeSegment(log).sizeBytes
 }
 
-/** The active segment, after those that may have something to write or sync. */
-export function unsettledSegments(log: LogState): readonly Segment[] {
+/** The sealed segments that may have something to write or sync, followed by the active one. */
+export function segmentsToSync(log: LogState): readonly Segment[] {
   const { segments } = log
-  return segments.length === 1 ? segments : segments.slice(sealedSegmentsOf(log).countSettled())
+  return segments.length === 1 ? segments : segments.slice(sealedSegmentsOf(log).countFullySynced())
 }
 
-/** Bytes that a power cut could take. */
+/** Bytes that a power cut could lose. */
 export function dirtyBytesOf(log: LogState): number {
-  const segments = unsettledSegments(log)
+  const segments = segmentsToSync(log)
   return segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.durableBytes, 0)
 }
 
 class SealedSegments {
   readonly sizeBytes: number
-  /** The list of producer snapshots, if it has none that these segments make unnecessary. */
-  tidySnapshots: unknown = null
+  /**
+   * The array of producer snapshots after it was last pruned. The same array needs no second pass.
+   */
+  prunedSnapshots: unknown = null
   readonly #sealed: readonly Segment[]
-  #settledCount = 0
+  #fullySyncedCount = 0
   /** Has at least the segments that list an aborted transaction. */
   #withAborts: readonly Segment[]
   /** For each of the first segments, the largest timestamp in it or before it. */
@@ -58,9 +64,9 @@ class SealedSegments {
   }
 
   /** How many segments at the front are wholly durable, with their indexes. */
-  countSettled(): number {
-    while (this.#sealed[this.#settledCount]?.isSettled === true) this.#settledCount += 1
-    return this.#settledCount
+  countFullySynced(): number {
+    while (this.#sealed[this.#fullySyncedCount]?.isFullySynced === true) this.#fullySyncedCount += 1
+    return this.#fullySyncedCount
   }
 
   /** The first segment that begins after `offset` and may list an aborted transaction. */
@@ -69,7 +75,7 @@ class SealedSegments {
       const list = this.#withAborts
       const next = list[countWhile(list, ({ baseOffset }) => baseOffset <= offset)]
       if (next === undefined || next.indexes.mayHaveAborts) return next ?? null
-      // An index is unknown until somebody reads it.
+      // Filter again: an index is known to be empty only after it was read.
       this.#withAborts = list.filter(({ indexes }) => indexes.mayHaveAborts)
     }
   }
@@ -91,7 +97,7 @@ class SealedSegments {
     return segment === undefined ? null : { count: timestamps.length, segment }
   }
 
-  /** Takes in the timestamps that searches have read and checked since the last call. */
+  /** Adds the timestamps that searches have read and checked since the last call. */
   #timestamps(): readonly number[] {
     const list = this.#largestUpTo
     for (;;) {

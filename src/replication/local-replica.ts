@@ -134,7 +134,7 @@ export class LocalReplica {
    */
   finishCut(): Promise<void> | null {
     const { log } = this
-    if (!log.isHalfCut) return null
+    if (!log.isTruncationIncomplete) return null
     return log.truncateTo(log.logEnd).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
     })

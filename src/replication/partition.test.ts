@@ -255,7 +255,7 @@ describe('Partition', () => {
     isFull = false
     partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
     await expect.poll(() => partition.leader).not.toBeNull()
-    expect([partition.highWatermark, partition.log.isHalfCut]).toEqual([1, false])
+    expect([partition.highWatermark, partition.log.isTruncationIncomplete]).toEqual([1, false])
   })
 
   test('who sends a batch again does not wait for those that came after it', () => {

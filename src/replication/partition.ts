@@ -200,7 +200,8 @@ export class Partition {
       const { name, log } = this.replica
       // After an unfinished truncation, the high watermark and the producer state may refer to
       // removed records.
-      if (log.isHalfCut) throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
+      if (log.isTruncationIncomplete)
+        throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
       this.replica.firstCopyFrom = null
       this.#recoveryDeadlineMs = env.clock.monotonicMs() + RECOVERY_WAIT_MS

@@ -469,7 +469,7 @@ export class Partitions {
     this.#vetting.see(topic.id, image)
     if (partition === undefined) {
       const { logs } = this.#options
-      logs.makeWayFor(topic.name, image.index, topic.id).catch(ignoreLogError)
+      logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
       // The only replica that can lead may be here, in a log dir unknown to the controller.
       const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (stored !== null && !this.#vetting.isWithdrawn(topic.id, image.index))

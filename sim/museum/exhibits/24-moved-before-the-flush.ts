@@ -13,8 +13,8 @@ export const movedBeforeTheFlush: Exhibit = {
   patches: [
     {
       file: 'src/log/moves/future-copy.ts',
-      find: 'await this.#copyBytes(file, output, copied, end, allowance)\n        await health.synced(output.sync())',
-      replace: 'await this.#copyBytes(file, output, copied, end, allowance)',
+      find: 'await this.#copyBytes(file, output, copied, end, throttle)\n        await health.synced(output.sync())',
+      replace: 'await this.#copyBytes(file, output, copied, end, throttle)',
     },
   ],
 }

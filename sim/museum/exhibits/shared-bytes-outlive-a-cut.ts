@@ -12,13 +12,13 @@ export const sharedBytesOutliveACut: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/read/piece.ts',
+      file: 'src/log/read/cached-range.ts',
       find: 'log.ends.truncations === this.#truncations',
       replace: 'true',
     },
     {
       // A cut also gives the segment a new list of damage.
-      file: 'src/log/read/piece.ts',
+      file: 'src/log/read/cached-range.ts',
       find: 'segment.damage === this.#damage',
       replace: 'segment.damage.length === this.#damage.length',
     },

@@ -63,7 +63,9 @@ export class CleanedSegment {
     this.#file = await this.#log.env.disk.openLater(this.#pathOf(LOG_SUFFIX), 'exclusive')
   }
 
-  /** True if the batch keeps the segment within `sizeBytesMax` and its offsets within an int32. */
+  /**
+   * True if the batch would keep the segment within `sizeBytesMax` and its offsets within an int32.
+   */
   takes(header: BatchHeader, sizeBytesMax = INT32_MAX): boolean {
     const isNear = lastOffsetOf(header) - this.baseOffset <= INT32_MAX
     return isNear && (this.sizeBytes === 0 || this.sizeBytes + header.sizeBytes <= sizeBytesMax)
@@ -78,9 +80,9 @@ export class CleanedSegment {
     const last = this.#pending.at(-1)
     if (last?.buffer === buffer && last.end === start) last.end += sizeBytes
     else this.#pending.push({ buffer, start, end: start + sizeBytes })
-    this.#indexes.note(header, this.sizeBytes)
+    this.#indexes.addBatch(header, this.sizeBytes)
     this.sizeBytes += sizeBytes
-    const aborted = this.#transactions.enter(buffer, header)
+    const aborted = this.#transactions.apply(buffer, header)
     if (aborted !== null) this.#aborted.push(aborted)
   }
 
@@ -121,7 +123,7 @@ export class CleanedSegment {
       await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#aborted))
     }
     const segment = new Segment(env.writer, path, baseOffset)
-    segment.onDisk = segment.surveyed = true
+    segment.onDisk = segment.wasScanned = true
     segment.sizeBytes = this.sizeBytes
     segment.durability.assumeSynced()
     segment.indexes.offsetsTrusted = segment.indexes.timesTrusted = true

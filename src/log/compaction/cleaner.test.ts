@@ -22,7 +22,7 @@ const abort = (producerId: number): Buffer => marker(producerId, false).buffer
 const nowMs = (rig: Rig): number => Math.floor(rig.machine.process('clock').io.clock.wallMs())
 const FIRST_LOG = '/data/t-0/00000000000000000000.log'
 
-describe('what is compacted when', () => {
+describe('compaction', () => {
   scenario(
     'each key keeps its newest value, and a restart knows how far the log is clean',
     async (rig) => {
@@ -99,7 +99,7 @@ describe('what is compacted when', () => {
   })
 })
 
-describe('transactions', () => {
+describe('compaction of transactions', () => {
   scenario('aborted data stays aborted when the map fills up in mid-segment', async (rig) => {
     const text = (value: string): string =>
       Array.from({ length: 25 }, (_, key) => `${key}=${value}`).join(' ')
@@ -165,7 +165,7 @@ describe('transactions', () => {
   )
 })
 
-describe('readers', () => {
+describe('reading a compacted log', () => {
   scenario(
     'lookups by time and reads get past a segment that is left empty',
     async (rig) => {
@@ -193,7 +193,7 @@ describe('readers', () => {
   })
 })
 
-describe('trouble', () => {
+describe('compaction under faults', () => {
   scenario(
     'a large batch, an empty control batch and a start in the active segment stop nothing',
     async (rig) => {
@@ -344,7 +344,7 @@ scenario(
   },
 )
 
-describe('repair', () => {
+describe('repair of a compacted log', () => {
   /** Damages the first batch, lets the cleaner find that, and repairs it from a replica. */
   async function repairedBytes(rig: Rig, sourceThreads: number): Promise<number> {
     const source = new Rig(rig.machine.world, 'b')

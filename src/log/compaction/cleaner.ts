@@ -9,7 +9,7 @@ import { runCompaction } from '../maintenance.ts'
 import type { CleanerOptions } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { RetentionClock } from '../retention-clock.ts'
-import { Pacer } from '../tasks/pacer.ts'
+import { Throttler } from '../tasks/throttler.ts'
 import type { CompactionContext, CompactionPlan } from './plan.ts'
 import type { RoundResult } from './round.ts'
 
@@ -25,7 +25,7 @@ export interface CleanerHost extends CleanerOptions {
   readonly retentionClock: RetentionClock
 }
 
-export interface CleanerFigures {
+export interface CleanerStats {
   /** Totals since the process started. */
   rounds: number
   bytesBefore: number
@@ -36,10 +36,10 @@ export interface CleanerFigures {
 }
 
 export class Cleaner {
-  readonly figures: CleanerFigures
+  readonly figures: CleanerStats
   readonly #host: CleanerHost
   /** One for each running worker. */
-  readonly #pacers = new Set<Pacer>()
+  readonly #throttlers = new Set<Throttler>()
   #sleep: { readonly timer: Timer; readonly backoffMs: number } | null = null
   #work: Promise<void> = Promise.resolve()
   #isStopped = false
@@ -72,7 +72,7 @@ export class Cleaner {
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#sleep?.timer.cancel()
-    for (const pacer of this.#pacers) pacer.stop()
+    for (const throttler of this.#throttlers) throttler.stop()
     await this.#work
   }
 
@@ -128,17 +128,17 @@ export class Cleaner {
   /** Takes logs from the shared list. The workers share the rate limit and the memory equally. */
   async #runWorker(due: PartitionLog[], threads: number): Promise<void> {
     const { clock, settings } = this.#host
-    const pacer = new Pacer(clock, () => settings().bytesPerSecond / this.#pacers.size)
-    this.#pacers.add(pacer)
+    const throttler = new Throttler(clock, () => settings().bytesPerSecond / this.#throttlers.size)
+    this.#throttlers.add(throttler)
     while (due.length > 0 && !this.#isStopped) {
       const log = due.shift() as PartitionLog
-      await this.#clean(log, pacer, threads).catch((error: unknown) => this.#failed(log, error))
+      await this.#clean(log, throttler, threads).catch((error: unknown) => this.#failed(log, error))
     }
-    this.#pacers.delete(pacer)
+    this.#throttlers.delete(throttler)
   }
 
-  async #clean(log: PartitionLog, pacer: Pacer, threads: number): Promise<void> {
-    // The log or its configuration may have changed while it waited for its turn.
+  async #clean(log: PartitionLog, throttler: Throttler, threads: number): Promise<void> {
+    // The log or its configuration may have changed while it waited for a worker.
     const plan = log.config.cleanupCompact ? await this.#plan(log) : null
     if (plan?.isDue !== true) return
     const { clock, settings } = this.#host
@@ -151,7 +151,7 @@ export class Cleaner {
       mapLoadFactor,
       chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBytes / threads / 2)),
       throttle: async (sizeBytes) => {
-        if ((await pacer.next(sizeBytes)) && log.config.cleanupCompact) return
+        if ((await throttler.next(sizeBytes)) && log.config.cleanupCompact) return
         throw new LogError('CLOSED', 'The node stops, or the topic is no longer compacted')
       },
     })
@@ -182,8 +182,8 @@ export class Cleaner {
   }
 
   /**
-   * Marks the log as uncleanable, also for an error of the runtime such as a failed allocation. The
-   * other logs go on. Only an assertion is thrown again.
+   * Marks the log as uncleanable, also after an error of the runtime such as a failed allocation.
+   * The cleaner continues with the other logs. Only a failed assertion is rethrown.
    */
   #failed(log: PartitionLog, error: unknown): void {
     if (error instanceof AssertionError || !(error instanceof Error)) throw error

@@ -55,7 +55,7 @@ async function crashRound(rig: Rig, effect: Crash, nth: number): Promise<boolean
 test.each<Crash>([
   { kind: 'kill', when: 'midway' },
   { kind: 'powerCut', when: 'after' },
-])('a round survives a $kind at each of its disk calls', async (crash) => {
+])('a compaction round survives a $kind at each of its disk calls', async (crash) => {
   let nth = 1
   for (; nth < CALLS_MAX; nth += STRIDE) {
     // The calls are the same for each seed. What a power cut keeps differs.
@@ -66,7 +66,7 @@ test.each<Crash>([
 })
 
 test.each([5, 2 ** 31, 2 ** 40])(
-  'a follower keeps its last batch behind a gap of %d, though the topic is not compacted',
+  'a follower keeps its last batch after an offset gap of %d, although the topic is not compacted',
   (gap) =>
     withRig({ cleanupCompact: false }, async (rig) => {
       const batches = [0, 1 + gap].map((baseOffset) => keyed('a=1', { baseOffset, leaderEpoch: 0 }))
@@ -100,7 +100,7 @@ test.each([
 )
 
 test(
-  'a flushed batch with a raised base offset is damage, not the start of an unflushed tail',
+  'a flushed batch with a raised base offset counts as damage, and not as the start of an unflushed tail',
   withRig({}, async (rig) => {
     rig.append(
       ['a=1', 'b=1', 'c=1'].map((text) => keyed(text)),

@@ -1,36 +1,39 @@
 import { expect, test } from 'vitest'
 import { OffsetMap } from './offset-map.ts'
 
-test.each([0, 100])('keys with a prefix of %d bytes stay apart until the map is full', (prefix) => {
-  // So many keys that some share their hash.
-  const map = new OffsetMap({
-    sizeBytes: 2 ** 23,
-    loadFactor: 0.9,
-    keysMax: Infinity,
-    offsetMin: 0,
-    seed: 1,
-  })
-  const key = Buffer.alloc(1 + prefix + 8)
-  const keyOf = (index: number): [Buffer, number, number] => {
-    key.writeDoubleBE(Math.sqrt(index), 1 + prefix)
-    return [key, 1, prefix + 8]
-  }
-  const put = (index: number, offset: number): boolean => {
-    const [bytes, start, length] = keyOf(index)
-    return map.putAll(bytes, [{ start, length, offset }]) === undefined
-  }
-  let count = 0
-  while (put(count, 2 ** 40 + count)) count += 1
-  expect(count).toBe(prefix === 0 ? 235_929 : 51_336)
-  let wrong = 0
-  for (let index = 0; index < count; index++) {
-    if (map.get(...keyOf(index)) !== 2 ** 40 + index) wrong += 1
-  }
-  expect([wrong, map.get(...keyOf(count))]).toEqual([0, -1])
-  expect([put(0, 7), map.get(...keyOf(0))]).toEqual([true, 7])
-})
+test.each([0, 100])(
+  'the offset map keeps keys with a common prefix of %d bytes apart until it is full',
+  (prefix) => {
+    // So many keys that some share their hash.
+    const map = new OffsetMap({
+      sizeBytes: 2 ** 23,
+      loadFactor: 0.9,
+      keysMax: Infinity,
+      offsetMin: 0,
+      seed: 1,
+    })
+    const key = Buffer.alloc(1 + prefix + 8)
+    const keyOf = (index: number): [Buffer, number, number] => {
+      key.writeDoubleBE(Math.sqrt(index), 1 + prefix)
+      return [key, 1, prefix + 8]
+    }
+    const put = (index: number, offset: number): boolean => {
+      const [bytes, start, length] = keyOf(index)
+      return map.putAll(bytes, [{ start, length, offset }]) === undefined
+    }
+    let count = 0
+    while (put(count, 2 ** 40 + count)) count += 1
+    expect(count).toBe(prefix === 0 ? 235_929 : 51_336)
+    let wrong = 0
+    for (let index = 0; index < count; index++) {
+      if (map.get(...keyOf(index)) !== 2 ** 40 + index) wrong += 1
+    }
+    expect([wrong, map.get(...keyOf(count))]).toEqual([0, -1])
+    expect([put(0, 7), map.get(...keyOf(0))]).toEqual([true, 7])
+  },
+)
 
-test('the set of newest offsets agrees with the keys, also when newer records lie beyond it', () => {
+test('the set of newest offsets agrees with the offset map, also when newer records lie beyond its range', () => {
   const offsetMin = 2 ** 40 + 3
   const map = new OffsetMap({ sizeBytes: 4096, loadFactor: 0.9, keysMax: 520, offsetMin, seed: 1 })
   const records = Array.from({ length: 520 }, (_, index) => ({
@@ -46,7 +49,7 @@ test('the set of newest offsets agrees with the keys, also when newer records li
   )
 })
 
-test('nothing after the first key that does not fit is entered, not even a known key', () => {
+test('the offset map takes no key after the first one that does not fit, not even a known key', () => {
   const map = new OffsetMap({ sizeBytes: 96, loadFactor: 0.9, keysMax: 4, offsetMin: 0, seed: 1 })
   const bytes = Buffer.from('abca')
   const keys = [0, 1, 2, 3].map((offset) => ({ start: offset, length: 1, offset }))
@@ -54,7 +57,7 @@ test('nothing after the first key that does not fit is entered, not even a known
   expect(map.get(bytes, 0, 1)).toBe(0)
 })
 
-test('a round that ends before the first dirty offset gets an empty map', () => {
+test('a compaction round that ends before the first dirty offset gets an empty offset map', () => {
   const options = { sizeBytes: 1024, loadFactor: 0.9, keysMax: -100, offsetMin: 500, seed: 1 }
   expect(new OffsetMap(options).newest.covers(500)).toBe(false)
 })

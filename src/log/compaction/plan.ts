@@ -38,7 +38,7 @@ export function* planCompaction(log: LogState, now: CompactionContext): Steps<Co
   const clean = segmentsBelow(log, cleanEnd)
   const dirty: Segment[] = []
   let overdueMs = 0
-  let offsetEnd = finalEndOf(log)
+  let offsetEnd = cleanableEndOf(log)
   for (const segment of segmentsBelow(log, offsetEnd).slice(clean.length)) {
     if (yield* isTooYoung(log, segment, wall)) {
       offsetEnd = segment.baseOffset
@@ -63,9 +63,10 @@ export function* planCompaction(log: LogState, now: CompactionContext): Steps<Co
 
 /**
  * Only records below this offset may replace older ones. A new leader may truncate what lies above
- * the high watermark, an open transaction may abort, and a power cut may take what is not settled.
+ * the high watermark, an open transaction may abort, and a power cut may lose what lies above the
+ * recovery point.
  */
-export function finalEndOf(log: LogState): number {
+export function cleanableEndOf(log: LogState): number {
   const stableEnd = Math.min(log.ends.highWatermark, log.producers.firstUnstableOffset ?? Infinity)
   return Math.min(stableEnd, log.ends.recoveryPoint, activeSegment(log).baseOffset)
 }

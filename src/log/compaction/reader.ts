@@ -2,7 +2,7 @@
 import { Budget } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import { FileWindow } from '../disk/file-window.ts'
 import { runLater } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
@@ -14,7 +14,7 @@ import type { Segment } from '../segments/segment.ts'
 const CHECK_BYTES = 32 * 1024
 const RECORD_COST_BYTES = 128
 
-/** Whole, sound batches. The buffer is valid until the reader continues. */
+/** Whole, valid batches. The buffer is valid until the reader continues. */
 export interface Chunk {
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
@@ -81,7 +81,7 @@ export class SegmentReader {
         problem = walker.peek(buffer, position - start, end - position)?.message
         if (problem !== undefined) break
         const header = readBatchHeader(buffer, position - start)
-        // The walker needs the following header to judge a gap.
+        // The walker needs the next header to tell an offset gap from a damaged base offset.
         wantedBytes = header.sizeBytes + BATCH_HEADER_SIZE
         if (!window.has(position, wantedBytes)) break
         problem = walker.verify(buffer, header.position, end - position)?.message
@@ -90,7 +90,7 @@ export class SegmentReader {
       }
       if (problem !== undefined) {
         // This reports the damage, which starts its repair.
-        await runLater(examine(this.#log, segment))
+        await runLater(checkAndReindex(this.#log, segment))
         throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
       }
       yield { buffer, headers }

@@ -16,14 +16,14 @@ import type { SegmentReader } from './reader.ts'
 import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
 /** What a round knows about the log. Only `kept` changes while the round copies. */
-export interface FilterFacts extends CompactionContext {
+export interface FilterContext extends CompactionContext {
   readonly map: OffsetMap
   /** The map has the dirty records below this offset. Later records stay as they are. */
   readonly mapEnd: number
   readonly aborted: AbortedTransactions
   /**
    * The transactions of which the round has kept a batch, and not yet met the marker. The caller
-   * must enter each kept batch (`CleanedSegment.add` does) before it asks about the next.
+   * must apply each kept batch to it (`CleanedSegment.add` does) before it asks about the next.
    */
   readonly kept: OpenTransactions
 }
@@ -32,18 +32,18 @@ export class RecordFilter {
   /** The latest delete horizon among the kept batches; null if none has one. */
   horizonMaxMs: number | null = null
   readonly #reader: SegmentReader
-  readonly #known: FilterFacts
+  readonly #context: FilterContext
   readonly #newHorizonMs: number
   /** The last offset of each known producer's last batch below the high watermark. */
   readonly #lastBatches = new Set<number>()
-  /** Producer id -> epoch, for producers whose epoch only a marker tells. */
+  /** Producer id -> epoch, for producers whose epoch is known only from a marker. */
   readonly #markerEpochs = new Map<number, number>()
   readonly #epochStarts: ReadonlySet<number>
   readonly #producers: LogState['producers']
 
-  constructor(log: LogState, reader: SegmentReader, known: FilterFacts) {
+  constructor(log: LogState, reader: SegmentReader, context: FilterContext) {
     this.#reader = reader
-    this.#known = known
+    this.#context = context
     this.#producers = log.producers
     this.#newHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
     const starts = log.epochs.entries.map(({ startOffset }) => startOffset)
@@ -62,7 +62,7 @@ export class RecordFilter {
    * @param isLast it is the last batch of the new segment
    */
   async of(buffer: Buffer, header: BatchHeader, isLast: boolean): Promise<Buffer | 'same' | null> {
-    const { mapEnd, aborted } = this.#known
+    const { mapEnd, aborted } = this.#context
     const needsHeader = this.#needsHeader(header, isLast)
     if (header.baseOffset >= mapEnd) return 'same'
     if (header.recordCount === 0) return needsHeader ? 'same' : null
@@ -77,7 +77,8 @@ export class RecordFilter {
    * - the last one of a segment tells recovery which old segments a `.swap` file replaces;
    * - the first one of a leader epoch tells a new follower where that epoch begins;
    * - the last one of a producer tells a new follower its epoch and sequence number;
-   * - those of a forgotten producer tell this log, when it searches for them.
+   * - those of a forgotten producer let this log find its sequence numbers again
+   *   (find-forgotten.ts).
    */
   #needsHeader(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#epochStarts.has(header.baseOffset)) return true
@@ -94,7 +95,7 @@ export class RecordFilter {
     header: BatchHeader,
     needsHeader: boolean,
   ): Promise<Buffer | 'same' | null> {
-    if (!isTransactional(header) || this.#known.kept.has(header.producerId)) return 'same'
+    if (!isTransactional(header) || this.#context.kept.has(header.producerId)) return 'same'
     // Some clients fail at a control batch without a record, so a marker is never emptied.
     if (this.#isExpired(header)) return needsHeader ? 'same' : null
     const filter = new BatchFilter(buffer, header)
@@ -103,8 +104,9 @@ export class RecordFilter {
   }
 
   async #ofData(buffer: Buffer, header: BatchHeader): Promise<Buffer | 'same' | null> {
-    const { map, mapEnd } = this.#known
-    // A tombstone has done its work only when it was in the map, and so has removed older values.
+    const { map, mapEnd } = this.#context
+    // A tombstone may be removed only after it was in the map, because only then are the older
+    // values of its key gone.
     const isMapped = offsetEndOf(header) <= mapEnd
     const dropsTombstones = isMapped && this.#isExpired(header)
     const isCovered = isMapped && map.newest.covers(header.baseOffset, offsetEndOf(header))
@@ -140,7 +142,7 @@ export class RecordFilter {
   }
 
   #isExpired(header: BatchHeader): boolean {
-    const { nowMs, isFullyReplicated } = this.#known
+    const { nowMs, isFullyReplicated } = this.#context
     return isFullyReplicated && nowMs >= (deleteHorizonOf(header) ?? Infinity)
   }
 }

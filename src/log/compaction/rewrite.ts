@@ -1,6 +1,6 @@
 /**
- * Replaces settled segments of an open log by new ones. The cleaner and the repair of a compacted
- * log use it.
+ * Replaces segments below the recovery point of an open log with new ones. The cleaner and the
+ * repair of a compacted log use it.
  *
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each step
  * that uses a file name takes the lock, and gives up with LogError CLOSED if the log has changed.
@@ -50,7 +50,7 @@ export class Rewrite {
       await rewrite.#prepare()
       return await work(rewrite)
     } catch (error) {
-      // After a truncation, a reader may have taken the missing bytes for damage.
+      // After a truncation, a reader may have mistaken the missing bytes for damage.
       if (!(error instanceof DiskError)) rewrite.check()
       throw error
     } finally {
@@ -62,7 +62,7 @@ export class Rewrite {
   check(segments: readonly Segment[] = []): void {
     const { env, backlog, name } = this.#log
     env.health.check()
-    if (this.#isUnchanged(segments) && !backlog.isHalfCut) return
+    if (this.#isUnchanged(segments) && !backlog.isTruncationIncomplete) return
     throw new LogError('CLOSED', `${name} has changed while its segments were copied`)
   }
 
@@ -119,13 +119,13 @@ export class Rewrite {
       // Markers in later segments decide which records stay, so they must be durable too.
       await syncSegments(log)
       await log.env.health.synced(log.directory.sync())
-      // Above the recovery point, recovery would take a gap for lost records.
+      // Above the recovery point, recovery would mistake an offset gap for lost records.
       await checkpoints.save(log.name, 'recoveryPoint')
       // Only records below the high watermark replace older ones. A follower must still know that
-      // bound after a restart: if it truncates below it, it has to copy the log anew.
+      // bound after a restart: if it truncates below it, it has to copy the whole log again.
       await checkpoints.save(log.name, 'highWatermark')
     })
-    // Give the log a line in the cleaner checkpoint before it has a gap, so that recovery accepts
+    // Give the log an entry in the cleaner checkpoint before it has a gap, so that recovery accepts
     // gaps.
     await this.setCleanEnd(log.compaction.cleanEnd ?? 0)
     // A replay of the journal would write old batches into the new files.
@@ -157,7 +157,7 @@ export class Rewrite {
       const others = log.segments.filter(({ retired }) => !retired)
       log.segments = [...others, ...fresh].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {
-      // The files no longer match the log in memory. The next start finishes or undoes the swap.
+      // The files no longer match the log in memory. The next startup finishes or undoes the swap.
       if (error instanceof DiskError) throw env.health.fail(error)
       if (error instanceof LogError) throw error
       // The cleaner survives any other error, but this log must not be used any more.

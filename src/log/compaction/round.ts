@@ -3,7 +3,7 @@
  * it copies the log from its start, without the records that newer ones replace.
  *
  * Segments are swapped in ascending order. So wherever a round stops, no tombstone or marker has
- * gone before the records that it stands for.
+ * been removed before the records that it deletes or aborts.
  */
 import { BatchFilter, isControl, isTransactional } from '../../records/index.ts'
 import { DamagedLog, LogError } from '../errors.ts'
@@ -13,7 +13,7 @@ import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
 import { OffsetMap } from './offset-map.ts'
 import type { Key } from './offset-map.ts'
-import { finalEndOf, groupSegments } from './plan.ts'
+import { cleanableEndOf, groupSegments } from './plan.ts'
 import type { CompactionContext } from './plan.ts'
 import { SegmentReader } from './reader.ts'
 import type { Chunk, IoLimits } from './reader.ts'
@@ -42,12 +42,12 @@ export interface RoundResult {
 }
 
 /**
- * Rejects with RecordsError or LogError. CLOSED means that the log has changed under the round. The
- * segments that were swapped until then stay compacted.
+ * Rejects with RecordsError or LogError. CLOSED means that the log has changed during the round.
+ * The segments that were swapped until then stay compacted.
  */
 export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
   return log.env.health.guard(() => {
-    const segments = segmentsBelow(log, Math.min(options.offsetEnd, finalEndOf(log)))
+    const segments = segmentsBelow(log, Math.min(options.offsetEnd, cleanableEndOf(log)))
     const [damage] = segments.flatMap((segment) => segment.damage)
     if (damage !== undefined) throw new DamagedLog(damage.offset, damage.position, damage.problem)
     return Rewrite.run(log, options, (rewrite) => new Round(log, rewrite, segments, options).run())
@@ -94,8 +94,8 @@ class Round {
     const mapEnd = await this.#fill(map, dirtyStart)
 
     const kept = this.#rewrite.transactions
-    const known = { ...this.#options, map, mapEnd, aborted: this.#aborted, kept }
-    const filter = new RecordFilter(log, this.#reader, known)
+    const context = { ...this.#options, map, mapEnd, aborted: this.#aborted, kept }
+    const filter = new RecordFilter(log, this.#reader, context)
     const segments = this.#segments.filter(({ baseOffset }) => baseOffset < mapEnd)
     let bytesAfter = 0
     for (const group of groupSegments(log, segments)) bytesAfter += await this.#copy(group, filter)
@@ -107,7 +107,10 @@ class Round {
     return { cleanEnd: mapEnd, bytesBefore, bytesAfter, mapUtilization: map.utilization }
   }
 
-  /** Enters the dirty records until the map is full. Returns the offset where it stopped. */
+  /**
+   * Adds the keys of the dirty records to the map until it is full. Returns the offset where it
+   * stopped.
+   */
   async #fill(map: OffsetMap, dirtyStart: number): Promise<number> {
     const reader = this.#reader
     const dirty = this.#segments.slice(segmentsBelow(this.#log, dirtyStart).length)
@@ -170,7 +173,7 @@ class Round {
     for await (const { buffer, headers } of this.#reader.chunks(this.#log.segments)) {
       for (const header of headers) {
         if (header.baseOffset >= offsetEnd && open.firstOffset >= offsetEnd) return
-        const txn = open.enter(buffer, header)
+        const txn = open.apply(buffer, header)
         if (txn !== null) this.#aborted.add(txn)
         if (this.#reader.mustPause(0)) await this.#reader.pause()
       }

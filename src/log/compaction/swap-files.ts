@@ -7,7 +7,7 @@
  *
  * 1. It removes each `.swap` file at or above the offset of the lowest `.cleaned` file, and all
  *    `.cleaned` files. So the commit point is the rename of the lowest file, which comes last.
- * 2. If `.log.swap` files remain, it takes all files with final names in their offset range for old
+ * 2. If `.log.swap` files remain, it treats all files with final names in their offset range as old
  *    ones, and calls `complete`. So the logs get their final names in ascending order, and the
  *    indexes after them.
  *

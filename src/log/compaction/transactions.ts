@@ -17,8 +17,8 @@ export class OpenTransactions {
     return this.#firstOffsets.has(producerId)
   }
 
-  /** Enters the next batch. Returns the transaction that it aborts. Throws RecordsError. */
-  enter(buffer: Buffer, header: BatchHeader): AbortedTxn | null {
+  /** Applies the next batch. Returns the transaction that it aborts. Throws RecordsError. */
+  apply(buffer: Buffer, header: BatchHeader): AbortedTxn | null {
     if (!isTransactional(header)) return null
     const { producerId, baseOffset } = header
     const firstOffset = this.#firstOffsets.get(producerId)

@@ -135,7 +135,7 @@ test('a read finds a flipped bit anywhere in flushed data, refuses that batch an
   }
 })
 
-test('a read from anywhere to anywhere stops in front of damage, and appends go on', async () => {
+test('a read of any range stops before the damage, and the log still takes appends', async () => {
   const { file, inside } = middle()
   const second = readBatchHeader(inside[1] as Buffer, 0)
   flip(file, (inside[0] as Buffer).length + 70, 3)
@@ -178,7 +178,7 @@ test('a scrub finds damage in unread data, and rebuilds wrong indexes', async ()
   expect(log.damage).toMatchObject([{ position: 0, file }])
 })
 
-test('a scrub makes an index anew that tells the end of a later batch: a flipped bit looks like batches that were appended together', async () => {
+test('a scrub rebuilds an offset index whose entry has the last offset of a later batch, which may be a flipped bit', async () => {
   const { file } = middle()
   const index = file.replace('.log', '.index')
   const right = realDisk.readFile(index)
@@ -202,7 +202,7 @@ test('a scrub makes an index anew that tells the end of a later batch: a flipped
   expect(realDisk.readFile(index)).toEqual(right)
 })
 
-test('a scrub is paced, begins by itself, and ends with the node', async () => {
+test('the scrub is throttled, starts automatically, and stops with the node', async () => {
   const clock = new MovableClock()
   flip(middle().file, 100, 1)
   const options = { clock, config: CONFIG, scrubIntervalMs: 1000, scrubBytesPerSecond: 1000 }

@@ -21,17 +21,19 @@ export function damageFrom(segment: Segment, position: number): Damage | null {
   return null
 }
 
-/** Replaces the segment's known damage with a survey's result, and reports the new ranges. */
+/**
+ * Replaces the segment's known damage with the result of a damage scan, and reports the new ranges.
+ */
 export function replaceDamage(log: LogState, segment: Segment, found: readonly Damage[]): void {
   const before = segment.damage
   segment.damage = found
   // The rest of a partly repaired range is not new damage.
-  const news = found.filter(
+  const newDamage = found.filter(
     ({ position, positionEnd }) =>
       !before.some((known) => known.position <= position && positionEnd <= known.positionEnd),
   )
-  for (const damage of news) reportDamage(log, segment, damage)
-  if (news.length > 0) log.env.damaged(log.name)
+  for (const damage of newDamage) reportDamage(log, segment, damage)
+  if (newDamage.length > 0) log.env.damaged(log.name)
 }
 
 export function reportDamage(log: LogState, segment: Segment, damage: Damage): void {

@@ -93,7 +93,7 @@ async function repair(): Promise<void> {
 }
 
 test.each([[[3]], [[2, 3]]])(
-  'a producer goes on after damage to its batches %j, also when a clean stop came in between',
+  'a producer can continue after its batches %j were damaged, also after a clean shutdown',
   async (offsets) => {
     spoil(...offsets)
     await start()
@@ -107,14 +107,14 @@ test.each([[[3]], [[2, 3]]])(
 )
 
 test.each([[[3]], [[2, 3]], [[1, 3]], [[2]], [[0, 1, 2, 3]]])(
-  'once the batches %j are repaired, they are known when they are sent again, and what follows has to follow',
+  'after the batches %j are repaired, the log detects their retries and checks sequence numbers again',
   async (offsets) => {
     spoil(...offsets)
     await start()
     // A sound header tells enough about a batch, unless it is its producer's last.
-    expect(log.hasHiddenBatches).toBe(offsets.includes(3))
+    expect(log.mayMissDuplicates).toBe(offsets.includes(3))
     await repair()
-    expect(log.hasHiddenBatches).toBe(false)
+    expect(log.mayMissDuplicates).toBe(false)
     for (const [producerId, offset] of [
       [1, 0],
       [1, 1],
@@ -129,7 +129,7 @@ test.each([[[3]], [[2, 3]], [[1, 3]], [[2]], [[0, 1, 2, 3]]])(
   },
 )
 
-test('a follower that cuts its damaged log knows the producers behind the damage, and lets the others go on', async () => {
+test('a follower that truncates its damaged log knows the producers after the damage, and lets the others continue', async () => {
   spoil(1)
   await start()
   await log.truncateTo(4)
@@ -138,41 +138,41 @@ test('a follower that cuts its damaged log knows the producers behind the damage
   expect(log.append(numbered(1, 2), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 4 })
 })
 
-test('damage that an earlier process knew of is looked for after a clean stop, and until then nothing is taken that may be in it', async () => {
+test('after a clean shutdown the log finds known damage again, and reports hidden batches until the repair', async () => {
   spoil(3)
   await start()
   const { damage } = log
   await restart()
-  expect(log.hasHiddenBatches).toBe(true)
+  expect(log.mayMissDuplicates).toBe(true)
   await expect.poll(() => log.damage).toEqual(damage)
-  expect(log.hasHiddenBatches).toBe(true)
+  expect(log.mayMissDuplicates).toBe(true)
   await repair()
   expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
 })
 
-test('a batch that was repaired is known to the next process, although a snapshot from before the repair misses it', async () => {
+test('the next process detects the retry of a repaired batch, although a snapshot from before the repair lacks it', async () => {
   spoil(3)
   await start()
   log.roll()
   await repair()
   await restart()
-  await expect.poll(() => log.hasHiddenBatches).toBe(false)
+  await expect.poll(() => log.mayMissDuplicates).toBe(false)
   expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
   expect(log.append(numbered(2, 3), EPOCH)).toMatchObject(REFUSED)
 })
 
-test('an older batch of a producer may be there too, where a header cannot be read', async () => {
+test('an unreadable header may hide an older batch of a producer, whose retry is detected after the repair', async () => {
   const bytes = realDisk.readFile(`${path}/${LOG}`)
   const magicAt = Buffer.concat(batches.slice(0, 2)).length + 16
   bytes[magicAt] = 7
   realDisk.writeFile(`${path}/${LOG}`, bytes)
   await start()
-  expect(log.hasHiddenBatches).toBe(true)
+  expect(log.mayMissDuplicates).toBe(true)
   await repair()
   expect(log.append(numbered(2, 0), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
 })
 
-describe('batches that arrive while the log is replayed after a repair', () => {
+describe('batches that are appended while the producer state is rebuilt after a repair', () => {
   /** Runs `work` whenever a replay has begun to read the repaired segment. */
   async function repairWith(work: () => void): Promise<void> {
     spoil(3)
@@ -193,7 +193,7 @@ describe('batches that arrive while the log is replayed after a repair', () => {
     expect(log.append(numbered(3, sequence - 1), EPOCH)).toMatchObject({ kind: 'duplicate' })
   })
 
-  test('are not forgotten behind one whose header is damaged', async () => {
+  test('are not forgotten if they follow a batch with a damaged header', async () => {
     await repairWith(() => {
       if (log.logEnd > 5) return
       const magicAt = log.sizeBytes + 16

@@ -7,7 +7,7 @@ import { scrub } from '../maintenance.ts'
 const FILE = '/data/t-0/00000000000000000000.log'
 const MAGIC_AT = 16
 /** Long enough for the recovery point to reach the log end and its checkpoint. */
-const SETTLE_MS = 200_000
+const BACKGROUND_WORK_MS = 200_000
 
 function marker(producerId: number, outcome: 'commit' | 'abort'): Buffer {
   const what = { commit: outcome === 'commit', coordinatorEpoch: 0, producerId, producerEpoch: 0 }
@@ -48,7 +48,7 @@ describe.each([
   { later: 'in the same segment', rolls: false, isConcurrent: false },
   { later: 'in later segments', rolls: true, isConcurrent: false },
   { later: 'during the repair', rolls: true, isConcurrent: true },
-])('transactions go on $later', ({ rolls, isConcurrent }) => {
+])('when transactions continue $later', ({ rolls, isConcurrent }) => {
   const config = { cleanupCompact: false, segmentBytes: 10_000 }
 
   async function goOn(rig: Rig): Promise<void> {
@@ -59,30 +59,32 @@ describe.each([
     }
   }
 
-  test.each([0, 1, 2, 3, 4, 5])('after damage to batch %i', (offset) =>
-    withRig(config, async (rig) => {
-      const healthy = new Rig(rig.machine.world, 'healthy', config)
-      await healthy.start()
-      for (const one of [rig, healthy]) one.append(beforeCrash(), 0)
-      await rig.sleep(SETTLE_MS)
-      const position = Buffer.concat(beforeCrash().slice(0, offset)).length
-      rig.machine.volume.flipBit(FILE, position + MAGIC_AT, 0)
-      await rig.start()
-      expect(rig.log.hasHiddenBatches).toBe(true)
-      await goOn(healthy)
-      const wanted = await knowledgeOf(healthy)
+  test.each([0, 1, 2, 3, 4, 5])(
+    'the log has the right transaction state after batch %i was damaged and repaired',
+    (offset) =>
+      withRig(config, async (rig) => {
+        const healthy = new Rig(rig.machine.world, 'healthy', config)
+        await healthy.start()
+        for (const one of [rig, healthy]) one.append(beforeCrash(), 0)
+        await rig.sleep(BACKGROUND_WORK_MS)
+        const position = Buffer.concat(beforeCrash().slice(0, offset)).length
+        rig.machine.volume.flipBit(FILE, position + MAGIC_AT, 0)
+        await rig.start()
+        expect(rig.log.mayMissDuplicates).toBe(true)
+        await goOn(healthy)
+        const wanted = await knowledgeOf(healthy)
 
-      const appended = goOn(rig)
-      if (!isConcurrent) await appended
-      for (const damage of rig.log.damage) await rig.log.repair(damage, healthy.fetch)
-      await appended
-      expect(await knowledgeOf(rig)).toEqual(wanted)
+        const appended = goOn(rig)
+        if (!isConcurrent) await appended
+        for (const damage of rig.log.damage) await rig.log.repair(damage, healthy.fetch)
+        await appended
+        expect(await knowledgeOf(rig)).toEqual(wanted)
 
-      await rig.sleep(SETTLE_MS)
-      await rig.start()
-      expect(await scrub(rig.log, async () => {})).toEqual([])
-      expect(await knowledgeOf(rig)).toEqual(wanted)
-    })(),
+        await rig.sleep(BACKGROUND_WORK_MS)
+        await rig.start()
+        expect(await scrub(rig.log, async () => {})).toEqual([])
+        expect(await knowledgeOf(rig)).toEqual(wanted)
+      })(),
   )
 })
 
@@ -99,7 +101,7 @@ describe('while one batch is repaired and another is still damaged', () => {
       const healthy = new Rig(rig.machine.world, 'healthy', config)
       await healthy.start()
       for (const one of [rig, healthy]) one.append(beforeCrash(), 0)
-      await rig.sleep(SETTLE_MS)
+      await rig.sleep(BACKGROUND_WORK_MS)
       flip(REPAIRED)
       await rig.start()
       for (const one of [rig, healthy]) {
@@ -107,7 +109,7 @@ describe('while one batch is repaired and another is still damaged', () => {
         one.append(afterCrash(), 0)
         one.log.roll()
       }
-      await rig.sleep(SETTLE_MS)
+      await rig.sleep(BACKGROUND_WORK_MS)
       const wanted = await knowledgeOf(healthy)
       const known = rig.log.damage
       flip(offset)

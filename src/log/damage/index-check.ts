@@ -1,4 +1,4 @@
-/** Compares a segment's indexes with its sound batches, one batch at a time. */
+/** Compares a segment's indexes with its valid batches, one batch at a time. */
 import { lastOffsetOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
@@ -14,8 +14,8 @@ export class IndexCheck {
   readonly #offsets: readonly OffsetPosition[]
   readonly #times: readonly TimestampOffset[]
   /** How many entries of each index have been matched. */
-  #offsetsMet = 0
-  #timesMet = 0
+  #offsetsMatched = 0
+  #timesMatched = 0
   /** The entry whose position has been reached, but whose offset has not. */
   #awaited: OffsetPosition | null = null
   #indexedPosition = 0
@@ -28,8 +28,8 @@ export class IndexCheck {
     this.#times = times
   }
 
-  /** The next sound batch. */
-  note(header: BatchHeader, position: number): void {
+  /** Compares the next valid batch with the indexes. */
+  addBatch(header: BatchHeader, position: number): void {
     const lastOffset = lastOffsetOf(header)
     this.#noteOffset(lastOffset, position)
     this.#noteTime(header.maxTimestamp, lastOffset)
@@ -41,17 +41,23 @@ export class IndexCheck {
    * @param isSealed the segment takes no more appends, so the time index must have its final entry
    */
   problems(isSealed: boolean): IndexProblems {
-    const left = this.#awaited ?? this.#offsets[this.#offsetsMet]
-    if (left !== undefined) this.#blame('offsetIndex', notTold(left))
-    const time = this.#times[this.#timesMet]
+    const left = this.#awaited ?? this.#offsets[this.#offsetsMatched]
+    if (left !== undefined) this.#addProblem('offsetIndex', describeMismatch(left))
+    const time = this.#times[this.#timesMatched]
     if (time !== undefined) {
       const { timestampMs, offset } = time
-      this.#blame('timeIndex', `no batch that ends at ${offset} has the time ${timestampMs} first`)
+      this.#addProblem(
+        'timeIndex',
+        `no batch that ends at ${offset} has the time ${timestampMs} first`,
+      )
     }
     const lastMs = this.#times.at(-1)?.timestampMs ?? -1
     // A lone entry for timestamp 0 may be all zeros, and is then read as no entry.
     if (isSealed && Math.max(lastMs, 0) < this.#largestMs) {
-      this.#blame('timeIndex', `its times end at ${lastMs}, those of the log at ${this.#largestMs}`)
+      this.#addProblem(
+        'timeIndex',
+        `its times end at ${lastMs}, those of the log at ${this.#largestMs}`,
+      )
     }
     return this.#problems
   }
@@ -70,32 +76,32 @@ export class IndexCheck {
    * batches. A leader appends one batch at a time.
    */
   #noteOffset(lastOffset: number, position: number): void {
-    const next = this.#offsets[this.#offsetsMet]
+    const next = this.#offsets[this.#offsetsMatched]
     if (next?.position === position) {
-      if (this.#awaited !== null) this.#blame('offsetIndex', notTold(this.#awaited))
+      if (this.#awaited !== null) this.#addProblem('offsetIndex', describeMismatch(this.#awaited))
       this.#awaited = next
-      this.#offsetsMet += 1
+      this.#offsetsMatched += 1
       this.#indexedPosition = position
       if (next.offset !== lastOffset) this.#mayBeFlipped = true
     }
     if (this.#awaited?.offset === lastOffset) this.#awaited = null
     if (position - this.#indexedPosition > ENTRY_DISTANCE_BYTES_MAX) {
-      this.#blame('offsetIndex', `no entry for ${position - this.#indexedPosition} bytes`)
+      this.#addProblem('offsetIndex', `no entry for ${position - this.#indexedPosition} bytes`)
     }
   }
 
   #noteTime(timestampMs: number, lastOffset: number): void {
     if (timestampMs <= this.#largestMs) return
     this.#largestMs = timestampMs
-    const next = this.#times[this.#timesMet]
-    if (next?.offset === lastOffset && next.timestampMs === timestampMs) this.#timesMet += 1
+    const next = this.#times[this.#timesMatched]
+    if (next?.offset === lastOffset && next.timestampMs === timestampMs) this.#timesMatched += 1
   }
 
-  #blame(index: keyof IndexProblems, problem: string): void {
+  #addProblem(index: keyof IndexProblems, problem: string): void {
     this.#problems = { ...this.#problems, [index]: this.#problems[index] ?? problem }
   }
 }
 
-function notTold({ offset, position }: OffsetPosition): string {
+function describeMismatch({ offset, position }: OffsetPosition): string {
   return `no append that ends at offset ${offset} begins at byte ${position}`
 }

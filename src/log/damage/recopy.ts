@@ -19,23 +19,24 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { Chunk } from '../compaction/reader.ts'
 import { Rewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
-import { settleSoon } from '../flush/log-flush.ts'
+import { scheduleFullFlush } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 import { rollTo, segmentsBelow } from '../write/roll.ts'
-import { PIECE_BYTES } from './replacement.ts'
+import { REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
 /** A range is compared in memory, so a larger one counts as different. */
-const SAME_BYTES_MAX = 16 * PIECE_BYTES
-const SETTLE_POLLS = 30
-const SETTLE_POLL_MS = 100
+const SAME_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
+const FLUSH_POLLS = 30
+const FLUSH_POLL_MS = 100
 
 /**
  * The other replica's batches in the damaged range; null unless they have exactly its size. The
- * damaged bytes cannot be compared, so the size has to stand for "the same records".
+ * damaged bytes cannot be compared, so an equal size has to serve as proof that the records are the
+ * same.
  */
 export async function fetchSameRange(
   log: LogState,
@@ -55,7 +56,7 @@ export async function fetchSameRange(
 
 /** Atomically replaces all records by the other replica's. Returns how many bytes it copied. */
 export async function recopy(log: LogState, fetch: FetchBatches): Promise<number> {
-  const offsetEnd = await sealAll(log)
+  const offsetEnd = await rollAndFlush(log)
   const old = segmentsBelow(log, offsetEnd)
   // The caller's `fetch` limits the rate.
   return Rewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
@@ -91,21 +92,25 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
   })
 }
 
-/** Rolls the log, and waits until all older segments are settled. Returns where they end. */
-async function sealAll(log: LogState): Promise<number> {
+/**
+ * Rolls the log, and waits until the recovery point has passed all older segments. Returns where
+ * they end.
+ */
+async function rollAndFlush(log: LogState): Promise<number> {
   const { clock } = log.env
   const offsetEnd = await log.lock.run('flush', async () => {
     checkUsable(log)
-    if (log.backlog.isHalfCut) throw new LogError('CLOSED', `${log.name} is being truncated`)
+    if (log.backlog.isTruncationIncomplete)
+      throw new LogError('CLOSED', `${log.name} is being truncated`)
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.ends.logEnd)
     return log.ends.logEnd
   })
   const isUnchanged = watchChanges(log)
-  for (let polls = 0; polls < SETTLE_POLLS; polls++) {
+  for (let polls = 0; polls < FLUSH_POLLS; polls++) {
     if (!isUnchanged() || log.ends.logStart >= offsetEnd) break
     if (log.ends.recoveryPoint >= offsetEnd) return offsetEnd
-    settleSoon(log)
-    await sleep(clock, SETTLE_POLL_MS)
+    scheduleFullFlush(log)
+    await sleep(clock, FLUSH_POLL_MS)
   }
   throw new LogError('CLOSED', `${log.name} has changed, or is not flushed yet`)
 }
@@ -120,7 +125,7 @@ async function* fetchRange(
   // The log may start inside its first batch.
   let offsetMin = (log.segments[0] as Segment).baseOffset
   while (offset < offsetEnd) {
-    const bytes = await fetch(offset, PIECE_BYTES)
+    const bytes = await fetch(offset, REPAIR_FETCH_BYTES)
     if ('problem' in bytes) throw new LogError('UNREADABLE', bytes.problem)
     const walker = new BatchWalker({ offsetMin, mayHaveGaps: true, epochs: log.epochs })
     const headers: BatchHeader[] = []

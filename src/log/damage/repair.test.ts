@@ -89,7 +89,7 @@ async function repairAll(fetch: FetchBatches): Promise<RepairOutcome[]> {
   return outcomes
 }
 
-test('repairs a changed byte anywhere, and restores the exact files and indexes', async () => {
+test('a repair fixes a changed byte anywhere, and restores the exact files and indexes', async () => {
   const size = right.get(middle)?.length ?? 0
   for (let at = 0; at < size; at += byDepth(131, 13, 5)) {
     spoil(at)
@@ -100,7 +100,7 @@ test('repairs a changed byte anywhere, and restores the exact files and indexes'
   expect(await readAll(log)).toEqual(batches)
 })
 
-test('ranges of several batches, and all of a segment, piece by piece or at once', async () => {
+test('a repair restores several batches or a whole segment, with one fetch or with many', async () => {
   const size = right.get(middle)?.length ?? 0
   for (const [from, count] of [
     [0, size],
@@ -115,7 +115,7 @@ test('ranges of several batches, and all of a segment, piece by piece or at once
   }
 })
 
-test('the end of a segment: lost, or followed by rubbish', async () => {
+test('a repair restores a segment whose end is lost or followed by garbage', async () => {
   const bytes = right.get(middle) ?? Buffer.alloc(0)
   const junk = Buffer.concat([bytes.subarray(0, bytes.length - 50), Buffer.alloc(500, 7)])
   for (const found of [bytes.subarray(0, bytes.length - 50), bytes.subarray(0, 0), junk]) {
@@ -129,7 +129,7 @@ test('the end of a segment: lost, or followed by rubbish', async () => {
   }
 })
 
-test('writes no unverified bytes, and keeps what it repaired before the source ended', async () => {
+test('a repair writes no unverified bytes, and keeps its progress if the other replica stops answering', async () => {
   const size = right.get(middle)?.length ?? 0
   spoil(0, size)
   const spoilt = filesOf(path).get(middle)
@@ -156,7 +156,7 @@ test('writes no unverified bytes, and keeps what it repaired before the source e
   expect(filesOf(path)).toEqual(right)
 })
 
-test('after a crash at any moment the remaining damage is found, and no wrong bytes are served', async () => {
+test('after a crash at any moment of a repair, the remaining damage is found and no wrong bytes are served', async () => {
   spoil(0, right.get(middle)?.length ?? 0)
   const copies: string[] = []
   const outcomes = await repairAll((offset, maxBytes) => {
@@ -186,7 +186,7 @@ test('after a crash at any moment the remaining damage is found, and no wrong by
   }
 })
 
-test('does not write to a range that was truncated or deleted meanwhile', async () => {
+test('a repair does not write to a range that was truncated or deleted meanwhile', async () => {
   spoil(100)
   await scrub(log, AT_ONCE)
   const [damage] = log.damage
@@ -200,7 +200,7 @@ test('does not write to a range that was truncated or deleted meanwhile', async 
   expect(await log.repair(damage, replica())).toEqual({ kind: 'gone' })
 })
 
-test('a scrub that has read the damaged bytes does not bring them back', async () => {
+test('a scrub that read the damaged bytes before their repair does not report them again', async () => {
   let hasEnded = false
   for (let repairAt = 1; !hasEnded; repairAt++) {
     spoil(0, 100)

@@ -5,11 +5,11 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
-import { examine } from './examine.ts'
+import { checkAndReindex } from './check-segment.ts'
 import { activeSegment, mayHaveGapsIn, watchChanges } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchSameRange, recopy } from './recopy.ts'
-import { judgeReplacement, PIECE_BYTES } from './replacement.ts'
+import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 import { noteRewrite } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -24,7 +24,7 @@ export type RepairOutcome =
       /** Why the repair is incomplete; null if it is complete. */
       readonly problem: string | null
     }
-  /** The range is no longer in the log, or a second check found it sound. */
+  /** The range is no longer in the log, or a second check found it valid. */
   | { readonly kind: 'gone' }
 
 /** Rejects with LogError. */
@@ -46,8 +46,8 @@ export async function repairDamage(
     const sizeBytes = await log.env.health.guard(() => recopy(log, fetch))
     return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem }
   }
-  await repair.syncAndExamine()
-  if (!repair.isWanted) return { kind: 'gone' }
+  await repair.syncAndRecheck()
+  if (!repair.isStillNeeded) return { kind: 'gone' }
   const { left, sizeBytes } = repair
   if (left === null) return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
   return { kind: 'ended', offsetEnd: left.offset, sizeBytes, problem: problem ?? left.problem }
@@ -71,12 +71,12 @@ class Repair {
     this.#position = damage.position
   }
 
-  /** False when the log was cut or closed, or the segment removed. */
-  get isWanted(): boolean {
+  /** False once the log was truncated or closed, or the segment was removed. */
+  get isStillNeeded(): boolean {
     return this.#isUnchanged([this.#segment])
   }
 
-  /** Written so far. */
+  /** The number of bytes written so far. */
   get sizeBytes(): number {
     return this.#position - this.#damage.position
   }
@@ -88,18 +88,21 @@ class Repair {
     return damage.find((one) => one.offset < offsetEnd && offset < one.offsetEnd) ?? null
   }
 
-  /** Fetches, verifies and writes piece by piece. Returns why it stopped early, or null. */
+  /**
+   * Fetches, verifies and writes the range, one fetch at a time. Returns why it stopped early, or
+   * null.
+   */
   async fill(fetch: FetchBatches): Promise<string | null> {
     const { positionEnd, offsetEnd } = this.#damage
     let { offset } = this.#damage
     while (offset < offsetEnd) {
       const roomBytes = (this.#isEnd ? INT32_MAX : positionEnd) - this.#position
-      const bytes = await fetch(offset, Math.min(PIECE_BYTES, roomBytes))
+      const bytes = await fetch(offset, Math.min(REPAIR_FETCH_BYTES, roomBytes))
       // There must be no `await` between this check and the write.
-      if (!this.isWanted) return null
+      if (!this.isStillNeeded) return null
       if ('problem' in bytes) return bytes.problem
       const gap = { offset, offsetEnd, roomBytes, isExact: !this.#isEnd }
-      const found = judgeReplacement(bytes, gap, (at) => this.#log.epochs.epochAt(at))
+      const found = validateReplacement(bytes, gap, (at) => this.#log.epochs.epochAt(at))
       if (found.kind === 'refused') return found.message
       this.#write(bytes.subarray(0, found.sizeBytes))
       offset = found.offsetEnd
@@ -111,20 +114,21 @@ class Repair {
   /** For a compacted log. Returns false if the other replica has other records in the range. */
   async fillIfSame(fetch: FetchBatches): Promise<boolean> {
     const bytes = await fetchSameRange(this.#log, this.#damage, fetch)
-    if (!this.isWanted) return true
+    if (!this.isStillNeeded) return true
     if (bytes === null) return false
     this.#write(bytes)
     return true
   }
 
-  /** Syncs the written bytes and examines the segment again. */
-  async syncAndExamine(): Promise<void> {
-    if (this.sizeBytes === 0 || !this.isWanted) return
+  /** Syncs the written bytes and scans the segment for damage again. */
+  async syncAndRecheck(): Promise<void> {
+    if (this.sizeBytes === 0 || !this.isStillNeeded) return
     const { health } = this.#log.env
     await health.synced(this.#segment.sync())
-    // Invalidate running surveys: they may have read the old bytes while the new ones were queued.
-    this.#segment.mends += 1
-    await health.guard(() => runLater(examine(this.#log, this.#segment)))
+    // Invalidate running damage scans: they may have read the old bytes while the new ones were
+    // queued.
+    this.#segment.repairWrites += 1
+    await health.guard(() => runLater(checkAndReindex(this.#log, this.#segment)))
   }
 
   #write(bytes: Buffer): void {
@@ -132,7 +136,7 @@ class Repair {
     env.health.check()
     try {
       noteRewrite(this.#log)
-      this.#segment.mend(bytes, this.#position)
+      this.#segment.overwriteDamage(bytes, this.#position)
     } catch (error) {
       throw env.health.failed(error)
     }

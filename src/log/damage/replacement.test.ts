@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { stampBatch } from '../../records/index.ts'
-import { judgeReplacement } from './replacement.ts'
+import { validateReplacement } from './replacement.ts'
 import { batch } from '../logs.fixture.ts'
 
 /** Three batches: offsets 10 and 11 of epoch 3, then 12 to 14, and 15 of epoch 4. */
@@ -22,21 +22,21 @@ function sizeOf(count: number): number {
   return BATCHES.slice(0, count).reduce((sum, { length }) => sum + length, 0)
 }
 
-test('what fills the gap fits, and so does its beginning; what follows is not looked at', () => {
+test('a repair accepts batches that fill the damaged range or its beginning, and ignores later ones', () => {
   const whole = { kind: 'fits', sizeBytes: ALL.length, offsetEnd: 16 }
-  expect(judgeReplacement(ALL, GAP, epochAt)).toEqual(whole)
-  expect(judgeReplacement(Buffer.concat([ALL, ALL]), GAP, epochAt)).toEqual(whole)
+  expect(validateReplacement(ALL, GAP, epochAt)).toEqual(whole)
+  expect(validateReplacement(Buffer.concat([ALL, ALL]), GAP, epochAt)).toEqual(whole)
   const part = { kind: 'fits', sizeBytes: sizeOf(1), offsetEnd: 12 }
-  expect(judgeReplacement(ALL.subarray(0, sizeOf(1)), GAP, epochAt)).toEqual(part)
+  expect(validateReplacement(ALL.subarray(0, sizeOf(1)), GAP, epochAt)).toEqual(part)
   // As Apache Kafka cuts off the last batch.
-  expect(judgeReplacement(ALL.subarray(0, sizeOf(2) - 1), GAP, epochAt)).toEqual(part)
+  expect(validateReplacement(ALL.subarray(0, sizeOf(2) - 1), GAP, epochAt)).toEqual(part)
 })
 
-test('any changed bit is refused, at the latest where its batch begins', () => {
+test('a repair refuses a fetched batch in which any bit has changed', () => {
   for (let at = 0; at < ALL.length; at++) {
     const wrong = Buffer.from(ALL)
     wrong[at] = (wrong[at] ?? 0) ^ (1 << (at % 8))
-    const found = judgeReplacement(wrong, GAP, epochAt)
+    const found = validateReplacement(wrong, GAP, epochAt)
     // A length that is too large looks like a batch that was cut off.
     if (found.kind === 'fits') expect(found.sizeBytes, `byte ${at}`).toBeLessThanOrEqual(at)
   }
@@ -60,19 +60,19 @@ test.each([
     stamped(6, 10, 2),
     { ...GAP, roomBytes: stamped(6, 10, 2).length },
   ],
-])('%s is refused', (_, bytes, gap) => {
-  expect(judgeReplacement(bytes, gap, epochAt)).toMatchObject({ kind: 'refused' })
+])('a repair refuses %s as a replacement', (_, bytes, gap) => {
+  expect(validateReplacement(bytes, gap, epochAt)).toMatchObject({ kind: 'refused' })
 })
 
-test('offsets with an unknown leader epoch prove nothing', () => {
+test('a repair refuses batches at offsets whose leader epoch is unknown', () => {
   const unknown = stamped(6, 10, -1)
   const gap = { ...GAP, roomBytes: unknown.length }
-  expect(judgeReplacement(unknown, gap, () => -1)).toMatchObject({ kind: 'refused' })
+  expect(validateReplacement(unknown, gap, () => -1)).toMatchObject({ kind: 'refused' })
 })
 
-test('at the end of a file the room need not be filled, and may not be exceeded', () => {
+test('at the end of a file, a replacement may be smaller than the available space, but not larger', () => {
   const roomy = { ...GAP, roomBytes: ALL.length + 100, isExact: false }
-  expect(judgeReplacement(ALL, roomy, epochAt)).toMatchObject({ kind: 'fits', offsetEnd: 16 })
+  expect(validateReplacement(ALL, roomy, epochAt)).toMatchObject({ kind: 'fits', offsetEnd: 16 })
   const tight = { ...roomy, roomBytes: ALL.length - 1 }
-  expect(judgeReplacement(ALL, tight, epochAt)).toMatchObject({ kind: 'refused' })
+  expect(validateReplacement(ALL, tight, epochAt)).toMatchObject({ kind: 'refused' })
 })

@@ -2,15 +2,15 @@
 import { BatchWalker, readBatchHeader } from '../../records/index.ts'
 
 /** A repair fetches this much at a time. */
-export const PIECE_BYTES = 1024 * 1024
+export const REPAIR_FETCH_BYTES = 1024 * 1024
 
 /**
  * Fetches whole batches from another replica, from `offset` on. The first may exceed `maxBytes`.
  */
-export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer | Unfetched>
+export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer | FetchFailure>
 
 /** Why the fetch returned no batches. */
-export interface Unfetched {
+export interface FetchFailure {
   readonly problem: string
 }
 
@@ -20,11 +20,11 @@ export interface Gap {
   readonly offsetEnd: number
   /** The space that the file has for them. */
   readonly roomBytes: number
-  /** Sound batches follow: the room has to be filled to its last byte. */
+  /** Valid batches follow the gap, so the replacement must fill the space exactly. */
   readonly isExact: boolean
 }
 
-export type Judgement =
+export type ReplacementCheck =
   | {
       readonly kind: 'fits'
       /** The size of the leading whole batches that belong in the gap. */
@@ -34,18 +34,18 @@ export type Judgement =
   | { readonly kind: 'refused'; readonly message: string }
 
 /**
- * Judges fetched bytes, which may hold less or more than the gap needs. A repair overwrites data,
- * so sound batches are not enough: they must have consecutive offsets and epochs that this log
- * knows. Offset and epoch identify a record on all replicas, so such a batch is the one that was
- * here.
+ * Validates fetched bytes, which may hold less or more than the gap needs. A repair overwrites
+ * data, so valid batches are not enough: they must have consecutive offsets and epochs that this
+ * log knows. Offset and epoch identify a record on all replicas, so such a batch is the one that
+ * was here.
  *
  * @param epochAt leader epoch of the record at an offset; -1 when unknown
  */
-export function judgeReplacement(
+export function validateReplacement(
   bytes: Buffer,
   gap: Gap,
   epochAt: (offset: number) => number,
-): Judgement {
+): ReplacementCheck {
   const walker = new BatchWalker({ offsetMin: gap.offset })
   while (walker.sizeBytes < bytes.length && walker.offsetEnd < gap.offsetEnd) {
     const { sizeBytes: at, offsetEnd: due } = walker
@@ -75,6 +75,6 @@ export function judgeReplacement(
   return { kind: 'fits', sizeBytes: position, offsetEnd: offset }
 }
 
-function refused(message: string): Judgement {
+function refused(message: string): ReplacementCheck {
   return { kind: 'refused', message }
 }

@@ -28,7 +28,7 @@ import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { Visit } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import { examine, learnDamage } from './examine.ts'
+import { checkAndReindex, updateDamage } from './check-segment.ts'
 
 /** A concurrent truncation, repair or removal of a segment forces another attempt. */
 const TRIES = 5
@@ -61,7 +61,7 @@ export async function rescanProducers(log: LogState): Promise<void> {
 function* firstRepaired(log: LogState): Steps<Segment | null> {
   for (const segment of log.segments) {
     if (missingIn(log, segment).length === 0) continue
-    if (!segment.surveyed) yield* examine(log, segment)
+    if (!segment.wasScanned) yield* checkAndReindex(log, segment)
     const isDamaged = ({ offset, offsetEnd }: OffsetRange): boolean =>
       segment.damage.some((damage) => damage.offset <= offset && offsetEnd <= damage.offsetEnd)
     if (!missingIn(log, segment).every(isDamaged)) return segment
@@ -124,24 +124,27 @@ class Replay {
     directory.changed()
   }
 
-  /** Enters the segment's batches and corrects its index. False if the log has changed. */
+  /**
+   * Applies the segment's batches to the new state, and corrects its index. False if the log has
+   * changed.
+   */
   *#replay(segment: Segment): Steps<boolean> {
     const log = this.#log
     const { txns } = segment.indexes
     const aborted: AbortedTxn[] = []
-    const enter: Visit = (header, _, buffer) => {
-      const txn = this.#enter(header, buffer)
+    const apply: Visit = (header, _, buffer) => {
+      const txn = this.#applyBatch(header, buffer)
       if (txn !== null) aborted.push(txn)
       return true
     }
     const stored = yield* txns.entries(false)
     let from = segment.sizeBytes
-    const isSame = yield* learnDamage(log, segment, enter)
+    const isSame = yield* updateDamage(log, segment, apply)
     if (!isSame) return false
     for (const damage of segment.damage) this.#producers.markMissing(damage)
     while (from < segment.sizeBytes) {
       const { log: file, baseOffset, sizeBytes: end } = segment
-      const scan = yield* scanBatches({ file, baseOffset, from, end }, COLD_HEADERS, enter)
+      const scan = yield* scanBatches({ file, baseOffset, from, end }, COLD_HEADERS, apply)
       if (scan.problem !== null) return false
       from = end
     }
@@ -163,7 +166,7 @@ class Replay {
   }
 
   /** Returns the transaction that the batch aborts. */
-  #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
+  #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { producerId, baseOffset } = header
     const { highWatermark } = this.#log.ends
     if (producerId < 0 || baseOffset < this.#start) return null
@@ -171,7 +174,7 @@ class Replay {
     const aborted =
       this.#log.producers.find(producerId) === undefined
         ? this.#producers.replay(header, buffer, this.#now)
-        : this.#producers.enter(header, baseOffset, buffer, this.#log.env.clock.monotonicMs())
+        : this.#producers.apply(header, baseOffset, buffer, this.#log.env.clock.monotonicMs())
     // Forget markers below the high watermark at once, so that memory does not grow with the log.
     if (isControl(header) && baseOffset < highWatermark)
       this.#producers.onHighWatermark(highWatermark)

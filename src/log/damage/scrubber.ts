@@ -6,7 +6,7 @@ import { partitionName } from '../../base/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
-import { Pacer } from '../tasks/pacer.ts'
+import { Throttler } from '../tasks/throttler.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { scrub } from '../maintenance.ts'
 
@@ -37,7 +37,7 @@ export class Scrubber {
   readonly #clock: Clock
   readonly #telemetry: Telemetry
   readonly #options: ScrubOptions
-  readonly #pacer: Pacer
+  readonly #throttler: Throttler
   #status: ScrubStatus = { bytes: 0, indexesRebuilt: 0, passes: 0, lastPassMs: null }
   #timer: Timer | null = null
   #work: Promise<void> = Promise.resolve()
@@ -50,7 +50,7 @@ export class Scrubber {
     this.#clock = deps.clock
     this.#telemetry = deps.telemetry
     this.#options = options
-    this.#pacer = new Pacer(deps.clock, () => options.bytesPerSecond)
+    this.#throttler = new Throttler(deps.clock, () => options.bytesPerSecond)
   }
 
   get status(): ScrubStatus {
@@ -66,7 +66,7 @@ export class Scrubber {
   async stop(): Promise<void> {
     this.#stopped = true
     this.#timer?.cancel()
-    this.#pacer.stop()
+    this.#throttler.stop()
     await this.#work
   }
 
@@ -103,15 +103,15 @@ export class Scrubber {
       this.#status = { ...this.#status, indexesRebuilt: indexesRebuilt + problems.length }
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      // A deleted log needs no scrub; a failed dir has been reported.
+      // A deleted log needs no scrub; a failed log dir has been reported already.
       if (SKIPPED_SILENTLY.has(error.code)) return
       this.#telemetry.log('warn', 'log.scrub.failed', error.message, { code: error.code })
     }
   }
 
-  /** Waits until the rate limit allows the read. Rejects with LogError CLOSED after a stop. */
+  /** Waits until the rate limit allows the read. Rejects with LogError CLOSED after a shutdown. */
   async #mayRead(sizeBytes: number): Promise<void> {
-    if (!(await this.#pacer.next(sizeBytes))) {
+    if (!(await this.#throttler.next(sizeBytes))) {
       throw new LogError('CLOSED', 'The scrub ends: the logs are being closed')
     }
     this.#status = { ...this.#status, bytes: this.#status.bytes + sizeBytes }

@@ -1,5 +1,6 @@
 /**
- * Finds all damage in a segment. A scan stops at the first bad batch; a survey continues after it.
+ * Finds all damage in a segment. `scanBatches` stops at the first bad batch; this scan skips it and
+ * continues.
  */
 import {
   baseOffsetAt,
@@ -18,7 +19,7 @@ import type { ReadableFile, Steps } from '../disk/steps.ts'
 const VERIFY = { verify: true, hot: false } as const
 
 /** The positions `[0, end)` of a segment file. */
-export interface SurveyRange {
+export interface DamageScanRange {
   readonly file: ReadableFile
   readonly end: number
   readonly baseOffset: number
@@ -29,18 +30,18 @@ export interface SurveyRange {
    * below the next one is no damage in any log.
    */
   readonly mayHaveGaps: boolean
-  /** If absent, the survey does not compare leader epochs. */
+  /** If absent, the scan does not compare leader epochs. */
   readonly epochs?: KnownEpochs
 }
 
-/** Checks the whole range and visits each sound batch. Returns the damaged parts in file order. */
-export function* survey(range: SurveyRange, visit: VisitAll): Steps<Damage[]> {
+/** Checks the whole range and visits each valid batch. Returns the damaged parts in file order. */
+export function* scanForDamage(range: DamageScanRange, visit: VisitAll): Steps<Damage[]> {
   const whole = { ...range, from: 0, nextOffset: range.offsetEnd }
   const window = windowOn(whole, VERIFY)
   const damage: Damage[] = []
-  /** The offset after the last sound batch. */
+  /** The offset after the last valid batch. */
   let offset = range.baseOffset
-  /** Damage that has begun. The next sound batch ends it. */
+  /** Damage that has begun. The next valid batch ends it. */
   let open: Pick<Damage, 'position' | 'problem'> | null = null
 
   const endDamage = (positionEnd: number, offsetEnd: number): void => {

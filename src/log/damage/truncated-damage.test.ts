@@ -4,7 +4,7 @@ import { keyed, Rig, withRig } from '../compaction/cleaned-log.fixture.ts'
 import { scrub } from '../maintenance.ts'
 
 const FILE = '/data/t-0/00000000000000000000.log'
-const SETTLE_MS = 200_000
+const BACKGROUND_WORK_MS = 200_000
 const batches = () => ['a=1', 'b=1', 'c=1', 'd=1', 'e=1'].map((text) => keyed(text))
 
 describe.each([
@@ -12,13 +12,13 @@ describe.each([
   { damaged: [1, 2], byte: 68, cleanupCompact: false, restarts: false },
   { damaged: [1, 2], byte: 16, cleanupCompact: false, restarts: true },
   { damaged: [1, 2], byte: 16, cleanupCompact: true, restarts: true },
-])('%j', ({ damaged, byte, cleanupCompact, restarts }) => {
-  test.each([0, 1, 2, 3, 4])('a cut at offset %i can be continued and repaired', (offset) =>
+])('a damaged log with %j', ({ damaged, byte, cleanupCompact, restarts }) => {
+  test.each([0, 1, 2, 3, 4])('can be truncated at offset %i, appended to and repaired', (offset) =>
     withRig({ cleanupCompact }, async (rig) => {
       const healthy = new Rig(rig.machine.world, 'healthy', { cleanupCompact })
       await healthy.start()
       for (const one of [rig, healthy]) one.append(batches(), 0)
-      await rig.sleep(SETTLE_MS)
+      await rig.sleep(BACKGROUND_WORK_MS)
       for (const index of damaged) {
         rig.machine.volume.flipBit(FILE, index * keyed('a=1').length + byte, 0)
       }
@@ -38,12 +38,12 @@ describe.each([
   )
 })
 
-test('a repair of a range that a cut has shortened since stays inside the segment', () =>
+test('the repair of a range that a truncation has shortened stays inside the segment', () =>
   withRig({ cleanupCompact: false }, async (rig) => {
     const healthy = new Rig(rig.machine.world, 'healthy', { cleanupCompact: false })
     await healthy.start()
     for (const one of [rig, healthy]) one.append(batches(), 0)
-    await rig.sleep(SETTLE_MS)
+    await rig.sleep(BACKGROUND_WORK_MS)
     const { length } = keyed('a=1')
     for (const index of [1, 2]) rig.machine.volume.flipBit(FILE, index * length + 16, 0)
     await scrub(rig.log, async () => {})

@@ -27,7 +27,7 @@ export class TxnCheck {
     const stored = producers.map((entry) => ({ entry, seenAtMs: null }))
     this.#producers.load(stored, END_OF_TIME)
     this.#isPartial = isCompacted || this.#producers.missing.length > 0
-    // A state that lacks a marker takes two transactions for one, so use none of it.
+    // A state that lacks a marker merges two transactions into one, so use none of it.
     if (this.#isPartial) this.#producers.clear()
   }
 
@@ -37,8 +37,8 @@ export class TxnCheck {
     return producers === null ? null : new TxnCheck(producers, false)
   }
 
-  /** The next sound batch, which lies in `buffer` at `header.position`. */
-  note(header: BatchHeader, buffer: Buffer): void {
+  /** Applies the next valid batch, which lies in `buffer` at `header.position`. */
+  addBatch(header: BatchHeader, buffer: Buffer): void {
     const aborted = this.#producers.replay(header, buffer, END_OF_TIME)
     if (aborted !== null) this.#aborted.push(aborted)
     // Forget ended transactions at once, so that memory does not grow with the segment.
@@ -55,8 +55,8 @@ export class TxnCheck {
     for (const txn of this.#aborted) {
       const found = byMarker.get(txn.lastOffset)
       if (found?.producerId === txn.producerId && found.firstOffset <= txn.firstOffset) continue
-      // Use 0 as the last stable offset, so that readers go on to later entries: transactions from
-      // earlier segments may still be open.
+      // Use 0 as the last stable offset, so that readers continue to later entries: transactions
+      // from earlier segments may still be open.
       byMarker.set(txn.lastOffset, { ...txn, lastStableOffset: 0 })
     }
     return [...byMarker.values()].sort((a, b) => a.lastOffset - b.lastOffset)
@@ -74,13 +74,13 @@ export class TxnCheck {
         found?.producerId === wanted?.producerId &&
         found?.firstOffset === wanted?.firstOffset &&
         found?.lastOffset === wanted?.lastOffset
-      if (!isSame) return `found ${tell(found)}, the log has ${tell(wanted)}`
+      if (!isSame) return `found ${describeTxn(found)}, the log has ${describeTxn(wanted)}`
     }
     return null
   }
 }
 
-function tell(txn: AbortedTxn | undefined): string {
+function describeTxn(txn: AbortedTxn | undefined): string {
   if (txn === undefined) return 'no more'
   return `the transaction of producer ${txn.producerId} from offset ${txn.firstOffset} to ${txn.lastOffset}`
 }

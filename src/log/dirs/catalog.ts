@@ -1,11 +1,12 @@
 /**
- * Knows which log dir holds which partition, and creates, deletes and sets aside their directories.
+ * Knows which log dir holds which partition, and creates and deletes their directories, or renames
+ * them to strays.
  *
  * Operations on one name run one after another, each to its end. So a new log never meets the
- * files, checkpoint lines or unfinished work of an older log with the same name. Names that differ
- * only in letter case count as one here, because many file systems take them for one. The commit
- * point of a deletion is the rename to `…-delete`: the next start removes all directories with that
- * suffix, except for the markers of moves (`moves/traces.ts`).
+ * files, checkpoint entries or unfinished work of an older log with the same name. Names that
+ * differ only in letter case count as one here, because many file systems are case-insensitive. The
+ * commit point of a deletion is the rename to `…-delete`: the next startup removes all directories
+ * with that suffix, except for the source directories of unconfirmed moves (`moves/traces.ts`).
  *
  * All promises reject with LogError.
  */
@@ -13,7 +14,7 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
-import { refuseWaiters } from '../maintenance.ts'
+import { rejectWaiters } from '../maintenance.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
@@ -26,7 +27,10 @@ import { StoredLog } from './stored-log.ts'
 
 /** The blocks that a partition's directory and its small files take. */
 const NEW_PARTITION_BYTES = 16 * 1024
-/** Requests may name partitions that never come. The oldest wishes are forgotten. */
+/**
+ * Limits the preferred log dirs, because requests may name partitions that are never created. The
+ * oldest entries are dropped.
+ */
 const PREFERRED_MAX = 100_000
 
 export class Catalog {
@@ -45,9 +49,9 @@ export class Catalog {
    * different records at the same offsets.
    */
   readonly #names = new Map<LogDir, Set<string>>()
-  /** Partitions whose directories are gone, with the log dir that has their checkpoint lines. */
+  /** Partitions whose directories are gone, with the log dir that has their checkpoint entries. */
   readonly #missing = new Map<string, LogDir>()
-  /** The `…-delete` directories that the start has found, until {@link finishChanges}. */
+  /** The `…-delete` directories that startup has found, until {@link finishChanges}. */
   readonly #deleted = new Map<LogDir, string[]>()
   /** Where logs that do not exist yet are to be created. */
   readonly #preferred = new Map<string, LogDir>()
@@ -75,7 +79,7 @@ export class Catalog {
     return this.#strays.values()
   }
 
-  /** Lists the partitions of a log dir at the start. */
+  /** Lists the partitions of a log dir at startup. */
   addDir(dir: LogDir): void {
     const names = new Set<string>()
     this.#names.set(dir, names)
@@ -95,8 +99,8 @@ export class Catalog {
   }
 
   /**
-   * Finishes interrupted moves and deletions. Call it after the last {@link addDir}: a move has left
-   * its traces in two log dirs.
+   * Finishes interrupted moves and deletions. Call it after the last {@link addDir}: a move leaves
+   * directories in two log dirs.
    */
   async finishChanges(): Promise<void> {
     const isTaken = (name: string): boolean => this.#homeOf(name) !== undefined
@@ -104,8 +108,9 @@ export class Catalog {
       this.#names.get(dir)?.add(name)
       if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
     }
-    this.traces.judgeFutures((name) => this.get(name))
-    // Only now, because a write of the checkpoints drops the lines that nobody has claimed yet.
+    this.traces.classifyFutures((name) => this.get(name))
+    // Finish deletions only now, because a write of the checkpoints drops the entries of all
+    // partitions that are not registered yet.
     for (const [dir, deleted] of this.#deleted) {
       if (dir.failure !== null) continue
       await dir.syncEntries().then(
@@ -117,8 +122,8 @@ export class Catalog {
   }
 
   /**
-   * Call it after {@link finishChanges}. The lines of a missing partition are the only evidence of
-   * the loss, so they stay until somebody has acted on it.
+   * Call it after {@link finishChanges}. The entries of a missing partition are the only evidence
+   * of the loss, so they stay until the node has dealt with it.
    */
   findMissing(): void {
     for (const dir of this.#names.keys()) {
@@ -147,7 +152,7 @@ export class Catalog {
     for (const stored of this.#logs.values()) {
       if (stored.home !== dir) continue
       this.#logs.delete(stored.name)
-      if (stored.opened !== null) refuseWaiters(stored.opened.state, error)
+      if (stored.opened !== null) rejectWaiters(stored.opened.state, error)
     }
   }
 
@@ -159,7 +164,7 @@ export class Catalog {
         await this.#markStray(stored)
         stored = undefined
       }
-      stored ??= this.#takeBack(name, topicId) ?? (await this.#create(which, name, topicId))
+      stored ??= this.#relistStray(name, topicId) ?? (await this.#create(which, name, topicId))
       return stored.openAs(topicId, config)
     })
   }
@@ -193,12 +198,12 @@ export class Catalog {
   }
 
   /** Renames a stray now if it has the name of this topic's partition but is not its log. */
-  async makeWayFor(which: TopicPartition, topicId: Uuid): Promise<void> {
+  async renameConflictingStray(which: TopicPartition, topicId: Uuid): Promise<void> {
     if (!this.#strays.has(partitionName(which.topic, which.partition))) return
     await this.#run(which, async (name) => {
       const stray = this.#strays.get(name)
       if (stray?.home.failure === null && this.#reread(stray).topicId !== topicId) {
-        await this.#clearTheWay(name)
+        await this.#renameConflicting(name)
       }
     })
   }
@@ -210,7 +215,7 @@ export class Catalog {
     if (this.#preferred.size > PREFERRED_MAX) this.#preferred.delete(oldest)
   }
 
-  /** Runs the switch of a move while the log can be neither deleted nor set aside. */
+  /** Runs the switch of a move while the log can be neither deleted nor marked as a stray. */
   runExclusively<T>(stored: StoredLog, work: () => Promise<T>): Promise<T> {
     return this.#run(stored, (name) => {
       stored.home.health.check()
@@ -219,7 +224,7 @@ export class Catalog {
     })
   }
 
-  /** Removes the lines of a move's copy, unless a new log with this name has taken them over. */
+  /** Removes the entries of a move's copy, unless a new log with this name has taken them over. */
   forgetCopy(name: string, dir: LogDir): Promise<void> {
     return this.#operations.run(name.toLowerCase(), async () => {
       if (this.#homeOf(name) !== dir) await dir.checkpoints.remove(name)
@@ -227,10 +232,10 @@ export class Catalog {
   }
 
   /**
-   * Gives a log to the target of its move. Call it in {@link runExclusively}, when the commit is
-   * durable.
+   * Assigns a log to the target log dir of its move. Call it in {@link runExclusively}, when the
+   * commit is durable.
    */
-  rehome(stored: StoredLog, target: LogDir, marker: string): void {
+  changeLogDir(stored: StoredLog, target: LogDir, marker: string): void {
     const { home: source, name } = stored
     this.traces.add(source, marker)
     this.#names.get(source)?.delete(name)
@@ -241,8 +246,8 @@ export class Catalog {
   }
 
   /**
-   * Removes what moves have left of a log, if it is in the log dir with this id; with null, in any
-   * case. Never rejects: the next start finds what stays.
+   * Removes the directories that moves of a log have left behind, if the log is in the log dir with
+   * this id or `directoryId` is null. Never rejects: the next startup finds whatever is left.
    */
   async releaseTraces(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
     if (!this.traces.has(partitionName(which))) return
@@ -289,14 +294,17 @@ export class Catalog {
     }
   }
 
-  /** A crash may have left checkpoint lines, which would pass for those of a lost partition. */
+  /**
+   * A crash may have left checkpoint entries, which would be mistaken for those of a lost
+   * partition.
+   */
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
     const wasDeleted = movedFrom(deleted)
     const names = [...dir.checkpoints.foundNames()].filter(
       (name) =>
         this.#names.get(dir)?.has(name) !== true && !this.traces.has(name) && wasDeleted(name),
     )
-    // A full disk must not stop the start.
+    // A full disk must not prevent startup.
     await Promise.allSettled([finishDeletion(dir, names, deleted, 0)])
   }
 
@@ -331,7 +339,7 @@ export class Catalog {
       lostIn.telemetry.log('error', 'log.lost', message, { partition: name })
       await this.#forgetMissing(name)
     }
-    await this.#clearTheWay(name)
+    await this.#renameConflicting(name)
     if (this.traces.has(name)) await this.traces.release(name, 'unknown')
     const dir = this.#homeOf(name) ?? this.#takePreferred(name) ?? this.#emptiestDir()
     const stored = new StoredLog(dir, which, 'created', this.#options)
@@ -368,9 +376,9 @@ export class Catalog {
     const isAnonymous = stored.topicId === null && stored.content === 'log'
     this.#listAsStray(stored)
     await stored.abandon()
-    // Rename a log without a topic id now. Otherwise the next start could mistake it for the log of
-    // a new partition with the same name.
-    if (isAnonymous) await this.#setAside(home, stored, name)
+    // Rename a log without a topic id now. Otherwise the next startup could mistake it for the log
+    // of a new partition with the same name.
+    if (isAnonymous) await this.#renameToStray(home, stored, name)
   }
 
   #listAsStray(stored: StoredLog): void {
@@ -384,7 +392,7 @@ export class Catalog {
    * Lists a stray as a replica again if it has this topic id. The metadata may have been out of
    * date when the log was marked as a stray.
    */
-  #takeBack(name: string, topicId: Uuid): StoredLog | null {
+  #relistStray(name: string, topicId: Uuid): StoredLog | null {
     const stray = this.#strays.get(name)
     const stored = stray?.home.failure === null ? this.#reread(stray) : null
     if (stored?.topicId !== topicId) return null
@@ -396,14 +404,17 @@ export class Catalog {
 
   /**
    * Reads the stray from disk again. An operator may have moved or replaced the stray's directory
-   * since the start.
+   * since startup.
    */
   #reread(stray: StoredLog): StoredLog {
     return new StoredLog(stray.home, stray, 'found', this.#options)
   }
 
-  /** Sets aside everything with this name, including what somebody copied here since the start. */
-  async #clearTheWay(name: string): Promise<void> {
+  /**
+   * Renames everything with this name to a stray, including what somebody copied here since
+   * startup.
+   */
+  async #renameConflicting(name: string): Promise<void> {
     for (const dir of this.#names.keys()) {
       const path = `${dir.path}/${name}`
       if (dir.failure !== null || !dir.disk.exists(path)) continue
@@ -413,11 +424,12 @@ export class Catalog {
         const message = `Cannot create ${path}: the file system does not tell upper and lower case apart, and ${found} is in use. Delete one of the two topics, or move one to another broker`
         throw new LogError('INVALID', message)
       }
-      const moved = await this.#setAside(dir, which, found)
+      const moved = await this.#renameToStray(dir, which, found)
       const message = `Renamed ${dir.path}/${found} to ${moved}: it was in the way of a new partition, and is no replica of this node`
       dir.telemetry.log('warn', 'log.stray', message)
     }
-    // An operator may have removed the stray. Its lines would pass for those of the new partition.
+    // An operator may have removed the stray. The new partition must not inherit its checkpoint
+    // entries.
     const home = this.#strays.get(name)?.home
     if (home?.failure === null) await home.checkpoints.remove(name)
     home?.forgetStray(name)
@@ -427,9 +439,10 @@ export class Catalog {
   /**
    * Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name.
    */
-  async #setAside(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
+  async #renameToStray(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
     this.#names.get(dir)?.add(name)
-    // Lines that claim records go first. Without their directory they would look like a loss.
+    // First remove checkpoint entries that show records. Without their directory they would look
+    // like a lost partition.
     if (dir.checkpoints.endOf(name) > 0) await dir.checkpoints.remove(name)
     const moved = await moveDir(dir, which, 'stray')
     this.#strays.delete(name)

@@ -14,7 +14,7 @@ export function encodeCheckpoint(lines: readonly string[]): string {
 
 /**
  * Apache Kafka creates each checkpoint file empty, and fills it when it first has something to
- * record. Such a file says as little as a missing one.
+ * record. Such a file is treated like a missing one.
  */
 export function isUnwritten(text: string): boolean {
   return text === ''
@@ -41,8 +41,8 @@ export function decodeEpochs(text: string): EpochEntry[] | null {
   if (rows === null) return null
   const entries: EpochEntry[] = []
   for (const row of rows) {
-    const epoch = countIn(row[0], INT32_MAX)
-    const startOffset = countIn(row[1])
+    const epoch = parseNumber(row[0], INT32_MAX)
+    const startOffset = parseNumber(row[1])
     if (epoch === null || startOffset === null) return null
     const before = entries.at(-1)
     const ascends =
@@ -66,8 +66,8 @@ export function decodeOffsets(text: string): Map<string, number> | null {
   if (rows === null) return null
   const offsets = new Map<string, number>()
   for (const row of rows) {
-    const partition = countIn(row[1], INT32_MAX)
-    const offset = countIn(row[2])
+    const partition = parseNumber(row[1], INT32_MAX)
+    const offset = parseNumber(row[2])
     if (partition === null || offset === null) return null
     offsets.set(`${row[0]}-${partition}`, offset)
   }
@@ -75,7 +75,10 @@ export function decodeOffsets(text: string): Map<string, number> | null {
 }
 
 /** Parses a decimal number. Returns null if it is malformed or above `max`. */
-function countIn(word: string | undefined, max: number = Number.MAX_SAFE_INTEGER): number | null {
+function parseNumber(
+  word: string | undefined,
+  max: number = Number.MAX_SAFE_INTEGER,
+): number | null {
   if (word === undefined || !/^\d+$/.test(word)) return null
   const value = Number(word)
   return value <= max ? value : null

@@ -7,7 +7,7 @@ import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 
 const LOGS = 5000
 
-test('a long checkpoint is collected over several turns, and misses no change', async () => {
+test('a large checkpoint is collected over several turns of the event loop, and misses no change', async () => {
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('node')
   const manager = { dirs: ['/log'], clusterId: 'c', nodeId: 1, format: true }

@@ -5,8 +5,8 @@
  * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
  * and callers that ask at the same time share one write.
  *
- * A start calls `load`, and then `keep` for each partition directory that it finds or misses.
- * Opening a log calls `track`. A write drops the lines of all other names.
+ * Startup calls `load`, and then `keep` for each partition directory that exists or should exist.
+ * Opening a log calls `track`. A write drops the entries of all other names.
  */
 import { Budget, writeDurably } from '../../io/index.ts'
 import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -29,7 +29,7 @@ const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
 const RECOVERY_POINT_INTERVAL_MS = 1000
 /** With many logs that time grows, because a write takes about 2 microseconds for each. */
 const RECOVERY_POINT_MS_PER_LOG = 0.25
-/** Between two attempts to write the files without the lines that a full disk has kept in them. */
+/** The backoff between attempts to remove entries from the files while the disk is full. */
 const REMOVAL_RETRY_MS = 5000
 
 /** The offsets of an open log that the checkpoints record. */
@@ -48,7 +48,7 @@ export interface CheckpointsHost {
 }
 
 interface CheckpointFile {
-  /** What the file held at the start, by partition name. Null: it was missing or malformed. */
+  /** What the file held at startup, by partition name. Null: it was missing or malformed. */
   found: Map<string, number> | null
   /** What the last write made durable. Null while a write runs, and after a failed one. */
   written: ReadonlyMap<string, number> | null
@@ -64,7 +64,7 @@ export class Checkpoints {
   readonly #logs = new Map<string, CheckpointedLog | null>()
   /** Removed partitions that a file on disk may still name. */
   readonly #removed = new Set<string>()
-  /** Those who wait for {@link retryRemoval}. The timer runs while there are any. */
+  /** The callbacks that wait for {@link retryRemoval}. The timer runs while there are any. */
   readonly #onRemoved: Array<() => void> = []
   #removalTimer: Timer | null = null
   #recoveryPointsDueMs = -Infinity
@@ -86,7 +86,10 @@ export class Checkpoints {
     }
   }
 
-  /** True if the start found this checkpoint. A partition without a line was then never settled. */
+  /**
+   * True if startup found this checkpoint. A partition without an entry was then never fully
+   * flushed.
+   */
   get hasRecoveryPoints(): boolean {
     return this.#files.recoveryPoint.found !== null
   }
@@ -109,9 +112,9 @@ export class Checkpoints {
   }
 
   /**
-   * The offset that the next write records for a partition; null when it gets no line. Until {@link
-   * track} that is the offset which the file held at the start. After it, it is the current offset
-   * of the open log.
+   * The offset that the next write records for a partition; null when it gets no entry. Until
+   * {@link track} that is the offset which the file held at startup. After it, it is the current
+   * offset of the open log.
    */
   offsetOf(name: string, kind: CheckpointKind): number | null {
     const log = this.#logs.get(name) ?? null
@@ -120,18 +123,18 @@ export class Checkpoints {
     return kind === 'logStart' ? log.ends.checkpointStart : log.ends[kind]
   }
 
-  /** The partitions that the files named at the start, without those removed since. */
+  /** The partitions that the files named at startup, without those removed since. */
   foundNames(): Set<string> {
     return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].found?.keys() ?? [])]))
   }
 
-  /** The offset that a partition's log is known to have reached; 0 if it has no lines. */
+  /** The offset that a partition's log is known to have reached; 0 if it has no entries. */
   endOf(name: string): number {
     const kinds = ['recoveryPoint', 'highWatermark', 'logStart'] as const
     return Math.max(...kinds.map((kind) => this.offsetOf(name, kind) ?? 0))
   }
 
-  /** Keeps the lines of a partition unchanged until its log is opened. */
+  /** Keeps the entries of a partition unchanged until its log is opened. */
   keep(name: string): void {
     this.#logs.set(name, null)
   }
@@ -149,7 +152,7 @@ export class Checkpoints {
     return () => void this.#logs.set(log.name, before)
   }
 
-  /** Durably gives lines to a log that is about to move here. Rejects with LogError. */
+  /** Durably adds the entries of a log that is about to move here. Rejects with LogError. */
   async add(log: CheckpointedLog): Promise<void> {
     this.track(log)
     this.#hasCleanEnds ||= log.compaction.cleanEnd !== null
@@ -159,8 +162,8 @@ export class Checkpoints {
   }
 
   /**
-   * Removes a partition's lines, durably, so that a new log with this name inherits nothing. Writes
-   * nothing if it has none. Rejects with LogError; the next call then tries again.
+   * Removes a partition's entries, durably, so that a new log with this name inherits nothing.
+   * Writes nothing if it has none. Rejects with LogError; the next call then tries again.
    */
   async remove(name: string): Promise<void> {
     if (this.#logs.delete(name)) this.#removed.add(name)
@@ -242,7 +245,9 @@ export class Checkpoints {
     return KINDS.filter((kind) => kind !== 'cleanEnd' || this.#hasCleanEnds)
   }
 
-  /** An offset that changes after its line was collected gets into the file with the next write. */
+  /**
+   * An offset that changes after its entry was collected gets into the file with the next write.
+   */
   async #write(kind: CheckpointKind): Promise<void> {
     const { disk, path, health, clock } = this.#host
     health.check()

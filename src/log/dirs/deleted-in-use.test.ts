@@ -78,12 +78,12 @@ async function expectHealthy(): Promise<void> {
   expect(again.append(batch(), EPOCH)).toMatchObject({ baseOffset: 0 })
 }
 
-describe('a log that is deleted', () => {
+describe('deleting a log', () => {
   test.each([
     ['a search by time', (log: PartitionLog) => log.offsetForTimestamp(T0 + 50)],
     ['a search for the largest time', (log: PartitionLog) => log.offsetOfMaxTimestamp()],
     ['retention', (log: PartitionLog) => applyRetention(log, T0)],
-  ])('during %s: it ends, and the dir goes on', async (_name, work) => {
+  ])('during %s ends that work with CLOSED, and the log dir stays online', async (_name, work) => {
     const { slow, log } = await filled()
     slow.isSlow = true
     const working = work(log)
@@ -95,7 +95,7 @@ describe('a log that is deleted', () => {
     await expectHealthy()
   })
 
-  test('during a search, and made anew: the search ends, and touches nothing of the new one', async () => {
+  test('and recreating it during a search ends the search, which leaves the new log alone', async () => {
     const { slow, log } = await filled()
     slow.isSlow = true
     const working = expect(log.offsetForTimestamp(T0 + 50)).rejects.toMatchObject({
@@ -112,7 +112,7 @@ describe('a log that is deleted', () => {
     await expectHealthy()
   })
 
-  test('while it is loaded after a crash: nothing of its name is touched, and the dir goes on', async () => {
+  test('while it is recovered does not harm a new log with its name, and the log dir stays online', async () => {
     await filled()
     const copy = crashCopy(paths[0] as string)
     await manager.close()
@@ -134,8 +134,8 @@ describe('a log that is deleted', () => {
   })
 })
 
-describe('segments that are deleted', () => {
-  test('during a search by time: it goes on among those that are left', async () => {
+describe('deleting segments', () => {
+  test('during a search by time lets the search continue in the remaining segments', async () => {
     const { slow, log } = await filled()
     slow.isSlow = true
     const searching = log.offsetForTimestamp(T0)

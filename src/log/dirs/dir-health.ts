@@ -43,7 +43,7 @@ export class DirHealth {
 
   /**
    * Like {@link failed}, for background work that others wait for. They must get an answer even
-   * after a failed assertion, so that is not thrown again.
+   * after a failed assertion, so this method returns that error instead of rethrowing it.
    */
   failedWork(error: unknown): LogError {
     return error instanceof AssertionError ? this.fail(error) : this.failed(error)
@@ -69,8 +69,8 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link synced}, for syncs that run side by side. It waits for all of them, so that an early
-   * error which passes cannot hide a later one that has lost data.
+   * Like {@link synced}, for syncs that run concurrently. It waits for all of them, so that an
+   * early retriable error cannot hide a later one that has lost data.
    */
   async allSynced(syncs: readonly Promise<unknown>[]): Promise<void> {
     const watched = syncs.map((sync) => this.synced(sync))
@@ -98,7 +98,7 @@ export class DirHealth {
     return error
   }
 
-  /** Takes the log dir offline until the next start. */
+  /** Takes the log dir offline until the next startup. */
   fail(cause: DiskError | LogError | AssertionError): LogError {
     if (this.failure !== null) return this.failure
     const reason = cause instanceof AssertionError ? describeBug(cause) : cause.message

@@ -1,11 +1,13 @@
-/** Whoever writes to a log dir takes its lock first, and decides by what it reads after that. */
+/**
+ * A process locks a log dir before it writes to it, and relies only on what it has read after that.
+ */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { LOCK } from '../names.ts'
 
 /**
- * Makes the directory if it is missing, and locks it. Returns what releases the lock.
+ * Makes the directory if it is missing, and locks it. Returns a function that releases the lock.
  *
  * @throws LogError LOCKED, DiskError
  */

@@ -18,7 +18,7 @@ test.each([
   'recovery-point-offset-checkpoint',
   'replication-offset-checkpoint',
   't-1/leader-epoch-checkpoint',
-])('an empty %s is no reason for a warning', async (name) => {
+])('an empty %s, as Apache Kafka leaves it, causes no warning', async (name) => {
   const path = temporaryDirectory()
   onTestFinished(() => realDisk.removeTree(path))
   const first = (await openManager(path)).manager

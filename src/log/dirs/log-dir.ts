@@ -17,12 +17,7 @@ import { Journal } from '../journal/journal.ts'
 import { discardJournal, replayJournal } from '../journal/replay.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { producerExpirationMsOf } from '../manager-options.ts'
-import type {
-  JournalFigures,
-  LogDeps,
-  LogDirStatus,
-  LogManagerOptions,
-} from '../manager-options.ts'
+import type { JournalStats, LogDeps, LogDirStatus, LogManagerOptions } from '../manager-options.ts'
 import { METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
 import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
@@ -75,7 +70,10 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly flushTimes = new FlushTimes()
   /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
   readonly partitionWork = new Semaphore(PARTITIONS_AT_ONCE)
-  /** The same for renames. One may wait for a held file, and must not keep logs from opening. */
+  /**
+   * The same for renames. On Windows a rename may wait for a file that another program holds open,
+   * and must not keep logs from opening.
+   */
   readonly partitionMoves = new Semaphore(PARTITIONS_AT_ONCE)
   directoryId: Uuid | null = null
   holdsPartitions: boolean
@@ -134,7 +132,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.reserve?.open()
       this.directoryId = await this.#identify()
       const lastStop = readCleanShutdown(disk, this.path)
-      // The mark lets recovery take a gap between unflushed segments of a compacted log for a lost
+      // The mark lets recovery treat a gap between unflushed segments of a compacted log as a lost
       // tail. A manager without a cleaner compacts nothing, so it writes none.
       if (this.#options.cleaner !== undefined && (lastStop.clean || !this.#hasPartitions())) {
         await writeContiguousMark(disk, this.path)
@@ -173,7 +171,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.#rawDisk.holdsFiles === true
   }
 
-  get journalFigures(): JournalFigures | null {
+  get journalFigures(): JournalStats | null {
     return this.journal?.figures ?? null
   }
 
@@ -206,8 +204,8 @@ export class LogDir implements LogEnv, LogDirStatus {
     return staleProducersKept(this.#options.logCount())
   }
 
-  wantsSettling(log: LogState): void {
-    this.#flusher.wants(log)
+  needsFullFlush(log: LogState): void {
+    this.#flusher.track(log)
   }
 
   flushed(startedMs: number): number {
@@ -234,8 +232,8 @@ export class LogDir implements LogEnv, LogDirStatus {
    * Writes the checkpoints and the clean-shutdown marker, and unlocks. Call {@link quiesce} first,
    * and then close all logs.
    *
-   * @param isClean every log closed without an error and allows a clean stop; else no marker is
-   * written
+   * @param isClean every log closed without an error and allows a clean shutdown; else no marker is
+   *   written
    */
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
@@ -247,8 +245,8 @@ export class LogDir implements LogEnv, LogDirStatus {
     })
   }
 
-  /** Undoes {@link open} after a refused start. The checkpoints stay as they were found. */
-  giveBack(): Promise<void> {
+  /** Undoes {@link open} after a refused startup. The checkpoints stay as they were found. */
+  undoOpen(): Promise<void> {
     const { clean, brokerEpoch } = this.lastStop
     return this.#unlockAfter(async () => {
       if (clean) await this.#markClean(brokerEpoch ?? -1)
@@ -285,7 +283,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       if (meta.directoryId !== null) return meta.directoryId
     } else if (format) {
       // Start with an empty checkpoint. Nothing says that an older one belongs to these logs, so
-      // recovery verifies them in full after a crash. After a clean stop it trusts them.
+      // recovery verifies them in full after a crash. After a clean shutdown it trusts them.
       await this.checkpoints.write('recoveryPoint')
     } else {
       throw new LogError(
@@ -302,7 +300,8 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /**
    * An unused log dir gets an empty checkpoint before its first partition. Recovery then knows that
-   * a partition without a line was never settled, and that compaction cannot have left a gap in it.
+   * a partition without an entry was never fully flushed, and that compaction cannot have left a
+   * gap in it.
    */
   #isUnused(): boolean {
     return !this.disk.exists(`${this.path}/${RECOVERY_POINTS}`) && !this.#hasPartitions()

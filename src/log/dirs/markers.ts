@@ -1,4 +1,4 @@
-/** The small files by which one run tells the next start what it may rely on. */
+/** The marker files by which a process tells the next one what it may rely on at startup. */
 import { DiskError, writeDurably, writeWholeFile } from '../../io/index.ts'
 import type { AwaitedDisk } from '../../io/index.ts'
 import { CLEAN_SHUTDOWN, CONTIGUOUS, LOST } from '../names.ts'

@@ -1,4 +1,4 @@
-/** The steps by which a partition's directory is renamed, and after a deletion removed. */
+/** Renames the directory of a partition, and removes it after a deletion. */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -10,7 +10,7 @@ import type { Fate } from '../names.ts'
 /**
  * Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError.
  *
- * @param moveId makes it the marker of that move, whose name must not be cut
+ * @param moveId makes it the marker of that move, whose name must not be shortened
  */
 export function moveDir(
   dir: LogDir,
@@ -38,7 +38,8 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
   dir.health.check()
   await dir.disk.renameLater(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
     if (!dir.holdsFiles || !(error instanceof DiskError) || error.code !== 'DENIED') throw error
-    // A shell that stands in the directory is enough for this. The log dir itself is sound.
+    // A shell whose working directory is in there is enough to cause this. The log dir itself is
+    // healthy.
     const message = `${error.message}. A program seems to use the directory, so it stays for now`
     dir.telemetry.log('warn', 'log.remove.failed', message)
     throw new LogError('BUSY', message, error)
@@ -47,9 +48,10 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
 }
 
 /**
- * Removes the checkpoint lines of deleted partitions, and then their `…-delete` directories. While
- * the lines last, only the directory shows that its partition was not lost. So a failed log dir
- * keeps it for the next start. A full one needs the space, and keeps it empty until the lines go.
+ * Removes the checkpoint entries of deleted partitions, and then their `…-delete` directories.
+ * While the entries exist, only the directory shows that the partition was deleted and not lost. So
+ * a failed log dir keeps the directory for the next startup. A full log dir needs the space: it
+ * empties the directory, and removes it once the entries are gone.
  */
 export async function finishDeletion(
   dir: LogDir,

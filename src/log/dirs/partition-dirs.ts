@@ -51,8 +51,8 @@ export function listPartitionDirs(disk: AwaitedDisk, logDir: string): PartitionD
 }
 
 /**
- * Renames the directory to `…-delete` first. If the removal is interrupted, the rest cannot pass for
- * a log, and the node's next start removes it. Rejects with DiskError.
+ * Renames the directory to `…-delete` first. If the removal is interrupted, the rest cannot be
+ * mistaken for a log, and the node's next start removes it. Rejects with DiskError.
  */
 export async function removePartitionDir(
   { disk, entropy }: { readonly disk: AwaitedDisk; readonly entropy: Entropy },

@@ -61,23 +61,26 @@ test.each([
   ['begun anew', (log: PartitionLog) => log.truncateFully(50)],
   ['cut', (log: PartitionLog) => log.truncateTo(0)],
   ['rid of an epoch', (log: PartitionLog) => log.truncateTo(log.logEnd)],
-])('while it is being %s', async (_what, work) => {
-  const old = await create(3)
-  old.assignEpoch(4)
-  // Only an epoch that has reached the file takes disk work to remove.
-  await clock.advance(6000)
-  await expect.poll(() => realDisk.exists(`${old.dir}/leader-epoch-checkpoint`)).toBe(true)
-  await old.flush()
-  const cut = expect(work(old)).rejects.toMatchObject({ code: 'CLOSED' })
-  await opened.manager.delete('t', 0)
-  const anew = await create(0)
-  await anew.flush()
-  await cut
-  await settleDown()
-  await expectUnharmed(anew)
-})
+])(
+  'a recreated log is unharmed if its predecessor was deleted while it was being %s',
+  async (_what, work) => {
+    const old = await create(3)
+    old.assignEpoch(4)
+    // Only an epoch that has reached the file takes disk work to remove.
+    await clock.advance(6000)
+    await expect.poll(() => realDisk.exists(`${old.dir}/leader-epoch-checkpoint`)).toBe(true)
+    await old.flush()
+    const cut = expect(work(old)).rejects.toMatchObject({ code: 'CLOSED' })
+    await opened.manager.delete('t', 0)
+    const anew = await create(0)
+    await anew.flush()
+    await cut
+    await settleDown()
+    await expectUnharmed(anew)
+  },
+)
 
-test('while its epochs are being saved', async () => {
+test('a recreated log is unharmed if its predecessor was deleted while its epoch file was being saved', async () => {
   epochFiles.held = []
   await create(EPOCH.leaderEpoch)
   await clock.advance(6000)

@@ -38,7 +38,10 @@ export class StoredLog {
   home: LogDir
   /** The log, once it is open. */
   opened: PartitionLog | null = null
-  /** The end that the checkpoints had recorded, if the log has turned out shorter, until {@link forgetLoss}. */
+  /**
+   * If the log has lost records: the end that the checkpoints had recorded for it. 0 otherwise, and
+   * after {@link forgetLoss}.
+   */
   lostEnd = 0
   readonly #options: LogManagerOptions
   readonly #origin: Origin
@@ -119,9 +122,9 @@ export class StoredLog {
   /**
    * Returns false if a clean-shutdown marker would hide what a crash did to this log.
    *
-   * Nobody recovers a stray, but a later process may take it back. A recovery point makes that
-   * process verify it despite the marker. Only a stray without a topic id forbids the marker,
-   * because the marker would make it pass for the log of any topic with its name.
+   * Nobody recovers a stray, but a later process may use it as a replica again. A recovery point
+   * makes that process verify it despite the marker. Only a stray without a topic id forbids the
+   * marker, because the marker would let it be accepted as the log of any topic with its name.
    */
   prepareCleanStop(): boolean {
     const { home, name } = this
@@ -140,35 +143,35 @@ export class StoredLog {
 
   /**
    * True when this is the log of that topic. A log without a topic id is accepted only if it was
-   * ever settled. Otherwise it may be left over, after a power cut, from an older topic with the
-   * same name. Throws LogError.
+   * ever fully flushed. Otherwise it may be left over, after a power cut, from an older topic with
+   * the same name. Throws LogError.
    */
   belongsTo(topicId: Uuid): boolean {
     try {
       if (this.topicId !== null) return this.topicId === topicId
-      return this.#wasSettled && this.content !== 'other'
+      return this.#wasFullyFlushed && this.content !== 'other'
     } catch (error) {
       throw this.home.health.failed(error)
     }
   }
 
   /**
-   * Opens and recovers the log off the loop, if the cluster's metadata gives it to this node. All
-   * callers get the same log. Rejects with LogError; a later call tries again.
+   * Opens and recovers the log off the event loop, if the cluster's metadata assigns it to this
+   * node. All callers get the same log. Rejects with LogError; a later call tries again.
    */
   open(): Promise<PartitionLog> {
     if (this.#isClosed) return Promise.reject(closedError(this.name))
-    return this.home.health.guard(() => this.#begun() ?? this.#open(this.#owner()))
+    return this.home.health.guard(() => this.#existingOpen() ?? this.#open(this.#expectedTopicId()))
   }
 
   /** Like {@link open}, for a caller who knows that the log belongs to this topic. */
   async openAs(topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
-    const log = await (this.#begun() ?? this.#open(topicId, config))
+    const log = await (this.#existingOpen() ?? this.#open(topicId, config))
     log.configure(config)
     return log
   }
 
-  /** Refuses an open that still waits for its turn, so that a stop need not wait for it. */
+  /** Rejects an open that is still queued, so that a shutdown need not wait for it. */
   cancelOpening(): void {
     this.#isClosed = true
   }
@@ -194,25 +197,25 @@ export class StoredLog {
     return this.#origin === 'created' || this.home.lastStop.clean
   }
 
-  /** True only above 0, because the checkpoint also lists logs that were never settled. */
+  /** True only above 0, because the checkpoint also lists logs that were never fully flushed. */
   get #hasRecoveryPoint(): boolean {
     return (this.home.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
   }
 
-  get #wasSettled(): boolean {
+  get #wasFullyFlushed(): boolean {
     return this.home.lastStop.clean || this.#hasRecoveryPoint
   }
 
   /**
    * The topic id that the directory should have; null when unknown. Throws LogError if the metadata
-   * does not give this log to this node.
+   * does not assign this log to this node.
    */
-  #owner(): Uuid | null {
+  #expectedTopicId(): Uuid | null {
     const { topicIdOf } = this.#options
     if (topicIdOf === undefined) {
-      if (this.topicId !== null || this.#wasSettled) return this.topicId
-      // Give the log a random id. Once it is settled, `belongsTo` would accept a log without an id
-      // for any later topic with the same name.
+      if (this.topicId !== null || this.#wasFullyFlushed) return this.topicId
+      // Give the log a random id. Once it is fully flushed, `belongsTo` would accept a log without
+      // an id for any later topic with the same name.
       return randomUuid((size) => this.home.entropy.randomBytes(size))
     }
     const topicId = topicIdOf(this.topic, this.partition)
@@ -223,8 +226,8 @@ export class StoredLog {
     throw new LogError('WRONG_IDENTITY', message)
   }
 
-  /** The open that runs or has succeeded; null if there is none. */
-  #begun(): Promise<PartitionLog> | null {
+  /** The promise of the open that is running or has succeeded; null if there is none. */
+  #existingOpen(): Promise<PartitionLog> | null {
     return this.opened === null ? this.#opening : Promise.resolve(this.opened)
   }
 
@@ -242,7 +245,7 @@ export class StoredLog {
   async #load(topicId: Uuid | null, config?: LogConfig): Promise<PartitionLog> {
     const { home, name, dir: path } = this
     // Yield to the event loop first. An empty log opens without waiting for the disk, so thousands
-    // in a row would block the loop.
+    // in a row would block the event loop.
     await nextTurn(home.clock)
     this.#checkUsable()
     if (topicId !== null && this.topicId === null) await this.#restoreId(topicId)
@@ -260,7 +263,7 @@ export class StoredLog {
       isClean: this.#isClean,
       isNewDirectory: !this.#hasRecoveryPoint,
       snapshotWithin: this.#options.snapshotWithin,
-      mustStayWhole: () =>
+      mustNotTruncate: () =>
         this.#origin === 'unlisted' &&
         this.#isClean &&
         this.#options.isOnlyMetadataCopy?.() === true,
@@ -280,14 +283,20 @@ export class StoredLog {
     if (!this.#isClosed) void this.#markLoss()
   }
 
-  /** Runs `work`, which may rename the log's directory, while nobody writes the mark of a loss there. */
-  whileMarkRests<T>(work: () => Promise<T>): Promise<T> {
+  /**
+   * Runs `work`, which may rename the log's directory, while no write of its `highwater.lost` file
+   * is running.
+   */
+  withLostMarkLock<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#marking.then(work)
     this.#marking = Promise.allSettled([done]).then(() => {})
     return done
   }
 
-  /** Never rejects: on a full disk, the loss is known only for as long as this process lives. */
+  /**
+   * Writes or removes `highwater.lost`. Never rejects: on a full disk, the loss is known only for
+   * as long as this process lives.
+   */
   #markLoss(): Promise<void> {
     // Only a broker's partitions have other replicas to compare with.
     if (this.#options.topicIdOf === undefined || this.#origin === 'unlisted') return this.#marking

@@ -55,11 +55,11 @@ const names = (): string[] =>
 const bytesOf = (name: string): Buffer => realDisk.readFile(`${path}/${name}/${SEGMENT}`)
 const STRAY = /^t-0\.[0-9a-f]{32}-stray$/
 
-test('a log that is left alone is served no more, stays as it is, and is the log again when its topic comes back', async () => {
+test('a stray log is not served and not changed, and is used again when its topic comes back', async () => {
   const before = bytesOf('t-0')
   await reopenAsStranger()
   expect([manager.get('t', 0), names(), manager.dirs[0]?.strays]).toEqual([null, ['t-0'], ['t-0']])
-  await manager.makeWayFor('t', 0, topicId)
+  await manager.renameConflictingStray('t', 0, topicId)
   expect(names()).toEqual(['t-0'])
   await manager.close()
   // Its place in the checkpoints stays, too.
@@ -68,7 +68,7 @@ test('a log that is left alone is served no more, stays as it is, and is the log
   expect([bytesOf('t-0'), manager.dirs[0]?.strays]).toEqual([before, []])
 })
 
-test('a log with the id of another topic is renamed when that one comes, and kept for good', async () => {
+test('a stray log is renamed and kept when another topic needs its name', async () => {
   const before = bytesOf('t-0')
   await reopenAsStranger()
   expect((await manager.openOrCreate('t', 0, freshUuid(), SMALL)).logEnd).toBe(0)
@@ -84,13 +84,13 @@ test('a log with the id of another topic is renamed when that one comes, and kep
   expect(manager.dirs[0]?.strays).toEqual([])
 })
 
-test('a log without an id, whose topic nobody knows, is renamed at once: later it would pass for that of a new one', async () => {
+test('a stray log without a topic id is renamed at once, so that a new topic cannot inherit it', async () => {
   realDisk.removeFile(`${path}/t-0/partition.metadata`)
   await reopenAsStranger()
   expect(names()).toEqual([expect.stringMatching(STRAY)])
 })
 
-test('but not a directory that only has the name of a partition', async () => {
+test('a directory that only has the name of a partition is not renamed', async () => {
   realDisk.makeDirectory(`${path}/test-16`)
   realDisk.writeFile(`${path}/test-16/PG_VERSION`, Buffer.from('16'))
   await reopenAsStranger()
@@ -100,7 +100,7 @@ test('but not a directory that only has the name of a partition', async () => {
   expect(manager.get('test', 16)?.belongsTo(freshUuid())).toBe(false)
 })
 
-test('what was copied in since the start is renamed as well, be it a file', async () => {
+test('a directory or file that was copied in since startup is renamed when a new partition needs its name', async () => {
   await reopen()
   realDisk.makeDirectory(`${path}/t-1`)
   realDisk.writeFile(`${path}/t-1/${SEGMENT}`, Buffer.from('saved'))
@@ -112,7 +112,7 @@ test('what was copied in since the start is renamed as well, be it a file', asyn
   expect(realDisk.readFile(`${path}/${file}`).toString()).toBe('saved')
 })
 
-test('a log with the id of another topic is not even recovered, and told once', async () => {
+test('a log with the id of another topic is not recovered, and is reported once', async () => {
   realDisk.writeFile(`${path}/t-0/${SEGMENT}`, Buffer.from('torn'))
   realDisk.removeFile(`${path}/.kafka_cleanshutdown`)
   const { manager: opened, telemetry } = await openManager(path, { topicIdOf: () => freshUuid() })
@@ -126,7 +126,7 @@ test('a log with the id of another topic is not even recovered, and told once', 
   expect(realDisk.exists(`${path}/.kafka_cleanshutdown`)).toBe(true)
 })
 
-describe('a stray that a crash has torn', () => {
+describe('a stray log that a crash has torn', () => {
   const CONFIG = { ...SMALL, segmentBytes: 400 }
   const MARKER = '.kafka_cleanshutdown'
 
@@ -159,7 +159,7 @@ describe('a stray that a crash has torn', () => {
     ['refused', null],
     ['refused', 0],
   ] as const)(
-    'and that was %s, with recovery point %s, is recovered when its topic comes back after a stop',
+    'and that was %s, with recovery point %s, is recovered when its topic comes back after a shutdown',
     async (way, recoveryPoint) => {
       await crash(recoveryPoint)
       await ways[way]()
@@ -172,7 +172,7 @@ describe('a stray that a crash has torn', () => {
   )
 
   test.each([null, 0])(
-    'and that has lost its id, with recovery point %s, is given to no topic after a stop',
+    'and that has lost its topic id, with recovery point %s, is given to no topic after a shutdown',
     async (recoveryPoint) => {
       await crash(recoveryPoint)
       realDisk.removeFile(`${path}/t-0/partition.metadata`)
@@ -183,7 +183,7 @@ describe('a stray that a crash has torn', () => {
     },
   )
 
-  test('allows a clean stop once it is moved away, as does a folder that holds no log', async () => {
+  test('allows a clean shutdown once it is moved away, as does a directory that holds no log', async () => {
     await crash(null)
     realDisk.makeDirectory(`${path}/test-16`)
     realDisk.writeFile(`${path}/test-16/PG_VERSION`, Buffer.from('16'))
@@ -214,7 +214,7 @@ function shortNames(lengthMax: number): Disk {
   }
 }
 
-test('a name that is too long for the file system is cut, and one that cannot be is refused; the log dir goes on', async () => {
+test('a directory name that is too long is shortened or refused, and the log dir stays online', async () => {
   const topic = 't'.repeat(120)
   await reopen({ disk: shortNames(143) })
   await manager.openOrCreate(topic, 0, freshUuid(), SMALL)

@@ -4,7 +4,7 @@ import { LogManager } from '../log-manager.ts'
 import { batch, EPOCH, SMALL, writerOn } from '../logs.fixture.ts'
 import { Trash } from './trash.ts'
 
-test('removes each file after its own delay, whatever was deleted before it', async () => {
+test('the trash removes each file after its own delay, whatever was deleted before it', async () => {
   const world = new World({ seed: 1 })
   const { disk, clock, telemetry } = world.machine('a').process('a').io
   for (const name of ['/late', '/soon', '/now']) disk.writeFile(name, Buffer.from('x'))
@@ -19,7 +19,7 @@ test('removes each file after its own delay, whatever was deleted before it', as
   expect(left()).toEqual(['/late'])
 })
 
-test('a deleted partition does not pass for lost if the disk fails before its checkpoint lines go', async () => {
+test('a deleted partition is not reported as lost if the disk fails before its checkpoint entries are removed', async () => {
   const world = new World({ seed: 1 })
   const machine = world.machine('a')
   const config = { ...SMALL, fileDeleteDelayMs: 0 }
@@ -45,7 +45,7 @@ test('a deleted partition does not pass for lost if the disk fails before its ch
 })
 
 test.each(['crashes', 'gets room again'] as const)(
-  'a partition that is deleted on a full disk frees its space, and is not lost if the node %s',
+  'a partition that is deleted on a full disk frees its space, and is not reported as lost if the node %s',
   async (event) => {
     const world = new World({ seed: 1 })
     const machine = world.machine('a')

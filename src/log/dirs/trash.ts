@@ -42,7 +42,7 @@ export class Trash {
     await this.#removing
   }
 
-  /** Stops removing files. The next start removes those that are left. */
+  /** Stops removing files. The next startup removes those that are left. */
   close(): void {
     this.#timer?.cancel()
     this.#items.length = 0

@@ -37,14 +37,14 @@ test('a slow write makes the device busy for a second', () => {
   expect([999, 1000].map((ms) => device.isBusy(NOW_MS + ms))).toEqual([true, false])
 })
 
-test('four syncs run at a time, and the others follow in order', async () => {
+test('a device runs four syncs at a time, and the others follow in order', async () => {
   const [device, work] = [new Device(clock), new HeldWork()]
   for (const name of 'abcdef') void device.sync(work.named(name))
   expect(work.running).toEqual(['a', 'b', 'c', 'd'])
   expect(await work.finish('b')).toEqual(['a', 'c', 'd', 'e'])
 })
 
-test('failed syncs leave the device idle and free their places', async () => {
+test('failed syncs leave the device idle and release their permits', async () => {
   const device = new Device(clock)
   for (let i = 0; i < 5; i++)
     await expect(device.sync(() => Promise.reject(new Error('no')))).rejects.toThrow('no')

@@ -3,10 +3,11 @@
  *
  * Even a write into the page cache can block. It updates the file's modification time, and while
  * the file system commits its journal, that update waits for the device (ext4:
- * `do_get_write_access`). If the device stops at that moment, the loop stops with it. So the loop
- * writes nothing while one of our syncs is under way, unless that sync needs no such commit and is
- * not late (see {@link SyncKind}). We cannot foresee the commits that the file system starts by
- * itself or for other processes. A writer with `writesNow` (the embedded log) does not ask.
+ * `do_get_write_access`). If the device stops at that moment, the event loop stops with it. So the
+ * event loop writes nothing while one of our syncs is under way, unless that sync needs no such
+ * commit and is not late (see {@link SyncKind}). We cannot foresee the commits that the file system
+ * starts by itself or for other processes. A writer with `writesNow` (the embedded log) does not
+ * ask.
  */
 import type { AwaitedDisk, AwaitedFile, Clock, Disk, DiskFile } from '../../io/index.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
@@ -18,7 +19,7 @@ const STALLED_MS = 500
 /** A page cache write that takes this much longer than its copying was throttled by the kernel. */
 const THROTTLED_WRITE_MS = 30
 const COPIED_BYTES_PER_MS = 100_000
-/** After a throttled write, the loop does not write for this long. */
+/** After a throttled write, the event loop does not write for this long. */
 const THROTTLED_FOR_MS = 1000
 
 /**
@@ -37,8 +38,9 @@ export class Device {
   readonly reads = new Semaphore(4)
   readonly changes = new Semaphore(2)
   /**
-   * Consumers' large reads leave one of {@link reads}, so that followers and small reads never queue
-   * behind them. This also bounds how much one turn of the loop has to check and send for them.
+   * Consumers' large reads leave one permit of {@link reads}, so that followers and small reads
+   * never queue behind them. This also bounds how much one turn of the event loop has to check and
+   * send for them.
    */
   readonly bulkReads = new Semaphore(3)
   readonly #syncs = new Semaphore(4)
@@ -51,7 +53,7 @@ export class Device {
     this.#clock = clock
   }
 
-  /** True when a write on the loop might block. `nowMs` is monotonic. */
+  /** True when a write on the event loop might block. `nowMs` is monotonic. */
   isBusy(nowMs: number): boolean {
     for (const { busyFromMs } of this.#running) if (busyFromMs <= nowMs) return true
     return nowMs < this.#throttledUntilMs
@@ -62,14 +64,17 @@ export class Device {
     return nowMs - (this.#running[0]?.startedMs ?? nowMs) > STALLED_MS
   }
 
-  /** Records that a write on the loop, begun at `startedMs`, has just returned. */
+  /** Records that a write on the event loop, begun at `startedMs`, has just returned. */
   noteWrite(startedMs: number, sizeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()
     const waitedMs = nowMs - startedMs - sizeBytes / COPIED_BYTES_PER_MS
     if (waitedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
   }
 
-  /** Runs an fsync or fdatasync. Every sync in the log dir must pass through here, or be noted. */
+  /**
+   * Runs an fsync or fdatasync. Every sync in the log dir must pass through here, or call
+   * `noteSync`.
+   */
   sync(call: () => Promise<void>): Promise<void> {
     return this.#syncs.run(async () => {
       const ended = this.noteSync('full')
@@ -81,7 +86,7 @@ export class Device {
     })
   }
 
-  /** Records that a sync begins now, without waiting for its turn. Call the result at its end. */
+  /** Records that a sync begins now, without waiting for a permit. Call the result at its end. */
   noteSync(kind: SyncKind): () => void {
     const startedMs = this.#clock.monotonicMs()
     const sync = { startedMs, busyFromMs: kind === 'full' ? startedMs : startedMs + LATE_MS }
@@ -93,7 +98,8 @@ export class Device {
 /** Wraps `disk` so that `device` sees every sync and limits the calls that wait for it. */
 export function watchedDisk(disk: Disk, device: Device): AwaitedDisk {
   const { changes } = device
-  // A call that waits for a held file would keep all other changes from their turn.
+  // A call that waits for a file which another program holds open would block all other changes, so
+  // it takes no permit.
   const changeName = (change: () => Promise<void>): Promise<void> =>
     disk.holdsFiles === true ? change() : changes.run(change)
   const watched = (file: DiskFile): AwaitedFile => ({

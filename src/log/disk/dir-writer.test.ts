@@ -42,7 +42,7 @@ function diskWith(change: (file: DiskFile) => Partial<DiskFile>): Disk {
   return { ...disk, open }
 }
 
-test('the appends of one turn reach each file in one call off the loop', async () => {
+test('the queued appends of one turn reach each file with one write in the thread pool', async () => {
   const calls: number[] = []
   const { writer, a, b } = busyWriter(
     diskWith((file) => ({
@@ -60,7 +60,7 @@ test('the appends of one turn reach each file in one call off the loop', async (
   expect([calls, text('a'), text('b')]).toEqual([[3, 3], 'a0a1a2', 'b0b1b2'])
 })
 
-test('queued bytes are written on the loop once the device is idle again', async () => {
+test('queued bytes are written on the event loop once the device is idle again', async () => {
   const { writer, a, endSync } = busyWriter(
     diskWith(() => ({ writeLater: () => expect.fail('off the loop') })),
   )
@@ -99,7 +99,7 @@ test('a closed file still gets its queued changes, and keeps no descriptor', asy
 })
 
 test.each(['busy', 'idle'])(
-  'changes to names keep their order on a device that is then %s',
+  'queued renames and removals keep their order on a device that is then %s',
   async (state) => {
     const { writer, endSync } = busyWriter(new FaultyDisk().disk)
     writer.makeDirectory(`${root}/d`)
@@ -157,7 +157,7 @@ test('rewriting the bytes of a file needs no free space, and takes none from app
   expect(a.size()).toBe(2 * bytes.length)
 })
 
-test('at most 64 MiB wait in memory', () => {
+test('at most 64 MiB of queued writes wait in memory', () => {
   const { writer, a } = busyWriter({
     ...realDisk,
     space: () => ({ freeBytes: 1e12, totalBytes: 1e12 }),
@@ -206,7 +206,7 @@ test('a failed sync is not retried, because the kernel reports lost data only on
   expect(syncs).toBe(1)
 })
 
-test('a lone append after an idle time needs no macrotask, and the next one still shares its turn', () => {
+test('a lone append after an idle time needs no macrotask, and the next append still counts as the same turn', () => {
   let idleMs = 0
   const macrotasks: Array<() => void> = []
   const soon = (callback: () => void): void => void macrotasks.push(callback)

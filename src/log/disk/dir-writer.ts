@@ -2,15 +2,16 @@
  * The one writer of a log dir, for the changes that an open log makes without waiting: appends,
  * rolls, index entries.
  *
- * While the device is idle, a change happens at once, on the loop. Otherwise it joins a queue, and
- * so do all changes after it. A killed process therefore leaves what it would have left a moment
- * earlier, except that an append may join an earlier queued write to its file.
+ * While the device is idle, a change happens at once, on the event loop. Otherwise it joins a
+ * queue, and so do all changes after it. A killed process therefore leaves what it would have left
+ * a moment earlier, except that an append may join an earlier queued write to its file.
  *
- * A segment that gets several small appends in one turn of the loop uses the queue too, so that they
- * share one write at the end of the turn. Only other segments' batches may pass such a write.
+ * Small appends are gathered (write coalescing): a segment that gets several in one turn of the
+ * event loop uses the queue too, so that they share one write at the end of the turn. Only the
+ * batches of other segments may overtake such a write.
  *
- * The file system does not show a queued change. Read segment files through `LogFile`, which
- * serves queued bytes from memory. Await {@link DirWriter.written} before you look at names.
+ * The file system does not show a queued change. Read segment files through `LogFile`, which serves
+ * queued bytes from memory. Await {@link DirWriter.written} before you list or look up files.
  */
 import { BufferPool } from '../../base/index.ts'
 import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
@@ -27,7 +28,9 @@ export interface DirWriterOptions {
   /** Path of the log dir. */
   readonly path: string
   readonly openFilesMax: number
-  /** Never queue: every change has reached the page cache on return, even if the loop blocks. */
+  /**
+   * Never queue: every change has reached the page cache on return, even if the event loop blocks.
+   */
   readonly writesNow?: boolean | undefined
   /** Memory for queued bytes. By default it is not reused. */
   readonly buffers?: BufferPool | undefined
@@ -37,7 +40,10 @@ export interface DirWriterOptions {
   readonly onFailure: (error: DiskError) => void
 }
 
-/** One change in its two forms. Either must be safe to repeat after a failure. */
+/**
+ * One change, in a synchronous form for the event loop and an asynchronous one for the thread pool.
+ * Either must be safe to repeat after a failure.
+ */
 export interface Change {
   readonly onLoop: () => unknown
   readonly offLoop: () => Promise<unknown>
@@ -92,9 +98,9 @@ export class DirWriter {
   }
 
   /**
-   * A number that is the same for all calls in one turn of the loop. To see a turn end takes a
-   * macrotask, which the first call after an idle time saves. Its number lasts until the loop is
-   * idle again, or until the end of the next call's turn.
+   * A number that is the same for all calls in one turn of the event loop. Detecting the end of a
+   * turn takes a macrotask. The first call after an idle time does without it, so its number stays
+   * the same until the event loop is idle again, or until the end of the next call's turn.
    */
   currentTurn(): number {
     if (this.#turnState === 'ending') return this.#turn
@@ -119,7 +125,8 @@ export class DirWriter {
   enqueue({ onLoop, offLoop, creates, isGathered = false }: Change, onDone?: () => void): void {
     const { queue, device, clock } = this
     if (creates !== undefined) this.budget.checkNewFile(creates, queue.added - queue.done)
-    // Back on the loop as soon as possible: under load, the slower thread pool never catches up.
+    // Write on the event loop again as soon as possible: under load, the slower thread pool never
+    // catches up.
     const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? offLoop() : onLoop())
     queue.add(run, () => {
       if (isGathered) this.#gatheredCount -= 1
@@ -210,7 +217,10 @@ export class DirWriter {
     else change.onLoop()
   }
 
-  /** A rename or removal that may have to wait for a held file never happens on the loop. */
+  /**
+   * A rename or removal that may have to wait for a file that another program holds open never
+   * happens on the event loop.
+   */
   #changeName(change: Change): void {
     if (this.#disk.holdsFiles === true && !this.#writesNow) this.queue.add(change.offLoop)
     else this.#apply(change)

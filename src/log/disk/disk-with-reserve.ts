@@ -2,7 +2,7 @@ import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import type { Reserve } from './reserve.ts'
 
-/** What a change draws at first. Each further attempt draws twice as much. */
+/** How much of the reserve the first retry frees. Each further retry frees twice as much. */
 const FIRST_DRAW_BYTES = 8 * 1024
 
 /**

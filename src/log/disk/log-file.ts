@@ -24,7 +24,10 @@ type WriteKind = 'fresh' | 'repeated' | 'gathered'
  */
 export class LogFile {
   readonly path: string
-  /** For a move between log dirs, which raises it. Every change lowers it to its position. */
+  /**
+   * A move between log dirs has copied the file up to this position. The move raises it, and every
+   * change lowers it to the position of that change.
+   */
   copiedBytes = 0
   readonly #writer: DirWriter
   readonly #cached: CachedFile
@@ -84,13 +87,15 @@ export class LogFile {
    * not queue behind those.
    *
    * @param nowMs the monotonic time, just read
-   * @param expectsMore more appends are likely in this turn of the loop, and may share the write
+   * @param expectsMore more appends are likely in this turn of the event loop, and may share the
+   *   write
    */
   appendBatches(bytes: Buffer, position: number, nowMs: number, expectsMore: boolean): void {
     this.#beginChange(position)
     const writer = this.#writer
     if (writer.mustQueueBatches(nowMs)) return this.#enqueueAppend(bytes, position, false)
-    // Only a write at once can refuse its batch, so it is left to find a lack of descriptors or space.
+    // Only an immediate write can refuse its batch, so gather only if the write cannot run out of
+    // descriptors or disk space.
     const gathers =
       expectsMore &&
       bytes.length <= GATHERED_BYTES_MAX &&
@@ -119,7 +124,7 @@ export class LogFile {
     return count < front.length ? count : sizeBytes
   }
 
-  /** Like {@link read}, off the loop. Throws at once if the file cannot be opened. */
+  /** Like {@link read}, off the event loop. Throws at once if the file cannot be opened. */
   readLater(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen()
     const { front = target, sizeBytes = target.length } = this.#tail?.read(target, position) ?? {}
@@ -146,7 +151,8 @@ export class LogFile {
   async sync(): Promise<void> {
     const { queue, device } = this.#writer
     if (!queue.isEmpty) await queue.drained()
-    // The file opens only at its turn, so that thousands of waiting syncs hold no descriptors.
+    // The file is opened only when the sync begins, so that thousands of waiting syncs hold no
+    // descriptors.
     await device.sync(() => {
       this.#checkOpen()
       return this.#pinned((file) => file.sync())
@@ -154,8 +160,9 @@ export class LogFile {
   }
 
   /**
-   * Gives the path up: from now on it may be missing or belong to another file. Queued changes
-   * still happen. Later calls throw LogError CLOSED, which does not count against the disk.
+   * Closes the file for good: from now on its path may be missing or belong to another file. Queued
+   * changes still happen. Later calls throw LogError CLOSED, which does not take the log dir
+   * offline.
    */
   close(): void {
     this.#isClosed = true

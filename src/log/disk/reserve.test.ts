@@ -59,7 +59,7 @@ function fill(log: PartitionLog): void {
   log.highWatermark = log.logEnd
 }
 
-test('records and new partitions stop before the reserve, and the error names the way out', async () => {
+test('appends and new partitions are refused before they use the reserve, and the error says what to do', async () => {
   const { world, logs, log, held, pass } = await start()
   fill(log)
   await pass()
@@ -69,7 +69,7 @@ test('records and new partitions stop before the reserve, and the error names th
   expect(held()).toBe(RESERVE_BYTES)
 })
 
-test('a program that keeps filling the disk gets only what each write has left over', async () => {
+test('another program that keeps filling the disk gets only the small part of the reserve that a write has freed', async () => {
   const { world, logs, metadata, held, takeAllFreeSpace, pass } = await start()
   for (let i = 0; i < 5; i++) {
     takeAllFreeSpace()
@@ -93,7 +93,7 @@ test('free space goes back into the reserve before records get any', async () =>
   }
 })
 
-test('records do not use the reserve up where the file system reports more than it gives', async () => {
+test('records do not use up the reserve if the file system reports more free space than it grants', async () => {
   const { volume, log, held, pass } = await start()
   const effect = { kind: 'fail', code: 'NO_SPACE', afterBytes: 0 } as const
   volume.inject({ operations: ['write'], path: /reserve/, times: Infinity, effect })
@@ -103,7 +103,7 @@ test('records do not use the reserve up where the file system reports more than 
   expect([append(log), held()]).toEqual([false, RESERVE_BYTES - 8 * KIB])
 })
 
-test('a write fails as before when the reserve is used up', async () => {
+test('a write to a full disk fails once the reserve is used up', async () => {
   const { logs, metadata, takeAllFreeSpace } = await start()
   takeAllFreeSpace()
   expect(append(metadata, 2 * RESERVE_BYTES)).toBe(false)
@@ -133,15 +133,18 @@ test.each([
   [64 * KIB, 64 * KIB],
   [1024 * KIB, RESERVE_BYTES],
   [0, null],
-])('the reserve outlives a clean stop, and a setting of %i makes it %s', async (setting, size) => {
-  const { world, machine, logs, held } = await start()
-  await world.settle(logs.close())
-  expect(held()).toBe(RESERVE_BYTES)
-  await start(setting, machine)
-  expect(held()).toBe(size)
-})
+])(
+  'the reserve survives a clean shutdown, and a setting of %i changes its size to %s',
+  async (setting, size) => {
+    const { world, machine, logs, held } = await start()
+    await world.settle(logs.close())
+    expect(held()).toBe(RESERVE_BYTES)
+    await start(setting, machine)
+    expect(held()).toBe(size)
+  },
+)
 
-test('the file grows from one buffer, yet it does not compress and has no equal sectors', async () => {
+test('the reserve file grows from one buffer, yet it does not compress and has no equal sectors', async () => {
   const sizeBytesMax = 3 * 1024 * KIB
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('node')
@@ -149,7 +152,7 @@ test('the file grows from one buffer, yet it does not compress and has no equal 
   const randomBytes = vi.spyOn(io.entropy, 'randomBytes')
   const reserve = new Reserve({ ...io, path: DIR, sizeBytesMax, onError: () => {} })
   reserve.open()
-  reserve.keepUp()
+  reserve.start()
   await world.run({ forMs: 5_000 })
   expect(randomBytes).toHaveBeenCalledOnce()
   const bytes = io.disk.readFile(FILE)
@@ -157,7 +160,7 @@ test('the file grows from one buffer, yet it does not compress and has no equal 
   expect(new Set(bytes.toString('latin1').match(/.{512}/gs)).size).toBe(sizeBytesMax / 512)
 })
 
-test('files that a start replaces side by side take turns at the one inode of the reserve', async () => {
+test('files that are replaced concurrently at startup share the one inode of the reserve', async () => {
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('node')
   const names = ['a', 'b', 'c']

@@ -1,15 +1,16 @@
 /**
- * The *reserve* of a log dir is the way out of a full disk. Starting a node and deleting data both
- * need to write: metadata records, checkpoints, an empty segment. The file `highwater.reserve`
- * holds space for that, which no other program can take.
+ * The *reserve* of a log dir lets a node recover from a full disk. Starting a node and deleting
+ * data both need to write: metadata records, checkpoints, an empty segment. The file
+ * `highwater.reserve` holds space for that, which no other program can take.
  *
- * - A write that finds the disk full *draws* on the reserve: the file shrinks a little, and the
- *   write is repeated (`disk-with-reserve.ts`). A program that keeps filling the disk gets only crumbs.
+ * - A write that finds the disk full draws on the reserve: the file shrinks a little, and the write
+ *   is repeated (`disk-with-reserve.ts`). A program that keeps filling the disk gets only the small
+ *   part that was freed and not used.
  * - Records and new partitions ask {@link Reserve.checkRoom} first, so they stop before that point.
  * - The file grows back as soon as there is room.
  *
- * Its content means nothing, so it is never synced. It outlives a clean stop, because a disk can
- * also fill up while the node is down.
+ * Its content means nothing, so it is never synced. It outlives a clean shutdown, because a disk
+ * can also fill up while the node is down.
  */
 import { DiskError, sleep } from '../../io/index.ts'
 import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
@@ -21,7 +22,7 @@ const SHARE_MAX = 1 / 16
 const SPARE_BYTES = 128 * 1024
 /** With less room for records than this, the next large fetch of a follower may not fit. */
 const LOW_BYTES = 16 * 1024 * 1024
-/** A new reserve grows by one step per interval, so that a start does not pay for all of it. */
+/** A new reserve grows by one step per interval, so that a startup does not pay for all of it. */
 const STEP_BYTES = 1024 * 1024
 const INTERVAL_MS = 1000
 const INODE_WAIT_MS = 50
@@ -41,7 +42,7 @@ export interface ReserveOptions {
 }
 
 export class Reserve {
-  /** What writes can still draw. */
+  /** The current size of the file, which writes can still draw on. */
   heldBytes = 0
   readonly #options: ReserveOptions
   readonly #path: string
@@ -49,12 +50,12 @@ export class Reserve {
   #wantedBytes = 0
   /** A write has drawn on the reserve, and the file has not grown back yet. */
   #isDrawn = false
-  #isKeptUp = false
+  #isStarted = false
   #inodeWaits = 0
   #timer: Timer | null = null
   /** Kept while the file grows: an idle node would be slow to collect a new buffer for each step. */
   #filler: Buffer | null = null
-  /** The last change of the file off the loop. These run one at a time. Never rejects. */
+  /** The last change of the file off the event loop. These run one at a time. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve()
 
   constructor(options: ReserveOptions) {
@@ -72,14 +73,14 @@ export class Reserve {
   }
 
   /** From now on, brings the file to its size in the background. */
-  keepUp(): void {
-    this.#isKeptUp = true
+  start(): void {
+    this.#isStarted = true
     this.#adjustAfter(0)
   }
 
   /** Ends the background work. Writes can still draw. */
   async stop(): Promise<void> {
-    this.#isKeptUp = false
+    this.#isStarted = false
     this.#timer?.cancel()
     await this.#changes
   }
@@ -110,9 +111,9 @@ export class Reserve {
     return true
   }
 
-  /** Like {@link draw}, off the loop. */
+  /** Like {@link draw}, off the event loop. */
   drawLater(sizeBytes: number): Promise<boolean> {
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (!this.#canHelp()) return this.#waitForInode()
       this.#noteDrawn()
       await this.#shrinkTo(Math.max(0, this.heldBytes - sizeBytes))
@@ -134,23 +135,23 @@ export class Reserve {
   }
 
   /** An operator who needs space may have removed the file. */
-  #noticeLoss(): void {
+  #refreshHeldBytes(): void {
     this.heldBytes = Math.min(this.heldBytes, this.#fileBytes())
     this.#adjustAfter(INTERVAL_MS)
   }
 
   #canHelp(): boolean {
     const { disk, path } = this.#options
-    this.#noticeLoss()
+    this.#refreshHeldBytes()
     if (this.heldBytes === 0) return false
     const { freeFiles, freeBytes } = disk.space(path)
     const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
-    // The file has one inode to give. Keep it for a start, which must replace files.
-    return !lacksOnlyInodes || !this.#isKeptUp
+    // Removing the file frees only one inode. Keep that for startup, which must replace files.
+    return !lacksOnlyInodes || !this.#isStarted
   }
 
   /**
-   * A start replaces several files side by side, and each gives the inode back when it is done.
+   * Startup replaces several files concurrently, and each gives the inode back when it is done.
    * Returns false if a wait cannot help.
    */
   async #waitForInode(): Promise<boolean> {
@@ -172,7 +173,7 @@ export class Reserve {
   }
 
   #adjustAfter(delayMs: number): void {
-    if (!this.#isKeptUp || this.#timer !== null) return
+    if (!this.#isStarted || this.#timer !== null) return
     if (this.heldBytes === this.#wantedBytes && !this.#isDrawn) return
     this.#timer = this.#options.clock.after(delayMs, () => void this.#adjust())
   }
@@ -180,7 +181,7 @@ export class Reserve {
   /** Takes one step towards the wanted size. */
   async #adjust(): Promise<void> {
     const { path, telemetry, onError } = this.#options
-    const hasChanged = await this.#inTurn(() => this.#step()).catch((error: unknown) => {
+    const hasChanged = await this.#serialize(() => this.#step()).catch((error: unknown) => {
       onError(error)
       return false
     })
@@ -191,14 +192,14 @@ export class Reserve {
     }
     if (this.heldBytes === this.#wantedBytes) this.#filler = null
     this.#timer = null
-    // Records wait for a drawn reserve, so that one grows without a pause.
+    // Appends are refused until a used reserve has grown back, so it grows without a pause.
     this.#adjustAfter(this.#isDrawn && hasChanged ? 0 : INTERVAL_MS)
   }
 
   /** Returns false if the disk has no room for the step. */
   async #step(): Promise<boolean> {
     const { disk, path } = this.#options
-    this.#noticeLoss()
+    this.#refreshHeldBytes()
     const position = this.heldBytes
     if (position >= this.#wantedBytes) {
       await this.#shrinkTo(this.#wantedBytes)
@@ -210,7 +211,7 @@ export class Reserve {
     try {
       const file = await disk.openLater(this.#path, 'create')
       await file.writeLater([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
-      // After a draw on the loop meanwhile, the write has left a hole.
+      // After a draw on the event loop meanwhile, the write has left a hole.
       if (this.heldBytes === position) {
         this.heldBytes += sizeBytes
         return true
@@ -222,7 +223,10 @@ export class Reserve {
     return false
   }
 
-  /** Random, and shifted for each step: a file system may compress, or store equal blocks once. */
+  /**
+   * The content is random, and shifted for each step, because a file system may compress or
+   * deduplicate blocks.
+   */
   #nextFiller(sizeBytes: number): Buffer {
     if (this.#filler?.length === sizeBytes) return this.#filler.copyWithin(0, 1)
     return (this.#filler = this.#options.entropy.randomBytes(sizeBytes))
@@ -234,14 +238,14 @@ export class Reserve {
     if (sizeBytes === 0) return disk.removeLater(this.#path)
     const file = await disk.openLater(this.#path, 'write')
     try {
-      // A draw on the loop may lower `heldBytes` meanwhile.
+      // A draw on the event loop may lower `heldBytes` meanwhile.
       while (file.size() > this.heldBytes) await file.truncateLater(this.heldBytes)
     } finally {
       file.close()
     }
   }
 
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+  #serialize<T>(change: () => Promise<T>): Promise<T> {
     const done = this.#changes.then(change)
     this.#changes = done.catch(() => undefined)
     return done
@@ -249,8 +253,8 @@ export class Reserve {
 }
 
 /** With this much free space, one measurement stays valid for a while. */
-const ROOMY_BYTES = 1024 * 1024 * 1024
-const ROOMY_FOR_MS = 100
+const AMPLE_FREE_BYTES = 1024 * 1024 * 1024
+const FREE_SPACE_CACHE_MS = 100
 
 /** Tells the free space of a log dir's file system, cheaply enough to ask before each write. */
 export class FreeSpace {
@@ -271,7 +275,7 @@ export class FreeSpace {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs >= this.#validUntilMs) {
       this.#freeBytes = this.#disk.space(this.#dirPath).freeBytes
-      if (this.#freeBytes >= ROOMY_BYTES) this.#validUntilMs = nowMs + ROOMY_FOR_MS
+      if (this.#freeBytes >= AMPLE_FREE_BYTES) this.#validUntilMs = nowMs + FREE_SPACE_CACHE_MS
     }
     return this.#freeBytes
   }

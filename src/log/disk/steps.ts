@@ -25,7 +25,7 @@ export interface ReadStep {
   readonly into?: Buffer
   /** The pool that supplies the buffer if `into` is absent. */
   readonly buffers?: BufferPool | undefined
-  /** Off the loop, the read first waits here. */
+  /** Off the event loop, the read first waits here. */
   readonly queue?: Semaphore | undefined
 }
 
@@ -39,27 +39,27 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
 
 /**
  * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
- * remaining reads off the loop and returns a promise.
+ * remaining reads off the event loop and returns a promise.
  *
- * @param restart is called after each read off the loop. If it returns a result, the steps are
- *   dropped, and that result stands in for theirs.
+ * @param restart is called after each read off the event loop. If it returns a result, the steps
+ *   are dropped, and that result is returned instead of theirs.
  */
 export function run<T>(steps: Steps<T>, restart?: Restart<T>): T | Promise<T> {
-  let turn = steps.next()
-  while (turn.done !== true) {
-    if (!turn.value.hot) return continueLater(steps, turn, restart)
-    turn = readNow(steps, turn.value)
+  let current = steps.next()
+  while (current.done !== true) {
+    if (!current.value.hot) return continueLater(steps, current, restart)
+    current = readNow(steps, current.value)
   }
-  return turn.value
+  return current.value
 }
 
 type Restart<T> = () => T | Promise<T> | null
 
 /** Does all reads on the event loop, even those that must wait for the disk. */
 export function runNow<T>(steps: Steps<T>): T {
-  let turn = steps.next()
-  while (turn.done !== true) turn = readNow(steps, turn.value)
-  return turn.value
+  let current = steps.next()
+  while (current.done !== true) current = readNow(steps, current.value)
+  return current.value
 }
 
 /** Does all reads off the event loop. */
@@ -68,14 +68,14 @@ export function runLater<T>(steps: Steps<T>): Promise<T> {
 }
 
 /** Uses callbacks, so that a step costs no promise besides those of its file. */
-function continueLater<T>(steps: Steps<T>, start: Turn<T>, restart?: Restart<T>): Promise<T> {
+function continueLater<T>(steps: Steps<T>, start: StepResult<T>, restart?: Restart<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const take = (turn: Turn<T>): void =>
-      turn.done === true ? resolve(turn.value) : readLater(turn.value, goOn)
-    const goOn = (answer: Answer): void => {
+    const take = (current: StepResult<T>): void =>
+      current.done === true ? resolve(current.value) : readLater(current.value, onRead)
+    const onRead = (outcome: ReadOutcome): void => {
       try {
         const restarted = restart?.() ?? null
-        if (restarted === null) take(resume(steps, answer))
+        if (restarted === null) take(resume(steps, outcome))
         else resolve(restarted)
       } catch (error) {
         reject(error)
@@ -90,13 +90,13 @@ export async function runPaced<T>(
   steps: Steps<T>,
   mayRead: (sizeBytes: number) => Promise<void>,
 ): Promise<T> {
-  let turn = steps.next()
-  while (turn.done !== true) {
-    const step = turn.value
+  let current = steps.next()
+  while (current.done !== true) {
+    const step = current.value
     await mayRead(step.sizeBytes)
-    turn = resume(steps, await new Promise<Answer>((resolve) => readLater(step, resolve)))
+    current = resume(steps, await new Promise<ReadOutcome>((resolve) => readLater(step, resolve)))
   }
-  return turn.value
+  return current.value
 }
 
 /**
@@ -109,28 +109,28 @@ export function* restartAtTruncation<T>(
 ): Steps<T> {
   let { truncations } = ends
   let steps = begin()
-  let turn = steps.next()
-  while (turn.done !== true) {
-    let answer: Answer
+  let current = steps.next()
+  while (current.done !== true) {
+    let outcome: ReadOutcome
     try {
-      answer = { bytes: yield turn.value }
+      outcome = { bytes: yield current.value }
     } catch (error) {
-      answer = { error }
+      outcome = { error }
     }
     if (ends.truncations === truncations) {
-      turn = resume(steps, answer)
+      current = resume(steps, outcome)
     } else {
       truncations = ends.truncations
       steps = begin()
-      turn = steps.next()
+      current = steps.next()
     }
   }
-  return turn.value
+  return current.value
 }
 
-type Turn<T> = IteratorResult<ReadStep, T>
+type StepResult<T> = IteratorResult<ReadStep, T>
 
-function readNow<T>(steps: Steps<T>, step: ReadStep): Turn<T> {
+function readNow<T>(steps: Steps<T>, step: ReadStep): StepResult<T> {
   const target = targetOf(step)
   let count: number
   try {
@@ -145,12 +145,12 @@ function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
   return into?.subarray(0, sizeBytes) ?? buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
 }
 
-type Answer = { readonly bytes: Buffer } | { readonly error: unknown }
+type ReadOutcome = { readonly bytes: Buffer } | { readonly error: unknown }
 
-function readLater(step: ReadStep, onAnswer: (answer: Answer) => void): void {
-  const finish = (answer: Answer): void => {
+function readLater(step: ReadStep, callback: (outcome: ReadOutcome) => void): void {
+  const finish = (outcome: ReadOutcome): void => {
     step.queue?.release()
-    onAnswer(answer)
+    callback(outcome)
   }
   const fail = (error: unknown): void => finish({ error: readError(error) })
   const read = (): void => {
@@ -177,6 +177,6 @@ function readError(error: unknown): unknown {
   return new LogError('UNREADABLE', error.message, error)
 }
 
-function resume<T>(steps: Steps<T>, answer: Answer): Turn<T> {
-  return 'bytes' in answer ? steps.next(answer.bytes) : steps.throw(answer.error)
+function resume<T>(steps: Steps<T>, outcome: ReadOutcome): StepResult<T> {
+  return 'bytes' in outcome ? steps.next(outcome.bytes) : steps.throw(outcome.error)
 }

@@ -1,17 +1,17 @@
-interface Piece {
+interface QueuedBlock {
   readonly position: number
   readonly bytes: Buffer
 }
 
 /**
  * The end of a file while changes to it are queued. The file's content is what the page cache has
- * in front of the first piece, followed by the pieces held here.
+ * before the first queued block, followed by the blocks held here.
  */
 export class Tail {
   /** Where the content ends. */
   end: number
-  /** Ascending. A piece is valid up to the next one's position, the last one up to {@link end}. */
-  readonly #pieces: Piece[] = []
+  /** Ascending. A block is valid up to the next one's position, the last one up to {@link end}. */
+  readonly #blocks: QueuedBlock[] = []
 
   constructor(end: number) {
     this.end = end
@@ -20,20 +20,20 @@ export class Tail {
   /** Holds on to `bytes` until {@link release}. If they are not filled yet, set {@link end} too. */
   append(bytes: Buffer, position: number): void {
     this.truncate(position)
-    this.#pieces.push({ position, bytes })
+    this.#blocks.push({ position, bytes })
     this.end = position + bytes.length
   }
 
   truncate(sizeBytes: number): void {
-    while ((this.#pieces.at(-1)?.position ?? -1) >= sizeBytes) this.#pieces.pop()
+    while ((this.#blocks.at(-1)?.position ?? -1) >= sizeBytes) this.#blocks.pop()
     this.end = sizeBytes
   }
 
   /** The oldest appends have reached the page cache. A truncation may have dropped some already. */
   release(written: readonly Buffer[]): void {
     let count = 0
-    for (const bytes of written) if (this.#pieces[count]?.bytes === bytes) count += 1
-    this.#pieces.splice(0, count)
+    for (const bytes of written) if (this.#blocks[count]?.bytes === bytes) count += 1
+    this.#blocks.splice(0, count)
   }
 
   /**
@@ -45,11 +45,11 @@ export class Tail {
     const readEnd = Math.min(position + target.length, this.end)
     // Backwards, because most readers want the newest bytes.
     let end = readEnd
-    for (let index = this.#pieces.length - 1; index >= 0 && end > position; index--) {
-      const piece = this.#pieces[index] as Piece
-      if (piece.position >= end) continue
-      const from = Math.max(piece.position, position)
-      piece.bytes.copy(target, from - position, from - piece.position, end - piece.position)
+    for (let index = this.#blocks.length - 1; index >= 0 && end > position; index--) {
+      const block = this.#blocks[index] as QueuedBlock
+      if (block.position >= end) continue
+      const from = Math.max(block.position, position)
+      block.bytes.copy(target, from - position, from - block.position, end - block.position)
       end = from
     }
     const front = target.subarray(0, Math.max(0, end - position))

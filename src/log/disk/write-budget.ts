@@ -21,7 +21,7 @@ export class WriteBudget {
   readonly #dirPath: string
   #queuedBytes = 0
   /** The part of the queued bytes that will take disk space. */
-  #promisedBytes = 0
+  #pendingDiskBytes = 0
 
   constructor(disk: Disk, clock: Clock, dirPath: string, reserve: Reserve | null) {
     this.#disk = disk
@@ -35,7 +35,7 @@ export class WriteBudget {
    * DiskError NO_SPACE.
    */
   checkRoomForData(sizeBytes: number, path: string): void {
-    this.#reserve?.checkRoom(this.#promisedBytes + sizeBytes, path)
+    this.#reserve?.checkRoom(this.#pendingDiskBytes + sizeBytes, path)
   }
 
   /**
@@ -56,25 +56,25 @@ export class WriteBudget {
       throw new DiskError('NO_SPACE', 'write to', path, reason)
     }
     if (needsSpace) {
-      const neededBytes = this.#promisedBytes + sizeBytes
+      const neededBytes = this.#pendingDiskBytes + sizeBytes
       const freeBytes = this.#free.bytes() + (this.#reserve?.heldBytes ?? 0)
       if (freeBytes < neededBytes + SPARE_BYTES) {
         throw noSpace(path, `${freeBytes} bytes are free, and ${neededBytes} are to be written`)
       }
-      this.#promisedBytes = neededBytes
+      this.#pendingDiskBytes = neededBytes
     }
     this.#queuedBytes += sizeBytes
   }
 
   /** Like {@link reserve}, for bytes of which {@link isCovered} is true. */
   reserveCovered(sizeBytes: number): void {
-    this.#promisedBytes += sizeBytes
+    this.#pendingDiskBytes += sizeBytes
     this.#queuedBytes += sizeBytes
   }
 
   release(sizeBytes: number, needsSpace = true): void {
     this.#queuedBytes -= sizeBytes
-    if (needsSpace) this.#promisedBytes -= sizeBytes
+    if (needsSpace) this.#pendingDiskBytes -= sizeBytes
   }
 
   /** Throws DiskError NO_SPACE unless a new file fits, even if each queued job creates one too. */

@@ -2,7 +2,7 @@ import { Budget, DiskError, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
 /** A job that lacks disk space or a file descriptor is retried for this long. */
-const PATIENCE_MS = 30_000
+const RETRY_TIMEOUT_MS = 30_000
 const RETRY_MS = 50
 
 interface Job {
@@ -13,8 +13,8 @@ interface Job {
 }
 
 /**
- * Runs jobs one at a time, in order. It starts at the end of the current turn of the loop, so that
- * the appends of one turn can share a write. After the first failure it runs nothing more.
+ * Runs jobs one at a time, in order. It starts at the end of the current turn of the event loop, so
+ * that the appends of one turn can share a write. After the first failure it runs nothing more.
  */
 export class WriteQueue {
   /** Number of jobs added so far. */
@@ -59,7 +59,7 @@ export class WriteQueue {
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
         if (budget.isSpent()) await budget.rest()
-        const running = this.#runPatiently(job, this.#clock.monotonicMs() + PATIENCE_MS)
+        const running = this.#runWithRetries(job, this.#clock.monotonicMs() + RETRY_TIMEOUT_MS)
         if (running !== null) await running
         job.onDone?.()
         this.#jobs.shift()
@@ -79,7 +79,7 @@ export class WriteQueue {
   }
 
   /** Returns null if the job is done at once. */
-  #runPatiently(job: Job, deadlineMs: number): Promise<unknown> | null {
+  #runWithRetries(job: Job, deadlineMs: number): Promise<unknown> | null {
     try {
       const result = job.run()
       if (!(result instanceof Promise)) return null
@@ -91,9 +91,9 @@ export class WriteQueue {
 
   async #retry(job: Job, deadlineMs: number, error: unknown): Promise<void> {
     const code = error instanceof DiskError ? error.code : null
-    const mayPass = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
-    if (!mayPass || this.#clock.monotonicMs() > deadlineMs) throw error
+    const isRetriable = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
+    if (!isRetriable || this.#clock.monotonicMs() > deadlineMs) throw error
     await sleep(this.#clock, RETRY_MS)
-    await this.#runPatiently(job, deadlineMs)
+    await this.#runWithRetries(job, deadlineMs)
   }
 }

@@ -5,7 +5,7 @@ import { afterCrash, codeOf, log, open, path, values, withLogs } from './embedde
 
 withLogs()
 
-test('resolves with the offsets, in the order of the calls, also among appends', async () => {
+test('commits resolve with their offsets in the order of the calls, also between appends', async () => {
   await open()
   const offsets = [log.commit('a'), log.commitAll(['b', 'c'])]
   expect(log.append('d').offset).toBe(3)
@@ -15,7 +15,7 @@ test('resolves with the offsets, in the order of the calls, also among appends',
   expect(await values()).toEqual(['a', 'b', 'c', 'd', 'e'])
 })
 
-test('all of one turn share a write and a flush, and the segments stay within their size', async () => {
+test('the commits of one turn share a write and a flush, and segments stay within their size limit', async () => {
   const calls = { write: 0, sync: 0 }
   const faults = new FaultyDisk()
   faults.fault = (action, file) => {
@@ -34,7 +34,7 @@ test('all of one turn share a write and a flush, and the segments stay within th
   expect(await values()).toEqual([...all, ...more])
 })
 
-test('any other operation runs after the earlier commits', async () => {
+test('any other operation on the log runs after the earlier commits', async () => {
   await open()
   const works: readonly (() => unknown)[] = [
     () => log.flush(),
@@ -58,7 +58,7 @@ test('any other operation runs after the earlier commits', async () => {
   expect(await values()).toEqual(['x', 'x', 'x', 'x', 'last'])
 })
 
-test('large ones are not gathered into larger ones', async () => {
+test('large commits are not combined into writes above the size limit', async () => {
   const sizes: number[] = []
   const faults = new FaultyDisk()
   const disk = {
@@ -80,7 +80,7 @@ test('large ones are not gathered into larger ones', async () => {
   expect(await values()).toEqual(all)
 })
 
-test('what cannot be appended is refused by itself', async () => {
+test('an invalid commit is rejected without affecting the other commits', async () => {
   await open(path, { batchBytesMax: 1000 })
   const codes = [
     codeOf(() => log.commit('x'.repeat(2000))),
@@ -91,7 +91,7 @@ test('what cannot be appended is refused by itself', async () => {
   expect(await values()).toEqual(['fine'])
 })
 
-test('a full disk refuses those who do not fit, and keeps the others', async () => {
+test('a full disk rejects the commits that do not fit, and keeps the earlier ones', async () => {
   const faults = new FaultyDisk()
   await open(path, { io: { ...realIo, disk: faults.disk }, segmentBytes: 1024 })
   let writes = 0
@@ -119,7 +119,7 @@ test('after a failed flush no commit resolves', async () => {
   expect(await codeOf(() => log.commit('d'))).toBe('FAILED')
 })
 
-test('while the end is truncated, and after the close, it is refused', async () => {
+test('a commit is rejected while the end is being truncated, and after the log is closed', async () => {
   await open()
   await log.commitAll(['a', 'b'])
   const truncated = log.truncateFrom(0)
@@ -130,7 +130,7 @@ test('while the end is truncated, and after the close, it is refused', async () 
   expect(await codeOf(() => log.commit('e'))).toBe('CLOSED')
 })
 
-test('a failed flush fails the log, because the record is there and must not be tried again', async () => {
+test('a retriable error in the flush of a commit fails the log, because a retry would repeat the record', async () => {
   const faults = new FaultyDisk()
   await open(path, { io: { ...realIo, disk: faults.disk } })
   faults.fault = (action) => (action === 'syncDirectory' ? 'TOO_MANY_FILES' : null)

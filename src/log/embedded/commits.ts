@@ -3,11 +3,11 @@ import type { LogErrorCode } from '../errors.ts'
 import type { DurabilityWaiter } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
-import type { Cuts } from './cuts.ts'
+import type { Truncations } from './truncations.ts'
 
 /** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
 const BYTES_MAX = 256 * 1024
-const PASSING: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
+const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
 interface CommitsHost {
   /** Writes as many batches as fit one write (at least one), and returns their count. */
@@ -46,7 +46,7 @@ class Commit implements DurabilityWaiter {
 
   reject(error: unknown): void {
     // These codes would tell the caller to try again, although its records are in the log.
-    this.#reject(this.offsetEnd >= 0 && isPassing(error) ? this.#host.fail(error) : error)
+    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#host.fail(error) : error)
   }
 }
 
@@ -93,14 +93,14 @@ export class UnwrittenCommits {
         }
       }
     } catch (error) {
-      // Refuse all that follow too, or they would overtake the one that has failed.
+      // Reject all later commits too, or they would overtake the one that has failed.
       for (const commit of commits.slice(next)) commit.reject(error)
     }
   }
 }
 
-function isPassing(error: unknown): error is LogError {
-  return error instanceof LogError && PASSING.has(error.code)
+function isRetriable(error: unknown): error is LogError {
+  return error instanceof LogError && RETRIABLE_CODES.has(error.code)
 }
 
 /** The batches from the commit `first` on, up to {@link BYTES_MAX} of them, but at least one. */
@@ -120,19 +120,24 @@ export class AppendedRecords implements Appended {
   readonly offset: number
   readonly offsetEnd: number
   readonly #partition: PartitionLog
-  readonly #cuts: Cuts
-  readonly #cutsBefore: number
+  readonly #truncations: Truncations
+  readonly #truncationsBefore: number
 
-  constructor(partition: PartitionLog, cuts: Cuts, offset: number, offsetEnd: number) {
+  constructor(
+    partition: PartitionLog,
+    truncations: Truncations,
+    offset: number,
+    offsetEnd: number,
+  ) {
     this.#partition = partition
-    this.#cuts = cuts
-    this.#cutsBefore = cuts.count
+    this.#truncations = truncations
+    this.#truncationsBefore = truncations.count
     this.offset = offset
     this.offsetEnd = offsetEnd
   }
 
   get durable(): Promise<void> {
-    if (this.#cuts.tookBelow(this.offsetEnd, this.#cutsBefore)) {
+    if (this.#truncations.tookBelow(this.offsetEnd, this.#truncationsBefore)) {
       const message = `Cannot wait for offset ${this.offset}: it was truncated`
       return Promise.reject(new LogError('TRUNCATED', message))
     }

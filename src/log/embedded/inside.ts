@@ -1,10 +1,10 @@
 /**
  * What `highwater/log/backup` knows of an embedded log. That is another bundle with its own copy of
- * each class, so it tells the errors that come from here by their `code`.
+ * each class, so it recognizes the errors from here by their `code`, and not by `instanceof`.
  */
 import type { Disk } from '../../io/index.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import type { Cuts } from './cuts.ts'
+import type { Truncations } from './truncations.ts'
 import type { LogIo } from './options.ts'
 
 /** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
@@ -21,11 +21,12 @@ export function hasLog(disk: Disk, path: string): boolean {
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
-/** It is in the directory of a log that has, or has had, a backup. */
+/** This file exists in the directory of a log that has, or has had, a backup. */
 export const LINEAGE_FILE = 'backup.json'
 /**
- * Such a log writes this empty file before it truncates its end, and the backup removes it once it has
- * followed. So the backup can tell records that were taken back from records that were lost.
+ * Such a log writes this empty file before it truncates its end, and the backup removes it once it
+ * has applied the truncation. So the backup can tell records that were truncated from records that
+ * were lost.
  */
 export const TRUNCATED_FILE = 'backup.truncated'
 
@@ -35,7 +36,7 @@ export const LOG_INSIDE: unique symbol = Symbol.for('highwater.log.inside.1')
 export interface LogInside {
   readonly io: LogIo
   readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
-  readonly cuts: Pick<Cuts, 'count' | 'tookBelow'>
+  readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>
   /** While it is `truncating`, records and snapshots may not fit together. */
   state(): 'open' | 'truncating' | 'closed'
 }

@@ -66,7 +66,7 @@ test('single commits make the journal grow, so that their segment is flushed les
   expect(ringMiB()).toBe(4)
 })
 
-test('a small commit reads nothing back', async () => {
+test('a small commit does not read its bytes back from the segment', async () => {
   const faults = new FaultyDisk()
   await openBusy({}, faults)
   const actions: string[] = []
@@ -84,7 +84,7 @@ test('the commits of all callbacks of one turn share one write', async () => {
   expect(actions).toEqual(['write', 'write', 'sync'])
 })
 
-test('commits that are started together and find the disk full are all refused', async () => {
+test('commits that start together and find the disk full are all rejected', async () => {
   const faults = new FaultyDisk()
   await openBusy({}, faults)
   const { end } = log
@@ -100,7 +100,7 @@ test('blocking commits let the event loop turn, and one flush serves all its cal
   expect(syncs).toEqual(['journal, blocking'])
 })
 
-test('after a failed blocking flush nobody is told that it is durable', async () => {
+test('after a failed blocking flush no commit resolves', async () => {
   const faults = new FaultyDisk()
   await openBusy({ blockingFlush: true }, faults)
   faults.fault = (action) => (action === 'sync' ? 'NO_SPACE' : null)
@@ -120,7 +120,7 @@ test('a blocking flush does not overtake a truncation, which its frame would und
   expect((await afterCrash()).end).toBe(end)
 })
 
-test('a truncation between the commits of one write refuses only those that it removes', async () => {
+test('a truncation between the commits of one write rejects only those that it removes', async () => {
   await open()
   await log.commit('first')
   const codes = ['a', 'b', 'c'].map((value) => codeOf(() => log.commit(value)))
@@ -139,6 +139,6 @@ test.each([
   { journalBytes: Infinity },
   { blockingFlush: 'yes' as never },
   { blockingFlush: true, journalBytes: 0 },
-])('refuses %o', async (options) => {
+])('openLog refuses the journal options %o', async (options) => {
   expect(await codeOf(() => open(path, options))).toBe('INVALID')
 })

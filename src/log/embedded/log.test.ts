@@ -16,8 +16,8 @@ import {
 
 withLogs()
 
-describe('append', () => {
-  test('gives offsets at once, without gaps', async () => {
+describe('append to an embedded log', () => {
+  test('returns offsets at once, without gaps', async () => {
     await open()
     expect(log.append('a')).toMatchObject({ offset: 0, offsetEnd: 1 })
     expect(log.appendAll(['b', 'c'])).toMatchObject({ offset: 1, offsetEnd: 3 })
@@ -25,7 +25,7 @@ describe('append', () => {
     expect(await values()).toEqual(['a', 'b', 'c'])
   })
 
-  test('keeps keys, headers, times, bytes and what is missing', async () => {
+  test('preserves keys, headers, timestamps, bytes and nulls', async () => {
     await open()
     const value = new Uint8Array([0, 255, 7]).subarray(1)
     const headers = [
@@ -47,7 +47,7 @@ describe('append', () => {
     expect(Math.abs((second?.timestampMs ?? 0) - clockMs)).toBeLessThan(60_000)
   })
 
-  test('awaiting durable raises the durable end, and appends that do not await it cause no flush', async () => {
+  test('flushes and raises the durable end only when durable is awaited', async () => {
     let syncs = 0
     const faults = new FaultyDisk()
     faults.fault = (action, file) => {
@@ -66,7 +66,7 @@ describe('append', () => {
     expect(log.durableEnd).toBe(3)
   })
 
-  test('concurrent waiters share flushes', async () => {
+  test('shares flushes between concurrent waiters', async () => {
     let syncs = 0
     const faults = new FaultyDisk()
     faults.fault = (action) => {
@@ -101,7 +101,7 @@ describe('append', () => {
     expect(log.end).toBe(0)
   })
 
-  test('refuses to read with a maxBytes that is no number', async () => {
+  test('read, iterate and tail refuse a maxBytes of NaN', async () => {
     await open()
     log.append('a')
     const options = { maxBytes: NaN }
@@ -121,8 +121,8 @@ describe('append', () => {
   )
 })
 
-describe('opening', () => {
-  test('a second opener is refused, until the first one closes', async () => {
+describe('opening an embedded log', () => {
+  test('is refused while the log is open elsewhere', async () => {
     await open()
     log.append('a')
     expect(await codeOf(() => openLog(path))).toBe('LOCKED')
@@ -139,12 +139,12 @@ describe('opening', () => {
     { batchBytesMax: Number.NaN },
     { flushMs: 0 },
     { segmentMs: '1' as unknown as number },
-  ])('refuses %o', async (options) => {
+  ])('refuses the options %o', async (options) => {
     expect(await codeOf(() => openLog(path, options))).toBe('INVALID')
     expect(await codeOf(() => openLog(''))).toBe('INVALID')
   })
 
-  test("a broker's directory is not taken", async () => {
+  test('refuses the directory of a broker', async () => {
     realDisk.writeFile(
       `${path}/meta.properties`,
       Buffer.from('version=1\ncluster.id=x\nnode.id=1\n'),
@@ -152,7 +152,7 @@ describe('opening', () => {
     expect(await codeOf(() => openLog(path))).toBe('WRONG_IDENTITY')
   })
 
-  test('after a crash the records are there, and recovery says what it did', async () => {
+  test('after a crash finds the records, and reports what recovery did', async () => {
     await open()
     log.append('a')
     log.append('b')
@@ -162,7 +162,7 @@ describe('opening', () => {
     expect(await values()).toEqual(['a', 'b'])
   })
 
-  test('what is appended right after a torn end was cut outlives the process', async () => {
+  test('with a torn tail keeps the next append across another crash', async () => {
     await open()
     log.append('a')
     await log.close()
@@ -176,7 +176,7 @@ describe('opening', () => {
     expect(await values(await afterCrash())).toEqual(['a', 'b'])
   })
 
-  test('a torn end is cut, and recovery says how much and why', async () => {
+  test('truncates a torn tail, and reports its size and the reason', async () => {
     await open()
     log.append('a')
     await log.close()
@@ -198,18 +198,18 @@ describe('opening', () => {
   })
 })
 
-describe('segments', () => {
+describe('the segments of an embedded log', () => {
   test.each([
     [{ retentionBytes: 50_000 }, ['config.ignored']],
     [{ retentionBytes: 50_000, segmentBytes: 50_000 }, []],
     [{ retentionBytes: 50_000, segmentMs: 1_000 }, []],
-  ])('a size limit below the size of a segment is warned of: %j', async (options, wanted) => {
+  ])('cause a warning only if they can exceed retentionBytes: %j', async (options, wanted) => {
     const events: string[] = []
     await open(path, { ...options, onEvent: ({ event }) => events.push(event) })
     expect(events.filter((event) => event.startsWith('config.'))).toEqual(wanted)
   })
 
-  test('roll, and retention by size and by age', async () => {
+  test('roll, and are deleted by size and by age', async () => {
     const clock = new MovableClock()
     const options = { io: { ...realIo, clock }, retentionMs: 60_000, retentionBytes: 50_000 }
     await open(path, { ...options, segmentBytes: 50_000 })
@@ -225,7 +225,7 @@ describe('segments', () => {
     expect([log.start, log.end]).toEqual([10, 10])
   })
 
-  test('retention happens by itself', async () => {
+  test('are deleted automatically when they expire', async () => {
     const clock = new MovableClock()
     await open(path, { io: { ...realIo, clock }, retentionMs: 1000, retentionCheckMs: 500 })
     log.append('old')
@@ -235,8 +235,8 @@ describe('segments', () => {
   })
 })
 
-describe('failure', () => {
-  test('after a failed flush no append becomes durable', async () => {
+describe('an embedded log under faults', () => {
+  test('makes no append durable after a failed flush', async () => {
     const faults = new FaultyDisk()
     await open(path, { io: { ...realIo, disk: faults.disk } })
     await log.append('a').durable
@@ -251,7 +251,7 @@ describe('failure', () => {
     expect((await values())[0]).toBe('a')
   })
 
-  test('a full disk refuses the append and no more', async () => {
+  test('refuses only the append that finds the disk full', async () => {
     const faults = new FaultyDisk()
     faults.tornWriteBytes = 30
     await open(path, { io: { ...realIo, disk: faults.disk } })
@@ -263,7 +263,7 @@ describe('failure', () => {
     expect(await values()).toEqual(['a', 'c'])
   })
 
-  test('a closed log says so', async () => {
+  test('throws CLOSED for each operation after it is closed', async () => {
     await open()
     const { durable } = log.append('a')
     await durable

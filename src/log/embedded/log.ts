@@ -20,14 +20,14 @@ import type {
   SaveSnapshotOptions,
   TailOptions,
 } from './contracts.ts'
-import { Cuts } from './cuts.ts'
+import { Truncations } from './truncations.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
 import { LINEAGE_FILE, LOG_INSIDE, TRUNCATED_FILE } from './inside.ts'
 import type { LogInside } from './inside.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
-import { corrupt, outOfRange, readChunk, soundBatchAt } from './reading.ts'
+import { corrupt, outOfRange, readChunk, validBatchAt } from './reading.ts'
 import type { LogRecord } from './reading.ts'
 import { encodeSnapshot, finishRestart, RESTART_OFFSET_MAX } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
@@ -57,7 +57,7 @@ export class OpenedLog implements Log {
   readonly #options: OpenLogOptions
   readonly #batchBytesMax: number
   readonly #watchers: Watchers
-  readonly #cuts = new Cuts()
+  readonly #truncations = new Truncations()
   readonly #commits: UnwrittenCommits
   #truncating = false
   #closing: Promise<void> | null = null
@@ -87,7 +87,7 @@ export class OpenedLog implements Log {
     const inside: LogInside = {
       io: parts.io,
       partition: parts.partition,
-      cuts: this.#cuts,
+      cuts: this.#truncations,
       state: () => (this.#closing !== null ? 'closed' : this.#truncating ? 'truncating' : 'open'),
     }
     Object.defineProperty(this, LOG_INSIDE, { value: inside })
@@ -121,7 +121,7 @@ export class OpenedLog implements Log {
     const { logEnd: offset } = partition
     partition.append({ buffer, header: readBatchHeader(buffer, 0) }, LEADER)
     this.#appended(offset, buffer.length)
-    return new AppendedRecords(partition, this.#cuts, offset, partition.logEnd)
+    return new AppendedRecords(partition, this.#truncations, offset, partition.logEnd)
   }
 
   commit(record: RecordInput): Promise<number> {
@@ -193,7 +193,7 @@ export class OpenedLog implements Log {
         continue
       }
       for (const record of await reader.read(offsetEnd)) {
-        if (!reader.mayHandOut(record)) break
+        if (!reader.mayYield(record)) break
         yield record
       }
     }
@@ -210,17 +210,17 @@ export class OpenedLog implements Log {
     reader: Reader,
     { signal, durable = false }: TailOptions,
   ): AsyncGenerator<LogRecord, void, undefined> {
-    while (!isOver(signal) && this.#closing === null) {
+    while (!isAborted(signal) && this.#closing === null) {
       reader.check()
       const { end } = this
       if (reader.next === end || this.#truncating) {
         await this.#watchers.wait(signal)
         continue
       }
-      if (durable && !(await this.#durableOrCut(end))) continue
+      if (durable && !(await this.#awaitDurable(end))) continue
       for (const record of await this.#readOrClosed(reader, end)) {
-        if (isOver(signal)) return
-        if (!reader.mayHandOut(record)) break
+        if (isAborted(signal)) return
+        if (!reader.mayYield(record)) break
         yield record
       }
     }
@@ -241,10 +241,11 @@ export class OpenedLog implements Log {
       await this.#snapshotting
       this.#checkOffset(offset, this.start)
       await this.#checkBoundary(offset)
-      // First, so that no failure or crash leaves a snapshot that would hide new records.
+      // Remove the snapshots first, so that no failure or crash leaves a snapshot that would hide
+      // new records.
       await this.#snapshots.dropAbove(offset)
       await this.#announceTruncation()
-      const takeBack = this.#cuts.add(offset)
+      const undo = this.#truncations.add(offset)
       try {
         await this.#partition.truncateTo(offset)
       } catch (error) {
@@ -252,11 +253,11 @@ export class OpenedLog implements Log {
         // If the records are still there, the truncation was refused. Otherwise it failed after the
         // cut. Appends may follow even then: this log has no producer state to leave incomplete,
         // and their flush also syncs the shortened file and the directory.
-        if (this.end > offset) takeBack()
+        if (this.end > offset) undo()
         throw error
       }
     } finally {
-      this.#cuts.ended = this.#cuts.count
+      this.#truncations.ended = this.#truncations.count
       this.#truncating = false
       this.#watchers.wake()
     }
@@ -373,7 +374,7 @@ export class OpenedLog implements Log {
   }
 
   /** False when the log was truncated while it waited: look at its end again. */
-  async #durableOrCut(end: number): Promise<boolean> {
+  async #awaitDurable(end: number): Promise<boolean> {
     try {
       await this.#partition.whenDurable(end)
       return true
@@ -400,7 +401,7 @@ export class OpenedLog implements Log {
     return new Reader(offset, {
       path,
       partition: this.#partition,
-      cuts: this.#cuts,
+      truncations: this.#truncations,
       maxBytes,
       onDamage,
     })
@@ -409,7 +410,7 @@ export class OpenedLog implements Log {
   /** Throws INSIDE_BATCH when the records before and at `offset` were appended together. */
   async #checkBoundary(offset: number): Promise<void> {
     if (offset === this.start || offset === this.end) return
-    const found = await soundBatchAt(this.#partition, offset)
+    const found = await validBatchAt(this.#partition, offset)
     if (found === offset) return
     const what = found === null ? 'the record is damaged' : 'it was appended with the ones before'
     const message = `Cannot truncate ${this.path} from ${offset}: ${what}`
@@ -426,7 +427,8 @@ export class OpenedLog implements Log {
   }
 
   async #save(offset: number, bytes: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
-    // A flush is not enough: recovery would cut at a flipped bit below the snapshot, and drop it.
+    // A flush is not enough: recovery would truncate at a flipped bit below the snapshot, and drop
+    // it.
     await checkpoint(this.#partition, offset)
     await this.#snapshots.write(offset, bytes)
     this.#unsnapshottedBytes = 0
@@ -457,9 +459,9 @@ export class OpenedLog implements Log {
   async #replaceBySnapshot(offset: number, bytes: Buffer): Promise<void> {
     // Earlier commits resolve as usual, and hold if the old log stays.
     await this.#partition.flush()
-    // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot, which
-    // would pass for new ones.
-    if (this.#partition.isHalfCut) await this.#partition.truncateTo(this.end)
+    // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
+    // which would be mistaken for new ones.
+    if (this.#partition.isTruncationIncomplete) await this.#partition.truncateTo(this.end)
     let isStored = false
     try {
       await this.#snapshots.write(offset, bytes, { isPending: true })
@@ -468,7 +470,7 @@ export class OpenedLog implements Log {
     } catch (error) {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error
-      // The next start may finish the work, and would remove whatever was appended until then.
+      // The next startup may finish the work, and would remove whatever was appended until then.
       throw this.#fail(error)
     }
     this.#unsnapshottedBytes = 0
@@ -516,6 +518,6 @@ export class OpenedLog implements Log {
 
 const LEADER = { leaderEpoch: 0 } as const
 
-function isOver(signal: AbortSignal | undefined): boolean {
+function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true
 }

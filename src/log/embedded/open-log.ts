@@ -45,12 +45,12 @@ export async function openLog(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions = {},
 ): Promise<Log | ReadOnlyLog> {
-  checkOpening(path, options)
+  validateOpenArguments(path, options)
   return options.readOnly === true ? openForReading(path, options) : openForWriting(path, options)
 }
 
 /** Throws LogError INVALID, and warns of options that neither the log nor the caller knows. */
-export function checkOpening(
+export function validateOpenArguments(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
   alsoKnown: readonly string[] = [],
@@ -124,7 +124,7 @@ export async function openDespiteMove(path: string, options: OpenLogOptions): Pr
 
 async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<Log> {
   const { manager, io, options, snapshots } = parts
-  // Recovery may ask for them.
+  // List the snapshots first, because recovery may need them.
   snapshots.open()
   const config = configOf(options)
   const newId = (): Uuid => randomUuid((size) => io.entropy.randomBytes(size))
@@ -135,20 +135,20 @@ async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
   // segment on disk before a roll, which cannot wait for that here (`syncDirectoryFirst`).
-  if (!clean || partition.sizeBytes === 0) await partition.confirmEnds()
+  if (!clean || partition.sizeBytes === 0) await partition.syncStartAndEnd()
   await partition.flush()
   const { pending } = snapshots
   const notes = [...rebuilt]
   if (pending !== null) notes.push(`finished beginning anew at ${pending}`)
   await finishRestart(partition, snapshots)
-  // Nothing shows that these snapshots belong to this log's history, and they would look valid once
-  // it has grown past their offsets.
+  // Nothing proves that snapshots beyond the end were taken of this log's records, and they would
+  // look valid once it has grown past their offsets.
   const dropped = await snapshots.dropAbove(partition.logEnd)
   for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the end`)
   return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
 }
 
-/** This event limits what `commit` promises. */
+/** Warns if the runtime's flush is too weak for the guarantee of `commit`. */
 function warnOfWeakFlush({ disk }: LogIo, { onEvent }: OpenLogOptions): void {
   const message = disk.flushWarning
   if (message) insistOn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)

@@ -111,7 +111,7 @@ const JOURNAL_BYTES_MIN = 64 * 1024
 const JOURNAL_BYTES_MAX = 2 ** 31
 /** More than a broker's: a program waits for each flush, so that time counts more than the CPU's. */
 const JOURNAL_ENTRY_BYTES_MAX = 128 * 1024
-/** The engine settles a log after this long anyway. */
+/** The background flusher flushes a log after this long anyway. */
 const FLUSH_MS_DEFAULT = 5000
 
 export const DEFAULTS = {
@@ -123,9 +123,9 @@ export const DEFAULTS = {
 
 /** Throws LogError INVALID. */
 export function configOf(options: OpenLogOptions): LogConfig {
-  const segmentBytes = within(options, 'segmentBytes', DEFAULTS.segmentBytes, 1024)
-  const maxMessageBytes = within(options, 'batchBytesMax', DEFAULTS.batchBytesMax, 128)
-  within(options, 'retentionCheckMs', DEFAULTS.retentionCheckMs, 1)
+  const segmentBytes = numberOption(options, 'segmentBytes', DEFAULTS.segmentBytes, 1024)
+  const maxMessageBytes = numberOption(options, 'batchBytesMax', DEFAULTS.batchBytesMax, 128)
+  numberOption(options, 'retentionCheckMs', DEFAULTS.retentionCheckMs, 1)
   if (segmentBytes > SEGMENT_BYTES_MAX) {
     throw invalid('segmentBytes', segmentBytes, `at most ${SEGMENT_BYTES_MAX}`)
   }
@@ -133,8 +133,8 @@ export function configOf(options: OpenLogOptions): LogConfig {
     ...LOG_CONFIG_DEFAULTS,
     segmentBytes,
     maxMessageBytes: Math.min(maxMessageBytes, segmentBytes),
-    segmentMs: within(options, 'segmentMs', Infinity, 1),
-    flushMs: within(options, 'flushMs', FLUSH_MS_DEFAULT, 1),
+    segmentMs: numberOption(options, 'segmentMs', Infinity, 1),
+    flushMs: numberOption(options, 'flushMs', FLUSH_MS_DEFAULT, 1),
     retentionMs: unlimited(options, 'retentionMs'),
     retentionBytes: unlimited(options, 'retentionBytes'),
     fileDeleteDelayMs: 0,
@@ -148,7 +148,7 @@ export function journalOptionsOf(
   options: OpenLogOptions,
 ): Pick<LogManagerOptions, 'journalBytes' | 'journalEntryBytesMax' | 'blockingFlush'> {
   const { blockingFlush = false } = options
-  const journalBytes = within(options, 'journalBytes', DEFAULTS.journalBytes, 0)
+  const journalBytes = numberOption(options, 'journalBytes', DEFAULTS.journalBytes, 0)
   if (journalBytes > 0 && (journalBytes < JOURNAL_BYTES_MIN || journalBytes > JOURNAL_BYTES_MAX)) {
     throw invalid(
       'journalBytes',
@@ -177,7 +177,7 @@ type NumberOption =
   | 'batchBytesMax'
   | 'flushMs'
 
-function within(
+function numberOption(
   options: OpenLogOptions,
   name: NumberOption,
   otherwise: number,
@@ -190,7 +190,7 @@ function within(
 
 /** Translates Infinity or an absent option into Kafka's -1. */
 function unlimited(options: OpenLogOptions, name: 'retentionMs' | 'retentionBytes'): number {
-  const value = within(options, name, Infinity, 0)
+  const value = numberOption(options, name, Infinity, 0)
   return value === Infinity ? -1 : value
 }
 

@@ -6,7 +6,7 @@ import { openLog } from './index.ts'
 
 const MIB = 1024 * 1024
 
-describe('power cuts, in the simulator', () => {
+describe('an embedded log under simulated power cuts', () => {
   /**
    * Appends, waits for some, snapshots and truncates until the power goes; returns what was
    * promised.
@@ -46,7 +46,7 @@ describe('power cuts, in the simulator', () => {
 
   const valueOf = (offset: number): string => `value ${offset} ${'.'.repeat(offset % 97)}`
 
-  test('what a killed process had cut off does not come back once the log was opened', async () => {
+  test('does not bring back records that a killed process truncated, once it was opened', async () => {
     let cutCount = 0
     // The seeds are fixed, because the test needs what they reach.
     for (let seed = 1; seed <= 30; seed++) {
@@ -70,7 +70,7 @@ describe('power cuts, in the simulator', () => {
     expect(cutCount).toBeGreaterThan(5)
   })
 
-  test('a new log that has rolled before its first flush keeps its start', async () => {
+  test('keeps its start if it is new and has rolled before its first flush', async () => {
     for (const seed of seeds(5, 30, 100)) {
       const world = new World({ seed })
       const machine = world.machine('a')
@@ -88,7 +88,7 @@ describe('power cuts, in the simulator', () => {
     }
   })
 
-  test('what was durable is there, what is there is right, and offsets go on', async () => {
+  test('keeps all durable records unchanged, and continues their offsets', async () => {
     for (const seed of seeds(4, 30, 150)) {
       const world = new World({ seed })
       const machine = world.machine('a', { disk: { mayStopLoops: true } })

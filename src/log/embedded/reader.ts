@@ -1,13 +1,13 @@
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import type { Cuts } from './cuts.ts'
+import type { Truncations } from './truncations.ts'
 import { corrupt, readChunk } from './reading.ts'
 import type { DamagedRange, LogRecord } from './reading.ts'
 
 export interface ReaderOptions {
   readonly path: string
   readonly partition: PartitionLog
-  readonly cuts: Cuts
+  readonly truncations: Truncations
   readonly maxBytes: number
   /** If undefined, damage throws an error. */
   readonly onDamage: ((range: DamagedRange) => void) | undefined
@@ -22,13 +22,13 @@ export class Reader {
   next: number
   readonly #options: ReaderOptions
   /** The number of truncations when `next` was last known to be valid. */
-  #cutsSeen: number
+  #truncationsSeen: number
 
   constructor(offset: number, options: ReaderOptions) {
     this.next = offset
     this.#options = options
     // A running truncation may still remove the records below `offset`.
-    this.#cutsSeen = options.cuts.ended
+    this.#truncationsSeen = options.truncations.ended
   }
 
   /**
@@ -36,30 +36,30 @@ export class Reader {
    * cursor, even if it has grown again.
    */
   check(): void {
-    const { cuts, path } = this.#options
-    if (cuts.tookBelow(this.next, this.#cutsSeen)) {
+    const { truncations, path } = this.#options
+    if (truncations.tookBelow(this.next, this.#truncationsSeen)) {
       const message = `Cannot read on at offset ${this.next} of ${path}: the log was truncated below it`
       throw new LogError('OUT_OF_RANGE', message)
     }
-    this.#cutsSeen = cuts.count
+    this.#truncationsSeen = truncations.count
   }
 
   /**
-   * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was cut
-   * since the {@link check}. Rejects with LogError.
+   * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was
+   * truncated since the {@link check}. Rejects with LogError.
    *
-   * Do not call it at the end of the log, or while a truncation runs: `cuts` counts a truncation
-   * before its records are gone, so `check` may have counted it already.
+   * Do not call it at the end of the log, or while a truncation runs: `truncations` counts a
+   * truncation before its records are gone, so `check` may have counted it already.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options
     const chunk = await readChunk(partition, this.next, offsetEnd, maxBytes).catch(
       (error: unknown) => {
-        if (!this.#wasCut) throw error
+        if (!this.#wasTruncated) throw error
       },
     )
     // After a truncation, the chunk may be incomplete or hold removed records.
-    if (chunk === undefined || this.#wasCut) return []
+    if (chunk === undefined || this.#wasTruncated) return []
     if (chunk.kind === 'damaged') {
       if (onDamage === undefined) throw corrupt(path, chunk.range)
       this.next = chunk.range.offsetEnd
@@ -77,13 +77,13 @@ export class Reader {
   /**
    * Call before returning each record. False: the log was truncated since the read, so read again.
    */
-  mayHandOut({ offset }: LogRecord): boolean {
-    if (this.#wasCut) this.next = offset
-    return !this.#wasCut
+  mayYield({ offset }: LogRecord): boolean {
+    if (this.#wasTruncated) this.next = offset
+    return !this.#wasTruncated
   }
 
-  get #wasCut(): boolean {
-    return this.#options.cuts.count > this.#cutsSeen
+  get #wasTruncated(): boolean {
+    return this.#options.truncations.count > this.#truncationsSeen
   }
 }
 

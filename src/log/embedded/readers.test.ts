@@ -10,8 +10,8 @@ import { codeOf, log, open, path, soon, text, values, withLogs } from './embedde
 
 withLogs()
 
-describe('reading', () => {
-  test('from any offset, in chunks of at least one batch', async () => {
+describe('reading an embedded log', () => {
+  test('works from any offset, in chunks of at least one batch', async () => {
     await open(path, { segmentBytes: 2048 })
     for (let i = 0; i < 100; i++) log.appendAll([`a${i}`, `b${i}`])
     const all = Array.from({ length: 100 }, (_, i) => [`a${i}`, `b${i}`]).flat()
@@ -31,7 +31,7 @@ describe('reading', () => {
     }
   })
 
-  test('reads on only when records are taken', async () => {
+  test('reads more from the disk only when the caller takes records', async () => {
     let reads = 0
     const faults = new FaultyDisk()
     faults.fault = (action, file) => {
@@ -49,7 +49,7 @@ describe('reading', () => {
     await reader.return()
   })
 
-  test('of a segment that is removed meanwhile is out of range', async () => {
+  test('fails with OUT_OF_RANGE if the segment is removed meanwhile', async () => {
     await open(path, { segmentBytes: 2048 })
     for (let i = 0; i < 10; i++) log.append('x'.repeat(1000))
     await log.close()
@@ -63,7 +63,7 @@ describe('reading', () => {
     expect(await reading).toBe('OUT_OF_RANGE')
   })
 
-  test('iterate ends where the log ended when it began', async () => {
+  test('with iterate stops where the log ended at the call', async () => {
     await open()
     log.append('a')
     const found: string[] = []
@@ -74,7 +74,7 @@ describe('reading', () => {
     expect(found).toEqual(['a'])
   })
 
-  test('damaged records are never returned: it throws, or reports and skips them', async () => {
+  test('never returns damaged records: it throws, or reports and skips them', async () => {
     await open(path, { segmentBytes: 64 * 1024 })
     for (let i = 0; i < 200; i++) log.append(`value ${i} ${'.'.repeat(100)}`)
     await log.close()
@@ -106,7 +106,7 @@ describe('reading', () => {
     }
   })
 
-  test('of a damaged batch nothing is passed over but its records, however many it has', async () => {
+  test('skips exactly the records of a damaged batch, however many it has', async () => {
     await open()
     log.append('before')
     log.appendAll(Array.from({ length: 12_000 }, (_, i) => `value ${i}`))
@@ -126,8 +126,8 @@ describe('reading', () => {
   })
 })
 
-describe('tail', () => {
-  test('gives what is there, then what is appended, until the signal', async () => {
+describe('the tail of an embedded log', () => {
+  test('yields the existing records and then new ones, until the signal fires', async () => {
     await open()
     log.append('a')
     const stop = new AbortController()
@@ -181,7 +181,7 @@ describe('tail', () => {
     expect(await next).toEqual({ done: true, value: undefined })
   })
 
-  test('durable: gives out nothing that a power cut could take', async () => {
+  test('with durable yields nothing that a power cut could lose', async () => {
     await open()
     const stop = new AbortController()
     const seen: number[] = []
@@ -214,7 +214,7 @@ describe('tail', () => {
   })
 })
 
-describe('a reader of a log whose end is cut and grows again', () => {
+describe('a reader of a log that is truncated and grows again', () => {
   const readers = [
     ['iterate', () => log.iterate()],
     ['tail', () => log.tail(0)],
@@ -240,15 +240,18 @@ describe('a reader of a log whose end is cut and grows again', () => {
     while (log.end < 15) log.append(`new ${log.end}`)
   }
 
-  test.each(readers)('%s: is told when it was past the cut', async (_, read) => {
-    const reader = read()
-    await take(reader, 8)
-    await cutAndGrow(7)
-    expect(await codeOf(() => reader.next())).toBe('OUT_OF_RANGE')
-  })
+  test.each(readers)(
+    '(%s) gets OUT_OF_RANGE if it was beyond the truncation point',
+    async (_, read) => {
+      const reader = read()
+      await take(reader, 8)
+      await cutAndGrow(7)
+      expect(await codeOf(() => reader.next())).toBe('OUT_OF_RANGE')
+    },
+  )
 
   test.each(readers)(
-    '%s: gets nothing that was cut off, and all that is there',
+    '(%s) gets no truncated record, and all remaining and new ones',
     async (_, read) => {
       const reader = read()
       await take(reader, 5)
@@ -257,7 +260,7 @@ describe('a reader of a log whose end is cut and grows again', () => {
     },
   )
 
-  test('tail: is told when it had read all there was, and the log is as long again', async () => {
+  test('(tail) gets OUT_OF_RANGE if it was at the old end, although the log has the same length again', async () => {
     const reader = log.tail()
     await log.truncateFrom(9)
     log.append('new')
@@ -265,7 +268,7 @@ describe('a reader of a log whose end is cut and grows again', () => {
   })
 })
 
-test('a tail that waits for a flush gets nothing that is being cut off', async () => {
+test('a tail that waits for a flush yields no record that is being truncated', async () => {
   const segment = new PatientDisk('00000000000000000000.log')
   await open(path, { io: { ...realIo, disk: segment.disk } })
   for (let i = 0; i < 10; i++) log.append(`${i}`)

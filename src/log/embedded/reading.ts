@@ -85,7 +85,7 @@ export function corrupt(path: string, { offset, offsetEnd, reason }: DamagedRang
   return new LogError('CORRUPT', message)
 }
 
-/** Returns the problem instead, if there is one. */
+/** Decodes the records of a batch. Returns a message instead if the batch is malformed. */
 export function recordsIn(
   buffer: Buffer,
   header: ReturnType<typeof readBatchHeader>,
@@ -115,23 +115,24 @@ async function damage(
     kind: 'damaged',
     range: { offset, offsetEnd, reason },
   })
-  // Before the engine refuses a read it surveys the segment, so it usually knows the range.
+  // Before the engine refuses a read it scans the segment for damage, so it usually knows the
+  // range.
   const known = log.damage.find((one) => one.offset <= offset && offset < one.offsetEnd)
   if (known !== undefined) return range(known.offsetEnd)
   if (claimedEnd === logEnd) return range(logEnd)
   if (claimedEnd > offset && claimedEnd < logEnd) {
-    if ((await soundBatchAt(log, claimedEnd)) === claimedEnd) return range(claimedEnd)
+    if ((await validBatchAt(log, claimedEnd)) === claimedEnd) return range(claimedEnd)
   }
   const probesEnd = Math.min(logEnd, offset + PROBES_MAX)
   for (let probe = offset + 1; probe < probesEnd; probe++) {
-    const found = await soundBatchAt(log, probe)
+    const found = await validBatchAt(log, probe)
     if (found !== null && found > offset) return range(found)
   }
   return range(logEnd)
 }
 
 /** Base offset of the batch that is found for `offset`; null when it is damaged. */
-export async function soundBatchAt(log: PartitionLog, offset: number): Promise<number | null> {
+export async function validBatchAt(log: PartitionLog, offset: number): Promise<number | null> {
   const options = { maxBytes: 0, offsetEndMax: log.logEnd, minOneBatch: true }
   const result = await log.read(offset, options)
   if (result.kind !== 'batches' || result.buffer.length === 0) return null

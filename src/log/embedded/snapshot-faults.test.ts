@@ -66,7 +66,7 @@ describe('automatic snapshots', () => {
   }
 
   test.each([[['ab']], [['ab', 'cd']], [['ab', 'cd', 'ef']]])(
-    'after %j, a flipped bit in the newest loses nothing',
+    'lose nothing if a bit flips in the newest one after %j',
     async (runs) => {
       const bench = new Bench()
       for (const letters of runs) await runWithSnapshot(bench, letters)
@@ -78,7 +78,7 @@ describe('automatic snapshots', () => {
     },
   )
 
-  test('a damaged one is not taken for the fallback of the next', async () => {
+  test('do not rely on a damaged snapshot as the fallback of the next one', async () => {
     const bench = new Bench()
     for (const letters of ['ab', 'cd', 'ef', 'gh']) {
       await runWithSnapshot(bench, letters)
@@ -106,7 +106,7 @@ describe('a snapshot whose records are lost in a crash', () => {
     ['a disk that drops flushed writes', shorten, 'abcxy'],
     ['the loss of the last segment', remove, 'abxy'],
     ['the loss of all segments', removeAll, 'xy'],
-  ])('by %s stays, and later records come after it', async (_, harm, readable) => {
+  ])('by %s is kept, and later records get the offsets after it', async (_, harm, readable) => {
     const bench = new Bench()
     await bench.start({ journalBytes: 0 })
     await bench.commit('ab')

@@ -27,10 +27,10 @@ function restart(of: Log, offset = OFFSET): Promise<void> {
   return of.saveSnapshot({ ...STATE, offset }, { truncate: true })
 }
 
-describe('a snapshot beyond the end', () => {
+describe('saving a snapshot beyond the log end', () => {
   withLogs()
 
-  test.each([OFFSET, 2 ** 52])('with truncate begins the log anew at %i', async (offset) => {
+  test.each([OFFSET, 2 ** 52])('with truncate restarts the log at offset %i', async (offset) => {
     const events: LogEvent[] = []
     await open(path, { onEvent: (event) => events.push(event) })
     await log.commitAll(['a', 'b'])
@@ -42,7 +42,7 @@ describe('a snapshot beyond the end', () => {
     expect([log.loadSnapshot(), await values()]).toEqual([{ ...STATE, offset }, ['c']])
   })
 
-  test('is the only way there: other calls with such an offset remove nothing', async () => {
+  test('is the only way to get there: other calls with such an offset remove nothing', async () => {
     const events: LogEvent[] = []
     await open(path, {
       snapshot: { everyBytes: 1, take: () => STATE },
@@ -156,7 +156,7 @@ class Run {
   }
 }
 
-describe('a fault at each disk call leaves the old log, or the new one with its snapshot', () => {
+describe('a restart at a snapshot leaves the old log, or the new one with its snapshot', () => {
   const NEW = [OFFSET, OFFSET, STATE, []]
   const CALLS_MAX = 200
 
@@ -176,7 +176,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     ['powerCut', 'after', 'filled'],
     ['powerCut', 'after', 'new'],
     ['kill', 'after', 'filled'],
-  ] as const)('%s (%s) of a %s log', async (kind, when, age) => {
+  ] as const)('after a %s (%s) at each disk call, with a %s log', async (kind, when, age) => {
     const seen = new Set<unknown>()
     for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth++) {
       expect(nth).toBeLessThan(CALLS_MAX)
@@ -192,7 +192,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     expect(seen.size).toBe(2)
   })
 
-  test('a power cut while the next start finishes the work of a killed process', async () => {
+  test('after a power cut while the next open finishes the work of a killed process', async () => {
     for (let nth = 1, outcome = 'dead'; outcome === 'dead'; nth++) {
       expect(nth).toBeLessThan(CALLS_MAX)
       const run = new Run(nth)
@@ -208,7 +208,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     }
   })
 
-  test('a full disk: the log goes on as before, or fails until it is opened again', async () => {
+  test('after a full disk, which either changes nothing or fails the log until it is reopened', async () => {
     const outcomes = new Set<string>()
     for (let nth = 1; nth < 60; nth++) {
       const run = new Run(nth)
@@ -225,7 +225,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     expect([...outcomes].sort()).toEqual(['FAILED', 'NO_SPACE', 'done'])
   })
 
-  test('records that a failed truncateFrom has removed do not come back behind the snapshot', async () => {
+  test('and records that a failed truncateFrom removed do not come back after the snapshot', async () => {
     for (const seed of seeds(2, 8, 30)) {
       const run = new Run(seed)
       const { volume } = run.machine
@@ -243,7 +243,7 @@ describe('a fault at each disk call leaves the old log, or the new one with its 
     }
   })
 
-  test('a snapshot that is pending again does not take the records of the new log', async () => {
+  test('and a snapshot that becomes pending again does not remove the records of the new log', async () => {
     const run = new Run(1)
     const first = await run.world.settle(run.fill())
     await run.world.settle(restart(first).then(() => first.commit('new')))

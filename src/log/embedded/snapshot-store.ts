@@ -3,7 +3,7 @@
  * under another name, synced, and then renamed, so that after a crash at any moment it is complete
  * or absent. A checksum detects damage, and the previous snapshot is kept for that case.
  *
- * A snapshot beyond the log's end is named `snapshot-<offset>.pending` until the log has begun anew
+ * A snapshot beyond the log's end is named `snapshot-<offset>.pending` until the log has restarted
  * there ({@link finishRestart}).
  *
  * The file: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8), the
@@ -23,7 +23,7 @@ const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_AT = 8
 const OFFSET_AT = 12
 const SIZE_AT = 20
-/** So many bytes at a file's start tell it from any other snapshot. */
+/** The size of the header, which is enough to tell one snapshot from any other. */
 export const SNAPSHOT_HEADER_BYTES = 28
 const KEPT = 2
 const WRITE_BYTES = 1024 * 1024
@@ -65,7 +65,7 @@ export class SnapshotStore {
     return this.#offsets[0] ?? null
   }
 
-  /** Offset of the snapshot at which the log must still begin anew; null when there is none. */
+  /** Offset of the snapshot at which the log must still restart; null when there is none. */
   get pending(): number | null {
     return this.#pending
   }
@@ -99,7 +99,7 @@ export class SnapshotStore {
       this.#list(offset)
       await this.sync()
     } catch (error) {
-      // Free the space of the partial file. If that fails, the next start removes it.
+      // Free the space of the partial file. If that fails, the next startup removes it.
       attempt(() => this.#disk.removeFile(temporary))
       throw asLogError(error)
     }
@@ -222,10 +222,10 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
 export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
   if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, OFFSET_AT)) return null
-  const isIt =
+  const matches =
     readInt64(bytes, OFFSET_AT) === offset &&
     readInt64(bytes, SIZE_AT) === bytes.length - SNAPSHOT_HEADER_BYTES
-  return isIt ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
+  return matches ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
 }
 
 function attempt(work: () => void): void {
@@ -239,20 +239,20 @@ function attempt(work: () => void): void {
 function asLogError(error: unknown): unknown {
   if (!(error instanceof DiskError)) return error
   const { code, message } = error
-  const isPassing = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
-  return new LogError(isPassing ? code : 'SNAPSHOT_FAILED', message, error)
+  const isRetriable = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
+  return new LogError(isRetriable ? code : 'SNAPSHOT_FAILED', message, error)
 }
 
-// Lets a log begin anew at a snapshot beyond its end, as a Raft follower must when its leader sends
+// Lets a log restart at a snapshot beyond its end, as a Raft follower must when its leader sends
 // one. The snapshot and the records are separate files, so this takes three durable steps:
 //
-// 1. Store the snapshot as *pending*. This is the commit point.
+// 1. Store the snapshot as pending. This is the commit point.
 // 2. Remove all records, and start the log at the snapshot's offset.
 // 3. Give the snapshot its usual name.
 //
 // A crash before the first step leaves the old log. After it, opening the log finishes the others.
 // The usual name could not serve as the commit point, because any other snapshot beyond the end may
-// belong to another history, and is deleted.
+// have been taken of records that the log no longer has, and is deleted.
 
 /** Half of the safe integers, so that the offsets of later records stay exact. */
 export const RESTART_OFFSET_MAX = 2 ** 52

@@ -21,8 +21,8 @@ import {
 
 withLogs()
 
-describe('truncation', () => {
-  test('at the front holds across a restart, also within a segment', async () => {
+describe('truncation of an embedded log', () => {
+  test('at the front survives a restart, also within a segment', async () => {
     await open()
     for (let i = 0; i < 10; i++) log.append(`${i}`)
     expect(await log.truncateBefore(4)).toBe(4)
@@ -33,7 +33,7 @@ describe('truncation', () => {
   })
 
   test.each([2.5, Number.NaN, '2' as unknown as number])(
-    'at %j, which is no offset, is refused, and so is a snapshot of it',
+    'at the invalid offset %j is refused, and so is a snapshot there',
     async (offset) => {
       await open()
       for (let i = 0; i < 5; i++) log.append(`${i}`)
@@ -61,7 +61,7 @@ describe('truncation', () => {
     expect((await values()).slice(0, 8)).toEqual(['0', '1', '2', '3', '4', '5', '6', 'new'])
   })
 
-  test('takes the snapshots along that cover it, also when that has to be tried again', async () => {
+  test('removes the snapshots beyond the new end, also when it has to be retried', async () => {
     const faulty = new FaultyDisk()
     let refusals = 0
     const disk = {
@@ -85,7 +85,7 @@ describe('truncation', () => {
     expect(log.loadSnapshot()).toBeNull()
   })
 
-  test('interrupted by an error that passes: what is gone is gone, with its snapshots', async () => {
+  test('that a retriable error interrupts removes the snapshots together with their records', async () => {
     const faulty = new FaultyDisk()
     await open(path, { io: { ...realIo, disk: faulty.disk } })
     for (let i = 0; i < 10; i++) log.append(`${i}`)
@@ -98,7 +98,7 @@ describe('truncation', () => {
     expect(log.loadSnapshot()).toBeNull()
   })
 
-  test('refused by a full disk: what is still there can be made durable', async () => {
+  test('that a full disk refuses leaves records that can still be flushed', async () => {
     await open()
     for (let i = 0; i < 10; i++) log.append(`${i}`)
     await log.close()
@@ -112,7 +112,7 @@ describe('truncation', () => {
     expect(log.durableEnd).toBe(11)
   })
 
-  test('a tail that begins meanwhile, beyond the cut, skips no record', async () => {
+  test('gives OUT_OF_RANGE to a tail that starts meanwhile beyond the new end, so that it skips no record', async () => {
     const patient = new PatientDisk('.log', 'readLater')
     await open(path, { io: { ...realIo, disk: patient.disk } })
     for (let i = 0; i < 5; i++) log.append(`${i}`)
@@ -126,7 +126,7 @@ describe('truncation', () => {
     expect(await codeOf(() => tail.next())).toBe('OUT_OF_RANGE')
   })
 
-  test('a log can be closed meanwhile', async () => {
+  test('completes if the log is closed meanwhile', async () => {
     await open()
     for (let i = 0; i < 10; i++) log.append(`${i}`)
     const cut = log.truncateFrom(5)
@@ -148,7 +148,7 @@ describe('truncation', () => {
     expect(await values()).toEqual(['e'])
   })
 
-  test('nothing is appended or removed meanwhile', async () => {
+  test('refuses appends and other removals while it runs', async () => {
     await open()
     for (let i = 0; i < 5; i++) log.append(`${i}`)
     const work = log.truncateFrom(2)
@@ -188,13 +188,13 @@ describe('truncation', () => {
   })
 })
 
-describe('snapshots', () => {
+describe('the snapshots of an embedded log', () => {
   const state = (of: Log, data: string): { offset: number; data: Buffer } => ({
     offset: of.end,
     data: Buffer.from(data),
   })
 
-  test('are found again, with what the log has behind them', async () => {
+  test('are found after a crash, with the records that follow them', async () => {
     await open()
     for (let i = 0; i < 5; i++) log.append(`${i}`)
     expect(log.loadSnapshot()).toBeNull()
@@ -206,7 +206,7 @@ describe('snapshots', () => {
     expect(await values()).toEqual(['5'])
   })
 
-  test('a damaged one is passed over for the one before, as long as the log reaches back', async () => {
+  test('fall back to the previous one if the newest is damaged, as long as the log reaches back to it', async () => {
     await open()
     log.append('0')
     await log.saveSnapshot(state(log, 'one'))
@@ -232,7 +232,7 @@ describe('snapshots', () => {
     expect(await codeOf(() => log.loadSnapshot())).toBe('CORRUPT')
   })
 
-  test('the one that covers the removed front outlives newer ones', async () => {
+  test('include the one that covers the removed front, however many newer ones exist', async () => {
     await open()
     for (let i = 0; i < 40; i++) log.append(`${i}`)
     await log.saveSnapshot({ offset: 10, data: Buffer.from('base') }, { truncate: true })
@@ -242,7 +242,7 @@ describe('snapshots', () => {
     expect(log.loadSnapshot()).toEqual({ offset: 10, data: Buffer.from('base') })
   })
 
-  test('that one stays while a new start is not durable', async () => {
+  test('include the one that covers the removed front until a new log start is durable', async () => {
     const faulty = new FaultyDisk()
     await open(path, { io: { ...realIo, disk: faulty.disk } })
     for (let i = 0; i < 30; i++) log.append(`${i}`)
@@ -258,7 +258,7 @@ describe('snapshots', () => {
     expect(log.loadSnapshot()?.offset).toBe(10)
   })
 
-  test('of what was truncated away are gone', async () => {
+  test('are removed when their records are truncated', async () => {
     await open()
     for (let i = 0; i < 4; i++) log.append(`${i}`)
     await log.saveSnapshot(state(log, 'four'))
@@ -269,7 +269,7 @@ describe('snapshots', () => {
     expect(log.loadSnapshot()).toBeNull()
   })
 
-  test('the hook is asked when enough was appended, and old records are removed', async () => {
+  test('are requested from the hook when enough was appended, and old records are then removed', async () => {
     let count = 0
     const take = (): { offset: number; data: Buffer } => ({
       offset: log.end,
@@ -288,7 +288,7 @@ describe('snapshots', () => {
     expect(log.loadSnapshot()?.data.toString()).toBe(String(count))
   })
 
-  test('the hook is not asked while the end is truncated, but with the next append', async () => {
+  test('are not requested from the hook during a truncation, but at the next append', async () => {
     const asked: number[] = []
     const events: LogEvent[] = []
     const take = (): { offset: number; data: Buffer } => {
@@ -307,7 +307,7 @@ describe('snapshots', () => {
     expect([asked, events]).toEqual([[2], []])
   })
 
-  test('all that were asked for are saved before the log is closed', async () => {
+  test('are all saved before close resolves', async () => {
     const secondFile = new PatientDisk('snapshot-00000000000000000002.tmp')
     secondFile.held = []
     await open(path, { io: { ...realIo, disk: secondFile.disk } })
@@ -323,7 +323,7 @@ describe('snapshots', () => {
     await Promise.all([...saved, closing])
   })
 
-  test('have the state as it was when they were asked for', async () => {
+  test('hold the state as it was at the call', async () => {
     await open()
     log.append('a')
     const data = Buffer.from('one')
@@ -336,7 +336,7 @@ describe('snapshots', () => {
   test.each([
     ['text', () => 'state' as unknown as Uint8Array, 'INVALID'],
     ['more than can be read again', () => new Uint8Array(2 ** 31), 'TOO_LARGE'],
-  ])('%s is refused, and nothing is truncated', async (_, make, code) => {
+  ])('refuse %s as data, and nothing is truncated', async (_, make, code) => {
     await open()
     log.append('a')
     const refused = { offset: 1, data: make() }
@@ -344,7 +344,7 @@ describe('snapshots', () => {
     expect([log.start, log.loadSnapshot()]).toEqual([0, null])
   })
 
-  test('none is begun once the log is being closed', async () => {
+  test('are refused once the log is being closed', async () => {
     await open()
     log.append('a')
     const closing = log.close()
@@ -352,7 +352,7 @@ describe('snapshots', () => {
     await closing
   })
 
-  test('one that fails leaves the log as it was', async () => {
+  test('leave the log unchanged if they fail', async () => {
     const faults = new FaultyDisk()
     await open(path, { io: { ...realIo, disk: faults.disk } })
     log.append('a')

@@ -22,13 +22,16 @@ it.each([
   ['linux', { bun: '1.5.0' }, []],
   ['darwin', { deno: '2.9.6' }, []],
   ['darwin', {}, []],
-])('warns of a weak flush only where there is one: %s, %o', async (platform, versions, wanted) => {
-  const warnings = pretend(platform, versions)
-  await open()
-  expect(warnings).toEqual(wanted)
-})
+])(
+  'openLog warns of a weak flush only on platforms that have one: %s, %o',
+  async (platform, versions, wanted) => {
+    const warnings = pretend(platform, versions)
+    await open()
+    expect(warnings).toEqual(wanted)
+  },
+)
 
-it('warns the listener instead of the process', async () => {
+it('the warning of a weak flush goes to onEvent instead of the process, if there is a listener', async () => {
   const warnings = pretend('darwin', { bun: '1.5.0' })
   const events: LogEvent[] = []
   await open(path, { onEvent: (event) => events.push(event) })

@@ -7,20 +7,20 @@ const of = (...pairs: [number, number][]): LeaderEpochs =>
 const pairs = (epochs: LeaderEpochs): number[][] =>
   epochs.entries.map(({ epoch, startOffset }) => [epoch, startOffset])
 
-describe('where an epoch ends', () => {
+describe('the end offset of a leader epoch', () => {
   const epochs = of([2, 10], [5, 20], [6, 30])
 
-  test('is where the next one begins; of the latest it is the log end', () => {
+  test('is where the next epoch begins, or the log end for the latest epoch', () => {
     expect(epochs.endOf(2, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
     expect(epochs.endOf(5, 40)).toEqual({ leaderEpoch: 5, endOffset: 30 })
     expect(epochs.endOf(6, 40)).toEqual({ leaderEpoch: 6, endOffset: 40 })
   })
 
-  test('of one that wrote nothing it is the end of the one before', () => {
+  test('without records is the end of the previous epoch', () => {
     expect(epochs.endOf(3, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
   })
 
-  test('of one that is older than all it is where the first begins; of a newer one, or none, unknown', () => {
+  test('older than all known ones is where the first begins, and is unknown for a newer or invalid epoch', () => {
     expect(epochs.endOf(1, 40)).toEqual({ leaderEpoch: 1, endOffset: 10 })
     expect(epochs.endOf(7, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
     expect(epochs.endOf(-1, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
@@ -28,7 +28,7 @@ describe('where an epoch ends', () => {
   })
 })
 
-test('an epoch is assigned once; one that contradicts others replaces them', () => {
+test('a leader epoch is assigned once, and replaces the entries that contradict it', () => {
   const epochs = of([1, 10])
   expect(epochs.assign(1, 15)).toBe(false)
   expect(epochs.assign(2, 20)).toBe(true)
@@ -46,7 +46,7 @@ test('an epoch is assigned once; one that contradicts others replaces them', () 
   expect(() => epochs.assign(-1, 5)).toThrow('Cannot assign')
 })
 
-test('cut at the end, cut at the beginning', () => {
+test('leader epochs can be truncated from the end and from the start', () => {
   const epochs = of([1, 10], [2, 20], [3, 30])
   expect(epochs.truncateFromEnd(31)).toBe(false)
   expect(epochs.truncateFromEnd(30)).toBe(true)
@@ -59,7 +59,7 @@ test('cut at the end, cut at the beginning', () => {
   expect(epochs.latest).toBe(-1)
 })
 
-test('both numbers ascend, whatever is done', () => {
+test('leader epochs and their start offsets ascend after any sequence of operations', () => {
   const number = fc.integer({ min: 0, max: 20 })
   const step = fc.tuple(fc.constantFrom('assign', 'end', 'start'), number, number)
   fc.assert(

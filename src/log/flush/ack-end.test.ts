@@ -30,7 +30,7 @@ async function open(config: Partial<LogConfig> = {}) {
   return { manager, log, device: home.writer.device, ackEndAfterAppend }
 }
 
-test('by default a record counts once it is in the page cache, but not while it is queued', async () => {
+test('by default a record may be acknowledged once it is in the page cache, but not while it is queued', async () => {
   const { log, device, ackEndAfterAppend } = await open()
   expect(ackEndAfterAppend()).toBe(1)
   keepBusy(device)
@@ -40,7 +40,7 @@ test('by default a record counts once it is in the page cache, but not while it 
   expect(realDisk.stat(`${log.dir}/00000000000000000000.log`)?.sizeBytes).toBe(log.sizeBytes)
 })
 
-test('with flush.before.ack a record counts once it is durable', async () => {
+test('with flush.before.ack a record may be acknowledged once it is durable', async () => {
   const { log, ackEndAfterAppend } = await open({ flushBeforeAck: true })
   expect(ackEndAfterAppend()).toBe(0)
   await log.advanceAckEnd()
@@ -72,7 +72,7 @@ test.each([false, true])(
   },
 )
 
-test('a deleted log refuses to advance', async () => {
+test('advancing the ack end of a deleted log fails with CLOSED', async () => {
   const { manager, log } = await open()
   await manager.delete('t', 0)
   await expect(log.advanceAckEnd()).rejects.toMatchObject({ code: 'CLOSED' })

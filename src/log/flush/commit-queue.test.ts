@@ -21,7 +21,7 @@ const CONFIG = { ...SMALL, segmentBytes: 1024 * 1024 }
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const JOURNAL = /journal$/
 
-describe.each([true, false])('on a disk with direct writes: %s', (hasDirectWrites) => {
+describe.each([true, false])('the commit queue (direct writes: %s)', (hasDirectWrites) => {
   /** Three logs on a simulated machine, whose commits go through the journal. */
   async function begin() {
     const world = new World({ seed: 1 })
@@ -115,7 +115,7 @@ describe.each([true, false])('on a disk with direct writes: %s', (hasDirectWrite
     await world.settle(commit(logs[2]))
   })
 
-  test('if a frame finds the disk full, the segments are synced and the journal goes', async () => {
+  test('if a frame finds the disk full, the segments are synced and the journal is removed', async () => {
     const { world, volume, logs, afterPowerCut } = await begin()
     const effect = { kind: 'fail', code: 'NO_SPACE' } as const
     volume.inject({ operations: ['write'], path: JOURNAL, effect })

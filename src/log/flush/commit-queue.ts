@@ -1,9 +1,9 @@
 /**
  * The one queue in which callers wait until the records of a log dir's logs are durable.
  *
- * There is one rule for groups: a *round* runs at the end of a turn of the event loop, and begins a
- * flush for each log that has waiters and no flush under way. So the callers of one turn share a
- * flush, and those who come during a flush share the next.
+ * This is group commit: a round runs at the end of a turn of the event loop, and begins a flush for
+ * each log that has waiters and no flush under way. So the callers of one turn share a flush, and
+ * those who come during a flush share the next.
  *
  * Logs with few new bytes share one frame of the journal. All others sync their own segments, side
  * by side. Either way the log's lock is held in mode `flush`, so that no truncation runs meanwhile.
@@ -47,7 +47,7 @@ export class CommitQueue implements DurabilityWaiters {
     this.#schedule(true)
   }
 
-  refuseFrom(log: LogState, offset: number, error: LogError): void {
+  rejectFrom(log: LogState, offset: number, error: LogError): void {
     for (const waiter of this.#take(log, offset, Infinity)) waiter.reject(error)
   }
 
@@ -75,7 +75,7 @@ export class CommitQueue implements DurabilityWaiters {
         continue
       }
       this.#due.delete(log)
-      // Settling or closing the log may have done the work meanwhile.
+      // A full flush or the close of the log may have done the work meanwhile.
       if (isUnlocked && log.ends.durableEnd === log.ends.logEnd) {
         this.#flushEnded(log, log.env.health.failure)
       } else {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { FLUSH_BUCKETS_MS, FlushTimes } from './flush-times.ts'
 
-it('puts each flush into the smallest bucket that holds it', () => {
+it('the histogram of flush times puts each flush into the smallest bucket that holds it', () => {
   const times = new FlushTimes()
   for (const durationMs of [0, 0.1, 0.11, 10_000, 10_001]) times.note(durationMs, 7)
   const last = FLUSH_BUCKETS_MS.length

@@ -1,4 +1,4 @@
-/** How long the flushes of one log dir took: a histogram, plain numbers. */
+/** A histogram of the flush times of one log dir. */
 import { Histogram } from '../../io/index.ts'
 import type { HistogramFigures } from '../../io/index.ts'
 
@@ -10,12 +10,12 @@ export const FLUSH_BUCKETS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000,
 ]
 
-export interface FlushFigures extends HistogramFigures {
+export interface FlushStats extends HistogramFigures {
   /** Wall time at the end of the last flush; null if there was none. */
   readonly lastAtMs: number | null
 }
 
-export class FlushTimes extends Histogram implements FlushFigures {
+export class FlushTimes extends Histogram implements FlushStats {
   lastAtMs: number | null = null
 
   constructor() {

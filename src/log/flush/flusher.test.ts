@@ -7,7 +7,7 @@ import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH } from '../logs.fixture.ts'
 
-/** The flusher settles 16 aged logs a second, so a round over these takes 7.5 s. */
+/** The flusher fully flushes 16 aged logs a second, so a round over these takes 7.5 s. */
 const BUSY_LOGS = 120
 const SYNC_MS = 20
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
@@ -16,10 +16,10 @@ const COMPACTED = { ...LOG_CONFIG_DEFAULTS, cleanupCompact: true }
 interface Busy {
   readonly logs: readonly PartitionLog[]
   readonly quiet: PartitionLog
-  /** Appends to all of `logs`, so often that each gets records while it is being settled. */
+  /** Appends to all of `logs`, so often that each gets records during its full flush. */
   load(forMs: number): Promise<void>
   /** The log's recovery point. */
-  settledEnd(log: PartitionLog): number | null | undefined
+  checkpointedEnd(log: PartitionLog): number | null | undefined
 }
 
 async function busyLogDir(): Promise<Busy> {
@@ -43,28 +43,32 @@ async function busyLogDir(): Promise<Busy> {
       await world.run({ forMs: SYNC_MS })
     }
   }
-  const settledEnd: Busy['settledEnd'] = ({ topic, partition }) => {
+  const checkpointedEnd: Busy['checkpointedEnd'] = ({ topic, partition }) => {
     const stored = manager.get(topic, partition)
     return stored?.home.checkpoints.offsetOf(stored.name, 'recoveryPoint')
   }
-  return { logs, quiet, load, settledEnd }
+  return { logs, quiet, load, checkpointedEnd }
 }
 
-test('every log gets its turn, and then another', { tags: 'ci' }, async () => {
-  const busy = await busyLogDir()
-  await busy.load(100)
-  busy.quiet.append(batch(), EPOCH)
-  await busy.load(14_000)
-  expect(busy.settledEnd(busy.quiet)).toBe(1)
+test(
+  'under steady load the flusher fully flushes every log, again and again',
+  { tags: 'ci' },
+  async () => {
+    const busy = await busyLogDir()
+    await busy.load(100)
+    busy.quiet.append(batch(), EPOCH)
+    await busy.load(14_000)
+    expect(busy.checkpointedEnd(busy.quiet)).toBe(1)
 
-  const ends = busy.logs.map((log) => busy.settledEnd(log))
-  await busy.load(9000)
-  const starved = busy.logs.filter((log, index) => busy.settledEnd(log) === ends[index])
-  expect(starved.map(({ partition }) => partition)).toEqual([])
-})
+    const ends = busy.logs.map((log) => busy.checkpointedEnd(log))
+    await busy.load(9000)
+    const starved = busy.logs.filter((log, index) => busy.checkpointedEnd(log) === ends[index])
+    expect(starved.map(({ partition }) => partition)).toEqual([])
+  },
+)
 
 test(
-  'a log that the cleaner waits for does not queue behind the aged ones',
+  'the flusher takes a log that the cleaner waits for before the logs that are due by age',
   { tags: 'ci' },
   async () => {
     const busy = await busyLogDir()
@@ -122,7 +126,7 @@ test(
   },
 )
 
-test('flush.ms holds for more logs than get a turn', async () => {
+test('flush.ms holds for more logs than the flusher can fully flush in that time', async () => {
   const config = { ...LOG_CONFIG_DEFAULTS, flushMs: 1000 }
   const { world, appendToAll, unflushed } = await manyLogs(40, config)
   appendToAll()

@@ -1,37 +1,41 @@
 /**
- * Settles the logs of one log dir in the background, so that recovery has little to verify however
- * large they are. It settles a log when:
+ * Runs full flushes (see log-flush.ts) on the logs of one log dir in the background, so that
+ * recovery has little to verify however large they are. A log gets a full flush when:
  *
- * - the log has many unsettled bytes,
- * - the log dir has many, and this log has the most,
- * - the log is *aged*: it has been unsettled for five seconds, or for its `flush.ms`, or
- * - the log is *wanted*: it has a new leader epoch, or other code has called `settleSoon`.
+ * - it has many bytes above its recovery point,
+ * - the log dir has many such bytes, and this log has the most,
+ * - it is aged: it has needed one for five seconds, or for its `flush.ms`, or
+ * - one is requested: the log has a new leader epoch, or other code has called `scheduleFullFlush`.
  *
- * Aged and wanted logs take turns, a few in each tick, because settling takes several syncs. Records
- * do not wait for a distant turn: the flusher *commits* their log, which syncs only the records.
+ * A full flush takes several syncs, so each tick starts only a few for aged logs and a few
+ * requested ones. If a log is far back in that queue, the flusher commits it meanwhile, which syncs
+ * only its records.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import { settle, whenDurable } from './log-flush.ts'
+import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { OVERDUE_MS, UNSETTLED_BYTES_MAX } from './backlog.ts'
+import { OVERDUE_MS, RECOVERY_BYTES_MAX } from './backlog.ts'
 
 const DIR_BYTES_MAX = 256 * 1024 * 1024
 const AGE_MS_MAX = 5000
 const TICK_MS = 250
 /**
- * How many aged logs one tick settles, and how many wanted ones. Ten thousand logs with one write
- * each must not monopolize the disk.
+ * How many full flushes one tick starts for aged logs, and how many on request. Ten thousand logs
+ * with one write each must not monopolize the disk.
  */
-const TURNS_PER_TICK = 4
-/** How many logs are settled at the same time. */
+const FULL_FLUSHES_PER_TICK = 4
+/** How many full flushes run at the same time. */
 const WORKERS = 2
-/** The turns of the next second. Committing these logs first would only sync them twice. */
-const NEAR_TURNS = 4 * TURNS_PER_TICK
 /**
- * Limits the running commits, because a producer's flush may have to wait for them. One through the
- * journal weighs 1, so about a frame is under way. One that syncs its own segment weighs more: three
- * of them leave one of the device's four concurrent syncs to others.
+ * This many logs get their full flush within the next second. Committing them first would only sync
+ * them twice.
+ */
+const FULL_FLUSHES_PER_SECOND = 4 * FULL_FLUSHES_PER_TICK
+/**
+ * Limits the running commits, because a producer's flush may have to wait for them. A commit
+ * through the journal weighs 1, so that about one frame is in flight. A commit that syncs its own
+ * segment weighs more: three of them leave one of the device's four concurrent syncs to others.
  */
 const COMMITS_WEIGHT_MAX = 24
 const OWN_SYNC_WEIGHT = 8
@@ -39,12 +43,12 @@ const OWN_SYNC_WEIGHT = 8
 export class Flusher {
   readonly #clock: Clock
   /**
-   * The unsettled logs, in the order of their turns. The value is a time (monotonic) before which
-   * none of the log's unflushed records was appended.
+   * The logs that need a full flush, in the order in which they get it. The value is a time
+   * (monotonic) before which none of the log's unflushed records was appended.
    */
   readonly #dirty = new Map<LogState, number>()
   readonly #urgent = new Set<LogState>()
-  readonly #settling = new Set<LogState>()
+  readonly #flushing = new Set<LogState>()
   readonly #toCommit = new Set<LogState>()
   #commitsWeight = 0
   #workers = 0
@@ -55,12 +59,15 @@ export class Flusher {
     this.#clock = clock
   }
 
-  /** Watches an unsettled log until it is settled. Starts at once if it has many unsettled bytes. */
-  wants(log: LogState): void {
+  /**
+   * Tracks a log until it is fully flushed. Starts that flush at once if recovery would have much
+   * to verify.
+   */
+  track(log: LogState): void {
     if (this.#closed) return
     if (!this.#dirty.has(log)) this.#dirty.set(log, this.#clock.monotonicMs())
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.backlog.unsettledBytes >= UNSETTLED_BYTES_MAX) this.#hurry(log)
+    if (log.backlog.recoveryBytes >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
   }
 
   /** Starts no further work. */
@@ -77,28 +84,28 @@ export class Flusher {
     this.#timer = null
     const nowMs = this.#clock.monotonicMs()
     let sumBytes = 0
-    const turns = { aged: 0, wanted: 0 }
+    const dueCounts = { aged: 0, requested: 0 }
     let largest: LogState | null = null
     for (const [log, unflushedSinceMs] of this.#dirty) {
-      if (log.phase !== 'open' || log.backlog.sinceMs === null) {
+      if (log.phase !== 'open' || log.backlog.dirtySinceMs === null) {
         this.#dirty.delete(log)
         continue
       }
-      sumBytes += log.backlog.unsettledBytes
-      if (log.backlog.unsettledBytes > (largest?.backlog.unsettledBytes ?? 0)) largest = log
+      sumBytes += log.backlog.recoveryBytes
+      if (log.backlog.recoveryBytes > (largest?.backlog.recoveryBytes ?? 0)) largest = log
       const { flushMs } = log.config
-      const isWanted = log.backlog.sinceMs === OVERDUE_MS || hasNewEpoch(log)
-      const isAged = nowMs - log.backlog.sinceMs >= Math.min(flushMs, AGE_MS_MAX)
-      if (!isWanted && !isAged) continue
-      const turn = isWanted ? turns.wanted++ : turns.aged++
-      const patienceMs = turn < NEAR_TURNS ? flushMs : Math.min(flushMs, AGE_MS_MAX)
-      if (turn < TURNS_PER_TICK) this.#hurry(log)
-      else if (log.ends.durableEnd < log.ends.logEnd && nowMs - unflushedSinceMs >= patienceMs) {
+      const isRequested = log.backlog.dirtySinceMs === OVERDUE_MS || hasNewEpoch(log)
+      const isAged = nowMs - log.backlog.dirtySinceMs >= Math.min(flushMs, AGE_MS_MAX)
+      if (!isRequested && !isAged) continue
+      const rank = isRequested ? dueCounts.requested++ : dueCounts.aged++
+      const commitAfterMs = rank < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, AGE_MS_MAX)
+      if (rank < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
+      else if (log.ends.durableEnd < log.ends.logEnd && nowMs - unflushedSinceMs >= commitAfterMs) {
         this.#toCommit.add(log)
       }
     }
     this.#startCommits()
-    if (sumBytes >= DIR_BYTES_MAX && largest !== null) this.#hurry(largest)
+    if (sumBytes >= DIR_BYTES_MAX && largest !== null) this.#enqueueFullFlush(largest)
     if (this.#dirty.size > 0) this.#timer = this.#clock.after(TICK_MS, () => this.#tick())
   }
 
@@ -117,15 +124,15 @@ export class Flusher {
     try {
       await whenDurable(log, log.ends.logEnd)
     } catch (error) {
-      // The log was truncated or closed, its log dir has failed, or the disk is full. If the log is
-      // still unsettled, a later tick tries again.
+      // The log was truncated or closed, its log dir has failed, or the disk is full. If the log
+      // still needs a flush, a later tick tries again.
       if (!(error instanceof LogError)) throw error
     }
     this.#commitsWeight -= weight
     this.#startCommits()
   }
 
-  #hurry(log: LogState): void {
+  #enqueueFullFlush(log: LogState): void {
     this.#urgent.add(log)
     if (this.#workers >= WORKERS) return
     this.#workers += 1
@@ -137,29 +144,32 @@ export class Flusher {
       const log = this.#urgent.values().next().value
       if (log === undefined) break
       this.#urgent.delete(log)
-      if (log.phase !== 'open' || this.#settling.has(log)) continue
-      this.#settling.add(log)
+      if (log.phase !== 'open' || this.#flushing.has(log)) continue
+      this.#flushing.add(log)
       const startedMs = this.#clock.monotonicMs()
       try {
-        await settle(log)
+        await flushFully(log)
       } catch (error) {
         if (!(error instanceof LogError)) throw error
-        // A failed log dir has logged its error already. After a full disk the log stays unsettled:
-        // restart its age, so that a later tick tries again.
-        log.backlog.sinceMs = this.#clock.monotonicMs()
+        // A failed log dir has logged its error already. After a full disk the log still needs its
+        // flush: restart its age, so that a later tick tries again.
+        log.backlog.dirtySinceMs = this.#clock.monotonicMs()
       }
-      this.#settling.delete(log)
-      // A log that got appends meanwhile goes to the back, or busy logs would take all the turns.
-      if (this.#dirty.delete(log) && log.backlog.sinceMs !== null) this.#dirty.set(log, startedMs)
+      this.#flushing.delete(log)
+      // A log that got appends meanwhile goes to the back of the queue, or busy logs would starve
+      // the others.
+      if (this.#dirty.delete(log) && log.backlog.dirtySinceMs !== null)
+        this.#dirty.set(log, startedMs)
     }
     this.#workers -= 1
   }
 }
 
 /**
- * A new epoch is settled early. After a power cut, some file systems (ext4 with data=writeback)
- * show the old content of a newly allocated block, which may be truncated batches. Once the epoch's
- * first records are settled, recovery knows that no older epoch can follow them.
+ * A log with a new leader epoch gets its full flush early. After a power cut, some file systems
+ * (ext4 with data=writeback) show the old content of a newly allocated block, which may be
+ * truncated batches. Once the epoch's first records are below the recovery point, recovery knows
+ * that no older epoch can follow them.
  */
 function hasNewEpoch({ epochFile, epochs }: LogState): boolean {
   return epochFile.isStale && epochs.entries.length > 1

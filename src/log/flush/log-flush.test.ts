@@ -54,7 +54,7 @@ test('a file has one sync at a time, because the kernel reports a failed write t
   slowly.held = []
   const flushed = log.flush()
   await expect.poll(() => slowly.held).toHaveLength(1)
-  // By now it is settled for its age as well.
+  // By now its age has made a full flush due as well.
   await clock.advance(6000)
   expect(slowly.held).toHaveLength(1)
   slowly.release()
@@ -92,7 +92,7 @@ test('concurrent appends share a flush, and appends during a flush share the nex
   expect(syncs()).toBeLessThanOrEqual(3)
 })
 
-test('flush.before.ack and flush.messages say which append has to wait', async () => {
+test('flush.before.ack and flush.messages decide which append waits for a flush', async () => {
   const log = await open({ ...SMALL, flushMessages: 4 })
   const asks = (): boolean => {
     const result = log.append(batch(), EPOCH)
@@ -105,7 +105,7 @@ test('flush.before.ack and flush.messages say which append has to wait', async (
   expect(asks()).toBe(true)
 })
 
-test('flush.ms flushes in time, without it nothing is flushed so soon; all is settled after a while', async () => {
+test('flush.ms causes an early flush, and without it the log is still fully flushed after a few seconds', async () => {
   for (const [flushMs, afterOneSecond] of [
     [500, 3],
     [Infinity, 0],
@@ -127,7 +127,7 @@ test('flush.ms flushes in time, without it nothing is flushed so soon; all is se
 })
 
 test(
-  'a log with much unsettled is settled without delay, with a snapshot in the middle of the segment',
+  'a log with many bytes above its recovery point is fully flushed at once, with a producer snapshot in mid-segment',
   { tags: 'ci' },
   async () => {
     const config = {

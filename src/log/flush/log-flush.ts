@@ -1,10 +1,17 @@
-/** Makes a log durable, in three depths: commit, settle and seal. All functions reject with LogError. */
+/**
+ * Makes a log durable, in one of three ways. All functions reject with LogError.
+ *
+ * - A commit (`whenDurable`) makes the records durable, and advances the durable end.
+ * - A full flush (`flushFully`) also syncs the indexes, leader epochs and producer snapshots, and
+ *   advances the recovery point.
+ * - `flushForClose` also leaves the files as Apache Kafka does at a clean shutdown.
+ */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { sealedSegmentsOf, unsettledSegments } from '../sealed-segments.ts'
+import { sealedSegmentsOf, segmentsToSync } from '../sealed-segments.ts'
 import { OVERDUE_MS } from './backlog.ts'
 
-/** Settling writes a producer snapshot when this much was appended since the last one. */
+/** A full flush writes a producer snapshot when this much was appended since the last one. */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 
 /** Resolves when the records below `offsetEnd` are durable. Callers share their commits. */
@@ -14,20 +21,25 @@ export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
 
 /**
  * Syncs the records and what is derived from them (indexes, epochs, producer snapshots). Then moves
- * the recovery point, which keeps recovery short. Commits go on meanwhile.
+ * the recovery point, which keeps recovery short. Commits continue meanwhile.
  */
-export function settle(log: LogState): Promise<void> {
-  return log.lock.run('settle', () => log.env.health.guard(() => syncEverything(log)))
+export function flushFully(log: LogState): Promise<void> {
+  return log.lock.run('fullFlush', () => log.env.health.guard(() => syncEverything(log)))
 }
 
-/** Durably moves the recovery point to `offset` or beyond, so that no recovery cuts below it. */
+/**
+ * Durably moves the recovery point to `offset` or beyond, so that recovery never truncates below
+ * it.
+ */
 export async function checkpointUpTo(log: LogState, offset: number): Promise<void> {
-  if (log.ends.recoveryPoint < offset) await settle(log)
+  if (log.ends.recoveryPoint < offset) await flushFully(log)
   await log.env.checkpoints.save(log.name, 'recoveryPoint')
 }
 
-/** Settles the log while nothing else works on it, and makes it independent of the journal. */
-export function settleAlone(log: LogState): Promise<void> {
+/**
+ * Runs a full flush while nothing else works on the log, and makes it independent of the journal.
+ */
+export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
   return log.lock.run('end', async () => {
     await health.guard(() => syncEverything(log))
@@ -36,31 +48,34 @@ export function settleAlone(log: LogState): Promise<void> {
 }
 
 /**
- * Settles the log, and leaves its files as Apache Kafka leaves them at a clean stop. The caller
- * holds the log's lock in mode `end`.
+ * Fully flushes the log, and leaves its files as Apache Kafka leaves them at a clean shutdown. The
+ * caller holds the log's lock in mode `end`.
  */
-export async function seal(log: LogState): Promise<void> {
+export async function flushForClose(log: LogState): Promise<void> {
   const { backlog, env } = log
-  if (!backlog.needsSealing) return
+  if (!backlog.needsFlushOnClose) return
   await env.health.guard(async () => {
     // Recovery may have rebuilt the indexes of older segments.
     spillIndexes(log)
-    const isFlushed = backlog.unsettledBytes === 0 && log.ends.durableEnd === log.ends.logEnd
+    const isFlushed = backlog.recoveryBytes === 0 && log.ends.durableEnd === log.ends.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directory.isDurable) await syncEverything(log)
     const active = activeSegment(log)
-    // The trimmed end and the last snapshot need no sync: the next start cuts excess bytes and
-    // skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
+    // The trimmed end and the last snapshot need no sync: the next startup truncates excess bytes
+    // and skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
     active.seal()
-    if (active.onDisk && !backlog.isHalfCut) log.snapshots.write(log.ends.logEnd, log.producers)
+    if (active.onDisk && !backlog.isTruncationIncomplete)
+      log.snapshots.write(log.ends.logEnd, log.producers)
     await syncIndexes(log)
-    log.ends.settled(log.ends.logEnd)
+    log.ends.advanceRecoveryPoint(log.ends.logEnd)
   })
 }
 
-/** Syncs the unsynced bytes of all segments and the ends of the sealed ones, but not the names. */
+/**
+ * Syncs the unsynced bytes of all segments and the ends of the sealed ones, but not the directory.
+ */
 export function syncSegments(log: LogState): Promise<void> {
   const active = activeSegment(log)
-  const syncs = unsettledSegments(log).map((one) =>
+  const syncs = segmentsToSync(log).map((one) =>
     one === active ? one.syncAppends() : one.syncSealed(),
   )
   return log.env.health.allSynced(syncs)
@@ -73,7 +88,7 @@ export async function saveEpochs({ env, epochFile, directory }: LogState): Promi
   directory.changed()
 }
 
-/** Makes the log's line in the cleaner checkpoint durable. */
+/** Makes the log's entry in the cleaner checkpoint durable. */
 export async function saveCleanEnd({ env, name, backlog }: LogState): Promise<void> {
   await env.checkpoints.save(name, 'cleanEnd')
   backlog.hasUnsavedGap = false
@@ -87,26 +102,29 @@ export async function lowerCleanEnd(log: LogState, offset: number): Promise<void
   await saveCleanEnd(log)
 }
 
-/** Marks the log as overdue. The flusher settles a few such logs per tick; a stop seals the rest. */
-export function settleSoon(log: LogState): void {
-  log.backlog.sinceMs = OVERDUE_MS
-  log.backlog.needsSealing = true
-  log.env.wantsSettling(log)
+/**
+ * Marks the log as overdue. The flusher fully flushes a few such logs per tick, and a shutdown
+ * flushes the rest.
+ */
+export function scheduleFullFlush(log: LogState): void {
+  log.backlog.dirtySinceMs = OVERDUE_MS
+  log.backlog.needsFlushOnClose = true
+  log.env.needsFullFlush(log)
 }
 
 /** Removes the producer snapshots that are neither the newest nor at the start of a segment. */
 export function removeOldSnapshots(log: LogState): void {
   const { snapshots, segments } = log
   const sealed = sealedSegmentsOf(log)
-  if (sealed.tidySnapshots === snapshots.files) return
+  if (sealed.prunedSnapshots === snapshots.files) return
   const { latest } = snapshots
   const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
   snapshots.remove((offset) => offset < latest && !bases.has(offset))
-  sealed.tidySnapshots = snapshots.files
+  sealed.prunedSnapshots = snapshots.files
 }
 
 /**
- * Syncs the log's segments and their names, and moves the durable end. The caller holds the log's
+ * Syncs the log's segments and its directory, and moves the durable end. The caller holds the log's
  * lock. May also reject with DiskError.
  */
 export async function syncRecords(log: LogState): Promise<void> {
@@ -114,13 +132,13 @@ export async function syncRecords(log: LogState): Promise<void> {
   const target = ends.flushTarget()
   const active = activeSegment(log)
   const { sizeBytes } = active
-  // Without this line in the checkpoint, recovery would cut a last batch that follows a gap.
+  // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
   if (log.backlog.hasUnsavedGap) await saveCleanEnd(log)
   const startedMs = env.clock.monotonicMs()
   const hasNewNames = !directory.isDurable
   await syncSegments(log)
   if (hasNewNames) await env.health.synced(directory.sync())
-  // A roll, or the cut after a failed append, keeps a running sync from counting its bytes.
+  // A roll, or the truncation after a failed append, keeps a running sync from counting its bytes.
   const { isEndSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isEndSynced && syncedBytes < sizeBytes) {
     throw ends.bug(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
@@ -133,8 +151,8 @@ async function syncEverything(log: LogState): Promise<void> {
   checkUsable(log)
   const { env, backlog } = log
   const { logEnd } = log.ends
-  const { unsettledBytes } = backlog
-  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX && !backlog.isHalfCut) {
+  const { recoveryBytes } = backlog
+  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX && !backlog.isTruncationIncomplete) {
     // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
     log.directory.changed()
@@ -146,9 +164,9 @@ async function syncEverything(log: LogState): Promise<void> {
   await syncIndexes(log)
   await env.health.synced(log.snapshots.sync())
 
-  log.ends.settled(logEnd)
-  backlog.unsettledBytes -= unsettledBytes
-  backlog.sinceMs = backlog.unsettledBytes > 0 ? env.clock.monotonicMs() : null
+  log.ends.advanceRecoveryPoint(logEnd)
+  backlog.recoveryBytes -= recoveryBytes
+  backlog.dirtySinceMs = backlog.recoveryBytes > 0 ? env.clock.monotonicMs() : null
   if (log.listed) env.checkpoints.writeSoon('recoveryPoint')
   removeOldSnapshots(log)
 }
@@ -159,12 +177,12 @@ async function syncEverything(log: LogState): Promise<void> {
  * when they are missing, but without this one consumers would receive aborted records.
  */
 function spillIndexes(log: LogState): void {
-  for (const { indexes } of unsettledSegments(log)) {
+  for (const { indexes } of segmentsToSync(log)) {
     indexes.spill()
     if (indexes.takeIsTxnFileNew()) log.directory.changed()
   }
 }
 
 function syncIndexes(log: LogState): Promise<void> {
-  return log.env.health.allSynced(unsettledSegments(log).flatMap((one) => one.syncIndexes()))
+  return log.env.health.allSynced(segmentsToSync(log).flatMap((one) => one.syncIndexes()))
 }

@@ -170,7 +170,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
   })
 })
 
-describe('what an earlier process left in the page cache, in the simulator', () => {
+describe('changes that an earlier process left in the page cache, in the simulator', () => {
   /** Runs successive processes on one machine with one log. */
   function livesOn(seed: number) {
     const world = new World({ seed })
@@ -200,7 +200,7 @@ describe('what an earlier process left in the page cache, in the simulator', () 
     return { live, liveAndStop, powerCut }
   }
 
-  test('the name of a segment that was only begun is durable before anything in it is', async () => {
+  test('the name of an empty new segment becomes durable before its records do', async () => {
     for (const seed of seeds(4, 20, 60)) {
       const { live, liveAndStop, powerCut } = livesOn(seed)
       const append = async (log: PartitionLog): Promise<void> => {
@@ -209,7 +209,8 @@ describe('what an earlier process left in the page cache, in the simulator', () 
       }
       await liveAndStop(async (log, clock) => {
         await append(log)
-        // Everything is settled by its age, and nothing but the roll is left for the end.
+        // The background flusher fully flushes everything, and nothing but the roll is left for the
+        // end.
         await new Promise<void>((resolve) => void clock.after(10_000, resolve))
         log.roll()
       })
@@ -238,7 +239,7 @@ describe('what an earlier process left in the page cache, in the simulator', () 
   })
 })
 
-test('nobody is told while another commit still makes the name of the file durable', async () => {
+test('a flush does not resolve while another commit is still making the name of the file durable', async () => {
   const { disk } = new FaultyDisk()
   const held: (() => void)[] = []
   let isHeld = false
@@ -255,7 +256,8 @@ test('nobody is told while another commit still makes the name of the file durab
   log.roll()
   log.append(batch(), EPOCH)
   isHeld = true
-  // The log is settled by its age, and the disk takes its time with the new segment's name.
+  // The background flusher starts a full flush, and the disk is slow to sync the new segment's
+  // name.
   await clock.advance(6000)
   expect(held).toHaveLength(1)
   log.append(batch(), EPOCH)

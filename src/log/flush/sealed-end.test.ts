@@ -51,41 +51,44 @@ function rolled(log: PartitionLog): PartitionLog {
   return log
 }
 
-describe.each(Object.entries(causes))('%s', (_, { config, leaveExcess }) => {
-  test.each(Object.entries(ways))('a power cut after %s takes nothing', async (_, rollOver) => {
-    for (const seed of SEEDS) {
-      const lives = new Lives(seed, config)
-      const first = await lives.open()
-      await lives.commit(first, COMMITS)
-      await lives.rest()
-      leaveExcess(lives, first)
+describe.each(Object.entries(causes))(
+  'a sealed segment with excess bytes (%s)',
+  (_, { config, leaveExcess }) => {
+    test.each(Object.entries(ways))('a power cut after %s loses nothing', async (_, rollOver) => {
+      for (const seed of SEEDS) {
+        const lives = new Lives(seed, config)
+        const first = await lives.open()
+        await lives.commit(first, COMMITS)
+        await lives.rest()
+        leaveExcess(lives, first)
 
-      await lives.commit(await rollOver(lives, first), 3)
-      expect(await lives.survivors(), `seed ${seed}`).toEqual(ALL_BATCHES)
-    }
-  })
+        await lives.commit(await rollOver(lives, first), 3)
+        expect(await lives.survivors(), `seed ${seed}`).toEqual(ALL_BATCHES)
+      }
+    })
 
-  // A truncation syncs the active segment and the directory, but not the sealed segment.
-  test('the journal commits nothing while the excess can still come back', async () => {
-    for (const seed of SEEDS) {
-      const lives = new Lives(seed, { ...config, hasJournal: true })
-      const first = await lives.open()
-      await lives.commit(first, COMMITS)
-      await lives.rest()
-      leaveExcess(lives, first)
-      rolled(first).append(batch(), EPOCH)
-      first.append(batch(), EPOCH)
-      await lives.world.settle(first.truncateTo(first.logEnd - 1))
-      await lives.commit(first, 1)
+    // A truncation syncs the active segment and the directory, but not the sealed segment.
+    test('the journal commits nothing while the excess can still come back', async () => {
+      for (const seed of SEEDS) {
+        const lives = new Lives(seed, { ...config, hasJournal: true })
+        const first = await lives.open()
+        await lives.commit(first, COMMITS)
+        await lives.rest()
+        leaveExcess(lives, first)
+        rolled(first).append(batch(), EPOCH)
+        first.append(batch(), EPOCH)
+        await lives.world.settle(first.truncateTo(first.logEnd - 1))
+        await lives.commit(first, 1)
 
-      const { recovery } = await lives.reopenAfter('powerCut')
-      const excess = recovery.rebuilt.filter((note) => note.includes('after the last batch'))
-      expect(excess, `seed ${seed}`).toEqual([])
-    }
-  })
-})
+        const { recovery } = await lives.reopenAfter('powerCut')
+        const excess = recovery.rebuilt.filter((note) => note.includes('after the last batch'))
+        expect(excess, `seed ${seed}`).toEqual([])
+      }
+    })
+  },
+)
 
-test('excess bytes in a sealed segment are cut, and the later segments stay', async () => {
+test('recovery truncates excess bytes in a sealed segment, and keeps the later segments', async () => {
   const lives = new Lives(1)
   const first = await lives.open()
   await lives.commit(first, COMMITS)

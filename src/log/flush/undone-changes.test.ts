@@ -125,7 +125,7 @@ describe('the epochs of deleted records', () => {
     },
   )
 
-  test('are not missed in a log that begins with a gap, so its epoch file is kept', async () => {
+  test('are not looked for in a log that begins with a gap, so its epoch file is kept', async () => {
     const lives = new Lives(1, { cleanupCompact: true })
     const log = await lives.open()
     log.appendFollower(batch({ baseOffset: 5, leaderEpoch: 1 }).buffer)
@@ -165,7 +165,7 @@ describe.each([
   })
 })
 
-test('the snapshots that a killed process wrote are synced before their records go', () =>
+test('the producer snapshots that a killed process wrote are synced before their records are deleted', () =>
   expectOfEachSeed({}, 'duplicate', async (lives, first) => {
     for (const producerId of [7, 8]) {
       first.append(numbered(producerId, 0), EPOCH)
@@ -223,7 +223,7 @@ describe('the transaction index', () => {
     }))
 })
 
-test('a first gap that arrives during a flush counts as durable only with its mark', async () => {
+test('a first offset gap that arrives during a flush counts as durable only with its entry in the cleaner checkpoint', async () => {
   for (const seed of SEEDS) {
     const lives = new Lives(seed, { hasJournal: seed % 2 === 0 })
     const log = await lives.open()

@@ -1,8 +1,8 @@
 /**
- * Collects the entries for the journal's next *frame*: the unit that the journal writes and syncs
- * at once. An entry is either a copy of one log's unflushed bytes, or a *void*, which tells a
- * replay to ignore all older entries of a partition that is truncated or created anew. The commit queue
- * makes one draft per round, and journal.ts writes it; format.ts defines the bytes.
+ * Collects the entries for the journal's next frame: the unit that the journal writes and syncs at
+ * once. An entry is either a copy of one log's unflushed bytes, or a void entry, which tells a
+ * replay to ignore all older entries of a partition that is truncated or recreated. The commit
+ * queue makes one draft per round, and journal.ts writes it; format.ts defines the bytes.
  */
 import { assert, NO_ITEMS, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -12,7 +12,7 @@ import { activeSegment } from '../log-state.ts'
 import type { FlushTarget } from '../log-ends.ts'
 import type { LogState } from '../log-state.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
-import { unsettledSegments } from '../sealed-segments.ts'
+import { segmentsToSync } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /** Limits how long one frame delays all commits. */
@@ -80,7 +80,7 @@ export class JournalDraft {
 export function isJournalable(log: LogState, bytesMax: number): boolean {
   if (log.phase !== 'open' || !log.directory.isDurable || log.backlog.hasUnsavedGap) return false
   const active = activeSegment(log)
-  return unsettledSegments(log).every((segment) => {
+  return segmentsToSync(log).every((segment) => {
     const { isEndSynced, durableBytes } = segment.durability
     return isEndSynced && segment.sizeBytes - durableBytes <= (segment === active ? bytesMax : 0)
   })

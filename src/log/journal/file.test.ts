@@ -11,22 +11,25 @@ test.each([
   { ringKib: 4096, stepKib: 32 },
   { ringKib: 5000, stepKib: 64 },
   { ringKib: 512 * 1024, stepKib: 1024 },
-])('a ring of $ringKib KiB is filled in steps of $stepKib KiB', async ({ ringKib, stepKib }) => {
-  let end = 0
-  let largestBytes = 0
-  const file: Partial<DiskFile> = {
-    writeLater: async ([bytes], position) => {
-      expect(position).toBe(end)
-      const sizeBytes = bytes?.length ?? 0
-      end += sizeBytes
-      largestBytes = Math.max(largestBytes, sizeBytes)
-      return sizeBytes
-    },
-    sync: async () => {},
-    close: () => {},
-  }
-  const disk: Partial<AwaitedDisk> = { openLater: async () => file as DiskFile }
-  const ringBytes = ringKib * KIB
-  await writeEmptyJournal(disk as AwaitedDisk, '/journal', { id: ZERO_UUID, ringBytes })
-  expect([end, largestBytes]).toEqual([PAGE_BYTES + ringBytes, stepKib * KIB])
-})
+])(
+  'a journal ring of $ringKib KiB is filled in steps of $stepKib KiB',
+  async ({ ringKib, stepKib }) => {
+    let end = 0
+    let largestBytes = 0
+    const file: Partial<DiskFile> = {
+      writeLater: async ([bytes], position) => {
+        expect(position).toBe(end)
+        const sizeBytes = bytes?.length ?? 0
+        end += sizeBytes
+        largestBytes = Math.max(largestBytes, sizeBytes)
+        return sizeBytes
+      },
+      sync: async () => {},
+      close: () => {},
+    }
+    const disk: Partial<AwaitedDisk> = { openLater: async () => file as DiskFile }
+    const ringBytes = ringKib * KIB
+    await writeEmptyJournal(disk as AwaitedDisk, '/journal', { id: ZERO_UUID, ringBytes })
+    expect([end, largestBytes]).toEqual([PAGE_BYTES + ringBytes, stepKib * KIB])
+  },
+)

@@ -13,7 +13,7 @@ import { JournalRing } from './ring.ts'
 
 /** The largest write to a new file. */
 export const STEP_BYTES = 1024 * 1024
-/** A new file is synced in pieces of this size, because commits wait while the device writes one. */
+/** A new file is synced in steps of this size, because commits wait while the device writes one. */
 const SYNC_BYTES = 4 * STEP_BYTES
 const FILL_STEPS = 128
 const FILL_STEP_BYTES_MIN = 32 * 1024
@@ -101,7 +101,9 @@ export class JournalFile {
     writing.then(() => end(null), end)
   }
 
-  /** Reads frames from `number` on, off the loop. Rejects with DiskError, or LogError CLOSED. */
+  /**
+   * Reads frames from `number` on, off the event loop. Rejects with DiskError, or LogError CLOSED.
+   */
   async read(target: Buffer, number: number): Promise<void> {
     const position = positionOf(number, this.ring.ringBytes)
     await this.#writer.device.reads.run(() => this.#open().file.readLater(target, position))
@@ -161,7 +163,7 @@ function throwSyncError(error: unknown): never {
 }
 
 /**
- * Creates a journal file off the loop: one header page, and the *ring* that flushes write into.
+ * Creates a journal file off the event loop: one header page, and the ring that flushes write into.
  * Writes and syncs the whole ring, so that later writes change no file metadata, but does not sync
  * the name. Rejects with DiskError, and the partial file is then not a valid journal.
  */

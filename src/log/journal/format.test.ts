@@ -59,13 +59,13 @@ class Twin {
   }
 }
 
-describe('the first page', () => {
-  test('says what the journal is', () => {
+describe('the header page of a journal', () => {
+  test('holds the id and the size of the ring', () => {
     const header = { id, ringBytes: 8 * PAGE_BYTES }
     expect(decodeHeader(encodeHeader(header))).toEqual({ kind: 'header', header })
   })
 
-  test('is not believed with any bit changed', () => {
+  test('is rejected if any bit has changed', () => {
     for (let bit = 0; bit < 38 * 8; bit++) {
       const page = encodeHeader({ id, ringBytes: PAGE_BYTES })
       page[bit >> 3] = (page[bit >> 3] as number) ^ (1 << (bit & 7))
@@ -75,7 +75,7 @@ describe('the first page', () => {
   })
 })
 
-describe('frames', () => {
+describe('journal frames', () => {
   test('are read as they were written', () => {
     const twin = new Twin(16)
     const bytes = Buffer.from('batches')
@@ -101,7 +101,7 @@ describe('frames', () => {
     })
   })
 
-  test('that no node writes are none, though their CRC is right', () => {
+  test('with invalid entries are ignored, although their CRC matches', () => {
     const sound = written('a-0', Buffer.from('x'))
     for (const name of ['', 'a', 'a-', '../a-0', '/a-0', 'a\\b-0', 'a\0-0', '\ufffd-0']) {
       const twin = new Twin(2)
@@ -128,7 +128,7 @@ describe('frames', () => {
     }
   })
 
-  test('with any bit changed are none, and neither are those of another journal or another place', () => {
+  test('are ignored if any bit has changed, or if they belong to another journal or position', () => {
     const twin = new Twin(4)
     twin.write([written('a-0', Buffer.from('x'))], null)
     const size = twin.file.readUInt32BE(PAGE_BYTES + 8)
@@ -146,15 +146,15 @@ describe('frames', () => {
     expect(twin.frames).toEqual([])
   })
 
-  test('a frame that could not be filled is not made', () => {
+  test('are not encoded if an entry cannot be filled', () => {
     const entry = { ...written('a-0', Buffer.from('x')), fill: () => false }
     expect(encodeFrame(uuidToBytes(id), { number: 0, previous: -1, oldest: 0 }, [entry])).toBeNull()
   })
 })
 
-describe('a ring', () => {
+describe('the ring of a journal', () => {
   /** After any sequence of writes and releases, all needed frames are intact and in order. */
-  test('never writes over what is needed, and says what that is', () => {
+  test('never overwrites a needed frame, and records which frames are needed', () => {
     const step = fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), freed: fc.nat(6) })
     fc.assert(
       fc.property(
@@ -185,7 +185,7 @@ describe('a ring', () => {
     )
   })
 
-  test('keeps a part for frames that make room', () => {
+  test('reserves a part for the frames that free space', () => {
     const ring = new JournalRing(8 * PAGE_BYTES)
     for (let page = 0; page < 7; page++) {
       const place = ring.place(PAGE_BYTES, 0, false)
@@ -201,8 +201,8 @@ describe('a ring', () => {
   })
 })
 
-describe('what is to be replayed', () => {
-  test('is what no later frame voids', () => {
+describe('a replay of the journal', () => {
+  test('skips the entries that a later void entry cancels', () => {
     const twin = new Twin(16)
     twin.write([written('a-0', Buffer.from('1')), written('b-0', Buffer.from('2'))], null)
     twin.write([voided('a-0')], 0)
@@ -212,7 +212,7 @@ describe('what is to be replayed', () => {
     expect(writes.get('b-0')?.map(({ bytes }) => bytes.toString())).toEqual(['2'])
   })
 
-  test('is nothing older than the newest frame says; what is missing between is told', () => {
+  test('skips frames older than the newest one needs, and counts the missing frames in between', () => {
     const twin = new Twin(16)
     const numbers = [1, 2, 3, 4].map((mark) =>
       twin.write([written('a-0', Buffer.from([mark]))], mark < 4 ? 0 : PAGE_BYTES),

@@ -1,9 +1,9 @@
 /**
  * The bytes of a commit journal. Pure.
  *
- * A journal is one file of fixed size: a header page, then a ring of *frames*, each at a multiple
- * of {@link PAGE_BYTES}, so that writing one touches no page of another. Each flush writes one
- * frame. A frame's number is the position that it would have if the ring never wrapped around. Its
+ * A journal is one file of fixed size: a header page, then a ring of frames, each at a multiple of
+ * {@link PAGE_BYTES}, so that writing one touches no page of another. Each flush writes one frame.
+ * A frame's number is the position that it would have if the ring never wrapped around. Its
  * position in the ring is that number modulo the ring's size. All integers are big-endian.
  *
  * | the first page | |
@@ -290,8 +290,8 @@ export interface ReplayPlan {
 }
 
 /**
- * Picks the writes of the needed frames, without those that a later void cancels. `frames` must be
- * sorted by number.
+ * Picks the writes of the needed frames, without those that a later void entry cancels. `frames`
+ * must be sorted by number.
  */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
   let oldest = 0

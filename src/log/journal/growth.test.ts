@@ -96,7 +96,7 @@ test.each([
   [24 * MIB, 1.5 * MIB],
   [4 * MIB, MIB],
   [128 * KIB, 128 * KIB],
-])('a journal of at most %i bytes begins with %i', (bytesMax, bytes) => {
+])('a journal of at most %i bytes begins with a ring of %i bytes', (bytesMax, bytes) => {
   expect(firstRingBytes(bytesMax)).toBe(bytes)
 })
 
@@ -107,7 +107,7 @@ test('the largest journal stays below 2 GiB, so that a replay can read it', () =
   expect(ringBytes).toBe(bytesMax - 4 * MIB)
 })
 
-test('growing waits for no segment, and the new file has the records that they lack', async () => {
+test('a journal grows without flushing any segment, and the new file has the records that the segments lack', async () => {
   const run = new Run()
   await run.begin()
   const effect = { kind: 'delay', delayMs: 60_000 } as const
@@ -123,7 +123,7 @@ test('growing waits for no segment, and the new file has the records that they l
   await run.expectAllAfterPowerCut()
 })
 
-test('commits go on while the new file is written', async () => {
+test('commits continue while the larger journal is written', async () => {
   const run = new Run()
   await run.begin()
   const effect = { kind: 'delay', delayMs: 60_000 } as const
@@ -132,7 +132,7 @@ test('commits go on while the new file is written', async () => {
   expect(run.hasGrown).toBe(false)
 })
 
-test('a power cut at any moment of the growth loses nothing', async () => {
+test('a power cut at any moment while the journal grows loses nothing', async () => {
   for (let commits = 0, after = 0; after < 3; commits++) {
     const run = new Run(commits)
     await run.begin()
@@ -142,7 +142,7 @@ test('a power cut at any moment of the growth loses nothing', async () => {
   }
 })
 
-test('the new file takes no frame until its name is durable', async () => {
+test('the larger journal takes no frame until its name is durable', async () => {
   const run = new Run()
   await run.begin()
   const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
@@ -156,7 +156,7 @@ test('the new file takes no frame until its name is durable', async () => {
 })
 
 test.each(['write', 'sync', 'rename'] as const)(
-  'if a %s of the new file finds no space, the old one stays in use and grows later',
+  'if a %s of the larger journal finds no space, the old one stays in use and grows later',
   async (operation) => {
     const run = new Run()
     await run.begin()

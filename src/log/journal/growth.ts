@@ -1,5 +1,5 @@
 /**
- * Replaces a journal by a larger one, while the old one goes on taking commits.
+ * Replaces a journal by a larger one, while the old one keeps taking commits.
  *
  * The new file gets the journal's id and a copy of its needed frames, so a replay of either file
  * writes the same bytes, and no segment has to be flushed first. The frames keep their numbers. None

@@ -134,15 +134,15 @@ function sizeOf(path: string, name: string): number {
   return realDisk.stat(segmentOf(path, name))?.sizeBytes ?? -1
 }
 
-describe('a commit', () => {
-  test('of many partitions is one flush, of the journal', async () => {
+describe('with a journal, a commit', () => {
+  test('of many partitions takes one flush of the journal, and none of a segment', async () => {
     const logs = await ready(fresh(), 10)
     await Promise.all(logs.map((log) => commit(log, 1)))
     expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([1, 0])
     for (const log of logs) expect([log.durableEnd, log.dirtyBytes]).toEqual([log.logEnd, 0])
   })
 
-  test('of a large batch, and the first of a file, goes to its segment', async () => {
+  test('of a large batch, or the first commit of a new file, syncs the segment instead', async () => {
     const [log] = (await ready(fresh(), 1)) as [PartitionLog]
     log.append(batch({ valueBytes: 100_000 }), EPOCH)
     await log.flush()
@@ -155,7 +155,7 @@ describe('a commit', () => {
     expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([1, 3])
   })
 
-  test('goes on when the journal is full again and again: segments are flushed in time', async () => {
+  test('succeeds however often the journal fills up, because segments are flushed in time', async () => {
     const path = fresh()
     const logs = await ready(path, 3)
     for (let i = 1; i <= 300; i++) await commit(logs[i % 3] as PartitionLog, i % 250)
@@ -164,7 +164,7 @@ describe('a commit', () => {
     for (const log of logs) expect(log.durableEnd).toBe(log.logEnd)
   })
 
-  test('is refused when the flush of the journal fails: the dir has failed', async () => {
+  test('is rejected when the flush of the journal fails, which takes the log dir offline', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     isBroken = (action, at) => action === 'sync' && at.endsWith('journal')
@@ -176,7 +176,7 @@ describe('a commit', () => {
   test.each([
     ['has little room left', { freeBytes: JOURNAL_BYTES, totalBytes: 1e12 }],
     ['is full', { freeBytes: 1e12, totalBytes: 1e12 }],
-  ])('goes to the segments when the disk %s: there is no journal', async (_, space) => {
+  ])('syncs the segments, and no journal is created, when the disk %s', async (_, space) => {
     const path = fresh()
     const { disk: healthy } = new FaultyDisk()
     const disk: Disk = {
@@ -196,8 +196,8 @@ describe('a commit', () => {
   })
 })
 
-describe('after a crash', () => {
-  test('what only the journal has is written into the segments, and the journal is gone', async () => {
+describe('when the journal is replayed after a crash', () => {
+  test('bytes that only the journal has are written into the segments, and the journal is removed', async () => {
     const path = fresh()
     const logs = await ready(path, 3)
     const sizes = logs.map((_, index) => sizeOf(path, `t${index}`))
@@ -235,7 +235,7 @@ describe('after a crash', () => {
     },
   )
 
-  test('replaying twice is replaying once', async () => {
+  test('a second replay gives the same result as the first', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     const size = sizeOf(path, 't0')
@@ -251,7 +251,7 @@ describe('after a crash', () => {
     expect(await marksOf(await logOf(second, 't0', 0))).toEqual(whole)
   })
 
-  test('what was appended behind the journal and never flushed survives the end of the process', async () => {
+  test('unflushed appends after the journaled ones survive the death of the process', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     await commit(log, 1)
@@ -260,7 +260,7 @@ describe('after a crash', () => {
     expect((await marksOf(await logOf(manager, 't0', 0))).slice(-2)).toEqual([1, 2])
   })
 
-  test('what was truncated does not come back', async () => {
+  test('truncated records do not come back', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     const { logEnd } = log
@@ -272,7 +272,7 @@ describe('after a crash', () => {
     expect([again.logEnd, (await marksOf(again)).at(-1)]).toEqual([logEnd + 1, 1])
   })
 
-  test('what was acknowledged before a truncation and kept by it is there', async () => {
+  test('acknowledged records that a truncation kept are still there', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     await commit(log, 1)
@@ -289,7 +289,7 @@ describe('after a crash', () => {
     expect((await marksOf(await logOf(manager, 't0', 0))).at(-1)).toBe(1)
   })
 
-  test('a partition that was deleted and made anew gets nothing of the one before', async () => {
+  test('a partition that was deleted and recreated gets no records of its predecessor', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     for (let i = 1; i < 5; i++) await commit(log, i)
@@ -303,7 +303,7 @@ describe('after a crash', () => {
     expect(await marksOf(await logOf(again, 't0', 0))).toEqual([99])
   })
 
-  test('one that was made anew while the one before was being cut has all that it acknowledged', async () => {
+  test('a partition that was recreated while its predecessor was being truncated has all acknowledged records', async () => {
     const path = fresh()
     const segments = new PatientDisk('.log')
     const [old] = (await ready(path, 1, { disk: segments.disk })) as [PartitionLog]
@@ -330,7 +330,7 @@ describe('after a crash', () => {
     expect(await marksOf(await logOf(again, 't0', 0))).toEqual([2, 3])
   })
 
-  test('what another broker has written since is not written over', async () => {
+  test('batches that another broker has written since are not overwritten', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     const size = sizeOf(path, 't0')
@@ -354,7 +354,7 @@ describe('after a crash', () => {
     ['of another place', 0, 0],
     ['that a later leader has cut off here', 1, -1],
   ])(
-    'a power cut may show what the block held before: a batch %s is written over',
+    'old block content that a power cut exposes is overwritten: a batch %s',
     async (_what, isInPlace, leaderEpoch) => {
       const path = fresh()
       const [log] = (await ready(path, 1)) as [PartitionLog]
@@ -387,7 +387,7 @@ describe('after a crash', () => {
   })
 })
 
-test('is shown to people who look at it: what is needed, and what is wrong', async () => {
+test('readJournal shows which frames are needed, and what is wrong with a journal', async () => {
   const path = fresh()
   const [log] = (await ready(path, 1)) as [PartitionLog]
   const position = sizeOf(path, 't0')
@@ -408,8 +408,8 @@ test('is shown to people who look at it: what is needed, and what is wrong', asy
   expect(readJournal(file).problem).toBe('its first page is damaged')
 })
 
-describe('what a start finds', () => {
-  test('after a clean stop there is nothing of a journal', async () => {
+describe('at startup', () => {
+  test('no journal is left after a clean shutdown', async () => {
     const path = fresh()
     const logs = await ready(path, 2)
     await Promise.all(logs.map((log) => commit(log, 1)))
@@ -418,7 +418,7 @@ describe('what a start finds', () => {
     expect(realDisk.exists(`${path}/.kafka_cleanshutdown`)).toBe(true)
   })
 
-  test('a journal that is older than a clean stop is not replayed', async () => {
+  test('a journal that is older than a clean shutdown is not replayed', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     await commit(log, 1)
@@ -442,7 +442,7 @@ describe('what a start finds', () => {
     expect(realDisk.exists(journalPath(copy))).toBe(true)
   })
 
-  test('a journal whose first page is damaged is refused when it has frames, else it is one that was being made', async () => {
+  test('a journal with a damaged header is refused if it has frames, and removed if it has none', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     const unborn = crashed(path)
@@ -458,7 +458,7 @@ describe('what a start finds', () => {
     expect(realDisk.exists(journalPath(unborn))).toBe(false)
   })
 
-  test('a torn frame at the end was never acknowledged; one in front of others is told, and they are replayed', async () => {
+  test('a torn last frame is ignored, and a damaged earlier one is reported while later frames are replayed', async () => {
     const path = fresh()
     const logs = (await ready(path, 2)) as [PartitionLog, PartitionLog]
     const sizes = [sizeOf(path, 't0'), sizeOf(path, 't1')]
@@ -483,7 +483,7 @@ describe('what a start finds', () => {
     }
   })
 
-  test('a segment that lacks what was flushed in front of the journal is told, and gets no hole', async () => {
+  test('a segment that lacks flushed bytes before its journaled ones is reported, and gets no hole', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     await commit(log, 1)

@@ -3,15 +3,16 @@
  * The file is written in advance, so that costs half as much as the sync of a growing file. The
  * segments have the same bytes in the page cache, and are flushed later.
  *
- * After its first page, the file is a *ring* of *frames*. Each flush writes one frame with the new
- * bytes of all waiting logs. A frame's *number* is the position that it would have if the ring never
- * wrapped. Its room is free once the segments have synced its bytes and a later durable frame says so.
+ * After its first page, the file is a ring of frames. Each flush writes one frame with the new
+ * bytes of all waiting logs. A frame's number is the position that it would have if the ring never
+ * wrapped. Its room is free once the segments have synced its bytes and a later durable frame says
+ * so.
  *
  * Invariants:
  *
- * - Every record below a log's durable end is in a synced segment, or in a *needed* frame: one that
- *   a replay would read.
- * - A replay never writes stale bytes. Before a log is truncated or its name is reused, a *void*
+ * - Every record below a log's durable end is in a synced segment, or in a needed frame: one that a
+ *   replay would read.
+ * - A replay never writes stale bytes. Before a log is truncated or its name is reused, a void
  *   entry cancels its older entries.
  * - After its synced part, a segment holds only this process's appends. If older bytes were there,
  *   recovery could mistake them for the batches that follow the replayed ones
@@ -23,7 +24,7 @@ import { assert, present, randomUuid } from '../../base/index.ts'
 import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogEnv, LogState } from '../log-state.ts'
-import type { JournalFigures, LogManagerOptions } from '../manager-options.ts'
+import type { JournalStats, LogManagerOptions } from '../manager-options.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
 import { isJournalable, JournalDraft } from './draft.ts'
 import { JournalFile, removeJournal, removeLargerJournal } from './file.ts'
@@ -34,7 +35,7 @@ import { JournaledSegments } from './journaled-segments.ts'
 /** For more unflushed bytes, syncing the segment takes less CPU time than writing them twice. */
 const ENTRY_BYTES_MAX = 64 * 1024
 /** The journal file is created only after this many commits. */
-const COMMITS_BEFORE = 8
+const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
 const FREE_JOURNALS_MIN = 4
 /**
@@ -47,7 +48,7 @@ const FRAMES_PER_FLUSH_MIN = 200
 type CommitOutcome = 'durable' | 'declined' | LogError
 
 export class Journal implements CommitJournal {
-  /** Is called whenever {@link isFree} may have become true. */
+  /** Called whenever {@link isFree} may have become true. */
   onFree = (): void => {}
   readonly #host: LogEnv
   readonly #isBlocking: boolean
@@ -62,11 +63,16 @@ export class Journal implements CommitJournal {
   /** The ring size for the next journal file. */
   #ringBytes: number
   #file: JournalFile | null = null
-  /** What must be done before the next frame, because it has failed or has not begun. */
+  /**
+   * The step that must finish before the next frame, because it has failed or has not begun yet.
+   */
   #unfinished: 'removal' | 'rename' | null = null
-  /** The running background task: creating the file or flushing segments. */
-  #chore: Promise<void> | null = null
-  /** Runs beside the chore, because the old ring needs its room freed until it is replaced. */
+  /** The running task: creating the file or flushing segments. */
+  #backgroundTask: Promise<void> | null = null
+  /**
+   * Runs concurrently with the background task, because the old ring needs its room freed until it
+   * is replaced.
+   */
   #growth: Promise<void> | null = null
   /** Takes no commits any more: closed, out of space, or creating the file failed. */
   #isStopped = false
@@ -89,7 +95,7 @@ export class Journal implements CommitJournal {
     this.#ringBytes = firstRingBytes(this.#ringBytesMax)
   }
 
-  get figures(): JournalFigures {
+  get figures(): JournalStats {
     const ring = this.#file?.ring
     return { sizeBytes: ring?.ringBytes ?? 0, usedBytes: ring?.usedBytes ?? 0, ...this.#counts }
   }
@@ -107,10 +113,13 @@ export class Journal implements CommitJournal {
     return this.isReady && log.listed && isJournalable(log, this.#entryBytesMax)
   }
 
-  /** A commit of the log syncs its segments. After a few of those, the journal is created. */
+  /**
+   * Call it when a commit syncs the log's segments instead of using the journal. After a few such
+   * commits, the journal file is created.
+   */
   noteBypass(log: LogState): void {
     if (this.#file !== null || !log.listed) return
-    if (++this.#bypasses >= COMMITS_BEFORE) this.#beginChore(() => this.#create())
+    if (++this.#bypasses >= COMMITS_BEFORE_CREATION) this.#startBackgroundTask(() => this.#create())
   }
 
   /**
@@ -125,7 +134,7 @@ export class Journal implements CommitJournal {
       this.#permit.release()
       this.onFree()
       if (isDurable) return done('durable')
-      this.#alone(() => this.#tidy()).then(
+      this.#runExclusively(() => this.#finishPendingWork()).then(
         () => done('declined'),
         (error: unknown) => done(this.#host.health.failedWork(error)),
       )
@@ -148,21 +157,23 @@ export class Journal implements CommitJournal {
   async invalidate(name: string): Promise<void> {
     if (!this.#mayHold(name)) return
     this.#voids.add(name)
-    // The first caller that gets the permit writes the voids of all who wait.
-    await this.#alone(async () => (this.#voids.has(name) ? this.#tidy() : undefined))
+    // The first caller that gets the permit writes the void entries of all waiting callers.
+    await this.#runExclusively(async () =>
+      this.#voids.has(name) ? this.#finishPendingWork() : undefined,
+    )
   }
 
   /** Stops taking commits and waits for the running work. */
   async quiesce(): Promise<void> {
     this.#isStopped = true
-    while (!this.isFree || this.#chore !== null || this.#growth !== null) {
-      await (this.#chore ?? this.#growth ?? this.#alone(async () => {}))
+    while (!this.isFree || this.#backgroundTask !== null || this.#growth !== null) {
+      await (this.#backgroundTask ?? this.#growth ?? this.#runExclusively(async () => {}))
     }
   }
 
   /**
    * Call after {@link quiesce}. Removes the file if the segments have synced all its bytes. Returns
-   * false if the next start must replay it. Rejects with DiskError.
+   * false if the next startup must replay it. Rejects with DiskError.
    */
   async remove(): Promise<boolean> {
     if (this.#file === null) return true
@@ -182,7 +193,7 @@ export class Journal implements CommitJournal {
   }
 
   /** Runs `work` while no frame is being written. Rejects with LogError. */
-  #alone(work: () => Promise<void>): Promise<void> {
+  #runExclusively(work: () => Promise<void>): Promise<void> {
     return this.#permit.run(() => this.#host.health.guard(work)).finally(this.onFree)
   }
 
@@ -229,7 +240,7 @@ export class Journal implements CommitJournal {
     })
   }
 
-  /** A bug that this finds takes the log dir offline. */
+  /** Advances the durable ends after a frame. A failed assertion here takes the log dir offline. */
   #markDurable(file: JournalFile, { members }: JournalDraft, startedMs: number): void {
     const { ring } = file
     this.#counts.flushes += 1
@@ -252,10 +263,11 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Finishes a rename, and writes a frame with the waiting voids, which also frees the room that is
-   * no longer needed. If that frame or an earlier one has failed, removes the journal instead.
+   * Finishes a rename, and writes a frame with the pending void entries, which also frees the room
+   * that is no longer needed. If that frame or an earlier one has failed, removes the journal
+   * instead.
    */
-  async #tidy(): Promise<void> {
+  async #finishPendingWork(): Promise<void> {
     const { disk, path, health } = this.#host
     health.check()
     const file = this.#file
@@ -273,7 +285,7 @@ export class Journal implements CommitJournal {
         : this.#unfinished === null
     health.check()
     if (isDone) this.#drainIfNeeded(file)
-    else await this.#retire(file)
+    else await this.#flushAndRemove(file)
     for (const name of voids) {
       this.#voids.delete(name)
       this.#frameOf.delete(name)
@@ -284,10 +296,10 @@ export class Journal implements CommitJournal {
    * Flushes all journaled segments and removes the file. A power cut may bring the file back until
    * the removal is durable, so truncated and recreated logs must wait for that.
    */
-  async #retire(file: JournalFile): Promise<void> {
+  async #flushAndRemove(file: JournalFile): Promise<void> {
     const { path, disk, health } = this.#host
     this.#unfinished = 'removal'
-    await this.#chore
+    await this.#backgroundTask
     await this.#segments.flushUntil(health, () => false)
     assert(this.#segments.oldest() === null, 'a journal is removed only when no segment needs it')
     file.close()
@@ -303,7 +315,7 @@ export class Journal implements CommitJournal {
   #drainIfNeeded(file: JournalFile): void {
     const { ring } = file
     if (ring.usedBytes * 2 < ring.ringBytes) return
-    this.#beginChore(async () => {
+    this.#startBackgroundTask(async () => {
       await this.#segments.flushUntil(this.#host.health, (flushed) => {
         // Decide as the drain goes, because under a steady load on many partitions it never ends.
         const frames = this.#counts.flushes - this.#flushesAtDrain
@@ -315,12 +327,12 @@ export class Journal implements CommitJournal {
     })
   }
 
-  #beginChore(work: () => Promise<void>): void {
-    if (this.#isStopped || this.#chore !== null) return
-    this.#chore = work()
+  #startBackgroundTask(work: () => Promise<void>): void {
+    if (this.#isStopped || this.#backgroundTask !== null) return
+    this.#backgroundTask = work()
       // A failed log dir logs its own error. After other errors a later attempt may succeed.
       .catch((error: unknown) => void this.#host.health.syncFailed(error))
-      .finally(() => (this.#chore = null))
+      .finally(() => (this.#backgroundTask = null))
   }
 
   async #create(): Promise<void> {
@@ -359,12 +371,12 @@ export class Journal implements CommitJournal {
   async #grow(file: JournalFile, larger: LargerJournal): Promise<void> {
     if (!this.#hasSpaceFor(larger.ringBytes)) return
     await larger.prepare()
-    await this.#alone(async () => {
+    await this.#runExclusively(async () => {
       if (this.#isStopped || file !== this.#file || this.#unfinished !== null) return
       await larger.replaceOld()
       this.#ringBytes = larger.ringBytes
       this.#unfinished = 'rename'
-      await this.#tidy()
+      await this.#finishPendingWork()
     })
   }
 }

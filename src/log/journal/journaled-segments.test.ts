@@ -5,7 +5,7 @@ import { JournaledSegments } from './journaled-segments.ts'
 
 const syncAppends = () => Promise.reject(new Error('no descriptor'))
 
-test('after several failed flushes the oldest frame is still needed', async () => {
+test('after several failed segment flushes, the oldest journal frame is still needed', async () => {
   const segments = new JournaledSegments()
   const frames = [1, 2, 3, 4]
   for (const frame of frames) {

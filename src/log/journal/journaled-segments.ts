@@ -15,7 +15,7 @@ interface JournaledSegment {
 
 /**
  * Tracks and flushes the segments with bytes that are durable only in the journal. Each flush of
- * the journal writes one *frame*, and frame numbers ascend. A frame is *needed*, and must not be
+ * the journal writes one frame, and frame numbers ascend. A frame is needed, and must not be
  * overwritten, until every segment with bytes in it has synced them or was removed.
  */
 export class JournaledSegments {
@@ -50,7 +50,7 @@ export class JournaledSegments {
   }
 
   /**
-   * For assertions. False if a power cut could take some of the segment's bytes below `end`, when a
+   * For assertions. False if a power cut could lose some of the segment's bytes below `end`, when a
    * replay reads the frames from `oldestDurable` on.
    */
   isSafe(segment: Segment, end: number, oldestDurable: number): boolean {

@@ -65,7 +65,10 @@ export async function discardJournal(
   await removeJournal(disk, dirPath)
 }
 
-/** Throws DiskError where `exists` would answer false. A replay must not skip a file for that. */
+/**
+ * Unlike `exists`, this throws DiskError if the file cannot be looked at. A replay must not skip a
+ * file because of such an error.
+ */
 function isMissing(disk: AwaitedDisk, path: string): boolean {
   return disk.stat(path) === null
 }

@@ -82,7 +82,7 @@ test("a truncation waits until the journal's removal is durable", async () => {
   expect(isCutEarly).toBe(false)
 })
 
-test('also when there were no descriptors to make that sure at first', async () => {
+test('a truncation syncs the removal of the journal again if the first attempt had no file descriptor', async () => {
   path = temporaryDirectory()
   const faulty = new FaultyDisk()
   const [one, other] = await begin(faulty.disk)
@@ -97,7 +97,7 @@ test('also when there were no descriptors to make that sure at first', async () 
   expect(answers).toEqual(['refused', 'synced'])
 })
 
-test('the journal stays while a sync runs that a failed attempt has begun', async () => {
+test('the journal is not removed while a segment sync from a failed attempt is still running', async () => {
   path = temporaryDirectory()
   const slow = new PatientDisk('t-1/00000000000000000000.log')
   let refusals = 0

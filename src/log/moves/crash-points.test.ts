@@ -37,60 +37,66 @@ async function prepare(scene: Scene): Promise<object> {
   return contentsOf(log)
 }
 
-test.each(CRASHES)('$kind ($when) at every step, then a start with only $alone', async (crash) => {
-  const seen = new Set<string>()
-  for (let nth = 1; nth < CALLS_MAX; nth++) {
-    const scene = new Scene(CRASHES.indexOf(crash) + 1)
-    const { world, volume } = scene.machine
-    const before = await scene.run(() => prepare(scene))
-    const disarm = volume.inject({ nth, operations: CHANGING, effect: crash })
-    let isDone = false
-    world.schedule(0, 'move', () => {
-      scene.move('/b').then(
-        () => (isDone = true),
-        (error: unknown) => world.fail(error),
-      )
-    })
-    await world.run({ forMs: 60_000, until: () => isDone || scene.process.isDead })
-    disarm()
-    scene.crash(crash.kind)
-    seen.add(scene.directories().join(' '))
-
-    // The log is there and whole, or known to be missing, or unknown in a log dir that never had it.
-    await scene.run(async () => {
-      const manager = await scene.start({
-        dirs: [crash.alone],
-        configsKnown: new Promise(() => {}),
+test.each(CRASHES)(
+  'a move survives a $kind ($when) at every step, followed by a startup with only $alone',
+  async (crash) => {
+    const seen = new Set<string>()
+    for (let nth = 1; nth < CALLS_MAX; nth++) {
+      const scene = new Scene(CRASHES.indexOf(crash) + 1)
+      const { world, volume } = scene.machine
+      const before = await scene.run(() => prepare(scene))
+      const disarm = volume.inject({ nth, operations: CHANGING, effect: crash })
+      let isDone = false
+      world.schedule(0, 'move', () => {
+        scene.move('/b').then(
+          () => (isDone = true),
+          (error: unknown) => world.fail(error),
+        )
       })
-      const found = await manager.get('t', 0)?.open()
-      if (found !== undefined) expect(await contentsOf(found), `call ${nth}`).toEqual(before)
-      else if (crash.alone === '/a') expect(manager.missing(), `call ${nth}`).toMatchObject([T0])
-      await manager.close()
-    })
-    scene.crash('kill')
+      await world.run({ forMs: 60_000, until: () => isDone || scene.process.isDead })
+      disarm()
+      scene.crash(crash.kind)
+      seen.add(scene.directories().join(' '))
 
-    const after = await scene.run(async () => {
-      const manager = await scene.start(JOURNAL)
-      expect([manager.missing(), manager.get('t', 0) === null], `call ${nth}`).toEqual([[], false])
-      const log = await scene.log()
-      expect(await contentsOf(log), `call ${nth}`).toEqual(before)
-      await log.pause
-      scene.append(log, 1)
-      await log.flush()
-      return contentsOf(log)
-    })
-    scene.crash('powerCut')
-    const last = await scene.run(() =>
-      scene.start(JOURNAL).then(() => scene.log().then(contentsOf)),
+      // The log is there and whole, or known to be missing, or unknown in a log dir that never had it.
+      await scene.run(async () => {
+        const manager = await scene.start({
+          dirs: [crash.alone],
+          configsKnown: new Promise(() => {}),
+        })
+        const found = await manager.get('t', 0)?.open()
+        if (found !== undefined) expect(await contentsOf(found), `call ${nth}`).toEqual(before)
+        else if (crash.alone === '/a') expect(manager.missing(), `call ${nth}`).toMatchObject([T0])
+        await manager.close()
+      })
+      scene.crash('kill')
+
+      const after = await scene.run(async () => {
+        const manager = await scene.start(JOURNAL)
+        expect([manager.missing(), manager.get('t', 0) === null], `call ${nth}`).toEqual([
+          [],
+          false,
+        ])
+        const log = await scene.log()
+        expect(await contentsOf(log), `call ${nth}`).toEqual(before)
+        await log.pause
+        scene.append(log, 1)
+        await log.flush()
+        return contentsOf(log)
+      })
+      scene.crash('powerCut')
+      const last = await scene.run(() =>
+        scene.start(JOURNAL).then(() => scene.log().then(contentsOf)),
+      )
+      expect(last, `call ${nth}`).toEqual(after)
+      if (isDone) break
+    }
+    expect([...seen]).toEqual(
+      expect.arrayContaining([
+        '/a/t-0 /b/t-0-future',
+        '/a/t-0-delete /b/t-0-future',
+        '/a/t-0-delete /b/t-0',
+      ]),
     )
-    expect(last, `call ${nth}`).toEqual(after)
-    if (isDone) break
-  }
-  expect([...seen]).toEqual(
-    expect.arrayContaining([
-      '/a/t-0 /b/t-0-future',
-      '/a/t-0-delete /b/t-0-future',
-      '/a/t-0-delete /b/t-0',
-    ]),
-  )
-})
+  },
+)

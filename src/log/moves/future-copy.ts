@@ -1,8 +1,8 @@
 /**
  * The `…-future` directory of a move: a copy of a log's files, byte for byte, in another log dir.
  *
- * The log goes on while it is copied, and the copy takes no lock. Each file remembers the lowest
- * position that has changed (`LogFile.copiedBytes`), and the next pass copies from there. So
+ * The log stays in use while it is copied, and the copy takes no lock. Each file remembers the
+ * lowest position that has changed (`LogFile.copiedBytes`), and the next pass copies from there. So
  * appends, truncations, repairs and rebuilt indexes need no rules of their own.
  *
  * All promises reject with LogError.
@@ -25,7 +25,7 @@ export const CHUNK_BYTES_MAX = 1024 * 1024
 const UNSYNCED_BYTES_MAX = 16 * 1024 * 1024
 
 /** Waits until up to `sizeBytes` may be copied, and returns how many. Rejects to end the pass. */
-export type Allowance = (sizeBytes: number) => Promise<number>
+export type CopyThrottle = (sizeBytes: number) => Promise<number>
 
 interface Copied {
   /** A LogFile or a snapshot. Compaction makes a new one with an old name. */
@@ -88,7 +88,7 @@ export class FutureCopy {
   }
 
   /** One pass: copies and syncs what has changed since the last one. One at a time. */
-  async catchUp(allowance: Allowance): Promise<void> {
+  async catchUp(throttle: CopyThrottle): Promise<void> {
     const log = this.#log
     const sources = this.#sources()
     for (const [name, { source }] of this.#copied) {
@@ -96,7 +96,7 @@ export class FutureCopy {
     }
     for (const segment of log.segments) {
       try {
-        for (const file of filesOf(segment)) await this.#copyFile(segment, file, allowance)
+        for (const file of filesOf(segment)) await this.#copyFile(segment, file, throttle)
       } catch (error) {
         // The next pass removes the copy of a segment that has left the log meanwhile.
         const isClosed = error instanceof LogError && error.code === 'CLOSED'
@@ -106,13 +106,16 @@ export class FutureCopy {
     for (const snapshot of log.snapshots.files) {
       const name = offsetFileName(snapshot.offset, SNAPSHOT_SUFFIX)
       if (this.#copied.get(name)?.source === snapshot) continue
-      await allowance(0)
+      await throttle(0)
       await this.#copySmallFile(name)
       this.#copied.set(name, { source: snapshot, sizeBytes: 0 })
     }
   }
 
-  /** Adds the epochs, and makes all names durable. Call it after the last pass over a settled log. */
+  /**
+   * Adds the epochs, and makes all names durable. Call it after the last pass over a fully flushed
+   * log.
+   */
   async finish(): Promise<void> {
     const { disk, health } = this.#target
     await this.#copySmallFile(LEADER_EPOCHS)
@@ -132,7 +135,7 @@ export class FutureCopy {
     return copied?.source === file ? Math.min(copied.sizeBytes, file.copiedBytes, sizeBytes) : 0
   }
 
-  async #copyFile(segment: Segment, file: LogFile, allowance: Allowance): Promise<void> {
+  async #copyFile(segment: Segment, file: LogFile, throttle: CopyThrottle): Promise<void> {
     const name = nameOf(file)
     const known = this.#copied.get(name)
     const copied = known?.source === file ? known : { source: file, sizeBytes: 0 }
@@ -140,7 +143,7 @@ export class FutureCopy {
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
     copied.sizeBytes = Math.min(copied.sizeBytes, file.copiedBytes, end ?? 0)
-    // Before the first wait, so that every change from now on lowers it again.
+    // Set this before the first `await`, so that every change from now on lowers it again.
     file.copiedBytes = Infinity
     this.#copied.set(name, copied)
     const { disk, health } = this.#target
@@ -150,7 +153,7 @@ export class FutureCopy {
       const output = await disk.openLater(path, 'create')
       try {
         if (output.size() > copied.sizeBytes) await output.truncateLater(copied.sizeBytes)
-        await this.#copyBytes(file, output, copied, end, allowance)
+        await this.#copyBytes(file, output, copied, end, throttle)
         await health.synced(output.sync())
       } finally {
         output.close()
@@ -163,14 +166,14 @@ export class FutureCopy {
     output: AwaitedFile,
     copied: Copied,
     end: number,
-    allowance: Allowance,
+    throttle: CopyThrottle,
   ): Promise<void> {
     const { health, writer } = this.#target
     // A read does not see a queued overwrite.
     await this.#sourceWritten()
     for (let syncedBytes = copied.sizeBytes; copied.sizeBytes < end;) {
       const position = copied.sizeBytes
-      const sizeBytes = await allowance(Math.min(end - position, CHUNK_BYTES_MAX))
+      const sizeBytes = await throttle(Math.min(end - position, CHUNK_BYTES_MAX))
       if (this.#chunk === null || this.#chunk.length < sizeBytes) {
         this.#chunk = Buffer.allocUnsafeSlow(sizeBytes)
       }
@@ -248,8 +251,8 @@ export class FutureCopy {
 }
 
 /**
- * Removes a future directory with its checkpoint lines. With `keepsIntent` the directory stays with
- * only its topic id, so that the next start, ours or Apache Kafka's, begins the move again.
+ * Removes a future directory with its checkpoint entries. With `keepsIntent` the directory stays
+ * with only its topic id, so that the next startup, ours or Apache Kafka's, begins the move again.
  */
 export function removeFuture(
   catalog: Catalog,
@@ -270,7 +273,9 @@ export function removeFuture(
   })
 }
 
-/** Like {@link removeFuture}, but only warns if that fails. The next start finds what stays. */
+/**
+ * Like {@link removeFuture}, but only warns if that fails. The next startup finds whatever is left.
+ */
 export async function tryToRemoveFuture(
   catalog: Catalog,
   future: FutureDir,

@@ -33,13 +33,13 @@ function slowDownRemovals({ io: { clock, disk } }: Scene): void {
   disk.removeLater = (path) => remove(path).then(() => sleep(clock, path.endsWith(LOST) ? 500 : 0))
 }
 
-test('the loss is still known after a move and a restart', () =>
+test('the loss of records is still known after a move and a restart', () =>
   afterLoss(async (scene) => {
     await scene.move('/b')
     expect(await restart(scene)).toMatchObject({ logDir: '/b', lostEnd: 99 })
   }))
 
-test('the loss can be forgotten at any moment of a move', async () => {
+test('the loss of records can be forgotten at any moment of a move', async () => {
   let moveMs = 0
   await afterLoss(async (scene) => {
     const startMs = scene.io.clock.monotonicMs()

@@ -1,4 +1,7 @@
-/** One move of a log into another log dir, from its future directory to its end. */
+/**
+ * One move of a log to another log dir: creates the future directory, copies the log into it, and
+ * switches over.
+ */
 import type { Uuid } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
@@ -12,9 +15,12 @@ import type { PartitionLog } from '../partition-log.ts'
 import { CHUNK_BYTES_MAX, FutureCopy, tryToRemoveFuture } from './future-copy.ts'
 import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
 
-/** The log pauses when a pass took less than this. */
+/** The log is paused for the switch once a pass of the copy has taken less than this. */
 const SHORT_PASS_MS = 250
-/** The first pause is shorter than the time after which a leader gives up a silent follower. */
+/**
+ * The first pause is shorter than the time after which a leader drops a silent follower from the
+ * in-sync set.
+ */
 const PAUSE_MS_FIRST = 1000
 const PAUSE_MS_MAX = 8000
 const RETRY_MS = 250
@@ -38,7 +44,7 @@ export class Move {
   readonly #id: string
   readonly #copy: FutureCopy
   #switch: SwitchOver | null = null
-  /** `stop`: the next start begins the move again. */
+  /** `stop`: the next startup begins the move again. */
   #interruption: 'cancel' | 'stop' | null = null
   #sleep: { readonly timer: Timer; readonly wake: () => void } | null = null
   /** When the throttle allows the next chunk (monotonic). */
@@ -87,7 +93,7 @@ export class Move {
     target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
   }
 
-  /** Makes {@link run} end soon. It comes too late once the directories are being renamed. */
+  /** Makes {@link run} end soon. It has no effect once the directories are being renamed. */
   interrupt(why: 'cancel' | 'stop'): void {
     this.#interruption ??= why
     this.#sleep?.timer.cancel()
@@ -108,7 +114,7 @@ export class Move {
       this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      // A new request must not take this move for a running one while it cleans up.
+      // A new request must not mistake this move for a running one while it cleans up.
       this.#interruption ??= 'cancel'
       this.#reportEnd(error)
       if (this.#switch?.mayBeCommitted !== true) await this.#cleanUp()
@@ -117,7 +123,10 @@ export class Move {
     }
   }
 
-  /** A power cut must not keep the future and take a new log, which would then count as lost. */
+  /**
+   * Syncs the source's directory. If a power cut kept the future directory and lost that of a new
+   * log, the log would count as lost.
+   */
   #syncSourceName(): Promise<void> {
     const { state } = this.#log
     return state.lock.run('flush', () => {
@@ -135,7 +144,7 @@ export class Move {
       target,
       copy: this.#copy,
       id: this.#id,
-      checkWanted: () => this.#checkWanted(),
+      throwIfCancelled: () => this.#throwIfCancelled(),
     }
     for (let pauseMsMax = PAUSE_MS_FIRST; ;) {
       await this.#catchUp()
@@ -152,7 +161,7 @@ export class Move {
         pauseMsMax = Math.min(2 * pauseMsMax, PAUSE_MS_MAX)
       }
       // The log must serve much longer than it pauses.
-      await this.#rest(Math.max(RETRY_MS, 4 * Math.min(tookMs, PAUSE_MS_MAX)))
+      await this.#wait(Math.max(RETRY_MS, 4 * Math.min(tookMs, PAUSE_MS_MAX)))
     }
   }
 
@@ -160,35 +169,35 @@ export class Move {
   async #catchUp(): Promise<void> {
     const { clock } = this.target
     for (let passes = 1; ; passes++) {
-      this.#checkWanted()
+      this.#throwIfCancelled()
       const startedMs = clock.monotonicMs()
       await this.#log.flush().catch(ignoreTruncation)
-      await this.#copy.catchUp((sizeBytes) => this.#allow(sizeBytes))
+      await this.#copy.catchUp((sizeBytes) => this.#throttle(sizeBytes))
       if (clock.monotonicMs() - startedMs < SHORT_PASS_MS) return
       if (passes > 1 && this.#log.sizeBytes - this.#copy.sizeBytes <= CHUNK_BYTES_MAX) return
     }
   }
 
-  async #allow(sizeBytes: number): Promise<number> {
+  async #throttle(sizeBytes: number): Promise<number> {
     const { clock } = this.target
     const waitMs = this.#dueMs - clock.monotonicMs()
-    if (waitMs >= 1) await this.#rest(waitMs)
-    this.#checkWanted()
+    if (waitMs >= 1) await this.#wait(waitMs)
+    this.#throwIfCancelled()
     const rate = Math.max(1, this.#host.bytesPerSecond())
     const allowed = Math.min(sizeBytes, Math.ceil(rate / CHUNKS_PER_SECOND))
     this.#dueMs = Math.max(this.#dueMs, clock.monotonicMs()) + (allowed * 1000) / rate
     return allowed
   }
 
-  async #rest(delayMs: number): Promise<void> {
-    this.#checkWanted()
+  async #wait(delayMs: number): Promise<void> {
+    this.#throwIfCancelled()
     const { promise, resolve: wake } = Promise.withResolvers<void>()
     this.#sleep = { timer: this.target.clock.after(delayMs, wake), wake }
     await promise
     this.#sleep = null
   }
 
-  #checkWanted(): void {
+  #throwIfCancelled(): void {
     this.target.health.check()
     checkUsable(this.#log.state)
     if (this.isInterrupted) throw new LogError('CLOSED', 'it was cancelled')

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { seeds } from '../../../test/harness/depth.ts'
 import { sleep } from '../../io/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
-import { settle } from '../flush/log-flush.ts'
+import { flushFully } from '../flush/log-flush.ts'
 import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixture.ts'
 import { runCompaction, scrub } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -45,14 +45,14 @@ test.each<[string, (scene: Scene, log: PartitionLog) => Promise<unknown>]>([
     'other records in place of copied ones',
     (scene, log) => log.truncateTo(5).then(() => scene.append(log, 15, 100)),
   ],
-])('the copy follows %s', (_, change) =>
+])('the copy of a moving log follows %s', (_, change) =>
   halfway(async (scene, log) => {
     await change(scene, log)
     await expectArrival(scene, log)
   }),
 )
 
-test('the copy follows a repair of bytes that it has already', async () => {
+test('the copy of a moving log follows a repair of bytes that it has already', async () => {
   const scene = new Scene()
   await scene.run(async () => {
     const { moves } = await scene.start()
@@ -74,7 +74,7 @@ test('the copy follows a repair of bytes that it has already', async () => {
   })
 })
 
-test('the copy follows a compaction that was running, and the log keeps its right to gaps', async () => {
+test('the copy of a moving log follows a running compaction, and the log may still have offset gaps', async () => {
   const scene = new Scene()
   const config = { ...CONFIG, cleanupCompact: true }
   await scene.run(async () => {
@@ -125,7 +125,7 @@ test('aborted and open transactions move with the log', () =>
     expect([moved.highWatermark, moved.lastStableOffset]).toEqual([23, 22])
   }))
 
-test('reads, searches and changes that meet the switch succeed', () =>
+test('reads, searches and changes succeed during the switch to another log dir', () =>
   halfway(async (scene, log) => {
     const before = await readAll(log)
     await scene.until(() => log.pause !== null)
@@ -141,7 +141,7 @@ test('reads, searches and changes that meet the switch succeed', () =>
     expect([log.logDir, await readAll(log)]).toEqual(['/b', before.slice(0, 18)])
   }))
 
-test('an epoch that begins in the pause is known after a power cut', () =>
+test('a leader epoch that begins in the pause of a move is known after a power cut', () =>
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 700 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
@@ -149,7 +149,7 @@ test('an epoch that begins in the pause is known after a power cut', () =>
     await sleep(scene.io.clock, 300)
     // The source saves it after the copy has got its epoch file.
     log.assignEpoch(9)
-    await settle(log.state)
+    await flushFully(log.state)
     expect(await scene.moveEnd()).toBe('log.move.finished')
     scene.append(log, 1)
     await sleep(scene.io.clock, 10_000)
@@ -178,7 +178,7 @@ test('no journal replays old records into a log that has moved there and back', 
   })
 })
 
-test('the throttle sets the pace, and a new rate applies at once', () =>
+test('the throttle limits the rate of a move, and a new rate applies at once', () =>
   halfway(async (scene) => {
     const { moves } = scene.manager
     const [first] = moves.futures()
@@ -192,7 +192,7 @@ test('the throttle sets the pace, and a new rate applies at once', () =>
     expect(scene.manager.get('t', 0)?.logDir).toBe('/b')
   }))
 
-test('the same request changes nothing, and one for the present log dir cancels', () =>
+test('repeating a move request changes nothing, and a request for the current log dir cancels the move', () =>
   halfway(async (scene, log) => {
     const { moves } = scene.manager
     await moves.request(T0, '/b')
@@ -201,7 +201,7 @@ test('the same request changes nothing, and one for the present log dir cancels'
     expect([moves.futures(), scene.directories(), log.logDir]).toEqual([[], ['/a/t-0'], '/a'])
   }))
 
-test('a deletion ends the move, and a new log in the target keeps its checkpoint lines', () =>
+test('a deletion ends the move, and a new log in the target keeps its checkpoint entries', () =>
   halfway(async (scene) => {
     const { manager } = scene
     manager.moves.prefer(T0, '/b')
@@ -216,7 +216,7 @@ test('a deletion ends the move, and a new log in the target keeps its checkpoint
     expect((await scene.log()).logStart).toBe(2)
   }))
 
-test('a stop leaves an empty future with the topic id, and the next start moves the log', () =>
+test('a shutdown leaves an empty future directory with the topic id, and the next startup moves the log', () =>
   halfway(async (scene, log) => {
     const before = await contentsOf(log)
     await scene.manager.close()
@@ -228,7 +228,7 @@ test('a stop leaves an empty future with the topic id, and the next start moves 
     expect(await contentsOf(await scene.log())).toEqual(before)
   }))
 
-test('a future of Apache Kafka begins the move again, and by itself never becomes the log', async () => {
+test('a future directory of Apache Kafka restarts the move, and never becomes the log by itself', async () => {
   const scene = new Scene()
   const future = `/b/t-0.${'c'.repeat(32)}-future`
   await scene.run(async () => {
@@ -250,7 +250,7 @@ test('a future of Apache Kafka begins the move again, and by itself never become
 })
 
 test.each(['t-0', 'u-0'])(
-  'the lines of a committed future outlive a start that finishes the deletion of %s',
+  'the checkpoint entries of a committed future directory survive a startup that finishes the deletion of %s',
   async (deleted) => {
     const scene = new Scene()
     const { world, volume } = scene.machine
@@ -278,7 +278,7 @@ test.each(['t-0', 'u-0'])(
   },
 )
 
-test('a power cut never leaves the future of a new log without that log', async () => {
+test('a power cut never leaves the future directory of a new log without that log', async () => {
   for (const seed of seeds(2, 8, 30)) {
     const scene = new Scene(seed)
     await scene.run(async () => {
@@ -294,19 +294,22 @@ test('a power cut never leaves the future of a new log without that log', async 
 test.each([
   ['creation', 'version: 0\ntop'],
   ['removal', null],
-])('a future whose %s was interrupted is no sign of a lost log', async (_, metadata) => {
-  const scene = new Scene()
-  await scene.run(async () => {
-    await (await scene.start()).close()
-    scene.disk.makeDirectory(FUTURE)
-    if (metadata !== null)
-      scene.disk.writeFile(`${FUTURE}/partition.metadata`, Buffer.from(metadata))
-    expect((await scene.start()).missing()).toEqual([])
-    await scene.until(() => scene.directories().length === 0)
-  })
-})
+])(
+  'a future directory whose %s was interrupted does not count as a lost log',
+  async (_, metadata) => {
+    const scene = new Scene()
+    await scene.run(async () => {
+      await (await scene.start()).close()
+      scene.disk.makeDirectory(FUTURE)
+      if (metadata !== null)
+        scene.disk.writeFile(`${FUTURE}/partition.metadata`, Buffer.from(metadata))
+      expect((await scene.start()).missing()).toEqual([])
+      await scene.until(() => scene.directories().length === 0)
+    })
+  },
+)
 
-test('a future that has lost its topic id stays if it may be committed', async () => {
+test('a future directory that has lost its topic id stays if its move may be committed', async () => {
   const scene = new Scene()
   await scene.run(async () => {
     await (await scene.start()).close()
@@ -318,7 +321,7 @@ test('a future that has lost its topic id stays if it may be committed', async (
   })
 })
 
-test('a start removes the future that a full disk has left beside the log', () =>
+test('startup removes the future directory that a full disk has left beside the log', () =>
   halfway(async (scene, log) => {
     const makeRoom = scene.machine.volume.inject({
       operations: ['write'],
@@ -340,7 +343,7 @@ test('a start removes the future that a full disk has left beside the log', () =
     expect(await contentsOf(await scene.log())).toEqual(before)
   }))
 
-test('a request after a failed move begins a new one, also while the old one cleans up', () =>
+test('a request after a failed move begins a new move, also while the old one cleans up', () =>
   halfway(async (scene, log) => {
     const { volume } = scene.machine
     volume.inject({
@@ -358,7 +361,7 @@ test('a request after a failed move begins a new one, also while the old one cle
     await expectArrival(scene, log)
   }))
 
-test('the source stays until the controller knows the log dir in which the log is', () =>
+test('the source of a move stays until the controller knows the new log dir', () =>
   halfway(async (scene) => {
     const { moves, dirs } = scene.manager
     await scene.moveEnd()
@@ -381,23 +384,25 @@ test.each([
     { operations: ['rename'], path: /^\/a\/t-0$/, code: 'NO_SPACE' },
     [true, true],
   ],
-] as const)('the log serves on in its source if the target %s', (_, { code, ...where }, online) =>
-  halfway(async (scene, log) => {
-    scene.machine.volume.inject({ ...where, effect: { kind: 'fail', code } })
-    expect(await scene.moveEnd()).toBe('log.move.failed')
-    await sleep(scene.io.clock, 1000)
-    expect(scene.manager.dirs.map(({ failure }) => failure === null)).toEqual(online)
-    if (online[1]) expect(scene.directories()).toEqual(['/a/t-0'])
-    scene.append(log, 6)
-    await log.flush()
-    const before = await contentsOf(log)
-    scene.crash('powerCut')
-    await scene.start()
-    expect(await contentsOf(await scene.log())).toEqual(before)
-  }),
+] as const)(
+  'a moving log keeps serving from its source if the target %s',
+  (_, { code, ...where }, online) =>
+    halfway(async (scene, log) => {
+      scene.machine.volume.inject({ ...where, effect: { kind: 'fail', code } })
+      expect(await scene.moveEnd()).toBe('log.move.failed')
+      await sleep(scene.io.clock, 1000)
+      expect(scene.manager.dirs.map(({ failure }) => failure === null)).toEqual(online)
+      if (online[1]) expect(scene.directories()).toEqual(['/a/t-0'])
+      scene.append(log, 6)
+      await log.flush()
+      const before = await contentsOf(log)
+      scene.crash('powerCut')
+      await scene.start()
+      expect(await contentsOf(await scene.log())).toEqual(before)
+    }),
 )
 
-test('a rename that stalls holds requests for five seconds, and refuses appends until it ends', () =>
+test('a rename that stalls during a move holds requests for five seconds, and refuses appends until it ends', () =>
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 8000 } as const
     scene.machine.volume.inject({ operations: ['rename'], path: /-future$/, effect })
@@ -409,7 +414,7 @@ test('a rename that stalls holds requests for five seconds, and refuses appends 
     expect(await scene.moveEnd()).toBe('log.move.finished')
   }))
 
-test('a target that stalls in the pause holds appends for a second', () =>
+test('a target that stalls in the pause of a move holds appends for a second', () =>
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 60_000 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })

@@ -45,14 +45,14 @@ export class Moves {
     catalog.onUnlisted = ({ name }) => this.#interrupt(name, 'cancel')
   }
 
-  /** The copies that are being made, or wait for their turn. */
+  /** The copies that are being made, or are queued. */
   futures(): FutureLog[] {
     return [...this.#entries.values()].flatMap(({ move }) => move.future ?? [])
   }
 
   /**
    * Begins to move a log, in place of any other move of it. For its present log dir that only
-   * cancels. Resolves when the move would be taken up again after a restart.
+   * cancels. Resolves once the move is durable enough to be resumed after a restart.
    *
    * Rejects with LogError NOT_FOUND (no such log dir), CLOSED (no such log), FAILED, NO_SPACE or
    * INVALID (the name is taken or too long).
@@ -82,7 +82,7 @@ export class Moves {
   }
 
   /**
-   * Removes what ended moves have left over, and begins those again that a stop or a crash has
+   * Removes what ended moves have left over, and begins those again that a shutdown or a crash has
    * interrupted, ours or Apache Kafka's.
    */
   resume(): void {
@@ -149,8 +149,8 @@ export class Moves {
 
   #enqueue(move: Move): void {
     const { name } = move.stored
-    const { promise: turn, resolve: start } = Promise.withResolvers<void>()
-    const ended = turn.then(async () => {
+    const { promise: started, resolve: start } = Promise.withResolvers<void>()
+    const ended = started.then(async () => {
       await move.run()
       this.#entries.delete(name)
       this.#startWaiting()
@@ -173,7 +173,7 @@ export class Moves {
     const entry = this.#entries.get(name)
     if (entry === undefined) return
     entry.move.interrupt(why)
-    // It needs no turn to clean up.
+    // An interrupted move only cleans up, so it need not wait in the queue.
     this.#waiting.delete(entry)
     entry.start()
   }

@@ -1,5 +1,5 @@
 /**
- * What an open log does at the end of a move: it pauses, and goes on with the files in the other
+ * What an open log does at the end of a move: it pauses, and continues with the files in the other
  * log dir.
  */
 import type { Clock, Timer } from '../../io/index.ts'
@@ -9,14 +9,14 @@ import { LogEnds, WrittenEnd } from '../log-ends.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
-/** The renames cannot be given up. Requests wait this much longer for them. */
+/** The renames cannot be aborted. Requests wait this much longer for them. */
 const RENAMES_MS_MAX = 4000
 
 /** The time in which a log takes no changes, because it is about to switch to another log dir. */
 export class MovePause {
   /** True while the directories are renamed. Reads must wait then, too. */
   isRenaming = false
-  /** Resolves when the switch should be given up, unless the renames have begun. */
+  /** Resolves when the switch should be aborted, unless the renames have begun. */
   readonly overdue: Promise<void>
   /**
    * What requests wait for: resolves when the pause ends or they have waited long enough, and is
@@ -53,9 +53,9 @@ export class MovePause {
 }
 
 /**
- * Closes a settled log, and returns the state that continues it in a log dir with the same files.
- * It reads and writes nothing, so it cannot fail. Work that still holds the old state ends as it
- * does after a deletion.
+ * Closes a fully flushed log, and returns the state that continues it in a log dir with the same
+ * files. It reads and writes nothing, so it cannot fail. Work that still holds the old state ends
+ * as it does after a deletion.
  */
 export function relocate(old: LogState, env: LogEnv): LogState {
   const { name, backlog } = old
@@ -81,7 +81,7 @@ export function relocate(old: LogState, env: LogEnv): LogState {
     tailCache: null,
   }
   if (!old.directory.isDurable) log.directory.changed()
-  log.backlog.needsSealing = true
+  log.backlog.needsFlushOnClose = true
   log.backlog.unsnapshottedBytes = backlog.unsnapshottedBytes
   log.backlog.flushedAtMs = backlog.flushedAtMs
   env.checkpoints.track(log)

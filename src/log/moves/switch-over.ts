@@ -1,10 +1,12 @@
 /**
  * The end of a move: the log pauses, the last bytes are copied, and the copy takes its place.
  *
- * 1. The source is settled, and needs its journal no more. The copy gets the rest, and its log dir
- *    the checkpoint lines. All of that is durable. If it takes too long, the log goes on in the source.
+ * 1. The source is fully flushed, and no longer needs its journal. The remaining bytes are copied,
+ *    and the target log dir gets the checkpoint entries. All of that is made durable. If it takes
+ *    too long, the log continues in the source.
  * 2. The commit point: the source is renamed to `…-delete`, with the id of the `…-future` directory.
- * 3. The copy gets the partition's name. A start that finds both of step 2 does the same (traces.ts).
+ * 3. The copy gets the partition's name. A startup that finds both directories of step 2 does the
+ *    same (traces.ts).
  *
  * Nothing is appended from step 1 until step 3 is durable, so both copies have the same records
  * whenever it is in doubt which of them counts.
@@ -16,7 +18,7 @@ import { writeLostMark } from '../dirs/markers.ts'
 import { moveDir } from '../dirs/move-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
-import { settleAlone, whenDurable } from '../flush/log-flush.ts'
+import { flushFullyExclusive, whenDurable } from '../flush/log-flush.ts'
 import type { LogState } from '../log-state.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { FutureCopy } from './future-copy.ts'
@@ -35,10 +37,10 @@ export interface SwitchParts {
   /** The id in the name of the future directory. */
   readonly id: string
   /** Throws LogError if the move was cancelled. */
-  readonly checkWanted: () => void
+  readonly throwIfCancelled: () => void
 }
 
-/** One attempt. */
+/** One attempt to switch to the copy. */
 export class SwitchOver {
   /** True once the source may have been renamed. From then on nobody may remove the copy. */
   mayBeCommitted = false
@@ -55,8 +57,8 @@ export class SwitchOver {
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#parts
     const isDone = await catalog.runExclusively(stored, async () => {
-      if (!(await stored.whileMarkRests(() => this.#whilePaused(pauseMsMax)))) return false
-      // The next start removes the lines if this fails.
+      if (!(await stored.withLostMarkLock(() => this.#whilePaused(pauseMsMax)))) return false
+      // The next startup removes the entries if this fails.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
     })
@@ -65,11 +67,11 @@ export class SwitchOver {
   }
 
   async #whilePaused(pauseMsMax: number): Promise<boolean> {
-    const { log, target, copy, checkWanted } = this.#parts
+    const { log, target, copy, throwIfCancelled } = this.#parts
     const { state } = log
-    checkWanted()
+    throwIfCancelled()
     checkNameIsFree(target, state.name)
-    if (!isAtRest(state)) return false
+    if (!isIdle(state)) return false
     const pause = new MovePause(target.clock, pauseMsMax)
     log.pauseFor(pause)
     try {
@@ -77,10 +79,10 @@ export class SwitchOver {
       const preparing = this.#prepare(state, pause)
       this.#preparing = preparing
       if ((await Promise.race([preparing, pause.overdue])) !== true) return false
-      checkWanted()
+      throwIfCancelled()
       // Work that began before the pause, such as retention or a repair, may have changed the log.
       const isSame = copy.isCurrent && fingerprintOf(state) === before
-      if (!isSame || !isAtRest(state)) return false
+      if (!isSame || !isIdle(state)) return false
       // A flush that was asked for before the pause has nothing left to do, but may not have ended.
       if (!state.lock.isFree('end')) return false
       pause.isRenaming = true
@@ -97,7 +99,7 @@ export class SwitchOver {
     const { stored, target, copy } = this.#parts
     const { name, ends, compaction } = state
     await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
-    await settleAlone(state)
+    await flushFullyExclusive(state)
     if (pause.requestWait === null) return false
     await copy.catchUp(async (sizeBytes) => sizeBytes)
     await target.health.guard(() => writeLostMark(target.disk, copy.path, stored.lostEnd))
@@ -115,7 +117,7 @@ export class SwitchOver {
     return true
   }
 
-  /** Step 2. If the source cannot be renamed, the log goes on there. */
+  /** Step 2. If the source cannot be renamed, the log continues there. */
   async #commit(): Promise<void> {
     const { catalog, stored, log, target, id } = this.#parts
     const source = this.#source
@@ -128,17 +130,17 @@ export class SwitchOver {
       this.mayBeCommitted = source.failure !== null
       throw error
     })
-    await insist(source, () => source.health.synced(source.syncEntries()))
+    await retryOrFailDir(source, () => source.health.synced(source.syncEntries()))
     log.continueIn(target)
-    catalog.rehome(stored, target, marker)
+    catalog.changeLogDir(stored, target, marker)
   }
 
   /** Step 3. */
   async #takeName(): Promise<void> {
     const { stored, target, copy } = this.#parts
     const { disk, health } = target
-    await insist(target, () => health.guard(() => disk.renameLater(copy.path, stored.dir)))
-    await insist(target, () => health.synced(target.syncEntries()))
+    await retryOrFailDir(target, () => health.guard(() => disk.renameLater(copy.path, stored.dir)))
+    await retryOrFailDir(target, () => health.synced(target.syncEntries()))
   }
 }
 
@@ -149,25 +151,28 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
 }
 
 /** False during a truncation, a deletion from the front or a compaction. */
-function isAtRest({ lock, backlog, compaction }: LogState): boolean {
-  return lock.isFree('start') && !backlog.isHalfCut && !compaction.isRewriting
+function isIdle({ lock, backlog, compaction }: LogState): boolean {
+  return lock.isFree('start') && !backlog.isTruncationIncomplete && !compaction.isRewriting
 }
 
-/** What the checkpoint lines depend on. A high watermark that lags does no harm. */
+/** What the checkpoint entries depend on. A high watermark that lags does no harm. */
 function fingerprintOf({ ends, compaction }: LogState): string {
   return [ends.logStart, ends.logEnd, ends.truncations, compaction.cleanEnd].join()
 }
 
-/** Runs a step after the commit. If it cannot succeed, only a start can bring order to the log dir. */
-async function insist(dir: LogDir, step: () => Promise<void>): Promise<void> {
+/**
+ * Runs a step after the commit point, and retries it if the error is retriable. If it still fails,
+ * this takes the log dir offline, because only a restart can finish the move.
+ */
+async function retryOrFailDir(dir: LogDir, step: () => Promise<void>): Promise<void> {
   for (let retries = 0; ; retries++) {
     dir.health.check()
     try {
       return await step()
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      const mayPass = error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES'
-      if (!mayPass || retries === RETRIES) throw dir.health.fail(error)
+      const isRetriable = error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES'
+      if (!isRetriable || retries === RETRIES) throw dir.health.fail(error)
     }
     await sleep(dir.clock, RETRY_MS)
   }

@@ -1,10 +1,11 @@
 /**
- * The directories that moves leave in the log dirs, and what a start concludes from them.
+ * The directories that moves leave in the log dirs (their traces), and what startup concludes from
+ * them.
  *
- * - A *future* (`…-future`) is the copy. By itself it proves nothing: it may be half made or stale.
- * - A *marker* is the source after the commit: a `…-delete` directory with the id of its future. It
+ * - A future (`…-future`) is the copy. By itself it proves nothing: it may be half made or stale.
+ * - A marker is the source after the commit: a `…-delete` directory with the id of its future. It
  *   stays until the controller knows the new log dir. Until then the metadata still names the old
- *   one, and without the marker a start that lacks the new one would create an empty log.
+ *   one, and without the marker a startup that lacks the new one would create an empty log.
  *
  * | the start finds | it concludes |
  * |---|---|
@@ -47,12 +48,14 @@ interface Found {
 export class MoveTraces {
   /** By partition. A log that moves again before the controller has answered has several. */
   readonly #markers = new Map<string, MoveTrace[]>()
-  /** Those that the start has found. */
+  /** The future directories that startup has found. */
   #futures: MoveTrace[] = []
   #interrupted: MoveTrace[] = []
   #leftOver: MoveTrace[] = []
 
-  /** Takes a directory of a log dir if it is a future or a marker. Returns false for any other. */
+  /**
+   * Registers a directory of a log dir if it is a future or a marker. Returns false for any other.
+   */
   add(dir: LogDir, entry: string): boolean {
     const moved = parseMovedDirName(entry)
     const moveId = moveIdOf(entry)
@@ -103,7 +106,7 @@ export class MoveTraces {
   }
 
   /** Sorts the other futures into leftovers, those without a log, interrupted moves and strays. */
-  judgeFutures(logOf: (name: string) => Found | null): void {
+  classifyFutures(logOf: (name: string) => Found | null): void {
     this.#leftOver = this.#futures.filter(
       (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
     )
@@ -111,7 +114,8 @@ export class MoveTraces {
     for (const future of this.#futures) {
       const { name, dir, entry } = future
       const log = logOf(name)
-      // Without a log it may be committed, and then these are the lines of the log.
+      // A future without a log may be committed. Its checkpoint entries are then those of the log,
+      // so keep them.
       if (log === null) dir.checkpoints.keep(name)
       else if (isCopyOf(log, future)) this.#interrupted.push(future)
       else dir.noteStray(entry)
@@ -157,10 +161,10 @@ export class MoveTraces {
     // A killed process may have left the log's new name in the page cache.
     if (home !== undefined) await home.health.synced(home.syncEntries())
     const fate = where === 'unknown' ? 'stray' : 'delete'
-    for (const marker of this.#markers.get(name) ?? []) await retire(marker, fate, home)
+    for (const marker of this.#markers.get(name) ?? []) await renameTrace(marker, fate, home)
     this.#markers.delete(name)
     for (const future of this.#futures)
-      if (future.name === name) await retire(future, 'stray', home)
+      if (future.name === name) await renameTrace(future, 'stray', home)
     this.#futures = this.#futures.filter((one) => one.name !== name)
   }
 
@@ -170,7 +174,7 @@ export class MoveTraces {
 }
 
 /**
- * True for a future of ours that is neither a move to take up nor the sign of a missing log.
+ * True for a future of ours that is neither a move to resume nor the sign of a missing log.
  *
  * - Beside the log: a full disk has prevented its removal, and a later move has succeeded.
  * - Without a topic id: that is the first thing that a copy gets and the last that it loses, so it
@@ -194,12 +198,12 @@ function isCopyOf(log: Found, { dir, topicId, moveId }: MoveTrace): boolean {
   }
 }
 
-/** Durably renames a trace to an ordinary name of this fate. */
-async function retire(trace: MoveTrace, fate: Fate, home: LogDir | undefined): Promise<void> {
+/** Durably renames a trace to an ordinary name with this suffix. */
+async function renameTrace(trace: MoveTrace, fate: Fate, home: LogDir | undefined): Promise<void> {
   const { dir, name, path } = trace
   const { disk, health, checkpoints, entropy } = dir
   if (dir.failure !== null) return
-  // Without their directory the lines would look like a loss.
+  // Without their directory the entries would look like a lost partition.
   if (dir !== home) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
   const entry = disk.exists(path) ? movedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null

@@ -18,7 +18,7 @@ function producerIds(log: PartitionLog): number[] {
 describe.each([
   { of: 'a segment', path: /2\.log$/, code: 'IO' },
   { of: 'a snapshot', path: /\.snapshot$/, code: 'TOO_MANY_FILES' },
-] as const)('when the read of $of fails with $code', ({ of, path, code }) => {
+] as const)('when a truncation fails to read $of with $code', ({ of, path, code }) => {
   /** Producer 6 is known only from a snapshot, and producer 7 only from its batch. */
   async function halfCut(lives: Lives, removed = batch()): Promise<PartitionLog> {
     const log = await lives.open()
@@ -34,7 +34,7 @@ describe.each([
     const cut = log.truncateTo(5)
     const failed = expect(cut).rejects.toMatchObject({ name: 'LogError' })
     // The truncation reads the segment before it cuts, too.
-    if (of === 'a segment') await lives.world.run({ until: () => log.isHalfCut })
+    if (of === 'a segment') await lives.world.run({ until: () => log.isTruncationIncomplete })
     const removeFault = lives.machine.volume.inject({
       operations: ['read', 'readFile'],
       path,
@@ -69,7 +69,7 @@ describe.each([
     expect(producerIds(log)).toEqual([6, 7])
   })
 
-  test('and the log settles while a snapshot is due, both producers are known', async () => {
+  test('and the log is fully flushed while a snapshot is due, both producers are known', async () => {
     const lives = new Lives(1, { segmentBytes: 64 * MIB })
     // A snapshot is due after 32 MiB of appends, even if they are truncated.
     const log = await halfCut(lives, batch({ valueBytes: 32 * MIB }))
@@ -78,7 +78,7 @@ describe.each([
     expect(producerIds(log)).toEqual([6, 7])
   })
 
-  test('and a repair wants to copy the compacted log anew, both producers are known', async () => {
+  test('and a repair tries to copy the whole compacted log, both producers are known', async () => {
     const lives = new Lives(1, { cleanupCompact: true })
     const log = await halfCut(lives)
     // The last byte of offset 3.

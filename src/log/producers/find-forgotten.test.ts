@@ -46,7 +46,7 @@ async function send(lives: Lives, log: PartitionLog, batch: CheckedBatch): Promi
 }
 
 test.each(['copy', 'kill', 'stop', 'truncation'] as const)(
-  'each of the last five batches is a duplicate after a %s',
+  'each of the last five batches of a forgotten producer is a duplicate after a %s',
   async (event) => {
     // Producer 1 is forgotten for good. Producer 2 comes back with a part of its last batches.
     const first = [0, 1, 2, 3, 4, 5].map((sequence) => old(1, sequence))
@@ -73,7 +73,7 @@ test.each(['copy', 'kill', 'stop', 'truncation'] as const)(
   },
 )
 
-test('only a producer whose id lies among the forgotten ones waits, and only once', async () => {
+test('only a producer whose id lies in a forgotten range waits for a search, and only once', async () => {
   const { lives, log } = await replicaOf(crowd())
   expect(log.append(old(105, 0), EPOCH)).toMatchObject(SEARCHING)
   expect(log.append(old(105, 1), EPOCH)).toMatchObject(SEARCHING)
@@ -84,7 +84,7 @@ test('only a producer whose id lies among the forgotten ones waits, and only onc
   expect(log.append(old(104, 0), EPOCH).kind).toBe('duplicate')
 })
 
-test('a producer that finds the line for a search full gets its turn with a retry', async () => {
+test('a forgotten producer that finds the search queue full gets into it with a retry', async () => {
   const { lives, log } = await replicaOf(crowd())
   const forgotten = present(log.state.producers.forgotten, 'It has forgotten some')
   forgotten.add({ idMin: 100, idMax: 1_000_000, offset: 0, offsetEnd: 1, seenMs: Infinity })
@@ -94,7 +94,7 @@ test('a producer that finds the line for a search full gets its turn with a retr
   expect(await send(lives, log, old(104, 0))).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
 })
 
-test('a forgotten producer stays fenced, and its transaction stays over', async () => {
+test('a forgotten producer stays fenced, and its transaction stays ended', async () => {
   const inTransaction = (producerId: number) =>
     numbered(producerId, 0, { ...OLD, transactional: true })
   const ended = [inTransaction(1), marker(1, false, 1), inTransaction(2), marker(2, true)]
@@ -135,13 +135,13 @@ test('compaction keeps the headers of forgotten producers', async () => {
   expect(await send(lives, log, keyed(7))).toMatchObject({ kind: 'duplicate', baseOffset: 7 })
 })
 
-test('a search reports damage that may hide the batch', async () => {
+test('the search for a forgotten producer reports damage that may hide its batch', async () => {
   const { lives, log } = await replicaOf([old(1, 0), old(1, 1), ...crowd()])
   await lives.rest()
   await lives.overwrite(`${FIRST_SEGMENT}.log`, Buffer.of(0xff), 2 * old(1, 0).buffer.length - 1)
   expect(log.append(old(1, 1), EPOCH)).toMatchObject(SEARCHING)
   await lives.rest()
-  expect([log.hasHiddenBatches, log.damage]).toMatchObject([true, [{ offset: 1, offsetEnd: 2 }]])
+  expect([log.mayMissDuplicates, log.damage]).toMatchObject([true, [{ offset: 1, offsetEnd: 2 }]])
 })
 
 test('forgotten producers expire, although the node restarts', async () => {

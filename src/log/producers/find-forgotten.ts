@@ -3,11 +3,11 @@
  *
  * No request waits for that. The log refuses the producer's batches meanwhile, and the producer
  * sends them again. So a search that a truncation, a compaction or a move disturbs simply ends: the
- * next refusal starts another. A log runs one search at a time, which reads off the loop, and
+ * next refusal starts another. A log runs one search at a time, which reads off the event loop, and
  * serves all the producers that wait for the same range.
  */
 import { isControl } from '../../records/index.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
@@ -15,13 +15,13 @@ import type { LogState } from '../log-state.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { ForgottenProducers, ForgottenRange } from './forgotten.ts'
-import { readBetween, recall } from './producer-replay.ts'
+import { readBetween, loadEarlierBatches } from './producer-replay.ts'
 import { Producers } from './producers.ts'
 
-/** A producer that finds so many waiting gets its place with a later retry. */
+/** At most this many producers wait for a search. A further one is queued at a later retry. */
 const WANTED_MAX = 10_000
 
-/** Has the log searched for the producer, unless that is under way. */
+/** Starts a search of the log for the producer, or adds it to the running search. */
 export function findForgotten(
   log: LogState,
   forgotten: ForgottenProducers,
@@ -50,7 +50,7 @@ async function searchAll(
       const found = await runLater(restartAtTruncation(log, () => search(log, range, ids)))
       if (found === null || !isUnchanged()) return
       for (const id of ids) {
-        log.producers.regain(id, range, found.find(id))
+        log.producers.restoreForgotten(id, range, found.find(id))
         wanted.delete(id)
       }
     }
@@ -62,26 +62,29 @@ async function searchAll(
   }
 }
 
-/** What the range's batches tell of these producers. Null if the log has changed meanwhile. */
+/**
+ * Rebuilds the state of these producers from the range's batches. Null if the log has changed
+ * meanwhile.
+ */
 function* search(
   log: LogState,
   range: ForgottenRange,
   ids: ReadonlySet<number>,
 ): Steps<Producers | null> {
   const found = new Producers()
-  const enter: VisitAll = (header, _position, buffer) => {
+  const apply: VisitAll = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
-    found.enter(header, header.baseOffset, buffer, range.seenMs)
+    found.apply(header, header.baseOffset, buffer, range.seenMs)
     // Forget ended transactions at once, so that memory does not grow with the range.
     if (isControl(header)) found.onHighWatermark(Infinity)
   }
   let segment = segmentAt(log, range.offset) ?? log.segments[0] ?? null
   while (segment !== null && segment.baseOffset < range.offsetEnd) {
-    if (!(yield* searchSegment(log, segment, range, enter))) return null
+    if (!(yield* searchSegment(log, segment, range, apply))) return null
     segment = segmentAfter(log, segment)
   }
   // Of a producer that came from a snapshot, the range may hold only the last batch.
-  if (!found.isEmpty) yield* recall(log, found, range.offset)
+  if (!found.isEmpty) yield* loadEarlierBatches(log, found, range.offset)
   return found
 }
 
@@ -93,17 +96,17 @@ function* searchSegment(
   visit: VisitAll,
 ): Steps<boolean> {
   const { producers } = log
-  const { mends } = segment
+  const { repairWrites } = segment
   const isUnchanged = watchChanges(log)
   const damage = yield* readBetween(log, segment, range, visit)
-  if (!isUnchanged([segment]) || segment.mends !== mends) return false
+  if (!isUnchanged([segment]) || segment.repairWrites !== repairWrites) return false
   // Damage may hide a batch that was forgotten. The state then lacks it, as after a recovery.
-  const news = damage.filter(
+  const newDamage = damage.filter(
     ({ offset, offsetEnd }) =>
       !producers.missing.some((known) => known.offset <= offset && offsetEnd <= known.offsetEnd),
   )
-  if (news.length === 0) return true
-  for (const lost of news) producers.markMissing(lost)
-  yield* examine(log, segment)
+  if (newDamage.length === 0) return true
+  for (const lost of newDamage) producers.markMissing(lost)
+  yield* checkAndReindex(log, segment)
   return isUnchanged([segment])
 }

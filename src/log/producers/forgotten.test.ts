@@ -10,7 +10,7 @@ function withWideRange(): ForgottenProducers {
   return forgotten
 }
 
-test('only the last searches are remembered, however many ids were asked for', () => {
+test('only the last searches for forgotten producers are remembered, however many ids were asked for', () => {
   const forgotten = withWideRange()
   for (const range of forgotten.ranges()) for (const id of IDS) forgotten.noteSearched(range, id)
   const remembered = IDS.filter((id) => forgotten.unsearchedRangeOf(id) === null)

@@ -1,6 +1,6 @@
 /**
- * Sums up the producers that a log has forgotten before they expired (see stale-producers.ts), so that it
- * can find them again in its batches (find-forgotten.ts). Pure.
+ * A compact summary of the producers that a log has forgotten before they expired (see
+ * stale-producers.ts), so that it can find them again in its batches (find-forgotten.ts). Pure.
  *
  * Neighbouring ids share a range. Producers get their ids in rising order, so the batches of a
  * range tend to lie together, and a new producer's id tends to lie in no range.
@@ -8,7 +8,10 @@
 
 /** With more ranges than this, each takes twice as many ids. */
 const RANGES_MAX = 512
-/** Clients choose the ids. To forget a search costs only another one, if the producer comes back. */
+/**
+ * Bounds the memory, because clients choose the ids. Dropping a searched id costs only another
+ * search, if that producer comes back.
+ */
 const SEARCHED_MAX = 20_000
 
 /** Some producers with these ids were forgotten. Their last batches lie at these offsets. */

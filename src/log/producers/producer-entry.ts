@@ -19,7 +19,7 @@ const BATCHES_REMEMBERED = 5
 const NONE = -1
 
 /** One remembered batch. */
-export interface BatchMark {
+export interface BatchMetadata {
   readonly lastSequence: number
   readonly lastOffset: number
   /** Last offset minus first, which is last sequence minus first as well. */
@@ -36,7 +36,7 @@ export interface ProducerEntry {
   /** Where the open transaction begins; -1 when none is open. */
   txnFirstOffset: number
   /** Oldest first, at most {@link BATCHES_REMEMBERED}, all of {@link epoch}. */
-  readonly batches: BatchMark[]
+  readonly batches: BatchMetadata[]
   /** When this replica last got a batch of the producer (monotonic). Expiry uses this time. */
   seenMs: number
 }
@@ -64,8 +64,8 @@ export function describeProducer(entry: ProducerEntry): ActiveProducer {
   }
 }
 
-function firstSequenceOf(mark: BatchMark): number {
-  const first = mark.lastSequence - mark.offsetDelta
+function firstSequenceOf(batch: BatchMetadata): number {
+  const first = batch.lastSequence - batch.offsetDelta
   return first < 0 ? first + INT32_MAX + 1 : first
 }
 
@@ -81,11 +81,11 @@ export function lastOffset(entry: ProducerEntry): number {
 /**
  * Finds the remembered batch with the same epoch and sequence numbers, which makes this a retry.
  */
-export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchMark | null {
+export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchMetadata | null {
   if (header.producerEpoch !== entry.epoch) return null
   const last = lastSequenceOf(header)
-  for (const mark of entry.batches) {
-    if (mark.lastSequence === last && firstSequenceOf(mark) === header.baseSequence) return mark
+  for (const batch of entry.batches) {
+    if (batch.lastSequence === last && firstSequenceOf(batch) === header.baseSequence) return batch
   }
   return null
 }
@@ -170,17 +170,17 @@ function refuse(reason: RefusedAppend['reason'], header: BatchHeader, what: stri
   }
 }
 
-/** Enters a data batch that was written at `baseOffset`. */
-export function enterBatch(entry: ProducerEntry, header: BatchHeader, baseOffset: number): void {
+/** Applies a data batch that was written at `baseOffset`. */
+export function applyBatch(entry: ProducerEntry, header: BatchHeader, baseOffset: number): void {
   changeEpoch(entry, header.producerEpoch)
   if (entry.batches.length === BATCHES_REMEMBERED) entry.batches.shift()
-  entry.batches.push(markOf(header, baseOffset))
+  entry.batches.push(metadataOf(header, baseOffset))
   entry.lastTimestampMs = header.maxTimestamp
   if (isTransactional(header) && entry.txnFirstOffset === NONE) entry.txnFirstOffset = baseOffset
 }
 
-/** Enters a marker: the transaction, if one was open, is over. */
-export function enterMarker(
+/** Applies a transaction marker: the transaction, if one was open, is over. */
+export function applyMarker(
   entry: ProducerEntry,
   header: BatchHeader,
   coordinatorEpoch: number,
@@ -195,14 +195,14 @@ export function enterMarker(
  * Adds a batch from before the snapshot, to detect retries after a restart. The snapshot itself
  * holds only the last batch.
  */
-export function recallBatch(entry: ProducerEntry, header: BatchHeader): void {
+export function addEarlierBatch(entry: ProducerEntry, header: BatchHeader): void {
   if (offsetEndOf(header) > lastOffset(entry)) return
   if (isControl(header) || header.producerEpoch !== entry.epoch) return
   const { batches } = entry
-  const mark = markOf(header, header.baseOffset)
-  const before = batches.findLastIndex((one) => one.lastOffset <= mark.lastOffset)
-  if (batches[before]?.lastOffset === mark.lastOffset) return
-  batches.splice(before + 1, 0, mark)
+  const batch = metadataOf(header, header.baseOffset)
+  const before = batches.findLastIndex((one) => one.lastOffset <= batch.lastOffset)
+  if (batches[before]?.lastOffset === batch.lastOffset) return
+  batches.splice(before + 1, 0, batch)
   if (batches.length > BATCHES_REMEMBERED) batches.shift()
 }
 
@@ -214,11 +214,11 @@ export function completeEntry(entry: ProducerEntry, older: ProducerEntry): void 
   entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, older.coordinatorEpoch)
   if (entry.epoch !== older.epoch) return
   const firstKnown = batches[0]?.lastOffset ?? Infinity
-  batches.unshift(...older.batches.filter((mark) => mark.lastOffset < firstKnown))
+  batches.unshift(...older.batches.filter((batch) => batch.lastOffset < firstKnown))
   batches.splice(0, batches.length - BATCHES_REMEMBERED)
 }
 
-function markOf(header: BatchHeader, baseOffset: number): BatchMark {
+function metadataOf(header: BatchHeader, baseOffset: number): BatchMetadata {
   return {
     lastSequence: lastSequenceOf(header),
     lastOffset: baseOffset + header.lastOffsetDelta,

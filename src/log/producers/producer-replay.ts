@@ -19,14 +19,17 @@ import type { OffsetRange, Producers } from './producers.ts'
  * How many bytes before a snapshot are read again. The snapshot holds only each producer's last
  * batch, but a client may retry its last five.
  */
-const RECALL_BYTES = 4 * 1024 * 1024
-/** Each segment costs an open, however small it is. */
-const RECALL_SEGMENTS_MAX = 64
+const LOOKBACK_BYTES = 4 * 1024 * 1024
+/** Each segment costs an `open` call, however small it is. */
+const LOOKBACK_SEGMENTS_MAX = 64
 
 /** Takes the next stored batch, and returns the transaction that it aborts. */
 export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | null
 
-/** Enters stored batches, in memory that does not grow with their number. */
+/**
+ * Returns a function that applies stored batches to the producer state, in memory that does not
+ * grow with their number.
+ */
 export function replayInto(log: LogState, highWatermark: number): ReplayBatch {
   const { producers } = log
   const now = producerTimeOf(log)
@@ -51,7 +54,7 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
   }
 }
 
-/** Visits the segment's sound batches that begin in the range, and returns the damage there. */
+/** Visits the segment's valid batches that begin in the range, and returns the damage there. */
 export function* readBetween(
   log: LogState,
   segment: Segment,
@@ -76,7 +79,7 @@ export function* readBetween(
  * Loads the newest snapshot at or below `offsetMax`, and the batches just before it that a client
  * may send again.
  *
- * @returns the offset from which batches have to be entered
+ * @returns the offset from which batches have to be applied
  */
 export function* loadSnapshot(
   log: LogState,
@@ -88,7 +91,7 @@ export function* loadSnapshot(
   producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
   // Include batches below the log start while their segment exists, as the live state did.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart
-  if (!producers.isEmpty) yield* recall(log, producers, snapshot.offset)
+  if (!producers.isEmpty) yield* loadEarlierBatches(log, producers, snapshot.offset)
   // If the first segment's snapshot is damaged or lost, an older one was loaded. The batches
   // between the two are deleted, so mark them as missing.
   const first = log.segments[0]?.baseOffset ?? log.ends.logStart
@@ -102,13 +105,21 @@ export function* loadSnapshot(
  * Reads the batches just before a snapshot. If they are damaged, only the snapshot's one batch per
  * producer is known, as in Kafka.
  */
-export function* recall(log: LogState, producers: Producers, offset: number): Steps<void> {
+export function* loadEarlierBatches(
+  log: LogState,
+  producers: Producers,
+  offset: number,
+): Steps<void> {
   let segment = segmentAt(log, offset)
-  let bytesLeft = RECALL_BYTES
+  let bytesLeft = LOOKBACK_BYTES
   try {
-    for (let count = 0; segment !== null && bytesLeft > 0 && count < RECALL_SEGMENTS_MAX; count++) {
+    for (
+      let count = 0;
+      segment !== null && bytesLeft > 0 && count < LOOKBACK_SEGMENTS_MAX;
+      count++
+    ) {
       const end = count === 0 ? yield* positionIn(log, segment, offset) : segment.sizeBytes
-      yield* recallFrom(producers, segment, end - bytesLeft, end)
+      yield* loadEarlierBatchesFrom(producers, segment, end - bytesLeft, end)
       bytesLeft -= end
       segment = segmentAt(log, segment.baseOffset - 1)
     }
@@ -118,7 +129,7 @@ export function* recall(log: LogState, producers: Producers, offset: number): St
   }
 }
 
-function* recallFrom(
+function* loadEarlierBatchesFrom(
   producers: Producers,
   segment: Segment,
   wanted: number,
@@ -128,7 +139,7 @@ function* recallFrom(
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
   yield* scanBatches(range, COLD_HEADERS, (header) => {
-    if (header.producerId >= 0) producers.recall(header)
+    if (header.producerId >= 0) producers.addEarlierBatch(header)
     return true
   })
 }

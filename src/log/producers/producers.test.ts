@@ -67,8 +67,8 @@ const refused = (reason: string): unknown => ({
   message: expect.any(String) as string,
 })
 
-describe('sequence numbers', () => {
-  test('batches follow one another without a gap; a gap and a step back are refused', async () => {
+describe('producer sequence numbers', () => {
+  test('must follow each other: a gap and a step back are refused', async () => {
     const log = await open()
     expect(log.append(numbered(1, 0, { records: 3 }), EPOCH).kind).toBe('appended')
     expect(log.append(numbered(1, 4), EPOCH)).toEqual(refused('outOfOrderSequence'))
@@ -78,7 +78,7 @@ describe('sequence numbers', () => {
     expect(log.logEnd).toBe(5)
   })
 
-  test('they go on at 0 after 2147483647, also within a batch, and the duplicate of such a batch is found', async () => {
+  test('wrap to 0 after 2147483647, also within a batch, and a duplicate of such a batch is detected', async () => {
     const log = await open()
     const leader = { leaderEpoch: 0, origin: 'client' } as const
     // As in Kafka, an unknown producer may start at any sequence number.
@@ -100,7 +100,7 @@ describe('sequence numbers', () => {
     expect(old.append(numbered(1, 2), leader)).toMatchObject({ kind: 'appended', baseOffset: 6 })
   })
 
-  test('a new epoch begins at 0; an older one is fenced', async () => {
+  test('begin at 0 in a new epoch, and an older epoch is fenced', async () => {
     const log = await open()
     log.append(numbered(1, 0, { producerEpoch: 3 }), EPOCH)
     expect(log.append(numbered(1, 1, { producerEpoch: 4 }), EPOCH)).toEqual(
@@ -113,7 +113,7 @@ describe('sequence numbers', () => {
     expect(log.append(numbered(1, 1, { producerEpoch: 4 }), EPOCH).kind).toBe('appended')
   })
 
-  test('the last five batches are answered with their first offsets, the sixth is out of order', async () => {
+  test('identify a retry of the last five batches, and the sixth is out of order', async () => {
     const log = await open()
     for (let i = 0; i < 6; i++)
       log.append(numbered(1, i * 2, { records: 2, timestampMs: 1000 + i }), EPOCH)
@@ -133,7 +133,7 @@ describe('sequence numbers', () => {
     expect(log.logEnd).toBe(12)
   })
 
-  test('a duplicate waits for the flush of the first copy, until that is durable', async () => {
+  test('identify a duplicate, which is acknowledged only when the original is durable', async () => {
     const log = await open({ config: { ...SMALL, flushBeforeAck: true } })
     const duplicate = { kind: 'duplicate', lastOffset: 0 }
     log.append(numbered(1, 0), EPOCH)
@@ -142,7 +142,7 @@ describe('sequence numbers', () => {
     expect([log.append(numbered(1, 0), EPOCH), log.ackEnd]).toMatchObject([duplicate, 1])
   })
 
-  test('coordinators write without sequence numbers, and are fenced by epoch all the same', async () => {
+  test('are not required from coordinators, which are still fenced by epoch', async () => {
     const log = await open()
     const transactional = { transactional: true, producerId: 1, producerEpoch: 2 }
     expect(log.append(batch(transactional), BY_COORDINATOR).kind).toBe('appended')
@@ -162,7 +162,7 @@ describe('the first batch of a producer', () => {
     expect((await crash()).append(numbered(3, 4), EPOCH).kind).toBe('appended')
   })
 
-  test('may be any once a producer was forgotten', async () => {
+  test('may have any sequence number after the producer has expired', async () => {
     const clock = new MovableClock()
     let expirationMs = 86_400_000
     const log = await open({ clock, producerExpirationMs: () => expirationMs })
@@ -175,7 +175,7 @@ describe('the first batch of a producer', () => {
     expect(log.append(numbered(1, 5), EPOCH).kind).toBe('appended')
   })
 
-  test('may be any in a log that is older than the expiry, after a restart: producers may have been forgotten before', async () => {
+  test('may have any sequence number after a restart of a log that is older than the producer expiration', async () => {
     const clock = new MovableClock()
     const log = await open({ clock, producerExpirationMs: () => 60_000 })
     log.append(numbered(1, 0), EPOCH)
@@ -186,9 +186,9 @@ describe('the first batch of a producer', () => {
   })
 })
 
-describe('what is remembered', () => {
+describe('the producer state', () => {
   test.each([900, 200])(
-    'the last five batches of each producer, over a clean stop and over a crash, in segments of %i bytes',
+    'keeps the last five batches of each producer across a clean shutdown and a crash, in segments of %i bytes',
     async (segmentBytes) => {
       const config = { ...SMALL, segmentBytes }
       for (const again of [restart, crash]) {
@@ -223,7 +223,7 @@ describe('what is remembered', () => {
     expect(log.activeProducers()).toEqual([])
   })
 
-  test('a producer may go on whose last batches are deleted, when only an older snapshot is left', async () => {
+  test('lets a producer continue whose last batches are deleted, when only an older snapshot is left', async () => {
     const config = { ...SMALL, segmentBytes: 500 }
     const log = await open({ config })
     for (let i = 0; i < 3; i++) log.append(numbered(1, i), EPOCH)
@@ -251,7 +251,7 @@ describe('what is remembered', () => {
     expect(next.append(numbered(1, 11), EPOCH)).toEqual(refused('outOfOrderSequence'))
   })
 
-  test('live state and replayed state are the same, whatever was appended', async () => {
+  test('is the same live and after a replay, whatever was appended', async () => {
     const step = fc.record({
       id: fc.integer({ min: 1, max: 3 }),
       records: fc.integer({ min: 1, max: 3 }),
@@ -307,8 +307,8 @@ describe('what is remembered', () => {
   })
 })
 
-describe('transactions', () => {
-  test('the last stable offset stays in front of what is undecided, and of what is decided but not replicated', async () => {
+describe('transactions in a log', () => {
+  test('the last stable offset stays below open transactions, and below ended ones that are not replicated', async () => {
     const log = await open()
     log.append(batch(), EPOCH)
     log.append(numbered(1, 0, { transactional: true }), EPOCH)
@@ -324,7 +324,7 @@ describe('transactions', () => {
     expect([log.firstUnstableOffset, log.lastStableOffset]).toEqual([null, 5])
   })
 
-  test('aborted transactions are told to readers of their range, from any segment, and after restarts', async () => {
+  test('readers get the aborted transactions of their range, from any segment and after restarts', async () => {
     const config = { ...SMALL, segmentBytes: 400 }
     let log = await open({ config })
     // 0-3: producer 1 aborts. 4-7: producer 2 commits. Then 1 aborts once more, around other
@@ -354,7 +354,7 @@ describe('transactions', () => {
     expect(plain).toMatchObject({ abortedTransactions: null })
   })
 
-  test('a plain batch within a transaction is refused, so is a marker of a coordinator that was replaced', async () => {
+  test('a plain batch within a transaction is refused, and so is a marker of a fenced coordinator', async () => {
     const log = await open()
     log.append(numbered(1, 0, { transactional: true }), EPOCH)
     expect(log.append(numbered(1, 1), EPOCH)).toEqual(refused('invalidTxnState'))
@@ -375,7 +375,7 @@ describe('transactions', () => {
     ])
   })
 
-  test('truncation opens a transaction again whose marker it takes', async () => {
+  test('truncating a marker reopens its transaction', async () => {
     const log = await open()
     log.append(numbered(1, 0, { transactional: true }), EPOCH)
     log.append(marker(1, false), BY_COORDINATOR)

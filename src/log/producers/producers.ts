@@ -1,7 +1,7 @@
 /**
  * What a log knows of its producers: who may append what next, which transactions are open
  * (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives from the batches
- * alone: leaders, followers and recovery all pass each batch to {@link Producers.enter}, or to
+ * alone: leaders, followers and recovery all pass each batch to {@link Producers.apply}, or to
  * {@link Producers.replay} if it may be old.
  */
 import { INT32_MAX } from '../../base/index.ts'
@@ -23,14 +23,14 @@ import {
   checkBatch,
   checkMarker,
   completeEntry,
-  enterBatch,
-  enterMarker,
+  applyBatch,
+  applyMarker,
   findDuplicate,
   lastOffset,
   newProducerEntry,
-  recallBatch,
+  addEarlierBatch,
 } from './producer-entry.ts'
-import type { BatchMark, ProducerEntry } from './producer-entry.ts'
+import type { BatchMetadata, ProducerEntry } from './producer-entry.ts'
 import type { StoredProducer, StoredRange } from './producer-snapshot.ts'
 import type { RefusedAppend } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
@@ -52,18 +52,20 @@ const NO_RANGES: readonly OffsetRange[] = []
 
 /**
  * A snapshot stores each unreadable range as the "last batch" of this unused producer id, so that
- * the next start knows that the state is incomplete. Kafka treats the entry as an expired producer.
+ * the next startup knows that the state is incomplete. Kafka treats the entry as an expired
+ * producer.
  */
 const MISSING_RANGE_ID = -1
 
 /**
- * The ages in a snapshot rest on the wall clock, which may be wrong. So after loading one, nobody
- * expires for a tenth of the expiry, or this long: clients get time to send their batches again.
+ * The ages in a snapshot depend on the wall clock, which may be wrong. So after loading one, no
+ * producer expires for a tenth of `producer.id.expiration.ms`, or for this long if that is less.
+ * Clients then have time to send their batches again.
  */
 const GRACE_MS_MAX = 10 * 60_000
 
-/** True for the entries of a snapshot that bear on the transactions after it. */
-export function bearsOnTransactions({ producerId, txnFirstOffset }: ProducerEntry): boolean {
+/** True for the entries of a snapshot that affect the transactions after it. */
+export function affectsTransactions({ producerId, txnFirstOffset }: ProducerEntry): boolean {
   return txnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
 }
 
@@ -122,7 +124,7 @@ export class Producers {
   }
 
   /** If the batch is a retry of one of its producer's last batches, returns the original. */
-  findDuplicate(header: BatchHeader): BatchMark | null {
+  findDuplicate(header: BatchHeader): BatchMetadata | null {
     const entry = this.#entries.get(header.producerId)
     return entry === undefined ? null : findDuplicate(entry, header)
   }
@@ -145,12 +147,12 @@ export class Producers {
   }
 
   /**
-   * Enters a batch that was written at `baseOffset`. `buffer` holds it at `header.position` if it
+   * Applies a batch that was written at `baseOffset`. `buffer` holds it at `header.position` if it
    * is a control batch.
    *
    * @returns the transaction that the batch aborts, for the transaction index
    */
-  enter(header: BatchHeader, baseOffset: number, buffer: Buffer, nowMs: number): AbortedTxn | null {
+  apply(header: BatchHeader, baseOffset: number, buffer: Buffer, nowMs: number): AbortedTxn | null {
     if (header.producerId < 0) return null
     const control = isControl(header)
     const marker = control ? readMarker(header, buffer) : null
@@ -160,7 +162,7 @@ export class Producers {
     const entry = this.#entryOf(header.producerId, nowMs)
     const txnFirstOffset = entry.txnFirstOffset
     if (marker === null) {
-      enterBatch(entry, header, baseOffset)
+      applyBatch(entry, header, baseOffset)
       if (txnFirstOffset === -1 && entry.txnFirstOffset !== -1) {
         if (this.#openTxns === NO_TXNS) this.#openTxns = new Map()
         this.#openTxns.set(entry.txnFirstOffset, header.producerId)
@@ -168,7 +170,7 @@ export class Producers {
       }
       return null
     }
-    enterMarker(entry, header, marker.coordinatorEpoch)
+    applyMarker(entry, header, marker.coordinatorEpoch)
     if (txnFirstOffset === -1) return null
     const lastOffset = baseOffset + header.lastOffsetDelta
     this.#complete(txnFirstOffset, lastOffset)
@@ -183,20 +185,20 @@ export class Producers {
   }
 
   /**
-   * Like {@link enter}, for a batch that may have been written long ago: one that a replica copies
+   * Like {@link apply}, for a batch that may have been written long ago: one that a replica copies
    * to catch up, or reads from its own disk. See stale-producers.ts.
    */
   replay(header: BatchHeader, buffer: Buffer, now: ProducerTime): AbortedTxn | null {
     const { producerId, baseOffset, maxTimestamp } = header
-    const aborted = this.enter(header, baseOffset, buffer, now.monotonicMs)
+    const aborted = this.apply(header, baseOffset, buffer, now.monotonicMs)
     this.#writtenMs = Math.max(this.#writtenMs, earliestWriteMs(maxTimestamp, now))
     const offset = baseOffset + header.lastOffsetDelta
-    if (this.#entries.has(producerId)) this.#judgeAge(producerId, offset, this.#writtenMs, now)
+    if (this.#entries.has(producerId)) this.#markIfStale(producerId, offset, this.#writtenMs, now)
     return aborted
   }
 
   /** Marks the producer as stale, unless it is known to have written within the expiry. */
-  #judgeAge(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
+  #markIfStale(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
     if (now.wallMs - writtenMs <= now.expirationMs) return
     this.#stale ??= new StaleProducers()
     this.#stale.add(producerId, offset)
@@ -232,8 +234,15 @@ export class Producers {
     this.#forgotten.add(range)
   }
 
-  /** Takes what a search of `range` has found of a producer, unless the range has changed since. */
-  regain(producerId: number, range: ForgottenRange, found: ProducerEntry | undefined): void {
+  /**
+   * Restores the state that a search of `range` has found for a producer, unless the range has
+   * changed since.
+   */
+  restoreForgotten(
+    producerId: number,
+    range: ForgottenRange,
+    found: ProducerEntry | undefined,
+  ): void {
     if (this.#forgotten?.rangeOf(producerId) !== range) return
     this.#forgotten.noteSearched(range, producerId)
     if (found === undefined) return
@@ -252,9 +261,9 @@ export class Producers {
   }
 
   /** Remembers a batch from before the loaded snapshot, so that a retry of it is detected. */
-  recall(header: BatchHeader): void {
+  addEarlierBatch(header: BatchHeader): void {
     const entry = this.#entries.get(header.producerId)
-    if (entry !== undefined) recallBatch(entry, header)
+    if (entry !== undefined) addEarlierBatch(entry, header)
   }
 
   /** Records that the state lacks the batches of this range, which are unreadable or deleted. */
@@ -320,7 +329,10 @@ export class Producers {
     if (this.#unreplicatedTxns.size < size) this.#updateFirstUnstable()
   }
 
-  /** Replaces the whole state with that of a snapshot. Its entries must be seen `now`. */
+  /**
+   * Replaces the whole state with that of a snapshot. The `seenMs` of its entries must be
+   * `now.monotonicMs`.
+   */
   load(
     stored: Iterable<StoredProducer>,
     now: ProducerTime,
@@ -341,7 +353,7 @@ export class Producers {
       const writtenMs = earliestWriteMs(entry.lastTimestampMs, now)
       this.#writtenMs = Math.max(this.#writtenMs, writtenMs)
       if (seenAtMs !== null) entry.seenMs -= Math.max(0, now.wallMs - seenAtMs)
-      this.#judgeAge(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
+      this.#markIfStale(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
     }
     if (this.isEmpty && this.#forgotten === null) return
     this.trim(now.staleKept)

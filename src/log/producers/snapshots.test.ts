@@ -17,7 +17,7 @@ let path = ''
 beforeEach(() => void (path = temporaryDirectory()))
 afterEach(() => realDisk.removeTree(path))
 
-test('what could not be synced is synced by the next call, unless it was removed', async () => {
+test('a producer snapshot whose sync failed is synced by the next call, unless it was removed', async () => {
   const faulty = new FaultyDisk()
   const snapshots = new Snapshots(writerOn(faulty.disk), path, [])
   for (const offset of [5, 7, 9]) snapshots.write(offset, producers)
@@ -34,7 +34,7 @@ test('what could not be synced is synced by the next call, unless it was removed
   expect(synced).toEqual(names)
 })
 
-test('a concurrent caller waits for the running sync, and for files written since', async () => {
+test('a concurrent sync of producer snapshots waits for the running one, and for files written since', async () => {
   const syncs = new PatientDisk('.snapshot')
   const snapshots = new Snapshots(writerOn(syncs.disk), path, [])
   syncs.held = []

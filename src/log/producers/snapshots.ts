@@ -1,6 +1,6 @@
 /**
- * The producer snapshots of one log. The log writes one at each roll, when it closes, and when it
- * settles after many appends. All methods fail with DiskError.
+ * The producer snapshots of one log. The log writes one at each roll, when it closes, and at a full
+ * flush after many appends. All methods fail with DiskError.
  */
 import { trimmed } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -45,7 +45,7 @@ export class Snapshots {
     return this.#files.at(-1)?.offset ?? -1
   }
 
-  /** A snapshot that is written anew is another object. */
+  /** A snapshot that is written again is another object. */
   get files(): readonly { readonly offset: number }[] {
     return this.#files
   }

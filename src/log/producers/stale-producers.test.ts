@@ -39,7 +39,7 @@ test.each([
   ['old', OLD],
   ['far in the future', { timestampMs: 2 ** 50 }],
 ])(
-  'a copy and its recovery keep only the last producers whose timestamps are %s',
+  'a new replica and its recovery keep only the last producers whose timestamps are %s',
   async (_, at) => {
     const lives = newLives()
     let log = await lives.open()
@@ -69,7 +69,7 @@ test.each<[string, (log: PartitionLog, nowMs: number) => void]>([
   expect(isRetry(await lives.reopenAfter('stop'), 100)).toBe(true)
 })
 
-test('the logs of a node share one limit, also those that were filled while it had few', async () => {
+test('the logs of a node share one limit of stale producers, also logs that were filled while the node had few', async () => {
   const lives = newLives()
   const first = await lives.open()
   copy(first, crowd(1500))
@@ -106,7 +106,7 @@ test('a replay of flushed batches makes no read for each producer, and finds dam
   expect(damaged.damage).toMatchObject([{ offset: MANY - 2, offsetEnd: MANY - 1 }])
 })
 
-test('a large snapshot that has no times of its own loads in part', async () => {
+test('a large producer snapshot without last-seen times is loaded only in part', async () => {
   const lives = newLives()
   const log = await lives.open()
   copy(log, crowd(MANY))
@@ -142,7 +142,7 @@ test('producers expire although the node restarts more often than that', async (
   expect(log.activeProducers().map(({ producerId }) => producerId)).toEqual([3, 4])
 })
 
-test('a wall clock that is wrong at a start leaves a producer time for its retry', async () => {
+test('a wall clock that is wrong at startup leaves a producer time for its retry', async () => {
   const lives = newLives()
   const first = await lives.open()
   first.append(numbered(1, 0, OLD), EPOCH)

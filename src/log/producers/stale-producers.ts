@@ -3,15 +3,15 @@
  *
  * A replica that copies or replays old batches cannot tell when they were written. A recent
  * timestamp shows that a batch is recent, but an old one shows nothing, because producers choose
- * their timestamps. So a producer that looks expired is only *stale*: it may be long gone, or it
- * may be about to send its last batch again. If it is, that batch is likely near the log's end. So
- * the log keeps the last stale producers. It forgets the others, but notes where they are
+ * their timestamps. So a producer that looks expired is only stale: it may be long gone, or it may
+ * be about to send its last batch again. If it is, that batch is likely near the log's end. So the
+ * log keeps the last stale producers. It forgets the others, but notes where they are
  * (forgotten.ts). All logs of a node share one limit, so a log keeps fewer on a larger node.
  */
 
-/** What a log keeps on a node with few logs. */
+/** How many stale producers a log keeps on a node with few logs. */
 export const STALE_PRODUCERS_KEPT = 1000
-/** What all logs of a node keep together. */
+/** How many all logs of a node keep together. */
 export const STALE_PRODUCERS_KEPT_BY_NODE = 25_000
 
 /** On a node with so many logs, each keeps this many stale producers, and fewer than twice as many. */
@@ -20,10 +20,13 @@ export function staleProducersKept(logCount: number): number {
   return Math.max(1, Math.min(share, STALE_PRODUCERS_KEPT))
 }
 
-/** The default of `message.timestamp.after.max.ms`. A timestamp further ahead dates nothing. */
+/**
+ * The default of `message.timestamp.after.max.ms`. A timestamp further ahead says nothing about
+ * when its batch was written.
+ */
 const AHEAD_MS_MAX = 3_600_000
 
-/** The moment at which a log judges the age of its producers, and the limits of that moment. */
+/** The current time and limits, with which a log decides whether a producer is stale. */
 export interface ProducerTime {
   readonly monotonicMs: number
   readonly wallMs: number

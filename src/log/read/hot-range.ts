@@ -4,7 +4,7 @@ const HOT_MS = 1000
 
 /**
  * The newest offsets of a log. This process wrote them so recently that they are still in the page
- * cache, so the loop may read them directly and without verifying them. Times are monotonic.
+ * cache, so the event loop may read them directly and without verifying them. Times are monotonic.
  */
 export class HotRange {
   #start: number

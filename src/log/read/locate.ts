@@ -8,7 +8,7 @@ import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt, damageFrom } from '../damage/damage.ts'
 import { DamagedLog } from '../errors.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import type { LogState } from '../log-state.ts'
 import { noteRewrite } from '../sealed-segments.ts'
@@ -48,8 +48,13 @@ export function* locate(
     segment.indexes.offsetsTrusted = true
     walk = yield* walkFromIndex(segment, offset, hot)
   }
-  // `examine` needs the log end, which recovery does not know yet. The loader calls it afterwards.
-  if (walk.problem !== null && log.phase !== 'recovering' && (yield* examine(log, segment))) {
+  // `checkAndReindex` needs the log end, which recovery does not know yet. The loader calls it
+  // afterwards.
+  if (
+    walk.problem !== null &&
+    log.phase !== 'recovering' &&
+    (yield* checkAndReindex(log, segment))
+  ) {
     walk = yield* walkFromIndex(segment, offset, hot)
   }
   if (walk.problem === null) return walk.found
@@ -116,8 +121,8 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
 export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): Steps<void> {
   const { baseOffset, log: file } = segment
   const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
-  const note = (header: BatchHeader, position: number): boolean => {
-    builder.note(header, position)
+  const addBatch = (header: BatchHeader, position: number): boolean => {
+    builder.addBatch(header, position)
     return true
   }
   let from = 0
@@ -125,7 +130,7 @@ export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): 
   // Catch up with batches that are appended during the reads, then swap the indexes in one step.
   while (from < segment.sizeBytes) {
     const range = { file, from, end: segment.sizeBytes, baseOffset, offsetMin }
-    const end = yield* scanBatches(range, { verify: false, hot }, note)
+    const end = yield* scanBatches(range, { verify: false, hot }, addBatch)
     from = end.position
     offsetMin = end.offsetEnd
     if (end.problem === null) continue

@@ -56,7 +56,7 @@ async function afterFirstRead(first: Partial<ReadOptions> = {}, sizeBytesMax = 1
   return { world, log, buffers, memory, begin, read, expectSameAsLog, offsetsRead }
 }
 
-test('each piece is read once, before the consumer asks for it, and none after the last', async () => {
+test('read-ahead reads each range once, before the consumer asks for it, and none after the last', async () => {
   const { world, read, offsetsRead } = await afterFirstRead()
   expect(offsetsRead()).toEqual([0, 2])
   expect(await read(2)).toMatchObject({ offsetEnd: 4 })
@@ -67,7 +67,7 @@ test('each piece is read once, before the consumer asks for it, and none after t
   expect(offsetsRead()).toEqual([0, 2, 4])
 })
 
-test('a piece stays while a fetch has used up its bytes on other partitions', async () => {
+test('a range that was read ahead stays cached while a fetch has used up its bytes on other partitions', async () => {
   const { read, offsetsRead } = await afterFirstRead()
   expect(await read(2, { maxBytes: 0, minOneBatch: false })).toMatchObject({ offsetEnd: 2 })
   expect(await read(2)).toMatchObject({ offsetEnd: 4 })
@@ -80,26 +80,29 @@ test.each([
   ['a lower bound', {}, { offsetEndMax: 3 }],
   ['a higher bound', { maxBytes: 250 * KIB, offsetEndMax: 4 }, { maxBytes: 300 * KIB }],
   ['aborted transactions', {}, { abortedTransactions: true }],
-])('a consumer that next asks for %s gets what the log gives', async (_, first, next) => {
-  const { expectSameAsLog, offsetsRead } = await afterFirstRead(first)
-  await expectSameAsLog(offsetsRead()[1] ?? -1, next)
-})
+])(
+  'after a read-ahead, a consumer that asks for %s gets the same as from the log',
+  async (_, first, next) => {
+    const { expectSameAsLog, offsetsRead } = await afterFirstRead(first)
+    await expectSameAsLog(offsetsRead()[1] ?? -1, next)
+  },
+)
 
-test('records that were truncated since are not served', async () => {
+test('records that were truncated after they were read ahead are not served', async () => {
   const { world, log, expectSameAsLog } = await afterFirstRead()
   await world.settle(log.truncateTo(3))
   append(log, 2)
   await expectSameAsLog(2)
 })
 
-test('records that were deleted since are not served', async () => {
+test('records that were deleted after they were read ahead are not served', async () => {
   const { world, log, read } = await afterFirstRead()
   log.highWatermark = LOG_END
   await world.settle(log.deleteRecordsBefore(3))
   expect(await read(2)).toMatchObject({ kind: 'outOfRange' })
 })
 
-test('a piece that nobody asks for gives back its memory and its room', async () => {
+test('a range that was read ahead and never requested releases its memory', async () => {
   const { world, buffers, memory, read, offsetsRead } = await afterFirstRead({}, 512 * KIB)
   expect([memory.sizeBytes, buffers.heldBytes]).toEqual([256 * KIB, 0])
   await world.run({ forMs: 1000 })
@@ -109,7 +112,7 @@ test('a piece that nobody asks for gives back its memory and its room', async ()
   expect(offsetsRead()).toEqual([0, 2, 2, 4])
 })
 
-test('a consumer that asks during the read ahead waits for it, and it counts meanwhile', async () => {
+test('a consumer that asks during a read-ahead waits for it, and its memory is counted meanwhile', async () => {
   const { world, memory, begin, read, offsetsRead } = await afterFirstRead()
   await read(2)
   await world.run({ until: () => offsetsRead().includes(4) })

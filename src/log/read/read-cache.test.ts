@@ -75,7 +75,7 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
 
 const tenBatches = (log: PartitionLog): void => append(log, 10, 10 * KIB)
 
-test('later readers get the same memory without a read, also for a part', async () => {
+test('later readers get a cached range, or a part of it, without a disk read', async () => {
   const { read, readTwice, countReads } = await readersOf(tenBatches)
   const first = await readTwice(0)
   const count = await countReads(async () => {
@@ -91,14 +91,14 @@ test('later readers get the same memory without a read, also for a part', async 
   expect(count).toBe(0)
 })
 
-test('a small part is copied, so that its response does not keep the whole piece alive', async () => {
+test('a small part of a cached range is copied, so that its response does not keep the whole range alive', async () => {
   const { read, readTwice, countReads } = await readersOf(tenBatches)
   await readTwice(0)
   const readLast = async () => expect((await read(9)).buffer.buffer.byteLength).toBe(16 * KIB)
   expect(await countReads(readLast)).toBe(0)
 })
 
-test('one chance meeting of two readers does not make the node keep a whole scan', async () => {
+test('one read that two readers share by chance does not make the cache keep a whole scan', async () => {
   const { read, readTwice, countReads } = await readersOf((log) => append(log, 40, 10 * KIB))
   const one = { maxBytes: 11 * KIB }
   await readTwice(0)
@@ -114,7 +114,7 @@ test('readers that ask at the same moment share one read', async () => {
   expect(await many.countReads(() => many.world.settle(together()))).toBe(wanted)
 })
 
-test('a follower does not wait for the read of a consumer that stands in a queue', async () => {
+test('a follower does not wait for a queued read of a consumer', async () => {
   const { world, begin } = await readersOf((log) => append(log, 40, 20 * KIB))
   const ended: string[] = []
   const read = (offset: number, isConsumer: boolean) =>
@@ -124,35 +124,38 @@ test('a follower does not wait for the read of a consumer that stands in a queue
   expect(ended.indexOf('false')).toBeLessThan(30)
 })
 
-test.each(seeds(2, 10, 200))('readers get what the log itself gives (seed %i)', async (seed) => {
-  const { world, log, expectSameAsLog } = await readersOf(() => {}, seed)
-  const prng = world.prng('test')
-  for (let step = 0; step < 300; step++) {
-    if (log.logEnd < 10 || prng.chance(0.3)) {
-      const draft = { records: prng.int(1, 3), valueBytes: prng.int(0, 1000), mark: step }
-      log.append(batch(draft), EPOCH)
-    } else if (prng.chance(0.02)) await world.settle(log.truncateTo(log.logEnd - prng.int(1, 9)))
-    else if (prng.chance(0.01)) await world.run({ forMs: 3000 })
-    const maxBytes = prng.pick([0, 100, 2000, prng.int(0, 9000), 30 * KIB])
-    // Half of the readers are near the end, where appends are cached.
-    const offsetMin = prng.chance(0.5) ? Math.max(0, log.logEnd - 6) : 0
-    await expectSameAsLog(prng.int(offsetMin, log.logEnd), {
-      maxBytes,
-      offsetEndMax: prng.pick([Infinity, prng.int(0, log.logEnd)]),
-      minOneBatch: prng.chance(0.5),
-      firstBatchBytesMax: prng.pick([undefined, maxBytes + prng.int(0, 2000)]),
-    })
-  }
-})
+test.each(seeds(2, 10, 200))(
+  'readers get the same from the cache as from the log (seed %i)',
+  async (seed) => {
+    const { world, log, expectSameAsLog } = await readersOf(() => {}, seed)
+    const prng = world.prng('test')
+    for (let step = 0; step < 300; step++) {
+      if (log.logEnd < 10 || prng.chance(0.3)) {
+        const draft = { records: prng.int(1, 3), valueBytes: prng.int(0, 1000), mark: step }
+        log.append(batch(draft), EPOCH)
+      } else if (prng.chance(0.02)) await world.settle(log.truncateTo(log.logEnd - prng.int(1, 9)))
+      else if (prng.chance(0.01)) await world.run({ forMs: 3000 })
+      const maxBytes = prng.pick([0, 100, 2000, prng.int(0, 9000), 30 * KIB])
+      // Half of the readers are near the end, where appends are cached.
+      const offsetMin = prng.chance(0.5) ? Math.max(0, log.logEnd - 6) : 0
+      await expectSameAsLog(prng.int(offsetMin, log.logEnd), {
+        maxBytes,
+        offsetEndMax: prng.pick([Infinity, prng.int(0, log.logEnd)]),
+        minOneBatch: prng.chance(0.5),
+        firstBatchBytesMax: prng.pick([undefined, maxBytes + prng.int(0, 2000)]),
+      })
+    }
+  },
+)
 
-test('a consumer takes a long rest of a piece and falls in step; a follower gets all', async () => {
+test('a consumer gets only the long remainder of a cached range, and a follower gets all that it asks for', async () => {
   const { read, readTwice } = await readersOf((log) => append(log, 30, 10 * KIB))
   const { offsetEnd } = await readTwice(0)
   expect(await read(2, { isConsumer: true })).toMatchObject({ offsetEnd })
   expect(await read(2)).toMatchObject({ offsetEnd: offsetEnd + 2 })
 })
 
-test('records that were truncated are not served', async () => {
+test('cached records that were truncated are not served', async () => {
   const { world, log, readTwice, expectSameAsLog } = await readersOf(tenBatches)
   await readTwice(0)
   await world.settle(log.truncateTo(5))
@@ -160,7 +163,7 @@ test('records that were truncated are not served', async () => {
   await expectSameAsLog(0)
 })
 
-test('records of a segment that was dropped whole are not served', async () => {
+test('cached records of a deleted segment are not served', async () => {
   const { world, log, readTwice, expectSameAsLog } = await readersOf((it) => append(it, 10, 50))
   await readTwice(0)
   await world.settle(log.truncateFully(3))
@@ -168,7 +171,7 @@ test('records of a segment that was dropped whole are not served', async () => {
   await expectSameAsLog(3)
 })
 
-test('damage that one reader has found is damage for all at once', async () => {
+test('damage that one reader has found invalidates the cache for all readers', async () => {
   const { lives, world, log, read, readTwice } = await readersOf(tenBatches)
   await readTwice(0)
   lives.machine.volume.flipBit(`${FIRST_SEGMENT}.log`, 500, 1)
@@ -177,7 +180,7 @@ test('damage that one reader has found is damage for all at once', async () => {
   expect(await read(0)).toMatchObject({ kind: 'corrupt' })
 })
 
-test('records that were deleted are not served', async () => {
+test('cached records that were deleted are not served', async () => {
   const { world, log, read, readTwice } = await readersOf(tenBatches)
   await readTwice(0)
   log.highWatermark = log.logEnd
@@ -185,7 +188,7 @@ test('records that were deleted are not served', async () => {
   expect(await read(2)).toMatchObject({ kind: 'outOfRange' })
 })
 
-test('records that compaction has removed are not served', async () => {
+test('cached records that compaction has removed are not served', async () => {
   const world = new World({ seed: 1 })
   const rig = new Rig(world, 'a')
   const scenario = async (): Promise<void> => {
@@ -209,7 +212,7 @@ test('records that compaction has removed are not served', async () => {
   await world.settle(scenario())
 })
 
-test('damage is found within a second, however much its bytes are read', async () => {
+test('damage is found within a second, however often the cached bytes are read', async () => {
   const { lives, world, log, read, readTwice } = await readersOf(tenBatches)
   const sound = textOf(await readTwice(0))
   lives.machine.volume.flipBit(`${FIRST_SEGMENT}.log`, 500, 1)
@@ -222,7 +225,7 @@ test('damage is found within a second, however much its bytes are read', async (
   expect(log.damage).toHaveLength(1)
 })
 
-test('only a piece without transactions spares its readers the search for them', async () => {
+test('only a cached range without transactions skips the search for aborted ones', async () => {
   const { read, readTwice } = await readersOf((log) => {
     log.append(numbered(7, 0, { transactional: true }), EPOCH)
     log.append(marker(7, false), BY_COORDINATOR)
@@ -237,7 +240,7 @@ test('only a piece without transactions spares its readers the search for them',
   expect(await readCommitted(0)).toMatchObject({ isPlain: false, abortedTransactions })
 })
 
-test('a buffer returns to the pool after its last user, and an idle node holds none', async () => {
+test('a cached buffer returns to the pool after its last user, and an idle node holds none', async () => {
   const { world, buffers, memory, read, readTwice } = await readersOf(tenBatches)
   const [first, second] = [await readTwice(0), await read(0)]
   buffers.give(first.buffer)
@@ -248,7 +251,7 @@ test('a buffer returns to the pool after its last user, and an idle node holds n
   expect(buffers.heldBytes).toBe(128 * KIB)
 })
 
-test('a scan by two readers stays within the memory, and the second reads no file', async () => {
+test('a scan by two readers stays within the memory of the cache, and the second reader reads no file', async () => {
   const { log, memory, read, readTwice, countReads } = await readersOf((one) =>
     append(one, 30, 100 * KIB),
   )
@@ -260,7 +263,7 @@ test('a scan by two readers stays within the memory, and the second reads no fil
   }
 })
 
-test('readers that follow the end of a log at different distances leave one piece', async () => {
+test('readers that follow the log end at different distances leave one cached range', async () => {
   const { log, memory, read, readTwice } = await readersOf(tenBatches)
   await readTwice(0)
   for (let offset = 1; offset < 5; offset++) {
@@ -270,7 +273,7 @@ test('readers that follow the end of a log at different distances leave one piec
   expect(memory.sizeBytes).toBe(128 * KIB)
 })
 
-test('nothing is kept for a lone reader', async () => {
+test('the cache keeps nothing for a lone reader', async () => {
   const { log, memory, read } = await readersOf(tenBatches)
   for (let offset = 0; offset < log.logEnd; offset++) await read(offset, { maxBytes: 1 })
   expect(memory.sizeBytes).toBe(0)
@@ -286,7 +289,7 @@ test('many consumers of a backlog go on without a search in the index', async ()
   expect(await countReads(() => round(8))).toBe(12)
 })
 
-test('nothing is kept while responses need the memory', async () => {
+test('the cache keeps nothing while responses need the memory', async () => {
   const { buffers, memory, readTwice } = await readersOf(tenBatches)
   memory.isWanted = true
   buffers.give((await readTwice(0)).buffer)
@@ -331,7 +334,7 @@ describe('a reader that waits at the end of the log', () => {
     await expectSameAsLog(11)
   })
 
-  test('hears of an aborted transaction that follows plain batches', async () => {
+  test('gets the aborted transaction that follows plain batches', async () => {
     const { log, read } = await waitingReader()
     append(log, 1, 100)
     await read(10, { abortedTransactions: true })

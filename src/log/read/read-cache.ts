@@ -1,13 +1,14 @@
 /**
- * A node's one cache of checked batches. A read that finds its offset in a {@link Piece} gets a view
- * on that buffer, without a system call or a CRC. Pieces come from three sources:
+ * The node's cache of validated batches, shared by all logs. A read that finds its offset in a
+ * {@link CachedRange} gets a view on that buffer, without a system call or a CRC. Cached ranges
+ * come from three sources:
  *
  * - Small appends to a log at whose end a reader waits.
  * - Reads, once two readers of a log have wanted the same bytes, as followers do.
  * - Reading ahead for a consumer that is catching up, while it works on its last response.
  *
- * The piece and each response are users of the buffer, which returns to the pool after the last of
- * them. No reader may write to it.
+ * The buffer is reference-counted: the range and each response hold a reference, and it returns to
+ * the pool after the last one is released. No reader may write to it.
  */
 import { countWhile, POOLED_BYTES_MIN } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
@@ -15,13 +16,13 @@ import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { activeSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { Piece } from './piece.ts'
-import type { Extent } from './piece.ts'
+import { CachedRange } from './cached-range.ts'
+import type { Extent } from './cached-range.ts'
 import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 
 /**
- * A piece goes after at most this long, however much it is used. So an idle node holds none, and
- * readers find damage on the disk at most this much later.
+ * A range is evicted after at most this long, however much it is used. So an idle node holds none,
+ * and readers find damage on the disk at most this much later.
  */
 const KEEP_MS = 1_000
 const SWEEP_MS = 250
@@ -62,13 +63,13 @@ export interface ReadableLog {
 /** What the cache has of one log. */
 class Entry {
   /** Ascending by offset. */
-  readonly pieces: Piece[] = []
+  readonly ranges: CachedRange[] = []
   /** The reads that wait for the disk, by offset. */
-  readonly readings = new Map<
+  readonly pendingReads = new Map<
     number,
     { ended: Promise<void>; isBulk: boolean; isAwaited: boolean }
   >()
-  /** How many more reads are kept, unless a piece proves useful meanwhile. */
+  /** How many more reads are kept, unless a range proves useful meanwhile. */
   credit = 0
 }
 
@@ -78,7 +79,7 @@ export class ReadCache {
   readonly #memory: CacheMemory
   readonly #entries = new Map<LogState, Entry>()
   /** Oldest first. */
-  readonly #pieces = new Set<Piece>()
+  readonly #ranges = new Set<CachedRange>()
   #sizeBytes = 0
   /** The part of that which is being read ahead, or waits for its consumer. */
   #aheadBytes = 0
@@ -94,34 +95,34 @@ export class ReadCache {
   /** Answers a read from memory, or returns null. The caller gives the buffer to the pool. */
   find(source: ReadableLog, offset: number, options: ReadOptions): ReadBatches | null {
     const entry = this.#entries.get(source.state)
-    const piece = entry === undefined ? null : this.#pieceAt(entry, offset)
-    let part = piece?.partFor(offset, options) ?? null
-    if (entry === undefined || piece === null || part === null) return null
+    const range = entry === undefined ? null : this.#rangeAt(entry, offset)
+    let part = range?.partFor(offset, options) ?? null
+    if (entry === undefined || range === null || part === null) return null
     const { buffer } = part
-    const isView = piece.blockBytes <= Math.max(SLAB_BYTES, buffer.length * VIEW_WASTE_MAX)
+    const isView = range.blockBytes <= Math.max(SLAB_BYTES, buffer.length * VIEW_WASTE_MAX)
     if (isView) this.#buffers.share(buffer)
     else part = { ...part, buffer: this.#copyOf(buffer, buffer.length) }
-    piece.isUsed = true
-    if (piece.origin === 'read') entry.credit = CREDIT_READS
-    if (piece.origin !== 'ahead') return part
-    this.#aheadBytes -= piece.blockBytes
-    piece.origin = 'read'
+    range.isUsed = true
+    if (range.origin === 'read') entry.credit = CREDIT_READS
+    if (range.origin !== 'ahead') return part
+    this.#aheadBytes -= range.blockBytes
+    range.origin = 'read'
     // A lone reader is a sixth faster with the same few buffers, which stay in the processor's cache.
-    if (entry.credit === 0 && part.offsetEnd === piece.offsetEnd) this.#drop(piece)
+    if (entry.credit === 0 && part.offsetEnd === range.offsetEnd) this.#drop(range)
     this.#readAheadAfter(source, part, options)
     return part
   }
 
   /**
-   * Keeps a copy of batches that were just appended. Successive appends share one piece, so that a
-   * reader gets them together. The log stops calling this once a piece has gone unread.
+   * Keeps a copy of batches that were just appended. Successive appends share one range, so that a
+   * reader gets them together. The log stops calling this once a range was evicted unread.
    */
   appended(log: LogState, buffer: Buffer, offset: number): void {
     const segment = activeSegment(log)
     const sizeBytes = buffer.length
     const position = segment.sizeBytes - sizeBytes
     const offsetEnd = log.ends.logEnd
-    const last = this.#entries.get(log)?.pieces.at(-1)
+    const last = this.#entries.get(log)?.ranges.at(-1)
     if (last?.extend(segment, position, buffer, offsetEnd) === true) return
     if (sizeBytes > APPEND_BYTES_MAX || (last?.origin === 'append' && !last.isUsed)) {
       log.tailCache = null
@@ -132,30 +133,30 @@ export class ReadCache {
     const block = this.#copyOf(buffer, blockBytesOf(Math.min(wantedBytes, SLAB_BYTES)))
     const place = { segment, position, offset, offsetEnd }
     this.#keep(
-      new Piece(log, 'append', { ...place, block, sizeBytes, reachBytes: 0, isTail: true }),
+      new CachedRange(log, 'append', { ...place, block, sizeBytes, reachBytes: 0, isTail: true }),
     )
     this.#buffers.give(block)
   }
 
   /**
-   * Keeps what a read has just brought and checked, if somebody is likely to ask for it.
+   * Caches the batches that a read has just validated, if another read is likely to ask for them.
    *
    * @param isRepeated another read has lately ended at the same place
    */
   offer(log: LogState, extent: Extent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
-    if (options.isAhead === true) return this.#keep(new Piece(log, 'ahead', extent))
-    if (options.enoughBytes !== undefined) return this.#keep(new Piece(log, 'read', extent))
-    const isShared = isRepeated || entry?.readings.get(extent.offset)?.isAwaited === true
+    if (options.isAhead === true) return this.#keep(new CachedRange(log, 'ahead', extent))
+    if (options.enoughBytes !== undefined) return this.#keep(new CachedRange(log, 'read', extent))
+    const isShared = isRepeated || entry?.pendingReads.get(extent.offset)?.isAwaited === true
     const credit = isShared ? CREDIT_READS : (entry?.credit ?? 0) - 1
     if (credit < 0) return
-    this.#keep(new Piece(log, 'read', extent))
+    this.#keep(new CachedRange(log, 'read', extent))
     this.#entryOf(log).credit = credit
   }
 
   /**
    * Calls `read`, unless the same offset is being read from the disk: then it waits for that, and
-   * asks the log again. Only a bulk read waits for another one, which may stand in a long queue.
+   * asks the log again. Only a bulk read waits for another one, which may wait in a long queue.
    */
   readOrJoin(
     source: ReadableLog,
@@ -164,26 +165,26 @@ export class ReadCache {
     isBulk: boolean,
     read: () => ReadResult | Promise<ReadResult>,
   ): ReadResult | Promise<ReadResult> {
-    const earlier = this.#entries.get(source.state)?.readings.get(offset)
-    // Wait only once: if that read leaves nothing here, all who have waited read side by side.
+    const earlier = this.#entries.get(source.state)?.pendingReads.get(offset)
+    // Wait only once: if that read leaves nothing here, all who have waited read concurrently.
     if (earlier !== undefined && options.hasWaited !== true && (isBulk || !earlier.isBulk)) {
       earlier.isAwaited = true
       return earlier.ended.then(() => source.read(offset, { ...options, hasWaited: true }))
     }
     const result = read()
     if (earlier !== undefined || !(result instanceof Promise)) return result
-    const { readings } = this.#entryOf(source.state)
+    const { pendingReads } = this.#entryOf(source.state)
     const end = (late: ReadResult | null): void => {
-      readings.delete(offset)
+      pendingReads.delete(offset)
       if (late?.kind === 'batches' && !options.isAhead) this.#readAheadAfter(source, late, options)
     }
-    readings.set(offset, { ended: result.then(end, () => end(null)), isBulk, isAwaited: false })
+    pendingReads.set(offset, { ended: result.then(end, () => end(null)), isBulk, isAwaited: false })
     return result
   }
 
-  /** Drops all pieces. */
+  /** Drops all cached ranges. */
   clear(): void {
-    for (const piece of this.#pieces) this.#drop(piece)
+    for (const range of this.#ranges) this.#drop(range)
     this.#entries.clear()
     this.#sweep?.cancel()
     this.#sweep = null
@@ -203,9 +204,10 @@ export class ReadCache {
   async #readAhead(source: ReadableLog, offset: number, last: ReadOptions): Promise<void> {
     if (!source.isUsable) return
     const entry = this.#entryOf(source.state)
-    if (entry.readings.has(offset) || this.#pieceAt(entry, offset) !== null) return
+    if (entry.pendingReads.has(offset) || this.#rangeAt(entry, offset) !== null) return
     const roomBytes = blockBytesOf(last.maxBytes)
-    // What is read ahead in vain holds its room until it expires, which bounds such reads.
+    // A read-ahead that nobody uses holds its memory until it expires, which limits how many are
+    // wasted.
     if (this.#aheadBytes + roomBytes > this.#memory.sizeBytesMax / 2) return
     if (!this.#makeRoom(roomBytes)) return
     this.#aheadBytes += roomBytes
@@ -222,11 +224,11 @@ export class ReadCache {
     }
   }
 
-  #pieceAt({ pieces }: Entry, offset: number): Piece | null {
-    const piece = pieces[countBefore(pieces, offset + 1) - 1]
-    if (piece === undefined || offset >= piece.offsetEnd) return null
-    if (piece.isCurrent) return piece
-    this.#drop(piece)
+  #rangeAt({ ranges }: Entry, offset: number): CachedRange | null {
+    const range = ranges[countBefore(ranges, offset + 1) - 1]
+    if (range === undefined || offset >= range.offsetEnd) return null
+    if (range.isCurrent) return range
+    this.#drop(range)
     return null
   }
 
@@ -243,37 +245,39 @@ export class ReadCache {
     return block
   }
 
-  #keep(piece: Piece): void {
-    if (piece.blockBytes > this.#memory.sizeBytesMax / 2) return
-    const { pieces } = this.#entryOf(piece.log)
-    this.#dropReplacedBy(piece.extent, pieces)
-    if (!this.#makeRoom(piece.blockBytes)) return
-    pieces.splice(countBefore(pieces, piece.extent.offset), 0, piece)
-    piece.keptMs = this.#clock.monotonicMs()
-    this.#pieces.add(piece)
-    this.#buffers.share(piece.extent.block)
-    if (piece.origin === 'ahead') this.#aheadBytes += piece.blockBytes
+  #keep(range: CachedRange): void {
+    if (range.blockBytes > this.#memory.sizeBytesMax / 2) return
+    const { ranges } = this.#entryOf(range.log)
+    this.#dropReplacedBy(range.extent, ranges)
+    if (!this.#makeRoom(range.blockBytes)) return
+    ranges.splice(countBefore(ranges, range.extent.offset), 0, range)
+    range.keptMs = this.#clock.monotonicMs()
+    this.#ranges.add(range)
+    this.#buffers.share(range.extent.block)
+    if (range.origin === 'ahead') this.#aheadBytes += range.blockBytes
   }
 
   /**
-   * Drops the pieces whose offsets a new one has too, and a former tail of the log that it continues:
-   * that is now too short for its readers.
+   * Drops the ranges whose offsets a new one has too, and a former tail of the log that it
+   * continues: that is now too short for its readers.
    */
-  #dropReplacedBy({ offset, offsetEnd }: Extent, pieces: readonly Piece[]): void {
-    let index = countBefore(pieces, offset)
-    const before = pieces[index - 1]
+  #dropReplacedBy({ offset, offsetEnd }: Extent, ranges: readonly CachedRange[]): void {
+    let index = countBefore(ranges, offset)
+    const before = ranges[index - 1]
     if (before?.extent.isTail === true && before.offsetEnd > offset) index -= 1
-    for (let old = pieces[index]; old && old.offsetEnd <= offsetEnd; old = pieces[index]) {
+    for (let old = ranges[index]; old && old.offsetEnd <= offsetEnd; old = ranges[index]) {
       this.#drop(old)
     }
   }
 
-  /** Counts `neededBytes` more, and drops the oldest pieces for that, but none that is read ahead. */
+  /**
+   * Counts `neededBytes` more, and drops the oldest ranges for that, but none that is read ahead.
+   */
   #makeRoom(neededBytes: number): boolean {
     const heldBytesMax = this.#memory.sizeBytesMax - neededBytes
-    for (const piece of this.#pieces) {
+    for (const range of this.#ranges) {
       if (this.#sizeBytes <= heldBytesMax) break
-      if (piece.origin !== 'ahead') this.#drop(piece)
+      if (range.origin !== 'ahead') this.#drop(range)
     }
     if (this.#sizeBytes > heldBytesMax) return false
     if (!this.#memory.resize(this.#sizeBytes + neededBytes)) return false
@@ -283,26 +287,26 @@ export class ReadCache {
 
   #dropExpired(): void {
     const keptMsMin = this.#clock.monotonicMs() + SWEEP_MS - KEEP_MS
-    for (const piece of this.#pieces) {
-      if (piece.keptMs > keptMsMin) break
-      this.#drop(piece)
+    for (const range of this.#ranges) {
+      if (range.keptMs > keptMsMin) break
+      this.#drop(range)
     }
-    for (const [log, { pieces, readings }] of this.#entries) {
-      if (pieces.length === 0 && readings.size === 0) this.#entries.delete(log)
+    for (const [log, { ranges, pendingReads }] of this.#entries) {
+      if (ranges.length === 0 && pendingReads.size === 0) this.#entries.delete(log)
     }
     const isEmpty = this.#entries.size === 0
     this.#sweep = isEmpty ? null : this.#clock.after(SWEEP_MS, () => this.#dropExpired())
   }
 
-  #drop(piece: Piece): void {
-    const { pieces } = this.#entries.get(piece.log) as Entry
-    const isLast = piece === pieces.at(-1)
-    if (isLast && piece.origin === 'append' && !piece.isUsed) piece.log.tailCache = null
-    if (piece.origin === 'ahead') this.#aheadBytes -= piece.blockBytes
-    pieces.splice(pieces.indexOf(piece), 1)
-    this.#pieces.delete(piece)
-    this.#free(piece.blockBytes)
-    this.#buffers.give(piece.extent.block)
+  #drop(range: CachedRange): void {
+    const { ranges } = this.#entries.get(range.log) as Entry
+    const isLast = range === ranges.at(-1)
+    if (isLast && range.origin === 'append' && !range.isUsed) range.log.tailCache = null
+    if (range.origin === 'ahead') this.#aheadBytes -= range.blockBytes
+    ranges.splice(ranges.indexOf(range), 1)
+    this.#ranges.delete(range)
+    this.#free(range.blockBytes)
+    this.#buffers.give(range.extent.block)
   }
 
   #free(sizeBytes: number): void {
@@ -311,8 +315,8 @@ export class ReadCache {
   }
 }
 
-function countBefore(pieces: readonly Piece[], offset: number): number {
-  return countWhile(pieces, (piece) => piece.extent.offset < offset)
+function countBefore(ranges: readonly CachedRange[], offset: number): number {
+  return countWhile(ranges, (range) => range.extent.offset < offset)
 }
 
 /** The pool's blocks have sizes that are powers of two. */

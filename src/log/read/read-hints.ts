@@ -11,7 +11,10 @@ interface ReadHint {
   readonly position: number
 }
 
-/** Where the last few reads ended: consumers read on from there. */
+/**
+ * Remembers the file positions where the last few reads ended, because consumers continue from
+ * there.
+ */
 export class ReadHints {
   #hints: ReadHint[] = []
   #newest: ReadHint | null = null

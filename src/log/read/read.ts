@@ -9,7 +9,7 @@ import {
 } from '../../records/index.ts'
 import { damageFrom } from '../damage/damage.ts'
 import { DamagedLog, LogError } from '../errors.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import { locate } from './locate.ts'
 import type { Located } from './locate.ts'
 import {
@@ -40,7 +40,7 @@ type Run = ReadBatches & { readonly problem?: string }
  * Reads as the options say; `outOfRange` and `corrupt` are values. Returns a promise only if it
  * has to wait for the disk.
  *
- * @param source is asked anew if the log changes during that wait
+ * @param source is read again if the log changes during that wait
  */
 export function readBatches(source: ReadableLog, offset: number, asked: CachedReadOptions): Result {
   const log = source.state
@@ -101,7 +101,8 @@ function* readSteps(
 /** True if this process wrote the records from `offset` on a short while ago. */
 function isHot(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
-  // The kernel may have dropped a page after all. On a stalled device that would block the loop.
+  // The kernel may have dropped a page after all. On a stalled device that would block the event
+  // loop.
   return log.hot?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
 }
 
@@ -156,8 +157,8 @@ function* readRun(
     if (segment.retired) return null
     if (found.problem === undefined || (isSecond && found.buffer.length > 0)) return found
     if (isSecond) throw new DamagedLog(offset, position, found.problem)
-    // Examine the segment once, so that all readers know its damaged ranges.
-    yield* examine(log, segment)
+    // Scan the segment for damage once, so that all readers know its damaged ranges.
+    yield* checkAndReindex(log, segment)
   }
 }
 
@@ -170,7 +171,7 @@ interface Place {
   readonly sizeBytes: number
 }
 
-/** Where an earlier read has ended at `offset`; null if none has, or no sound batch is there. */
+/** Where an earlier read has ended at `offset`; null if none has, or no valid batch is there. */
 function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null {
   const hint = log.hints?.find(offset) ?? null
   if (hint === null && !hot) log.hints?.widen()
@@ -195,16 +196,16 @@ function* searchPlace(log: LogState, offset: number, hot: boolean): Steps<Place 
     }
     if (segment === null || found === null) return null
     const isGap = found.baseOffset > offset
-    // Accept a gap in the offsets only after the segments around it were surveyed.
-    const unsure = isGap && !hot ? [first, segment].find((one) => one?.surveyed === false) : null
-    if (!unsure || unsure.retired || !(yield* examine(log, unsure))) {
+    // Accept a gap in the offsets only after the segments around it were scanned for damage.
+    const unsure = isGap && !hot ? [first, segment].find((one) => one?.wasScanned === false) : null
+    if (!unsure || unsure.retired || !(yield* checkAndReindex(log, unsure))) {
       const { position, previousEnd, sizeBytes } = found
       return { segment, position, previousEnd, sizeBytes }
     }
   }
 }
 
-/** The whole batches there that fit and are sound. */
+/** Reads the whole, valid batches at `place` that fit the limits. */
 function* readAt(
   log: LogState,
   place: Place,
@@ -267,7 +268,7 @@ function verifyRun(
   batches: Buffer,
   nextOffset: number,
 ): string | null {
-  const { baseOffset, surveyed } = place.segment
+  const { baseOffset, wasScanned } = place.segment
   const offsetMin = previousEndOf(place)
   const mayHaveGaps = mayHaveGapsIn(log)
   const walker = new BatchWalker({
@@ -275,7 +276,7 @@ function verifyRun(
     baseOffset,
     nextOffset,
     mayHaveGaps,
-    isStartUnproven: offsetMin === -1 && !surveyed && !mayHaveGaps,
+    isStartUnproven: offsetMin === -1 && !wasScanned && !mayHaveGaps,
     epochs: log.epochs,
   })
   return walker.verifyAll(batches)?.message ?? null

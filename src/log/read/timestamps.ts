@@ -16,7 +16,7 @@ import type { Steps } from '../disk/steps.ts'
 import type { TimestampedOffset } from '../results.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
-/** Lookups by time are rare and go anywhere: all of them read off the loop. */
+/** Lookups by time are rare and go anywhere: all of them read off the event loop. */
 const COLD = false
 
 /** The first record with at least this timestamp; null when there is none. */
@@ -62,7 +62,10 @@ function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset |
   return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
 }
 
-/** Leaves out the segments that are known to lose against one whose index counts. */
+/**
+ * Leaves out the segments whose largest timestamp is known to be no larger than that of a segment
+ * whose index can be used.
+ */
 function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[] {
   const newest = sealedSegmentsOf(log).newest()
   if (newest === null || newest.segment.baseOffset < scanEnd) return log.segments
@@ -152,7 +155,7 @@ function searchBatch(
 function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
   // The index may have lost its first entry for timestamp 0, which looks like preallocation.
   let entry = timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, COLD) : null
-  if (entry !== null && !(yield* isGenuine(log, segment, entry))) {
+  if (entry !== null && !(yield* matchesLog(log, segment, entry))) {
     yield* rebuildIndexes(log, segment, COLD)
     entry = yield* segment.indexes.times.floor(timestampMs, COLD)
   }
@@ -161,7 +164,7 @@ function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<
 }
 
 /** True when the batch that ends at the entry's offset has its timestamp. */
-function* isGenuine(log: LogState, segment: Segment, entry: TimestampOffset): Steps<boolean> {
+function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): Steps<boolean> {
   return (yield* batchOf(log, segment, entry)) !== null
 }
 
@@ -173,8 +176,9 @@ function* batchOf(
 ): Steps<Located | null> {
   if (offset < segment.baseOffset || offset >= offsetEndOfSegment(log, segment)) return null
   const batch = yield* locate(log, segment, offset, COLD)
-  const isIt = batch !== null && batch.lastOffset === offset && batch.maxTimestamp === timestampMs
-  return isIt ? batch : null
+  const matches =
+    batch !== null && batch.lastOffset === offset && batch.maxTimestamp === timestampMs
+  return matches ? batch : null
 }
 
 /**

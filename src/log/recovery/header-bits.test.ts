@@ -80,7 +80,7 @@ const PLACES: [name: string, index: number, later: Segments][] = [
 ]
 
 test.each(PLACES)(
-  'a flipped header bit in %s cuts the log before that batch',
+  'after a flipped header bit in %s, recovery truncates the log before that batch',
   async (_, index, later) => {
     const all = flipsOf(index).filter(({ raisesEpoch }) => !raisesEpoch)
     // At `ci` that is about two bits of each byte.
@@ -96,7 +96,7 @@ test.each(PLACES)(
 )
 
 test.each(PLACES)(
-  'a raised leader epoch in %s passes for a new leader, and moves no offset',
+  'a raised leader epoch in %s is taken for a new leader, and changes no offset',
   async (_, index, later) => {
     const all = flipsOf(index).filter(({ raisesEpoch }) => raisesEpoch)
     const flips = sample(all, 3, all.length)
@@ -124,7 +124,7 @@ test.each<[string, boolean, Segments]>([
   await recoverEach([segments], check, { ...SMALL, cleanupCompact })
 })
 
-test('a compacted log is cut before a batch that overlaps the next one', async () => {
+test('recovery truncates a compacted log before a batch that overlaps the next one', async () => {
   const check = async (log: PartitionLog): Promise<void> => {
     expect(Buffer.concat(await readAll(log))).toEqual(batchesAt([0, 3, 8]))
   }

@@ -53,7 +53,7 @@ function offsetsIn(dir: string): number[] {
 }
 
 test.each([0, 1])(
-  'a saved log that was put back after a crash, and is damaged, loses nothing behind the damage (segment %i)',
+  'a damaged log that was restored after a crash loses nothing after the damage (segment %i)',
   async (index) => {
     const file = `${path}/t-0/${segmentsIn(`${path}/t-0`)[index]}`
     const bytes = realDisk.readFile(file)
@@ -73,7 +73,7 @@ test.each([0, 1])(
   },
 )
 
-test('a tail that a crash tore leaves nothing that could be kept', async () => {
+test('a torn tail leaves nothing to keep in a stray directory', async () => {
   const file = `${path}/t-0/${segmentsIn(`${path}/t-0`).at(-1)}`
   realDisk.writeFile(file, realDisk.readFile(file).subarray(0, -5))
   manager = (await openManager(path)).manager

@@ -9,10 +9,10 @@ const COPY_BYTES = 1024 * 1024
 
 /**
  * Saves the records that recovery removes from a log that may have been restored from a backup, and
- * the committed ones that a follower has to cut.
- * Nobody asked to delete them, so they are put into a `…-stray` directory beside the partition's.
+ * the committed ones that a follower has to truncate. Nobody asked to delete them, so they are put
+ * into a `…-stray` directory beside the partition's.
  */
-export class KeptAside {
+export class StrayDir {
   readonly #log: LogState
   /** The stray directory; null until there is something to keep. */
   #path: string | null = null
@@ -27,8 +27,9 @@ export class KeptAside {
   }
 
   /**
-   * Durably copies the bytes that are about to be cut off a segment whose file ends at `end`, from
-   * the first batch with a matching CRC on. A torn tail has no such batch. Rejects with DiskError.
+   * Durably copies the bytes that are about to be truncated from a segment whose file ends at
+   * `end`, from the first batch with a matching CRC on. A torn tail has no such batch. Rejects with
+   * DiskError.
    */
   async keepTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
     const position = await runLater(findNextBatch({ file, from, end, baseOffset }))
@@ -39,7 +40,7 @@ export class KeptAside {
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
     let directory = (this.#path ??= this.#createDirectory())
     await writer.written()
-    // A segment that was moved aside may have the same name.
+    // A segment that was moved here may have the same name.
     if (disk.exists(`${directory}/${name}`)) {
       directory = this.#createDirectory()
       await writer.written()

@@ -39,7 +39,7 @@ test.each([
   ['with', '0\n1\nt 0 50\n'],
   ['without', '0\n0\n'],
 ])(
-  'opening a crashed log %s a recovery point reads no segment on the loop',
+  'opening a crashed log %s a recovery point reads no segment on the event loop',
   async (_, checkpoint) => {
     const home = temporaryDirectory()
     const { manager: first } = await openManager(home)

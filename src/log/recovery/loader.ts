@@ -2,7 +2,7 @@
 import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import { hasContiguousMark } from '../dirs/markers.ts'
 import { runLater, runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
@@ -11,7 +11,7 @@ import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
 import { Backlog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
-import { lowerCleanEnd, removeOldSnapshots, settleSoon } from '../flush/log-flush.ts'
+import { lowerCleanEnd, removeOldSnapshots, scheduleFullFlush } from '../flush/log-flush.ts'
 import { LogEnds, WrittenEnd } from '../log-ends.ts'
 import {
   activeSegment,
@@ -33,11 +33,11 @@ import { Segment } from '../segments/segment.ts'
 import { LogLock } from '../write/log-lock.ts'
 import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
 import { syncEnd } from '../write/truncate.ts'
-import { KeptAside } from './keep-aside.ts'
+import { StrayDir } from './keep-aside.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
 import { recover } from './recovery.ts'
-import type { Findings, Recovered } from './recovery.ts'
+import type { RecoveryInput, Recovered } from './recovery.ts'
 
 /**
  * An index below this size never counts as preallocated. If `segment.index.bytes` is that small, an
@@ -57,14 +57,17 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> 
   readonly config: LogConfig
   /**
    * The directory is new, or its log dir was stopped cleanly. It may still be a stray that crashed
-   * earlier and was never recovered. The clean stop gave such a stray the recovery point 0 if it
-   * had none, so its unflushed records are still verified.
+   * earlier and was never recovered. The clean shutdown gave such a stray the recovery point 0 if
+   * it had none, so its unflushed records are still verified.
    */
   readonly isClean: boolean
   /** The directory's own name may not be durable yet, so the first flush must sync it. */
   readonly isNewDirectory: boolean
-  /** Asked before a cut. If true, the load fails with UNREADABLE, and the records stay. */
-  readonly mustStayWhole?: () => boolean
+  /**
+   * Called before recovery truncates the log. If true, the load fails with UNREADABLE, and the
+   * records stay.
+   */
+  readonly mustNotTruncate?: () => boolean
   readonly snapshotWithin?: LogManagerOptions['snapshotWithin']
 }
 
@@ -73,7 +76,10 @@ export interface LoadedLog {
   readonly outcome: RecoveryOutcome
 }
 
-/** Reads and recovers a partition's directory off the loop. Rejects with DiskError or LogError. */
+/**
+ * Reads and recovers a partition's directory off the event loop. Rejects with DiskError or
+ * LogError.
+ */
 export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const { env, path } = request
   const log = initialState(request, await readPartitionDir(env, path))
@@ -86,11 +92,12 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     // A repair may change a segment's size, so no append may follow the damage in the same file.
     if (endsInDamage && activeSegment(log).baseOffset < log.ends.logEnd)
       rollTo(log, log.ends.logEnd)
-    // Examine damaged segments before the first append, because a producer may retry a batch that
+    // Scan the damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
-    for (const segment of damaged) if (!segment.retired) await runLater(examine(log, segment))
+    for (const segment of damaged)
+      if (!segment.retired) await runLater(checkAndReindex(log, segment))
     reportRecovery(log, outcome)
-    await joinLogDir(log)
+    await registerWithLogDir(log)
     return { log, outcome }
   } catch (error) {
     for (const segment of log.segments) segment.close()
@@ -164,19 +171,20 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
   // An operator may have copied the log in if it has no recovery point after a crash, or if it has
-  // records and the point 0 after a clean stop. Then keep what recovery cuts off.
+  // records and the point 0 after a clean shutdown. Then keep what recovery truncates in a stray
+  // directory.
   const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
-  const aside = mayBeCopied ? new KeptAside(log) : null
+  const strayDir = mayBeCopied ? new StrayDir(log) : null
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
-  const findings: Findings = {
+  const input: RecoveryInput = {
     fileSizes,
     recoveryPoint,
     // The metadata log needs no checkpoint: its recovery point is always 0, which is no guess.
     hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && isContiguous(log),
-    aside,
+    strayDir,
     beforeCut: (offset, reason) => checkMayCut(request, offset, reason),
-    mayBeLost: !isClean,
+    mustRewriteBatches: !isClean,
     highWatermark,
     producersFrom,
     hasEpochs,
@@ -186,10 +194,10 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // that the write queue stays short.
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.ends.logStart }
-    : await runPaced(recover(log, findings), () => env.writer.written())
+    : await runPaced(recover(log, input), () => env.writer.written())
   const { torn } = recovered
   if (torn !== null) {
-    await aside?.keepTail(torn, fileSizes.get(torn) ?? 0)
+    await strayDir?.keepTail(torn, fileSizes.get(torn) ?? 0)
     torn.cut()
   }
   const foundEnd = finishFrontDeletion(log, recovered.logEnd)
@@ -198,8 +206,8 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   log.ends.recovered({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
   if (producersFrom > logEnd) await runLater(reloadProducers(log, logEnd))
-  // Sync the cut. Otherwise a power cut could bring the removed records back, after new records or
-  // in their place.
+  // Sync the truncation. Otherwise a power cut could bring the removed records back, after new
+  // records or in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
   if (logEnd === foundEnd) return recovered
   // The snapshot would hide new records at these offsets, so they count as damage instead.
@@ -208,7 +216,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
 }
 
 function checkMayCut(request: LoadRequest, offset: number, reason: string): void {
-  if (request.mustStayWhole?.() !== true) return
+  if (request.mustNotTruncate?.() !== true) return
   const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN}`
   throw new LogError('UNREADABLE', message)
 }
@@ -243,9 +251,9 @@ function finishFrontDeletion(log: LogState, logEnd: number): number {
     return logEnd
   }
   // The log ends before it starts: somebody removed files or restored an older copy. Keep the data.
-  const aside = new KeptAside(log)
+  const strayDir = new StrayDir(log)
   for (const segment of log.segments.toReversed()) {
-    if (segment.onDisk && segment.sizeBytes > 0) aside.keepSegment(segment)
+    if (segment.onDisk && segment.sizeBytes > 0) strayDir.keepSegment(segment)
     else segment.discard()
   }
   log.snapshots.remove(() => true)
@@ -254,7 +262,7 @@ function finishFrontDeletion(log: LogState, logEnd: number): number {
   return logStart
 }
 
-/** Fits epochs, snapshots, transactions and backlog to the recovered ends. */
+/** Adjusts epochs, snapshots, transactions and backlog to the recovered ends. */
 async function deriveState(
   log: LogState,
   request: LoadRequest,
@@ -269,7 +277,7 @@ async function deriveState(
   if (!request.isClean) {
     // The last process may have created or removed files without syncing the directory.
     log.directory.changed()
-    // Write the epoch file anew. If the last process failed to sync it, another sync of the same
+    // Write the epoch file again. If the last process failed to sync it, another sync of the same
     // file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
   }
@@ -278,29 +286,30 @@ async function deriveState(
 
   log.producers.onHighWatermark(highWatermark)
 
-  backlog.unsettledBytes = unsyncedBytesOf(log)
+  backlog.recoveryBytes = unsyncedBytesOf(log)
   backlog.unsnapshottedBytes =
-    log.snapshots.latest >= active.baseOffset ? backlog.unsettledBytes : active.sizeBytes
+    log.snapshots.latest >= active.baseOffset ? backlog.recoveryBytes : active.sizeBytes
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
-  // Every start rebuilds the metadata log's indexes, so every close must write them again.
-  backlog.needsSealing = isRepaired || !request.isClean || !log.listed
+  // Every startup rebuilds the metadata log's indexes, so every close must write them again.
+  backlog.needsFlushOnClose = isRepaired || !request.isClean || !log.listed
 }
 
-/** What the first append and the first flush rely on, whatever the files held. */
+/** Asserts what the first append and the first flush rely on, whatever the files held. */
 function assertRecovered(log: LogState): void {
   const { segments, epochs, snapshots, ends } = log
   const { logStart, logEnd } = ends
   assert(!segments.some(({ retired }) => retired), 'a recovered log lists no removed segment')
   assert(segmentAt(log, logStart) === segments[0], 'the first segment holds the log start')
   assert(activeSegment(log).baseOffset <= logEnd, 'no recovered segment is beyond the log end')
-  // Either would pass for the state of the records that get these offsets next.
+  // Such a snapshot or epoch would be mistaken for the state of the records that get these offsets
+  // next.
   assert(snapshots.latest <= logEnd, 'no producer snapshot is beyond the recovered log end')
   const lastEpochStart = epochs.entries.at(-1)?.startOffset ?? 0
   assert(lastEpochStart <= logEnd, 'no leader epoch begins beyond the recovered log end')
 }
 
 /** Hands the log to the checkpoints and the background flusher of its log dir. */
-async function joinLogDir(log: LogState): Promise<void> {
+async function registerWithLogDir(log: LogState): Promise<void> {
   const { env, backlog } = log
   // Read the file's offset before `track`, which replaces it by the log's own.
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
@@ -319,13 +328,13 @@ async function joinLogDir(log: LogState): Promise<void> {
   }
   if (
     log.ends.recoveryPoint === log.ends.logEnd &&
-    backlog.unsettledBytes === 0 &&
+    backlog.recoveryBytes === 0 &&
     !log.epochFile.isStale
   )
     return
-  // Settle the log soon. Otherwise a process that crashes again and again would have more to
-  // verify at each start.
-  settleSoon(log)
+  // Schedule a full flush. Otherwise a process that crashes again and again would have more to
+  // verify at each startup.
+  scheduleFullFlush(log)
 }
 
 /**
@@ -336,7 +345,7 @@ async function joinLogDir(log: LogState): Promise<void> {
  */
 function* loadEpochs(log: LogState, isClean: boolean): Steps<boolean> {
   if (!log.epochFile.load()) return false
-  // The metadata log's deleted records come back at every start, but a snapshot covers them.
+  // The metadata log's deleted records come back at every startup, but a snapshot covers them.
   if (isClean || !log.listed) return true
   const listedFrom = log.epochs.entries[0]?.startOffset ?? 0
   // After a gap, the first epoch may rightly begin above the log start.

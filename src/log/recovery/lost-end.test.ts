@@ -96,7 +96,7 @@ describe('after recovery has found the last flushed batch damaged', () => {
   })
 
   test.each(['stop', 'powerCut'] as const)(
-    'producers outlive the segment and a %s',
+    'producers survive the deletion of the segment and a %s',
     async (end) => {
       const lives = new Lives(1)
       const [log] = await damageEnd(lives)
@@ -114,7 +114,7 @@ describe('after recovery has found the last flushed batch damaged', () => {
     expect((await lives.reopenAfter('kill')).logEnd).toBe(BATCHES)
   })
 
-  test('a power cut during the repair takes no later segment', async () => {
+  test('a power cut during the repair loses no later segment', async () => {
     for (const seed of seeds(4, 30, 120)) {
       const lives = new Lives(seed, { preallocate: true, hasJournal: false })
       const { machine, world } = lives

@@ -75,10 +75,10 @@ function namesIn(disk: AwaitedDisk, path: string): string[] {
 /** Matches only a log's own files, and not a user's `notes.tmp`. */
 function isLeftover(name: string): boolean {
   const isOfLog = /^\d{20}[.-]/.test(name)
-  const isPassing = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
+  const isTemporary = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
     name.endsWith(suffix),
   )
-  return (isOfLog && isPassing) || TEMPORARY.has(name)
+  return (isOfLog && isTemporary) || TEMPORARY.has(name)
 }
 
 /**

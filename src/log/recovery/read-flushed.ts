@@ -3,8 +3,8 @@
  * reads the batches that it keeps in the same way.
  *
  * Headers are enough if each batch continues the previous one and each producer's last batch, which
- * decides its next sequence number, is sound. Otherwise the segment is damaged. It is then surveyed
- * in full, so that one bad header does not hide the batches after it.
+ * decides its next sequence number, is valid. Otherwise the segment is damaged. It is then scanned
+ * for damage in full, so that one bad header does not hide the batches after it.
  */
 import { readInt64 } from '../../base/index.ts'
 import { offsetEndOf, verifyBatch } from '../../records/index.ts'
@@ -12,7 +12,7 @@ import type { Damage } from '../results.ts'
 import { COLD_HEADERS, findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { Visit, VisitAll } from '../segments/scan.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
-import { survey } from '../damage/survey.ts'
+import { scanForDamage } from '../damage/survey.ts'
 
 /**
  * With more producers than this in a range, one pass checks all its batches. Checking each one's
@@ -36,7 +36,7 @@ export interface FlushedRange {
 export interface FlushedEnd {
   /** Where the batch at `offsetEnd` begins, or would. */
   readonly position: number
-  /** Where the flushed records end. Damage counts if a sound batch follows it. */
+  /** Where the flushed records end. Damage counts if a valid batch follows it. */
   readonly offsetEnd: number
   /** The damage in flushed records before `position`. */
   readonly damage: readonly Damage[]
@@ -49,13 +49,13 @@ interface BatchPlace {
   readonly sizeBytes: number
 }
 
-/** Visits each sound batch in order. */
+/** Visits each valid batch in order. */
 export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   const { from, baseOffset } = range
   if (range.offsetEnd <= baseOffset) {
     return { position: from, offsetEnd: baseOffset, damage: [], isLost: false }
   }
-  if (!(yield* isSound(range))) return yield* readAround(range, visit)
+  if (!(yield* isRangeValid(range))) return yield* readAround(range, visit)
   const { position, offsetEnd } = yield* scanBatches(range, COLD_HEADERS, (header, at, buffer) => {
     if (header.baseOffset >= range.offsetEnd) return false
     visit(header, at, buffer)
@@ -64,46 +64,47 @@ export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<Flushe
   return { position, offsetEnd, damage: [], isLost: false }
 }
 
-function* isSound(range: FlushedRange): Steps<boolean> {
+function* isRangeValid(range: FlushedRange): Steps<boolean> {
   const lastBatches = new Map<number, BatchPlace>()
   if (!(yield* isInOrder(range, lastBatches))) return false
-  if (lastBatches.size > PRODUCERS_MAX) return yield* areAllSound(range)
+  if (lastBatches.size > PRODUCERS_MAX) return yield* areAllValid(range)
   for (const place of lastBatches.values()) {
-    if (!(yield* isBatchSound(range.file, place))) return false
+    if (!(yield* isBatchValid(range.file, place))) return false
   }
   return true
 }
 
 /** For a range whose flushed batches are known to be in order. */
-function* areAllSound({ file, from, end, baseOffset, offsetEnd }: FlushedRange): Steps<boolean> {
+function* areAllValid({ file, from, end, baseOffset, offsetEnd }: FlushedRange): Steps<boolean> {
   const range = { file, from, end, baseOffset, mayHaveGaps: true }
   const isFlushed: Visit = (header) => header.baseOffset < offsetEnd
   const scan = yield* scanBatches(range, { verify: true, hot: false }, isFlushed)
   return scan.problem === null || scan.offsetEnd === offsetEnd
 }
 
-function* isBatchSound(file: ReadableFile, place: BatchPlace): Steps<boolean> {
+function* isBatchValid(file: ReadableFile, place: BatchPlace): Steps<boolean> {
   const bytes = yield { file, ...place, hot: false }
   return verifyBatch(bytes, 0, bytes.length) === null
 }
 
 /**
- * Enters into `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
+ * Records in `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
  * so beyond {@link PRODUCERS_MAX}.
  */
 function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): Steps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
   /** The offset where the next batch must begin; -1 allows any below the end. */
   let expected = range.from === 0 ? baseOffset : -1
-  let isMisfit = false
+  let isOutOfOrder = false
   let last = { position: 0, sizeBytes: 0 }
   const { problem } = yield* scanBatches(range, COLD_HEADERS, (header, position) => {
     const isUnflushed = header.baseOffset >= offsetEnd
-    // A gap that reaches past the flushed records may be a flipped bit. The survey decides that.
+    // A gap that reaches past the flushed records may be a flipped bit. The damage scan decides
+    // that.
     const isGap = mayHaveGaps && !isUnflushed
     const follows = expected === -1 ? !isUnflushed : header.baseOffset === expected || isGap
-    isMisfit = !follows && expected !== offsetEnd
-    if (isMisfit || isUnflushed) return false
+    isOutOfOrder = !follows && expected !== offsetEnd
+    if (isOutOfOrder || isUnflushed) return false
     expected = offsetEndOf(header)
     last = { position, sizeBytes: header.sizeBytes }
     const hasRoom = lastBatches.size <= PRODUCERS_MAX
@@ -111,29 +112,31 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
     if (header.producerId !== -1 && hasRoom) lastBatches.set(header.producerId, last)
     return true
   })
-  if (isMisfit) return false
+  if (isOutOfOrder) return false
   if (expected === offsetEnd) {
     if (problem === null || last.sizeBytes === 0) return true
-    // The scan failed after the last flushed batch. Check that batch's CRC: if it is sound, only
+    // The scan failed after the last flushed batch. Check that batch's CRC: if it is valid, only
     // the unflushed tail is torn; if not, its length field may be damaged.
-    return yield* isBatchSound(file, last)
+    return yield* isBatchValid(file, last)
   }
   const mayEndHere = expected === -1 || offsetEnd === Infinity || mayHaveGaps
   return problem === null && mayEndHere && expected < offsetEnd
 }
 
-/** Surveys the whole segment, and visits its sound flushed batches from `range.from` on. */
+/**
+ * Scans the whole segment for damage, and visits its valid flushed batches from `range.from` on.
+ */
 function* readAround(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
   let lastEnd = baseOffset
   const whole = {
     ...range,
-    // The survey takes this for the base offset of whatever follows the file. Give it no bound in a
-    // compacted log, where an unflushed last batch after a gap would look damaged.
+    // The damage scan treats this as the base offset of whatever follows the file. Give it no bound
+    // in a compacted log, where an unflushed last batch after a gap would look damaged.
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
   }
-  const found = yield* survey(whole, (header, at, buffer) => {
+  const found = yield* scanForDamage(whole, (header, at, buffer) => {
     if (offsetEndOf(header) > offsetEnd) return
     position = at + header.sizeBytes
     lastEnd = offsetEndOf(header)

@@ -53,7 +53,7 @@ function compact(removed: readonly number[]): void {
   realDisk.writeFile(file, Buffer.concat(kept))
 }
 
-test('offsets with gaps, as compaction leaves them, are no damage: who asks for one gets what comes next', async () => {
+test('offset gaps from compaction are no damage, and a read in a gap returns the next batch', async () => {
   compact([0, 3, 4, 8])
   const log = await reopen()
   const expected = [3, 6, 15, 18, 21, 27, 30, 33]
@@ -69,7 +69,7 @@ test('offsets with gaps, as compaction leaves them, are no damage: who asks for 
   expect(log.damage).toEqual([])
 })
 
-test('a directory with the id of another topic is not that of this one, and is left as it is', async () => {
+test('a directory with the id of another topic is not opened, and is left unchanged', async () => {
   let owner = freshUuid()
   manager = (await openManager(path, { topicIdOf: () => owner })).manager
   const stored = manager.get('t', 0)
@@ -79,7 +79,7 @@ test('a directory with the id of another topic is not that of this one, and is l
   expect((await stored?.open())?.logEnd).toBe(36)
 })
 
-test('a directory whose id cannot be read is that of the topic if its log was left in order, and gets the id again', async () => {
+test('a cleanly closed directory with an unreadable topic id is accepted, and gets the id again', async () => {
   const file = `${path}/t-0/partition.metadata`
   realDisk.writeFile(file, Buffer.from('version: 0\ntop'))
   manager = (await openManager(path)).manager

@@ -15,7 +15,7 @@ const rows = table
   .filter((match) => match !== null)
   .map(([, found = '', file = '', name = '']) => ({ found, file, name }))
 
-test('the table has its rows', () => {
+test('each row of the table of recovery cases names a test', () => {
   expect(rows.length).toBeGreaterThanOrEqual(25)
   // A row that names no test would not match the pattern, and so escape the check below.
   const bodies = table.split('| test |\n|---|---|---|\n').slice(1)
@@ -23,7 +23,7 @@ test('the table has its rows', () => {
   expect(lines).toHaveLength(rows.length)
 })
 
-test.each(rows)('$found: has its test', ({ file, name }) => {
+test.each(rows)('the test of the recovery case exists: $found', ({ file, name }) => {
   const source = realDisk.readFile(`${room}/${file}`).toString('utf8')
   // A name in quotes of its own, or the beginning of one that counts its cases.
   expect(source.includes(`'${name}'`) || source.includes(`'${name} (`)).toBe(true)

@@ -73,8 +73,8 @@ async function crashed(
 const LOG = '00000000000000000000.log'
 const INDEX = '00000000000000000000.index'
 
-describe('above the recovery point', () => {
-  test('what a segment got when it was closed, after its last record was flushed', async () => {
+describe('recovery above the recovery point', () => {
+  test('an index entry that was added when the segment was sealed after its last flush is restored', async () => {
     const config = { ...SMALL, segmentBytes: 1200, indexIntervalBytes: 500 }
     const path = directory()
     const log = await open(path, config)
@@ -126,7 +126,7 @@ describe('above the recovery point', () => {
     }
   })
 
-  test('a flipped byte anywhere ends the log in front of its batch, with all that follows', async () => {
+  test('a flipped byte anywhere truncates the log before its batch', async () => {
     const { path, bytes } = await crashed(4)
     const size = bytes.length / 12
     for (let at = 8 * size; at < bytes.length; at += byDepth(47, 7, 3)) {
@@ -144,7 +144,7 @@ describe('above the recovery point', () => {
     }
   })
 
-  test('zeros behind the data, as preallocation leaves them, are cut', async () => {
+  test('zeros after the data, as preallocation leaves them, are truncated', async () => {
     const { path, bytes } = await crashed(4)
     realDisk.writeFile(`${path}/t-0/${LOG}`, Buffer.concat([bytes, Buffer.alloc(5000)]))
     const log = await open(path)
@@ -154,7 +154,7 @@ describe('above the recovery point', () => {
     expect(log.logEnd).toBe(36)
   })
 
-  test('reports each truncation with its size, position, reason and dropped segments', async () => {
+  test('each truncation is reported with its size, position, reason and dropped segments', async () => {
     const path = directory()
     const log = await open(path, { ...SMALL, segmentBytes: 400 })
     for (let i = 0; i < 12; i++) log.append(batch({ records: 3, valueBytes: 10, mark: i }), EPOCH)
@@ -180,7 +180,7 @@ describe('above the recovery point', () => {
     expect(baseOffsets(await readAll(recovered))).toEqual([0, 3, 6, 9])
   })
 
-  test('a lost end of a segment in front of another one ends the log: no hole in what was never flushed', async () => {
+  test('a segment that lost its unflushed end ends the log, so that later segments leave no hole', async () => {
     const path = directory()
     const config = { ...SMALL, segmentBytes: 400 }
     const log = await open(path, config)
@@ -192,7 +192,7 @@ describe('above the recovery point', () => {
     expect((await open(copy, config)).logEnd).toBe(6)
   })
 
-  test('what was cut off and comes back behind a newer epoch is not believed, one that one bit has made up is', async () => {
+  test('truncated batches that reappear after a newer epoch are dropped, but a flipped bit in an epoch drops nothing', async () => {
     const { path, bytes } = await crashed(4)
     const size = bytes.length / 12
     for (const { epochs, checkpoint, end } of [
@@ -214,7 +214,7 @@ describe('above the recovery point', () => {
     }
   })
 
-  test('what was cut off at the beginning of an epoch and comes back with a power cut is not part of the log', async () => {
+  test('batches that were truncated at the start of an epoch and reappear after a power cut are dropped', async () => {
     const { path } = await crashed(4)
     // A later leader began where the log ended by then, at the recovery point, and what it appended
     // is lost.
@@ -226,7 +226,7 @@ describe('above the recovery point', () => {
     expect(outcome?.cut?.reason).toContain('leader epoch 0 at offset 24, behind epoch 2')
   })
 
-  test('only what is above the recovery point is verified, wherever in a segment that is', async () => {
+  test('only the batches above the recovery point are verified, wherever in a segment that is', async () => {
     for (const unflushed of [0, 1, 5, 12]) {
       const { path, bytes } = await crashed(unflushed)
       const { verifiedBytes, cut } = (await open(path)).recovery
@@ -235,9 +235,9 @@ describe('above the recovery point', () => {
   })
 })
 
-describe('below the recovery point', () => {
+describe('recovery below the recovery point', () => {
   test.each([200, 100_000])(
-    'damage is never cut off: the range is refused, what lies before and behind is served, writes go on (index every %i bytes)',
+    'damage is never truncated: only its range is refused, and writes continue (index every %i bytes)',
     async (indexIntervalBytes) => {
       const config = { ...SMALL, indexIntervalBytes }
       const { path, bytes } = await crashed(2, config)
@@ -263,7 +263,7 @@ describe('below the recovery point', () => {
     },
   )
 
-  test('never reuses the offsets of lost flushed records, and reports the loss to readers', async () => {
+  test('the offsets of lost flushed records are never reused, and readers are told of the loss', async () => {
     const { path, bytes } = await crashed(0)
     const size = bytes.length / 12
     realDisk.writeFile(`${path}/t-0/${LOG}`, bytes.subarray(0, 10 * size + 30))
@@ -276,7 +276,7 @@ describe('below the recovery point', () => {
     expect(await log.read(0, options)).toMatchObject({ kind: 'batches', offsetEnd: 30 })
   })
 
-  test('where compaction may have left gaps the log goes on behind its last segment, also if an earlier one has lost its end', async () => {
+  test('a compacted log continues after its last segment, also if an earlier one has lost its end', async () => {
     const config = { ...SMALL, segmentBytes: 1000, cleanupCompact: true }
     const home = directory()
     const written = await open(home, config)
@@ -293,7 +293,7 @@ describe('below the recovery point', () => {
   })
 })
 
-describe('derived files are hints', () => {
+describe('recovery treats derived files as hints', () => {
   /** A closed log of several segments with producers and times that rise and fall. */
   async function closed(): Promise<string> {
     const path = directory()
@@ -364,7 +364,7 @@ describe('derived files are hints', () => {
   }
 
   test.each(['.index', '.timeindex', '.snapshot', 'leader-epoch-checkpoint'])(
-    'whatever happens to every %s, the log says the same',
+    'the log gives the same answers whatever happens to every %s',
     async (suffix) => {
       const path = await closed()
       const expected = await everythingOf(copyOf(path))
@@ -383,7 +383,7 @@ describe('derived files are hints', () => {
     },
   )
 
-  test('a checkpoint may be missing, garbage, or as old as it likes', async () => {
+  test('a checkpoint may be missing, malformed or outdated', async () => {
     const path = await closed()
     const expected = await everythingOf(copyOf(path))
     const contents = [
@@ -407,7 +407,7 @@ describe('derived files are hints', () => {
     }
   })
 
-  test('a mark of a clean stop that does not belong to the log is not believed', async () => {
+  test('a clean-shutdown marker that does not match the log is ignored', async () => {
     const { path, bytes } = await crashed(4)
     realDisk.writeFile(`${path}/.kafka_cleanshutdown`, Buffer.from('{"version":0,"brokerEpoch":1}'))
     realDisk.writeFile(`${path}/t-0/${LOG}`, bytes.subarray(0, bytes.length - 1))
@@ -417,7 +417,7 @@ describe('derived files are hints', () => {
   })
 })
 
-describe('what Apache Kafka may leave', () => {
+describe('recovery of files that Apache Kafka may leave', () => {
   test('indexes preallocated with zeros are read, continued and trimmed', async () => {
     const { path } = await crashed(4)
     for (const name of [INDEX, '00000000000000000000.timeindex']) {
@@ -438,7 +438,7 @@ describe('what Apache Kafka may leave', () => {
     expect(size).toBeLessThan(200)
   })
 
-  test('the leftovers of a compaction: unfinished output goes, finished output takes its place', async () => {
+  test('unfinished compaction output is removed, and finished output replaces its segments', async () => {
     const path = directory()
     const config = { ...SMALL, segmentBytes: 400, cleanupCompact: true }
     const log = await open(path, config)
@@ -472,7 +472,7 @@ describe('what Apache Kafka may leave', () => {
   })
 })
 
-test('the log start of the checkpoint holds; a log that ends before it is kept aside, and begun anew there', async () => {
+test('the checkpointed log start holds: a log that ends below it is kept as a stray, and restarts there', async () => {
   const { path } = await crashed(0)
   realDisk.writeFile(`${path}/log-start-offset-checkpoint`, Buffer.from('0\n1\nt 0 10\n'))
   const log = await open(copyOf(path))

@@ -2,16 +2,16 @@
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
  * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
- * and the {@link Findings} from the checkpoints. {@link Recovered} says what the caller must still
+ * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must still
  * do. Recovery syncs nothing.
  *
  * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
- * and cuts the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader does.
- * It differs from Kafka in two ways:
+ * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
+ * does. It differs from Kafka in two ways:
  *
  * - It trusts the batches below the recovery point, and reads only the necessary headers. It never
- *   cuts at damage there: the log continues after the damage, and reading it returns `corrupt`.
- *   (Kafka deletes everything after it.)
+ *   truncates at damage there: the log continues after the damage, and reading it returns
+ *   `corrupt`. (Kafka deletes everything after it.)
  * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
  *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
  *   (Kafka reads the whole segment.)
@@ -24,7 +24,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { readFlushed } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
-import type { KeptAside } from './keep-aside.ts'
+import type { StrayDir } from './keep-aside.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
 import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -39,7 +39,7 @@ import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { Steps } from '../disk/steps.ts'
 
-/** Recovery always reads off the loop. */
+/** Recovery always reads off the event loop. */
 const COLD = false
 
 /**
@@ -48,12 +48,12 @@ const COLD = false
  */
 const WIDE_GAP = 2 ** 30
 
-export interface Findings {
+export interface RecoveryInput {
   /** The file size of each segment, before recovery changes it. */
   readonly fileSizes: ReadonlyMap<Segment, number>
   /**
    * All records below this offset were flushed. Infinity if the log dir was stopped cleanly and the
-   * checkpoint has no line for this log.
+   * checkpoint has no entry for this log.
    */
   readonly recoveryPoint: number
   /** The log dir has a recovery point checkpoint. Without one, `recoveryPoint` is a guess. */
@@ -61,7 +61,7 @@ export interface Findings {
   /** Even in a compacted log, each unflushed segment began where the previous one ended. */
   readonly isContiguous: boolean
   /** Set when segments that recovery takes out must be kept instead of deleted. */
-  readonly aside: KeptAside | null
+  readonly strayDir: StrayDir | null
   /** Called before any record is removed from the end. It may throw to prevent that. */
   readonly beforeCut: (offset: number, reason: string) => void
   /** As the checkpoint has it. */
@@ -72,7 +72,7 @@ export interface Findings {
    * A sync may have failed in the last process. The kernel then marks unwritten pages as clean, and
    * no later sync writes them ("fsyncgate"). So recovery must rewrite the batches that it keeps.
    */
-  readonly mayBeLost: boolean
+  readonly mustRewriteBatches: boolean
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
   readonly hasEpochs: boolean
   /** Recovery must read the headers from this offset on, for producers and leader epochs. */
@@ -81,22 +81,19 @@ export interface Findings {
 
 export interface Recovered {
   readonly outcome: RecoveryOutcome
-  /** Where the sound batches end. With wrong files, that may be below the log start. */
+  /** Where the valid batches end. With wrong files, that may be below the log start. */
   readonly logEnd: number
-  /** Segments with damage in flushed records, which are to be examined. */
+  /** Segments with damage in flushed records, which the caller must scan and reindex. */
   readonly damaged: ReadonlySet<Segment>
-  /** The segment whose file continues after its last sound batch. The caller truncates it. */
+  /** The segment whose file continues after its last valid batch. The caller truncates it. */
   readonly torn: Segment | null
   /** The last segment has lost flushed records at its end. The caller rolls the log. */
   readonly endsInDamage: boolean
 }
 
-/**
- * Makes the segments, indexes, epochs and producers of `log` match the sound batches on
- * disk.
- */
-export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
-  const recovery = new Recovery(log, findings)
+/** Makes the segments, indexes, epochs and producers of `log` match the valid batches on disk. */
+export function* recover(log: LogState, input: RecoveryInput): Steps<Recovered> {
+  const recovery = new Recovery(log, input)
   const outcome = yield* recovery.run()
   const { logEnd, damaged, torn, endsInDamage } = recovery
   return { outcome, logEnd, damaged, torn, endsInDamage }
@@ -108,7 +105,7 @@ class Recovery {
   torn: Segment | null = null
   endsInDamage = false
   readonly #log: LogState
-  readonly #findings: Findings
+  readonly #input: RecoveryInput
   readonly #replay: ReplayBatch
   readonly #notes: string[] = []
   #verifiedBytes = 0
@@ -121,12 +118,12 @@ class Recovery {
    */
   #hasGaps = false
   /** The unconfirmed epoch of the last flushed batch: see {@link Recovery.#learnEpoch}. */
-  #doubtfulEpoch: EpochEntry | null = null
+  #unconfirmedEpoch: EpochEntry | null = null
 
-  constructor(log: LogState, findings: Findings) {
+  constructor(log: LogState, input: RecoveryInput) {
     this.#log = log
-    this.#findings = findings
-    this.#replay = replayInto(log, findings.highWatermark)
+    this.#input = input
+    this.#replay = replayInto(log, input.highWatermark)
   }
 
   *run(): Steps<RecoveryOutcome> {
@@ -150,8 +147,8 @@ class Recovery {
       this.endsInDamage = false
       offsetEnd = yield* this.#recoverSegment(segment)
     }
-    const { hasEpochs } = this.#findings
-    if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
+    const { hasEpochs } = this.#input
+    if (this.#unconfirmedEpoch !== null && !hasEpochs) this.#assignEpoch(this.#unconfirmedEpoch)
     this.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     this.#assertResult()
@@ -173,7 +170,7 @@ class Recovery {
    * flush.
    */
   #firstToVerify(): number {
-    const { recoveryPoint } = this.#findings
+    const { recoveryPoint } = this.#input
     const after = this.#log.segments.findIndex(({ baseOffset }) => baseOffset >= recoveryPoint)
     if (after === -1) return this.#log.segments.length - 1
     return Math.max(0, after - 1)
@@ -185,7 +182,7 @@ class Recovery {
    * accepted: the topic may have been compacted in the past.
    */
   #follows(segment: Segment, offsetEnd: number): boolean {
-    const { hasCheckpoint, isContiguous, recoveryPoint } = this.#findings
+    const { hasCheckpoint, isContiguous, recoveryPoint } = this.#input
     const gap = segment.baseOffset - offsetEnd
     if (gap <= 0 || !hasCheckpoint) return gap >= 0
     if (!mayHaveGapsIn(this.#log)) return false
@@ -198,15 +195,15 @@ class Recovery {
     const dropped = log.segments.slice(index)
     const first = dropped[0]
     if (first === undefined) return
-    const isUnflushed = first.baseOffset >= this.#findings.recoveryPoint
+    const isUnflushed = first.baseOffset >= this.#input.recoveryPoint
     assert(isUnflushed, 'recovery drops no segment that begins below the recovery point')
-    this.#findings.beforeCut(offsetEnd, reason)
+    this.#input.beforeCut(offsetEnd, reason)
     log.segments = log.segments.slice(0, index)
-    const { aside, fileSizes } = this.#findings
+    const { strayDir, fileSizes } = this.#input
     const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
     // The last one goes first, so that a crash in between leaves no gap.
-    if (aside === null) deleteSegments(log, dropped.toReversed())
-    else for (const segment of dropped.toReversed()) aside.keepSegment(segment)
+    if (strayDir === null) deleteSegments(log, dropped.toReversed())
+    else for (const segment of dropped.toReversed()) strayDir.keepSegment(segment)
     this.#cut ??= {
       offset: offsetEnd,
       segmentBaseOffset: first.baseOffset,
@@ -224,13 +221,13 @@ class Recovery {
     this.torn = null
     deleteSegments(log, log.segments.slice(0, index))
     // Forget what the deleted segments have added. `producersFrom` lies in them or at their end, so
-    // all remaining batches are entered.
+    // all remaining batches are applied.
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
   /** Replays producers and epochs from flushed segments, as far as no snapshot covers them. */
   *#replayOlderSegments(first: number): Steps<void> {
-    const { fileSizes, replayFrom } = this.#findings
+    const { fileSizes, replayFrom } = this.#input
     const log = this.#log
     for (let index = 0; index < first; index++) {
       const segment = log.segments[index] as Segment
@@ -242,7 +239,7 @@ class Recovery {
       const from = yield* positionIn(log, segment, replayFrom)
       const range = this.#flushedRange(segment, from, end, next.baseOffset)
       const { damage } = yield* readFlushed(range, (header, _, buffer) => {
-        this.#enter(header, buffer)
+        this.#applyBatch(header, buffer)
       })
       this.#reportDamage(segment, damage)
     }
@@ -252,17 +249,18 @@ class Recovery {
    * Returns the offset after the last batch of the segment.
    *
    * `segment.sizeBytes` begins as the file's size. Rewinding lowers it to the last index entry that
-   * stays, and each noted batch raises it. If it ends below the file's size, the rest is to be cut.
+   * stays, and each indexed batch raises it. If it ends below the file's size, the rest must be
+   * truncated.
    */
   *#recoverSegment(segment: Segment): Steps<number> {
-    const { fileSizes, recoveryPoint, replayFrom } = this.#findings
+    const { fileSizes, recoveryPoint, replayFrom } = this.#input
     const end = fileSizes.get(segment) ?? 0
     segment.sizeBytes = end
     let from = 0
     if (recoveryPoint > segment.baseOffset) {
       const replayed = yield* positionIn(this.#log, segment, replayFrom)
-      const noted = yield* this.#rewind(segment, end)
-      from = Math.min(replayed, noted)
+      const indexed = yield* this.#rewind(segment, end)
+      from = Math.min(replayed, indexed)
     } else {
       segment.indexes.reset()
       yield* segment.rewind(segment.baseOffset, COLD)
@@ -284,10 +282,10 @@ class Recovery {
 
   /**
    * Truncates the indexes to the recovery point. If they do not match the log, empties them for a
-   * rebuild. Returns the position from which the batches must be noted again.
+   * rebuild. Returns the position from which the batches must be indexed again.
    */
   *#rewind(segment: Segment, end: number): Steps<number> {
-    const offset = Math.min(this.#findings.recoveryPoint, Number.MAX_SAFE_INTEGER)
+    const offset = Math.min(this.#input.recoveryPoint, Number.MAX_SAFE_INTEGER)
     const position = yield* segment.rewind(offset, COLD)
     const ascends = yield* this.#indexesAscend(segment)
     if (ascends && position === 0) return 0
@@ -318,14 +316,14 @@ class Recovery {
     )
   }
 
-  /** Reads headers up to the recovery point. Passes over damage. */
+  /** Reads headers up to the recovery point. Skips damage. */
   *#readFlushed(segment: Segment, from: number, end: number): Steps<ScanEnd> {
-    const { recoveryPoint } = this.#findings
-    const notedFrom = segment.sizeBytes
+    const { recoveryPoint } = this.#input
+    const indexedFrom = segment.sizeBytes
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
     const found = yield* readFlushed(range, (header, position, buffer) => {
-      this.#enter(header, buffer)
-      if (position >= notedFrom) segment.note(header, position, this.#log.config)
+      this.#applyBatch(header, buffer)
+      if (position >= indexedFrom) segment.indexBatch(header, position, this.#log.config)
     })
     this.#reportDamage(segment, found.damage)
     const { position, offsetEnd } = found
@@ -337,8 +335,8 @@ class Recovery {
     // Without a checkpoint there is no evidence that records are missing.
     if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
-    // them, so that no new record gets their offsets.
-    // If the damage reaches beyond them, the sound batches after it are a torn tail.
+    // them, so that no new record gets their offsets. If the damage reaches beyond them, the valid
+    // batches after it are a torn tail.
     const tail = yield* findNextBatch({ ...range, from: position + 1, offsetMin: recoveryPoint })
     segment.sizeBytes = tail ?? end
     this.damaged.add(segment)
@@ -349,7 +347,7 @@ class Recovery {
   }
 
   #flushedRange(segment: Segment, from: number, end: number, offsetEnd: number): FlushedRange {
-    const { hasCheckpoint } = this.#findings
+    const { hasCheckpoint } = this.#input
     return {
       file: segment.log,
       from,
@@ -368,7 +366,7 @@ class Recovery {
     let previousEnd = offsetMin
     let stale: string | null = null
     const chunkBytes = Math.min(VERIFY_CHUNK_BYTES, end - from)
-    const rewriting = this.#findings.mayBeLost
+    const rewriting = this.#input.mustRewriteBatches
       ? new RewritingWindow(file, end, chunkBytes)
       : undefined
     const scan = yield* scanBatches(
@@ -379,8 +377,8 @@ class Recovery {
         if (stale !== null) return false
         if (header.baseOffset > previousEnd) this.#hasGaps = true
         previousEnd = offsetEndOf(header)
-        segment.note(header, position, this.#log.config)
-        const aborted = this.#enter(header, buffer)
+        segment.indexBatch(header, position, this.#log.config)
+        const aborted = this.#applyBatch(header, buffer)
         if (aborted !== null) segment.indexes.txns.add(aborted)
         return true
       },
@@ -389,11 +387,11 @@ class Recovery {
     rewriting?.rewriteUpTo(scan.position)
     const isRewritten = rewriting === undefined || rewriting.rewrittenBytes === scan.position - from
     assert(isRewritten, 'recovery writes all batches again that a failed sync may have lost')
-    const isNoted = scan.position === from || segment.sizeBytes === scan.position
-    assert(isNoted, 'a recovered segment ends with its last verified batch')
+    const isIndexed = scan.position === from || segment.sizeBytes === scan.position
+    assert(isIndexed, 'a recovered segment ends with its last verified batch')
     this.#verifiedBytes += scan.position - from
     if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
-      // The scan has shown that the log is compacted. Judge the refused batch again, knowing that.
+      // The scan has shown that the log is compacted. Check the rejected batch again, knowing that.
       return yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
     }
     return { ...scan, problem: stale ?? scan.problem }
@@ -405,7 +403,7 @@ class Recovery {
    * below an epoch that the checkpoint starts exactly at the recovery point.
    */
   #staleness({ leaderEpoch, baseOffset }: BatchHeader): string | null {
-    const { recoveryPoint } = this.#findings
+    const { recoveryPoint } = this.#input
     const { epochs } = this.#log
     const hasBegun = epochs.endAt(recoveryPoint - 1) === recoveryPoint
     const epochMin = Math.max(this.#epochMin, hasBegun ? epochs.epochAt(recoveryPoint) : -1)
@@ -427,7 +425,7 @@ class Recovery {
 
   #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {
     const reason = scan.problem ?? 'bytes behind the last batch'
-    this.#findings.beforeCut(scan.offsetEnd, reason)
+    this.#input.beforeCut(scan.offsetEnd, reason)
     this.#cut = {
       offset: scan.offsetEnd,
       segmentBaseOffset: segment.baseOffset,
@@ -438,11 +436,14 @@ class Recovery {
     this.torn = segment
   }
 
-  /** Enters a batch into epochs and producers; returns the transaction it aborted. */
-  #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
+  /**
+   * Applies a batch to the leader epochs and the producer state. Returns the transaction it
+   * aborted.
+   */
+  #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { baseOffset, leaderEpoch } = header
     this.#learnEpoch(leaderEpoch, baseOffset)
-    if (header.producerId < 0 || baseOffset < this.#findings.producersFrom) return null
+    if (header.producerId < 0 || baseOffset < this.#input.producersFrom) return null
     return this.#replay(header, buffer)
   }
 
@@ -453,18 +454,18 @@ class Recovery {
    */
   #learnEpoch(epoch: number, startOffset: number): void {
     const { epochs } = this.#log
-    const { recoveryPoint, hasEpochs } = this.#findings
+    const { recoveryPoint, hasEpochs } = this.#input
     // The header or the checkpoint may have a flipped bit, so take the lower epoch.
     if (startOffset < recoveryPoint && hasEpochs) {
       this.#epochMin = Math.min(epoch, epochs.epochAt(startOffset))
     }
-    const doubtful = this.#doubtfulEpoch
-    this.#doubtfulEpoch = null
-    const isConfirmed = doubtful !== null && epoch >= doubtful.epoch
-    if (isConfirmed && (!hasEpochs || epoch === doubtful.epoch)) this.#assignEpoch(doubtful)
+    const unconfirmed = this.#unconfirmedEpoch
+    this.#unconfirmedEpoch = null
+    const isConfirmed = unconfirmed !== null && epoch >= unconfirmed.epoch
+    if (isConfirmed && (!hasEpochs || epoch === unconfirmed.epoch)) this.#assignEpoch(unconfirmed)
     if (epoch <= epochs.latest) return
     if (startOffset >= recoveryPoint) this.#assignEpoch({ epoch, startOffset })
-    else this.#doubtfulEpoch = { epoch, startOffset }
+    else this.#unconfirmedEpoch = { epoch, startOffset }
   }
 
   #assignEpoch({ epoch, startOffset }: EpochEntry): void {
@@ -473,7 +474,7 @@ class Recovery {
 
   #reportDamage(segment: Segment, damage: readonly Damage[]): void {
     const { name, producers } = this.#log
-    const { producersFrom } = this.#findings
+    const { producersFrom } = this.#input
     for (const { position, offset, offsetEnd, problem } of damage) {
       const isUnknown = offsetEnd > producersFrom
       if (isUnknown) producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })

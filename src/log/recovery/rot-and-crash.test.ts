@@ -46,41 +46,44 @@ afterAll(() => realDisk.removeTree(path))
 
 const ENDS = [BATCHES, BATCHES - 1, BATCHES - 4]
 
-test.each(ENDS)('any bit of any header below a recovery point behind batch %i', async (flushed) => {
-  const size = bytes.length / BATCHES
-  const recoveryPoint = flushed * RECORDS
-  const checkpoint = Buffer.from(`0\n1\nt 0 ${recoveryPoint}\n`)
-  for (const index of [0, flushed - 2, flushed - 1]) {
-    // Try every byte of the last flushed header, because it decides where the log continues.
-    const stride = index === flushed - 1 ? byDepth(11, 1, 1) : byDepth(29, 3, 1)
-    for (let at = 0; at < BATCH_HEADER_SIZE; at += stride) {
-      const copy = crashCopy(path)
-      const rotten = Buffer.from(bytes)
-      const bit = (at * 3 + index) % 8
-      rotten[index * size + at] = (rotten[index * size + at] ?? 0) ^ (1 << bit)
-      realDisk.writeFile(`${copy}/${LOG}`, rotten)
-      realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, checkpoint)
-      const { manager } = await openManager(copy, { config: SMALL })
-      const log = await manager.get('t', 0)?.open()
-      const outcome = log?.recovery
-      const what = `byte ${at} bit ${bit} of batch ${index}`
-      expect(outcome?.cut, what).toBeNull()
-      expect(log?.logEnd, what).toBe(BATCHES * RECORDS)
-      expect(log?.epochEndOffset(0), what).toEqual({ leaderEpoch: 0, endOffset: 4 * RECORDS })
-      expect(log?.latestEpoch, what).toBe(2)
-      if (log) await scrub(log, () => Promise.resolve())
-      const offset = index * RECORDS
-      expect(log?.damage, what).toMatchObject([{ offset, offsetEnd: offset + RECORDS }])
-      // The producer knows nothing of the damage and sends its next batch.
-      const next = log?.append(numbered(7, BATCHES, { records: 1 }), { leaderEpoch: 2 })
-      expect(next, what).toMatchObject({ kind: 'appended', baseOffset: BATCHES * RECORDS })
-      await manager.close()
-      realDisk.removeTree(copy)
+test.each(ENDS)(
+  'recovery survives a flip of any bit in any header below a recovery point after batch %i',
+  async (flushed) => {
+    const size = bytes.length / BATCHES
+    const recoveryPoint = flushed * RECORDS
+    const checkpoint = Buffer.from(`0\n1\nt 0 ${recoveryPoint}\n`)
+    for (const index of [0, flushed - 2, flushed - 1]) {
+      // Try every byte of the last flushed header, because it decides where the log continues.
+      const stride = index === flushed - 1 ? byDepth(11, 1, 1) : byDepth(29, 3, 1)
+      for (let at = 0; at < BATCH_HEADER_SIZE; at += stride) {
+        const copy = crashCopy(path)
+        const rotten = Buffer.from(bytes)
+        const bit = (at * 3 + index) % 8
+        rotten[index * size + at] = (rotten[index * size + at] ?? 0) ^ (1 << bit)
+        realDisk.writeFile(`${copy}/${LOG}`, rotten)
+        realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, checkpoint)
+        const { manager } = await openManager(copy, { config: SMALL })
+        const log = await manager.get('t', 0)?.open()
+        const outcome = log?.recovery
+        const what = `byte ${at} bit ${bit} of batch ${index}`
+        expect(outcome?.cut, what).toBeNull()
+        expect(log?.logEnd, what).toBe(BATCHES * RECORDS)
+        expect(log?.epochEndOffset(0), what).toEqual({ leaderEpoch: 0, endOffset: 4 * RECORDS })
+        expect(log?.latestEpoch, what).toBe(2)
+        if (log) await scrub(log, () => Promise.resolve())
+        const offset = index * RECORDS
+        expect(log?.damage, what).toMatchObject([{ offset, offsetEnd: offset + RECORDS }])
+        // The producer knows nothing of the damage and sends its next batch.
+        const next = log?.append(numbered(7, BATCHES, { records: 1 }), { leaderEpoch: 2 })
+        expect(next, what).toMatchObject({ kind: 'appended', baseOffset: BATCHES * RECORDS })
+        await manager.close()
+        realDisk.removeTree(copy)
+      }
     }
-  }
-})
+  },
+)
 
-test('two headers that each say another epoch that never was are not believed', async () => {
+test('recovery ignores the epochs of two damaged headers that each name a different unknown epoch', async () => {
   const copy = crashCopy(path)
   const rotten = Buffer.from(bytes)
   const size = bytes.length / BATCHES
@@ -95,7 +98,7 @@ test('two headers that each say another epoch that never was are not believed', 
   realDisk.removeTree(copy)
 })
 
-test('epochs that only unflushed records tell are written down with the settling that makes them part of what was flushed', async () => {
+test('epochs that only unflushed records show are saved by the next full flush', async () => {
   const copy = crashCopy(path)
   const epochs = `${copy}/${CHECKPOINT}`
   const expected = realDisk.readFile(epochs).toString()

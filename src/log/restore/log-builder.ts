@@ -1,10 +1,10 @@
 /**
- * Writes a partition's directory from batches that were stored elsewhere, as a clean stop would have
- * left it: segments, indexes, leader epochs and producer snapshots. Opening it then reads almost
- * nothing, in Highwater and in Apache Kafka.
+ * Writes a partition's directory from batches that were stored elsewhere, as a clean shutdown would
+ * have left it: segments, indexes, leader epochs and producer snapshots. Opening it then reads
+ * almost nothing, in Highwater and in Apache Kafka.
  *
- * Thousands of builders may be at work in turn, so one holds no open file between two calls, and few
- * index entries. It writes on the event loop, and is not for a running node.
+ * Thousands of builders may be in use alternately, so each holds no open file between two calls,
+ * and few index entries. It writes on the event loop, and is not for a running node.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -95,8 +95,8 @@ export class LogBuilder {
    * Takes over what an interrupted builder has written of the same batches. Call it first.
    *
    * Nothing there was flushed, so a power cut may have torn any file. A batch stays only if it is
-   * sound, lies where this builder would put it, and all before it have stayed. All other files
-   * are made anew from those batches.
+   * valid, lies where this builder would put it, and all before it have stayed. All other files are
+   * made again from those batches.
    */
   async resume(): Promise<void> {
     const disk = this.#disk
@@ -129,10 +129,10 @@ export class LogBuilder {
   }
 
   /**
-   * Adds whole batches whose checksums the caller vouches for. Those below the start are left out,
+   * Adds whole batches whose checksums the caller has verified. Those below the start are left out,
    * and so are those that were kept.
    *
-   * @throws LogError UNREADABLE if they do not go on where the last ones ended, or pass the end
+   * @throws LogError UNREADABLE if they do not continue where the last ones ended, or pass the end
    */
   append(bytes: Buffer): void {
     let from = 0
@@ -153,7 +153,7 @@ export class LogBuilder {
         from = header.position
         this.#segment = this.#roll(header)
       }
-      this.#note(this.#segment, header, bytes)
+      this.#applyBatch(this.#segment, header, bytes)
     }
     if (to < bytes.length) throw this.#unreadable(`${bytes.length - to} bytes that are no batch`)
     this.#write(bytes.subarray(from))
@@ -190,16 +190,16 @@ export class LogBuilder {
     return this.#segment === null ? this.outline.start : this.keptEnd
   }
 
-  /** Notes the batches that stay in one segment, and returns their size. */
+  /** Applies the batches that stay in one segment, and returns their size. */
   async #takeOver(file: DiskFile, baseOffset: number): Promise<number> {
     let segment: OpenSegment | null = null
-    for await (const bytes of soundBatches(file)) {
+    for await (const bytes of validBatches(file)) {
       for (const header of wholeBatches(bytes)) {
         const isInPlace =
           segment === null ? this.#begins(baseOffset, header) : this.#fits(segment, header)
         if (!isInPlace || !this.#follows(header)) return segment?.sizeBytes ?? 0
         segment ??= this.#segment = this.#roll(header)
-        this.#note(segment, header, bytes)
+        this.#applyBatch(segment, header, bytes)
       }
       if (segment !== null) this.#writePending(segment)
     }
@@ -254,20 +254,20 @@ export class LogBuilder {
     return { baseOffset, index, aborted: [], sizeBytes: 0, firstTimestampMs: -1 }
   }
 
-  #note(segment: OpenSegment, header: BatchHeader, bytes: Buffer): void {
+  #applyBatch(segment: OpenSegment, header: BatchHeader, bytes: Buffer): void {
     const { baseOffset, leaderEpoch, maxTimestamp } = header
     if (baseOffset > this.#offsetEnd) this.hasHoles = true
     if (leaderEpoch > this.#epochs.latest) this.#epochs.assign(leaderEpoch, baseOffset)
-    const aborted = this.#producers.enter(header, baseOffset, bytes, maxTimestamp)
+    const aborted = this.#producers.apply(header, baseOffset, bytes, maxTimestamp)
     if (aborted !== null) segment.aborted.push(aborted)
-    segment.index.note(header, segment.sizeBytes)
+    segment.index.addBatch(header, segment.sizeBytes)
     if (segment.sizeBytes === 0) segment.firstTimestampMs = maxTimestamp
     segment.sizeBytes += header.sizeBytes
     this.#offsetEnd = offsetEndOf(header)
     this.#lastTimestampMs = maxTimestamp
   }
 
-  /** Writes batches that were noted. */
+  /** Writes batches that were applied already. */
   #write(batches: Buffer): void {
     const segment = this.#segment
     if (segment === null || batches.length === 0) return
@@ -327,22 +327,22 @@ export class LogBuilder {
 const CHUNK_BYTES = 4 * 1024 * 1024
 
 /** An unflushed segment's batches, many at a time, up to the first that is cut short or fails its checksum. */
-async function* soundBatches(file: DiskFile): AsyncGenerator<Buffer> {
+async function* validBatches(file: DiskFile): AsyncGenerator<Buffer> {
   const fileBytes = file.size()
   let position = 0
   let wantedBytes = CHUNK_BYTES
   while (position < fileBytes) {
     const buffer = Buffer.allocUnsafe(Math.min(wantedBytes, fileBytes - position))
     const chunk = buffer.subarray(0, await file.readLater(buffer, position))
-    let soundBytes = 0
+    let validBytes = 0
     let problem
-    while ((problem = verifyBatch(chunk, soundBytes, chunk.length)) === null) {
-      soundBytes += readBatchHeader(chunk, soundBytes).sizeBytes
+    while ((problem = verifyBatch(chunk, validBytes, chunk.length)) === null) {
+      validBytes += readBatchHeader(chunk, validBytes).sizeBytes
     }
-    if (soundBytes > 0) yield chunk.subarray(0, soundBytes)
+    if (validBytes > 0) yield chunk.subarray(0, validBytes)
     if (problem.kind !== 'partial' || chunk.length < wantedBytes) return
-    position += soundBytes
+    position += validBytes
     // One batch may be larger than a chunk.
-    if (soundBytes === 0) wantedBytes *= 2
+    if (validBytes === 0) wantedBytes *= 2
   }
 }

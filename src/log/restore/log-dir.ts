@@ -27,8 +27,8 @@ export const BUILT_FILES: readonly string[] = [
 const SYNCS_AT_ONCE = 16
 
 /**
- * Finishes the logs, and writes the checkpoints and the marker of a clean stop. All is durable when
- * it resolves. Rejects with DiskError.
+ * Finishes the logs, and writes the checkpoints and the marker of a clean shutdown. All is durable
+ * when it resolves. Rejects with DiskError.
  */
 export async function finishLogDir(
   disk: Disk,
@@ -53,7 +53,8 @@ export async function finishLogDir(
   await write(LOG_STARTS, logs, 'start')
   await write(RECOVERY_POINTS, logs, 'end')
   await write(HIGH_WATERMARKS, logs, 'end')
-  // A line here tells holes from damage, whatever the cleanup policy is. Nothing counts as clean.
+  // An entry in the cleaner checkpoint makes recovery accept offset gaps, whatever the cleanup
+  // policy is. It is at the log start, so nothing counts as compacted.
   const withHoles = logs.filter(({ hasHoles }) => hasHoles)
   if (withHoles.length > 0) await write(CLEAN_ENDS, withHoles, 'start')
   await writeCleanShutdown(disk, path, -1)
@@ -69,8 +70,9 @@ export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string
 }
 
 /**
- * Call it before a node's first start. Restored replicas count as in sync, and nothing else knows yet
- * where they lie. So one that is missing would lead with an empty log, and cut its followers.
+ * Call it before a node's first start. Restored replicas count as in sync, and nothing else knows
+ * yet where they lie. So one that is missing would lead with an empty log, and truncate its
+ * followers.
  *
  * @param paths all directories of the node
  * @throws LogError UNREADABLE, DiskError

@@ -30,7 +30,7 @@ function machineWithIndex() {
   return { machine, open, first, sync, storedEntries }
 }
 
-it('a cut that a full disk has refused happens when it is repeated', async () => {
+it('an index truncation that failed on a full disk succeeds when it is repeated', async () => {
   const { machine, first, sync, storedEntries } = machineWithIndex()
   machine.volume.inject({ operations: ['truncate'], effect: { kind: 'fail', code: 'NO_SPACE' } })
   expect(() => first.cut(1)).toThrow(/full|space/i)
@@ -39,19 +39,19 @@ it('a cut that a full disk has refused happens when it is repeated', async () =>
   expect(storedEntries()).toBe(1)
 })
 
-it('a second sync waits for the one that is running', async () => {
+it('a second sync of an index waits for the one that is running', async () => {
   const { first, sync, storedEntries } = machineWithIndex()
   void first.sync()
   await sync(first)
   expect(storedEntries()).toBe(2)
 })
 
-describe('what a process cut off and did not sync', () => {
+describe('index entries that a process truncated without a sync', () => {
   it.each([
     ['all of it', 0, (file: EntryFile) => file.reset()],
     ['the last entry', 1, (file: EntryFile) => file.cut(1)],
   ])(
-    'is gone for good when the next one has done the same and synced: %s',
+    'are gone for good once the next process has truncated and synced them: %s',
     async (_, left, cut) => {
       const { open, first, sync, storedEntries } = machineWithIndex()
       await sync(first)
@@ -66,7 +66,7 @@ describe('what a process cut off and did not sync', () => {
   )
 })
 
-it('a read of the largest timestamp keeps the one that a rebuild has found meanwhile', async () => {
+it('a read of the largest timestamp keeps the one that an index rebuild has found meanwhile', async () => {
   const world = new World({ seed: 1 })
   const { disk, clock } = world.machine('a').process('life').io
   const largest = { timestampMs: 2000, offset: 9 }

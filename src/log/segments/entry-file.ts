@@ -13,7 +13,7 @@ import type { ReadStep, Steps } from '../disk/steps.ts'
  * Entries are searched in the file one by one until the rest fits into one read of about a page.
  */
 const BLOCK_BYTES = 4096
-/** With this many entries waiting, {@link EntryFile.isCrowded} asks for a spill. */
+/** With this many entries waiting, {@link EntryFile.needsSpill} asks for a spill. */
 const PENDING_MAX = 256
 const PENDING_MIN = 8
 const UNKNOWN = -1
@@ -23,7 +23,7 @@ export class EntryFile {
   readonly #path: string
   readonly #entryBytes: number
   #usedFile: LogFile | null = null
-  /** Entries in the file; {@link UNKNOWN} until somebody asks. */
+  /** Entries in the file; {@link UNKNOWN} until the file is opened. */
   #stored = UNKNOWN
   #pending: Buffer | null = null
   #pendingCount = 0
@@ -55,7 +55,7 @@ export class EntryFile {
   }
 
   /** True if there is nothing to write or to sync, and no sync is running. */
-  get isSettled(): boolean {
+  get isFullySynced(): boolean {
     return this.#pendingCount === 0 && !this.#unsynced && this.#lastSync === null
   }
 
@@ -65,14 +65,14 @@ export class EntryFile {
   }
 
   /** Time to {@link spill}. */
-  get isCrowded(): boolean {
+  get needsSpill(): boolean {
     return this.#pendingCount >= PENDING_MAX
   }
 
   /**
    * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
-   * segment: after an unclean stop a tail of zeros follows the last entry. The only true entry of
-   * all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
+   * segment: after an unclean shutdown a tail of zeros follows the last entry. The only true entry
+   * of all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
    */
   *open(hot: boolean): Steps<void> {
     if (this.isOpen) return
@@ -86,7 +86,7 @@ export class EntryFile {
         else low = middle + 1
       }
     }
-    // Somebody else may have asked at the same time.
+    // A concurrent call may have opened the file meanwhile.
     if (this.isOpen) return
     this.#stored = high
     this.#isOnDisk = sizeBytes !== null
@@ -150,7 +150,7 @@ export class EntryFile {
 
   /**
    * Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it
-   * at a roll and a clean stop.
+   * at a roll and a clean shutdown.
    */
   seal(): void {
     this.spill()
@@ -239,7 +239,7 @@ export class EntryFile {
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
-  /** Takes over what `other` knows, because its file was copied to this path. */
+  /** Takes over the state of `other`, because its file was copied to this path. */
   continueFrom(other: EntryFile): void {
     this.#stored = other.#stored
     this.#pending = other.#pending === null ? null : Buffer.from(other.#pending)

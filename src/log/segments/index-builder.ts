@@ -29,7 +29,7 @@ export class IndexBuilder {
    * Adds the next batch. One that follows skipped bytes always gets an entry, because reads need it
    * to get past the damage.
    */
-  note(header: BatchHeader, position: number): void {
+  addBatch(header: BatchHeader, position: number): void {
     const offset = header.baseOffset + header.lastOffsetDelta
     const timestampMs = header.maxTimestamp
     if (timestampMs > this.#largest.timestampMs) this.#largest = { timestampMs, offset }

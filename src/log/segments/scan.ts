@@ -25,14 +25,17 @@ export interface ScanRange extends Partial<WalkContext> {
 }
 
 export interface ScanOptions {
-  /** True applies the walker's whole rule. False checks only headers, and skips large bodies. */
+  /**
+   * True runs all checks of the walker, including the CRC. False checks only headers, and skips
+   * large bodies.
+   */
   readonly verify: boolean
   readonly hot: boolean
   /** Size of one read. A short search sets a small one. */
   readonly chunkBytes?: number
 }
 
-/** Checks only the headers, and reads off the loop. */
+/** Checks only the headers, and reads off the event loop. */
 export const COLD_HEADERS: ScanOptions = { verify: false, hot: false }
 
 /**

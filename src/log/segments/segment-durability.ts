@@ -31,7 +31,8 @@ export class SegmentDurability {
 
   /**
    * Runs fdatasync, one at a time. The kernel reports a failed write to only one caller (fsync(2)),
-   * so a concurrent second sync could succeed and be believed. Rejects with DiskError.
+   * so a concurrent second sync could report success although data was lost. Rejects with
+   * DiskError.
    */
   sync(): Promise<void> {
     this.#syncs ??= new SharedTask(

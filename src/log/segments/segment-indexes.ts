@@ -81,13 +81,11 @@ export class SegmentIndexes {
   }
 
   /** True if {@link spill}, {@link takeIsTxnFileNew} and {@link sync} have nothing to do. */
-  get isSettled(): boolean {
-    const isSettled = (index: { readonly file: EntryFile } | null): boolean =>
-      index?.file.isSettled !== false
+  get isFullySynced(): boolean {
+    const isSynced = (index: { readonly file: EntryFile } | null): boolean =>
+      index?.file.isFullySynced !== false
     const isTxnFileNew = this.#txns?.file.isNew === true
-    return (
-      isSettled(this.#offsets) && isSettled(this.#times) && isSettled(this.#txns) && !isTxnFileNew
-    )
+    return isSynced(this.#offsets) && isSynced(this.#times) && isSynced(this.#txns) && !isTxnFileNew
   }
 
   /** Starts the empty indexes of a new segment, without looking at the disk. */
@@ -109,7 +107,7 @@ export class SegmentIndexes {
   }
 
   /**
-   * Reads what {@link note} needs to continue existing indexes. {@link cut} must also have run
+   * Reads what {@link indexBatch} needs to continue existing indexes. {@link cut} must also have run
    * once: it sets the last indexed position.
    */
   *open(hot: boolean): Steps<void> {
@@ -128,7 +126,12 @@ export class SegmentIndexes {
   }
 
   /** Indexes the segment's next batch. `IndexBuilder` applies the same rule to a whole segment. */
-  note(position: number, lastOffset: number, maxTimestamp: number, intervalBytes: number): void {
+  indexBatch(
+    position: number,
+    lastOffset: number,
+    maxTimestamp: number,
+    intervalBytes: number,
+  ): void {
     if (this.largest === null || maxTimestamp > this.largest.timestampMs) {
       this.largest = { timestampMs: maxTimestamp, offset: lastOffset }
     }
@@ -138,7 +141,10 @@ export class SegmentIndexes {
     this.#indexedPosition = position
   }
 
-  /** Enters the largest timestamp so far. A sealed time index must end with such an entry. */
+  /**
+   * Adds the largest timestamp so far to the time index. A sealed time index must end with such an
+   * entry.
+   */
   addTimeEntry(): void {
     const { largest } = this
     if (largest !== null && largest.timestampMs >= 0)
@@ -157,7 +163,7 @@ export class SegmentIndexes {
     return { offsetCount, position, times, txnCount: yield* this.txns.countBelow(offset, hot) }
   }
 
-  /** Removes all other entries. The batches from `plan.position` on must then be noted again. */
+  /** Removes all other entries. The batches from `plan.position` on must then be indexed again. */
   cut(plan: IndexCut): void {
     this.offsets.file.cut(plan.offsetCount)
     this.times.cut(plan.times)
@@ -188,8 +194,8 @@ export class SegmentIndexes {
     return this.#txns?.file.takeIsNew() ?? false
   }
 
-  spillIfCrowded(): void {
-    if (this.#offsets?.file.isCrowded === true) this.spill()
+  spillIfNeeded(): void {
+    if (this.#offsets?.file.needsSpill === true) this.spill()
   }
 
   /** Adds the final time entry and brings each file to its true size. */

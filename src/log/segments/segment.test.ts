@@ -5,7 +5,7 @@ const text = (parts: readonly Buffer[] | null): string | null =>
   parts === null ? null : Buffer.concat(parts).toString()
 
 describe('RecentBytes', () => {
-  it('gives back what was added since it was last taken, once', () => {
+  it('returns the bytes that were added since the last take, once', () => {
     const recent = new RecentBytes()
     recent.add(Buffer.from('ab'), 10)
     recent.add(Buffer.from('c'), 12)
@@ -15,7 +15,7 @@ describe('RecentBytes', () => {
     expect(text(recent.take(13, 14))).toBe('d')
   })
 
-  it('keeps copies: the memory of a request is used again', () => {
+  it('keeps copies, because the memory of a request is reused', () => {
     const recent = new RecentBytes()
     const bytes = Buffer.from('ab')
     recent.add(bytes, 0)
@@ -27,20 +27,20 @@ describe('RecentBytes', () => {
     ['from further back', 9, 12],
     ['from further on', 11, 12],
     ['to further on', 10, 13],
-  ])('does not have what is asked %s', (_, start, end) => {
+  ])('returns null for a range that differs from its own: %s', (_, start, end) => {
     const recent = new RecentBytes()
     recent.add(Buffer.from('ab'), 10)
     expect(recent.take(start, end)).toBeNull()
   })
 
-  it('begins anew behind a gap, or after a cut', () => {
+  it('starts over after a gap or a truncation', () => {
     const recent = new RecentBytes()
     recent.add(Buffer.from('ab'), 10)
     recent.add(Buffer.from('c'), 11)
     expect(text(recent.take(11, 12))).toBe('c')
   })
 
-  it('does not keep much', () => {
+  it('keeps no copy of large appends', () => {
     const recent = new RecentBytes()
     recent.add(Buffer.alloc(16_000), 0)
     recent.add(Buffer.alloc(1_000), 16_000)

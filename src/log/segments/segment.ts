@@ -17,7 +17,7 @@ import { SegmentDurability } from './segment-durability.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 
 /** The batch that is about to be appended, for {@link Segment.mustRoll}. */
-export interface RollQuestion {
+export interface RollParams {
   readonly sizeBytes: number
   readonly maxTimestamp: number
   readonly lastOffset: number
@@ -36,13 +36,16 @@ export class Segment {
   /** The segment was removed from its log, or replaced by compaction. Its files are closed. */
   retired = false
   /**
-   * This process has checked the whole segment once; everything outside {@link damage} was sound.
+   * This process has checked the whole segment once; everything outside {@link damage} was valid.
    */
-  surveyed = false
+  wasScanned = false
   /** Known damaged ranges, ascending. */
   damage: readonly Damage[] = NO_ITEMS
-  /** Counts the steps of repairs, so that a survey can tell that the bytes changed under it. */
-  mends = 0
+  /**
+   * Counts the writes of repairs, so that a damage scan can tell that the bytes changed while it
+   * ran.
+   */
+  repairWrites = 0
   /** When this process last appended to the segment, or else found it (monotonic). */
   appendedMs: number
 
@@ -55,7 +58,10 @@ export class Segment {
   /** The max timestamp of the first batch, from which the segment ages; null while unknown. */
   #firstTimestamp: number | null = null
   #recent: RecentBytes | null = null
-  /** The last turn of the loop with an append that could be gathered, and whether it had several. */
+  /**
+   * The last turn of the event loop with an append that could be gathered, and whether it had
+   * several.
+   */
   #appendTurn = 0
   #hadSeveral = false
 
@@ -64,7 +70,7 @@ export class Segment {
     this.#writer = writer
     this.#dirPath = dirPath
     this.#createdMs = writer.clock.wallMs()
-    // A whole number takes no memory of its own.
+    // Round, because V8 stores a small integer without a heap allocation.
     this.appendedMs = Math.ceil(writer.clock.monotonicMs())
   }
 
@@ -83,9 +89,9 @@ export class Segment {
   }
 
   /** True if the bytes, the file's length and the indexes are all durable. */
-  get isSettled(): boolean {
+  get isFullySynced(): boolean {
     const { isEndSynced, syncedBytes } = this.durability
-    return isEndSynced && syncedBytes >= this.sizeBytes && this.#indexes?.isSettled !== false
+    return isEndSynced && syncedBytes >= this.sizeBytes && this.#indexes?.isFullySynced !== false
   }
 
   /** Creates the `.log` file. `random` in [0, 1) picks this segment's `segment.jitter.ms`. */
@@ -98,7 +104,7 @@ export class Segment {
   }
 
   /**
-   * Reads what {@link note} and {@link mustRoll} need to continue an existing segment. Its indexes
+   * Reads what {@link indexBatch} and {@link mustRoll} need to continue an existing segment. Its indexes
    * must also have been cut once, as {@link rewind} does: that finds the last indexed position.
    */
   *prepare(hot: boolean): Steps<void> {
@@ -111,8 +117,9 @@ export class Segment {
   }
 
   /**
-   * Writes batches; {@link note} makes them visible. `isForJournal` keeps a copy for the journal.
-   * With `mayGather`, the write may wait for the other appends of this turn of the loop.
+   * Writes batches; {@link indexBatch} makes them visible. `isForJournal` keeps a copy for the
+   * journal. With `mayGather`, the write may wait for the other appends of this turn of the event
+   * loop.
    */
   append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayGather: boolean): void {
     this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayGather && this.#expectsMore())
@@ -129,20 +136,20 @@ export class Segment {
    * moves `sizeBytes` past it. The caller adds to the transaction index. Pass `lastOffset` if
    * `header` was read before the leader gave the batch its offsets.
    */
-  note(
+  indexBatch(
     header: BatchHeader,
     position: number,
     config: LogConfig,
     lastOffset = header.baseOffset + header.lastOffsetDelta,
   ): void {
     if (position === 0) this.#firstTimestamp = header.maxTimestamp
-    this.indexes.note(position, lastOffset, header.maxTimestamp, config.indexIntervalBytes)
+    this.indexes.indexBatch(position, lastOffset, header.maxTimestamp, config.indexIntervalBytes)
     this.sizeBytes = position + header.sizeBytes
   }
 
   /** True when the batch must go into a new segment. */
-  mustRoll(question: RollQuestion, config: LogConfig): boolean {
-    const { sizeBytes, maxTimestamp, lastOffset } = question
+  mustRoll(params: RollParams, config: LogConfig): boolean {
+    const { sizeBytes, maxTimestamp, lastOffset } = params
     if (lastOffset - this.baseOffset > INT32_MAX) return true
     if (this.sizeBytes === 0) return false
     const first = this.#firstTimestamp
@@ -172,7 +179,7 @@ export class Segment {
 
   /**
    * Removes the entries of all three indexes from `offset` on, and lowers `sizeBytes` to the last
-   * offset entry that stays. Returns that position, from which the caller must {@link note} the
+   * offset entry that stays. Returns that position, from which the caller must {@link indexBatch} the
    * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
   *rewind(offset: number, hot: boolean): Steps<number> {
@@ -182,7 +189,7 @@ export class Segment {
     return this.sizeBytes
   }
 
-  /** Truncates the `.log` file to the noted batches. */
+  /** Truncates the `.log` file to `sizeBytes`. */
   cut(): void {
     const { sizeBytes } = this
     this.log.truncate(sizeBytes)
@@ -193,8 +200,8 @@ export class Segment {
   }
 
   /** Writes over damaged bytes. A sealed segment whose end was lost grows again. */
-  mend(bytes: Buffer, position: number): void {
-    this.mends += 1
+  overwriteDamage(bytes: Buffer, position: number): void {
+    this.repairWrites += 1
     this.log.overwrite(bytes, position)
     this.sizeBytes = Math.max(this.sizeBytes, position + bytes.length)
   }
@@ -207,7 +214,7 @@ export class Segment {
   /**
    * Like {@link syncAppends}, and also makes the file's length durable. The file may once have been
    * longer, by preallocation or a failed write. If a power cut brought those bytes back, readers
-   * would take them for damage, and Apache Kafka's recovery would drop all later segments.
+   * would mistake them for damage, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
     return this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()
@@ -261,7 +268,7 @@ export class Segment {
     const next = new Segment(writer, dirPath, this.baseOffset)
     next.sizeBytes = this.sizeBytes
     next.onDisk = this.onDisk
-    next.surveyed = this.surveyed
+    next.wasScanned = this.wasScanned
     next.damage = this.damage
     next.appendedMs = this.appendedMs
     next.durability.syncedBytes = this.durability.syncedBytes
@@ -298,7 +305,7 @@ export class Segment {
     return [this.#dirPath, offsetFileName(this.baseOffset, suffix)].join('/')
   }
 
-  /** Retention may close the files while a sync waits for its turn. Nobody needs them then. */
+  /** Retention may close the files while a sync is queued. Nobody needs them then. */
   #unlessRetired(sync: Promise<void>): Promise<void> {
     return sync.catch((error: unknown) => {
       if (!this.retired || !(error instanceof LogError)) throw error

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { KeyedQueue } from './keyed-queue.ts'
 import { HeldWork } from '../logs.fixture.ts'
 
-test('work for one key runs in order, beside the work for other keys', async () => {
+test('a keyed queue runs the work for one key in order, concurrently with the work for other keys', async () => {
   const [queue, work] = [new KeyedQueue(), new HeldWork()]
   void queue.run('a', work.named('a1'))
   void queue.run('a', work.named('a2'))
@@ -14,7 +14,7 @@ test('work for one key runs in order, beside the work for other keys', async () 
   expect(await work.finish('a2')).toEqual(['a3'])
 })
 
-test('a failure reaches only its own caller', async () => {
+test('a failure in a keyed queue reaches only its own caller', async () => {
   const queue = new KeyedQueue()
   const failed = queue.run('a', () => Promise.reject(new Error('no')))
   const next = queue.run('a', () => Promise.resolve(7))
@@ -22,7 +22,7 @@ test('a failure reaches only its own caller', async () => {
   expect(await next).toBe(7)
 })
 
-test('idle also waits for work that is added meanwhile', async () => {
+test('idle of a keyed queue also waits for work that is added meanwhile', async () => {
   const [queue, work] = [new KeyedQueue(), new HeldWork()]
   void queue.run('a', work.named('a'))
   const runningWhenIdle = queue.idle().then(() => work.running)

@@ -1,4 +1,4 @@
-/** Runs the work for one key in order, one piece at a time. Different keys run side by side. */
+/** Runs the work for one key in order, one call at a time. Different keys run concurrently. */
 export class KeyedQueue {
   /** For each busy key, a promise that resolves when its newest work has ended. */
   readonly #last = new Map<string, Promise<void>>()

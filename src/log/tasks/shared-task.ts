@@ -1,6 +1,6 @@
 /**
- * Work that many ask for and that serves all who asked before it began: whoever asks while it runs
- * shares the next run. (Group commit, for anything.)
+ * Runs one task for many callers, like group commit. A run serves all callers that asked before it
+ * began, and those that ask while it runs share the next run.
  */
 export class SharedTask {
   readonly #work: () => Promise<void>

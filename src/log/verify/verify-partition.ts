@@ -16,7 +16,7 @@ import {
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { decodeSnapshot } from '../producers/producer-snapshot.ts'
-import { bearsOnTransactions } from '../producers/producers.ts'
+import { affectsTransactions } from '../producers/producers.ts'
 import type { Finding, VerifyTotals } from './verify-segment.ts'
 import { verifySegment } from './verify-segment.ts'
 
@@ -56,7 +56,7 @@ export async function* verifyPartition(
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
     const bytes = await unlessRemoved(() => disk.readFile(file))
     if (bytes === null) continue
-    const entries = decodeSnapshot(bytes, 0, bearsOnTransactions)
+    const entries = decodeSnapshot(bytes, 0, affectsTransactions)
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)
   }

@@ -2,7 +2,7 @@
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
-import { survey } from '../damage/survey.ts'
+import { scanForDamage } from '../damage/survey.ts'
 import { TxnCheck } from '../damage/txn-check.ts'
 import { runLater } from '../disk/steps.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
@@ -52,7 +52,7 @@ export interface SegmentToVerify {
   readonly baseOffset: number
   /** Base offset of the next segment; null for the last one. */
   readonly nextOffset: number | null
-  /** The log end that a clean stop has recorded; null if unknown. */
+  /** The log end that a clean shutdown has recorded; null if unknown. */
   readonly logEnd: number | null
   /** All records below this offset are known to be flushed. */
   readonly recoveryPoint: number
@@ -64,7 +64,7 @@ export interface SegmentToVerify {
 
 export interface VerifiedSegment {
   readonly findings: Finding[]
-  /** The offset after the last sound batch. */
+  /** The offset after the last valid batch. */
   readonly offsetEnd: number
 }
 
@@ -98,9 +98,9 @@ export async function verifySegment(
       epochs,
     }
     const damage = await runLater(
-      survey(range, (header, position, buffer) => {
-        check.note(header, position)
-        txnCheck?.note(header, buffer)
+      scanForDamage(range, (header, position, buffer) => {
+        check.addBatch(header, position)
+        txnCheck?.addBatch(header, buffer)
         offsetEnd = offsetEndOf(header)
         positionEnd = position + header.sizeBytes
         totals.batches += 1
@@ -120,9 +120,9 @@ export async function verifySegment(
           : `records are damaged: ${found.problem}`
       findings.push({ severity, file: file.path, ...found, message })
     }
-    // Indexes can be compared only if all damage lies after the last sound batch.
-    const isSoundBeforeTail = damage.every(({ position }) => position === positionEnd)
-    if (!isSoundBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
+    // Indexes can be compared only if all damage lies after the last valid batch.
+    const isValidBeforeTail = damage.every(({ position }) => position === positionEnd)
+    if (!isValidBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
     const derived = (suffix: string, message: string): void =>
       void findings.push({ severity: 'derived', file: path(suffix), message })
     // A node keeps the newest index entries of the last segment in memory, and creates the files at

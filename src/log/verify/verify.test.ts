@@ -47,20 +47,20 @@ function change(name: string, at: number): void {
   realDisk.writeFile(`${path}/${name}`, bytes)
 }
 
-test('reports nothing for a healthy log dir, and changes nothing', async () => {
+test('log verify reports nothing for a healthy log dir, and changes nothing', async () => {
   const before = realDisk.list(path).length
   expect(await findings()).toEqual([])
   expect(realDisk.list(path).length).toBe(before)
 })
 
-test('a changed bit in records is damage, with its place', async () => {
+test('log verify reports a changed bit in records as damage, with its file and offsets', async () => {
   change(`t-0/${FIRST}.log`, 150)
   expect(await findings()).toMatchObject([
     { severity: 'damage', file: `${path}/t-0/${FIRST}.log`, offset: 1, offsetEnd: 2 },
   ])
 })
 
-test('a raised base offset of the last batch is damage after a clean stop', async () => {
+test('log verify reports a raised base offset of the last batch as damage after a clean shutdown', async () => {
   change(`u-0/${FIRST}.log`, 5)
   const [first] = await findings()
   expect(first).toMatchObject({ severity: 'damage', position: 0, offset: 0, offsetEnd: 1 })
@@ -74,20 +74,20 @@ test.each([
   ['t-0/partition.metadata', 0],
   ['recovery-point-offset-checkpoint', 0],
   ['replication-offset-checkpoint', 2],
-])('a changed bit in %s is told: the file is derived', async (name, at) => {
+])('log verify reports a changed bit in %s as a problem of a derived file', async (name, at) => {
   if (!realDisk.exists(`${path}/${name}`)) realDisk.writeFile(`${path}/${name}`, Buffer.alloc(34))
   change(name, at)
   expect(await findings()).toMatchObject([{ severity: 'derived', file: `${path}/${name}` }])
 })
 
-test('a changed bit in a snapshot is told', async () => {
+test('log verify reports a changed bit in a producer snapshot', async () => {
   const names = realDisk.list(`${path}/t-0`).map(({ name }) => name)
   const name = `t-0/${names.find((one) => one.endsWith('.snapshot')) ?? ''}`
   change(name, 20)
   expect(await findings()).toMatchObject([{ severity: 'derived', file: `${path}/${name}` }])
 })
 
-test('a tail that was never flushed is a note; the same after a clean stop is damage', async () => {
+test('log verify reports a torn unflushed tail as a note, and as damage after a clean shutdown', async () => {
   const file = `${path}/u-0/${FIRST}.log`
   realDisk.writeFile(file, Buffer.concat([realDisk.readFile(file), Buffer.alloc(30, 1)]))
   expect(await findings()).toMatchObject([{ severity: 'damage', file }])
@@ -95,7 +95,7 @@ test('a tail that was never flushed is a note; the same after a clean stop is da
   expect(await findings()).toMatchObject([{ severity: 'note', file, offset: 1 }])
 })
 
-test('flushed records that are missing at the end are damage', async () => {
+test('log verify reports flushed records that are missing at the end as damage', async () => {
   realDisk.writeFile(`${path}/u-0/${FIRST}.log`, Buffer.alloc(0))
   expect(await findings()).toMatchObject([
     { severity: 'damage', file: `${path}/u-0`, offset: 0, offsetEnd: 1 },
@@ -117,7 +117,7 @@ async function findingsBeside(when: string, change: () => void): Promise<Finding
 }
 
 test.each(['before', 'after'])(
-  'a partition that a node deletes %s its listing is no damage, and the run goes on',
+  'log verify continues, and reports no damage, if a node deletes a partition %s its listing',
   async (when) => {
     change(`u-0/${FIRST}.log`, 70)
     const found = await findingsBeside(when, () => realDisk.removeTree(`${path}/t-0`))
@@ -128,7 +128,7 @@ test.each(['before', 'after'])(
   },
 )
 
-test('snapshots that a node removes after the listing are not missed', async () => {
+test('log verify does not report producer snapshots that a node removes after the listing', async () => {
   const snapshots = realDisk.list(`${path}/t-0`).filter(({ name }) => name.endsWith('.snapshot'))
   expect(snapshots).not.toEqual([])
   const remove = (): void => {
@@ -137,7 +137,7 @@ test('snapshots that a node removes after the listing are not missed', async () 
   expect(await findingsBeside('after', remove)).toEqual([])
 })
 
-test('a segment that retention takes just before it is opened is not missed', async () => {
+test('log verify does not report a segment that retention deletes just before it is opened', async () => {
   const open: typeof realDisk.open = (file, mode) => {
     if (file.endsWith(`t-0/${FIRST}.log`)) realDisk.removeFile(file)
     return realDisk.open(file, mode)

@@ -20,7 +20,7 @@ import type {
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
 import { HotRange } from '../read/hot-range.ts'
-import { UNSETTLED_BYTES_MAX } from '../flush/backlog.ts'
+import { RECOVERY_BYTES_MAX } from '../flush/backlog.ts'
 
 export interface AppendOptions {
   readonly leaderEpoch: number
@@ -30,16 +30,17 @@ export interface AppendOptions {
    */
   readonly origin?: 'client' | 'coordinator'
   /**
-   * The write may wait for the end of this turn of the loop, to be shared with other appends. The
-   * ack end then stays behind until it is done.
+   * The write may wait for the end of this turn of the event loop, to be shared with other appends.
+   * The ack end then stays behind until it is done.
    */
   readonly mayGather?: boolean
 }
 
 /**
- * Stamps the batch in place and writes it to the page cache, or queues that write. Order of effects:
- * producer check, roll, epoch, data, indexes, producer state. A refusal leaves the log unchanged.
- * After a full disk it has no byte of the batch, but the roll and the epoch may stay.
+ * Sets the batch's offset and epoch in place and writes it to the page cache, or queues that write.
+ * Order of effects: producer check, roll, epoch, data, indexes, producer state. A refusal leaves
+ * the log unchanged. After a full disk it has no byte of the batch, but the roll and the epoch may
+ * stay.
  */
 export function appendLeader(
   log: LogState,
@@ -49,8 +50,8 @@ export function appendLeader(
   const { buffer, header } = batch
   assert(buffer.length === header.sizeBytes, 'a checked batch is exactly one batch')
   if (header.producerId >= 0) {
-    const verdict = checkProducer(log, batch, options.origin ?? 'client')
-    if (verdict !== null) return verdict
+    const result = checkProducer(log, batch, options.origin ?? 'client')
+    if (result !== null) return result
     assertInSequence(log, header, options.origin ?? 'client')
   }
   const baseOffset = log.ends.logEnd
@@ -66,7 +67,7 @@ export function appendLeader(
   })
   const nowMs = log.env.clock.monotonicMs()
   writeBatches(log, segment, buffer, nowMs, options.mayGather)
-  enterBatch(log, segment, header, baseOffset, buffer, null)
+  applyBatch(log, segment, header, baseOffset, buffer, null)
   noteAppended(log, baseOffset, buffer, nowMs)
   return { kind: 'appended', baseOffset, lastOffset }
 }
@@ -78,17 +79,20 @@ function checkProducer(
   origin: 'client' | 'coordinator',
 ): DuplicateAppend | RefusedAppend | null {
   const { header, buffer } = batch
-  const mark = origin === 'client' ? log.producers.findDuplicate(header) : null
-  if (mark === null) {
+  const duplicate = origin === 'client' ? log.producers.findDuplicate(header) : null
+  if (duplicate === null) {
     const refusal = log.producers.check(header, buffer, origin)
     return origin === 'client' ? (checkForgotten(log, header, refusal) ?? refusal) : refusal
   }
-  const { lastOffset, offsetDelta, timestampMs } = mark
+  const { lastOffset, offsetDelta, timestampMs } = duplicate
   const baseOffset = lastOffset - offsetDelta
   return { kind: 'duplicate', baseOffset, lastOffset, timestampMs }
 }
 
-/** If forgotten batches could change the verdict, starts a search for them and refuses for now. */
+/**
+ * If forgotten batches of the producer could change the result of the sequence check, starts a
+ * search for them and refuses for now.
+ */
 function checkForgotten(
   log: LogState,
   { producerId }: BatchHeader,
@@ -105,7 +109,7 @@ function checkForgotten(
   return { kind: 'refused', reason: 'searchingProducer', message }
 }
 
-/** Checks the verdict once more, because a batch out of sequence cannot be taken back. */
+/** Asserts the result of the sequence check, because an append out of sequence cannot be undone. */
 function assertInSequence(
   log: LogState,
   header: BatchHeader,
@@ -203,16 +207,16 @@ function appendRun(
   let sizeBytes = start.sizeBytes
   for (; next < headers.length; next++) {
     const header = headers[next] as BatchHeader
-    const question = {
+    const candidate = {
       sizeBytes: sizeBytes + header.sizeBytes,
       maxTimestamp: header.maxTimestamp,
       lastOffset: header.baseOffset + header.lastOffsetDelta,
     }
     if (header.leaderEpoch !== start.leaderEpoch) break
     // `mustRoll` lets an empty segment take any size, so check the size of the run here.
-    if (segment.sizeBytes + question.sizeBytes > log.config.segmentBytes) break
-    if (segment.mustRoll(question, log.config)) break
-    sizeBytes = question.sizeBytes
+    if (segment.sizeBytes + candidate.sizeBytes > log.config.segmentBytes) break
+    if (segment.mustRoll(candidate, log.config)) break
+    sizeBytes = candidate.sizeBytes
   }
   if (sizeBytes > start.sizeBytes) checkRoom(log, sizeBytes)
   const nowMs = log.env.clock.monotonicMs()
@@ -221,7 +225,7 @@ function appendRun(
   const now = start.baseOffset < pastEnd ? producerTimeOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
-    enterBatch(log, segment, header, baseOffset, buffer, baseOffset < pastEnd ? now : null)
+    applyBatch(log, segment, header, baseOffset, buffer, baseOffset < pastEnd ? now : null)
   }
   noteAppended(log, start.baseOffset, bytes, nowMs)
   return next
@@ -268,7 +272,7 @@ function prepare(log: LogState, incoming: Incoming): Segment {
     if (!segment.onDisk) createSegment(log, segment)
     // Write out the index entries before the batch. If the disk is full, the append then fails
     // before any of its bytes are in the log.
-    segment.indexes.spillIfCrowded()
+    segment.indexes.spillIfNeeded()
     const { leaderEpoch, baseOffset } = incoming
     if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)
     return segment
@@ -309,7 +313,7 @@ function writeBatches(
  *
  * @param replayedAt null if the batch is known to be new
  */
-function enterBatch(
+function applyBatch(
   log: LogState,
   segment: Segment,
   header: BatchHeader,
@@ -318,11 +322,11 @@ function enterBatch(
   replayedAt: ProducerTime | null,
 ): void {
   const lastOffset = baseOffset + header.lastOffsetDelta
-  segment.note(header, segment.sizeBytes, log.config, lastOffset)
+  segment.indexBatch(header, segment.sizeBytes, log.config, lastOffset)
   if (header.producerId >= 0) {
     const aborted =
       replayedAt === null
-        ? log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+        ? log.producers.apply(header, baseOffset, buffer, log.env.clock.monotonicMs())
         : log.producers.replay(header, buffer, replayedAt)
     if (aborted !== null) segment.indexes.txns.add(aborted)
   }
@@ -349,12 +353,12 @@ function noteAppended(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
   activeSegment(log).appendedMs = Math.ceil(nowMs)
   log.hot ??= new HotRange(baseOffset)
   log.hot.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
-  backlog.needsSealing = true
-  backlog.unsettledBytes += sizeBytes
+  backlog.needsFlushOnClose = true
+  backlog.recoveryBytes += sizeBytes
   backlog.unsnapshottedBytes += sizeBytes
-  const wasSettled = backlog.sinceMs === null
-  backlog.sinceMs ??= nowMs
-  if (wasSettled || backlog.unsettledBytes >= UNSETTLED_BYTES_MAX) env.wantsSettling(log)
+  const wasFullyFlushed = backlog.dirtySinceMs === null
+  backlog.dirtySinceMs ??= nowMs
+  if (wasFullyFlushed || backlog.recoveryBytes >= RECOVERY_BYTES_MAX) env.needsFullFlush(log)
 }
 
 /** The headers of the whole batches that were fetched, or why they may not be appended. */

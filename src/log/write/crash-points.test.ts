@@ -182,7 +182,7 @@ describe.each(byDepth(CRASHES.slice(-1), CRASHES, CRASHES))(
   '$kind ($when) at every disk call, journal of $journalBytes bytes',
   (crash) => {
     test.each(CHANGES)(
-      '$name leaves a gapless piece of the log with all kept records',
+      '$name leaves a part of the log without gaps, with all kept records',
       async (change) => {
         const [start, end] = change.result
         await atEveryCall(crash, change.run, (run) =>

@@ -104,7 +104,7 @@ async function expectWhole(log: PartitionLog, aborted: unknown[]): Promise<void>
   expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: CUT - 1 })
 }
 
-describe.each(Object.entries(works))('a cut during %s', (_, work) => {
+describe.each(Object.entries(works))('a truncation during %s', (_, work) => {
   /** Returns false if the work needs no more than `reads` reads. */
   async function cutAtRead(reads: number, when: string, goesOn: boolean): Promise<boolean> {
     const pausing = new PausingDisk()
@@ -134,11 +134,14 @@ describe.each(Object.entries(works))('a cut during %s', (_, work) => {
     ['before', false],
     ['after', false],
     ['after', true],
-  ])('that is paused %s a read leaves the log whole (appends follow: %s)', async (when, goesOn) => {
-    let reads = 0
-    while (await cutAtRead(reads, when, goesOn)) reads += 1
-    expect(reads).toBeGreaterThan(0)
-  })
+  ])(
+    'that is paused %s a read leaves the log intact (appends follow: %s)',
+    async (when, goesOn) => {
+      let reads = 0
+      while (await cutAtRead(reads, when, goesOn)) reads += 1
+      expect(reads).toBeGreaterThan(0)
+    },
+  )
 })
 
 /** Resumes the work, and aborts a transaction while the work waits for its next read. */

@@ -4,7 +4,7 @@
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'
-import { examine } from '../damage/examine.ts'
+import { checkAndReindex } from '../damage/check-segment.ts'
 import type { Steps } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
 import { mayHaveGapsIn } from '../log-state.ts'
@@ -19,14 +19,16 @@ const HOT_HEADERS = { verify: false, hot: true }
 export interface SegmentCut {
   /** The offset where the segment ends afterwards. */
   readonly offsetEnd: number
-  /** Cuts the indexes and the `.log` file. Call it in the turn of the plan. Throws DiskError. */
+  /**
+   * Cuts the indexes and the `.log` file. Call it synchronously after planning. Throws DiskError.
+   */
   apply(): void
 }
 
 /**
  * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
  * the indexes and the batches around the cut into the page cache, because {@link planSegmentCut}
- * reads them on the loop.
+ * reads them on the event loop.
  */
 export function* findEnd(log: LogState, offset: number): Steps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
@@ -39,8 +41,8 @@ export function* findEnd(log: LogState, offset: number): Steps<number> {
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
   const scan = yield* scanBatches(range, COLD_HEADERS, () => true)
   // Record any damage before the cut position, so that the plan skips it. Otherwise its scan would
-  // stop at the damage, and the cut would remove the sound batches after it.
-  if (scan.problem !== null) yield* examine(log, segment)
+  // stop at the damage, and the cut would remove the valid batches after it.
+  if (scan.problem !== null) yield* checkAndReindex(log, segment)
   // In a compacted log a gap may precede the cut, so the log ends where the last kept batch ends.
   const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
@@ -81,7 +83,7 @@ export function* planSegmentCut(
     offsetEnd: Math.max(scan.offsetEnd, damage.at(-1)?.offsetEnd ?? 0),
     apply() {
       indexes.cut(indexCut)
-      for (const { header, position } of batches) segment.note(header, position, log.config)
+      for (const { header, position } of batches) segment.indexBatch(header, position, log.config)
       segment.sizeBytes = scan.position
       segment.damage = damage
       segment.cut()

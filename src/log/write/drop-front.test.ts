@@ -19,7 +19,7 @@ test.each<[string, number, (log: PartitionLog) => Promise<number>]>([
   ['segments and a part of the next are deleted', 300, (log) => log.deleteRecordsBefore(8)],
   ['the first batch after a gap is deleted', 65_536, deleteAfterGap],
   ['retention deletes all segments', 300, (log) => applyRetention(log, Number.MAX_SAFE_INTEGER)],
-])('a power cut after %s leaves no stray', async (_, segmentBytes, remove) => {
+])('a power cut after %s leaves no stray directory', async (_, segmentBytes, remove) => {
   for (const seed of seeds(3, 30, 90)) {
     const lives = new Lives(seed, { segmentBytes })
     const log = await lives.open()

@@ -33,8 +33,9 @@ export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
 
 /**
  * Retention may have deleted the records below the result. Those from there to the log start were
- * deleted on request. No cause is stored, and a follower learns none from its leader. So in a log
- * with retention, all counts as expired that this process has not seen a client delete.
+ * deleted on request. The reason for a deletion is not stored, and a follower does not learn it
+ * from its leader. So in a log with retention, every deleted record counts as expired unless this
+ * process has seen a client delete it.
  */
 export function expiredEndOf(log: LogState): number {
   const { cleanupDelete, retentionMs, retentionBytes } = log.config
@@ -52,7 +53,7 @@ function trimmedFrom({ trimmed, ends: { logStart } }: LogState): number {
  */
 export async function dropSegments(log: LogState, count: number): Promise<number> {
   // A roll writes a producer snapshot, but a truncation may have reloaded only part of that state.
-  if (log.backlog.isHalfCut) count = Math.min(count, log.segments.length - 1)
+  if (log.backlog.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
   if (count === 0) return 0
   try {
     if (count === log.segments.length) rollTo(log, log.ends.logEnd)
@@ -83,7 +84,7 @@ export function checkpointStart(log: LogState, offset: number): Promise<void> {
 function rollIfAllDeleted(log: LogState): void {
   const { env, listed, backlog } = log
   const { logStart, logEnd } = log.ends
-  if (!listed || log.phase !== 'open' || logStart < logEnd || backlog.isHalfCut) return
+  if (!listed || log.phase !== 'open' || logStart < logEnd || backlog.isTruncationIncomplete) return
   try {
     if (activeSegment(log).sizeBytes > 0 && env.reserve?.isDiskNearlyFull) rollTo(log, logEnd)
   } catch (error) {
@@ -97,7 +98,7 @@ function moveStart(log: LogState, offset: number): void {
   if (offset <= log.ends.logStart) return
   log.ends.deletedBefore(offset)
   log.onStartMoved?.()
-  log.backlog.needsSealing = true
+  log.backlog.needsFlushOnClose = true
 }
 
 /**
@@ -129,24 +130,25 @@ function commitStart(log: LogState): Promise<boolean> {
     deleteSegments(log, expired)
     const firstOffset = log.segments[0]?.baseOffset ?? 0
     log.snapshots.remove((offset) => offset < firstOffset)
-    // Any flush may save the epochs, so they go only when no power cut can bring their records back.
-    // The file need not be saved now: opening the log drops the epochs below the log start.
+    // Any flush may save the epochs, so they are dropped only when no power cut can bring their
+    // records back. The file need not be saved now: opening the log drops the epochs below the log
+    // start.
     log.epochs.truncateFromStart(isCommitted ? logStart : firstOffset)
-    log.backlog.needsSealing ||= log.epochFile.isStale
+    log.backlog.needsFlushOnClose ||= log.epochFile.isStale
     return isCommitted
   }
   return log.lock.run('start', () => health.guard(work))
 }
 
 /**
- * Makes sure that the log still reaches `logStart` after a power cut. Otherwise recovery would take
- * it for an older copy that somebody has restored, and keep the deleted records for good.
+ * Makes sure that the log still reaches `logStart` after a power cut. Otherwise recovery would
+ * mistake it for an older copy that somebody has restored, and keep the deleted records for good.
  */
 async function syncStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)
   if (!log.listed || logStart <= log.ends.durableEnd) return
   if (segment === null || segment.baseOffset === logStart) return
-  // Without this line in the checkpoint, recovery would cut a last batch that follows a gap.
+  // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
   if (log.backlog.hasUnsavedGap) await unlessDiskFull(saveCleanEnd(log))
   await log.env.health.synced(segment.syncAppends())
   await log.env.health.synced(log.directory.sync())

@@ -6,15 +6,15 @@ test.each([
   ['flush', 'beside', 'flush'],
   ['flush', 'beside', 'start'],
   ['flush', 'after', 'end'],
-  ['flush', 'beside', 'settle'],
-  ['settle', 'after', 'settle'],
+  ['flush', 'beside', 'fullFlush'],
+  ['fullFlush', 'after', 'fullFlush'],
   ['start', 'beside', 'flush'],
   ['start', 'after', 'start'],
   ['start', 'after', 'end'],
   ['end', 'after', 'flush'],
   ['end', 'after', 'start'],
   ['end', 'after', 'end'],
-] as const)('%s runs %s an earlier %s', async (second, order, first) => {
+] as const)('the log lock runs %s %s an earlier %s', async (second, order, first) => {
   const [lock, work] = [new LogLock(), new HeldWork()]
   void lock.run(first, work.named('first'))
   void lock.run(second, work.named('second'))
@@ -33,7 +33,7 @@ test('a truncation waits for all earlier flushes, and later ones do not overtake
   expect(await work.finish('truncation')).toEqual(['c'])
 })
 
-test('work that fails releases the lock', async () => {
+test('work that fails releases the log lock', async () => {
   const lock = new LogLock()
   const failed = lock.run('end', () => Promise.reject(new Error('no')))
   const next = lock.run('end', () => Promise.resolve(7))

@@ -1,10 +1,11 @@
 import { assert, NO_ITEMS, trimmed } from '../../base/index.ts'
 
 /**
- * `flush` runs beside all but `end`. So do `settle` and `start` (deleting from the front), but each
- * one at a time. `end` (truncating, closing) excludes everything.
+ * - `flush` (a commit) runs concurrently with every mode but `end`.
+ * - `fullFlush` and `start` (deleting from the front) do too, but each only one at a time.
+ * - `end` (truncating, closing) is exclusive.
  */
-export type LockMode = 'flush' | 'settle' | 'start' | 'end'
+export type LockMode = 'flush' | 'fullFlush' | 'start' | 'end'
 
 interface Claim {
   readonly mode: LockMode

@@ -17,31 +17,35 @@ describe.each([
   ['read', 'IO'],
   ['read', 'TOO_MANY_FILES'],
   ['truncate', 'NO_SPACE'],
-] as const)('each %s of a truncation fails with %s in turn', (operation, code) => {
-  test.each(['repeated', 'stopped'])('the aborts match the markers once it is %s', async (then) => {
-    for (let nth = 1, hasFailed = true; hasFailed; nth++) {
-      const lives = new Lives(1)
-      let log = await lives.open()
-      log.append(numbered(7, 0, { transactional: true }), EPOCH)
-      log.append(batch(), EPOCH)
-      log.append(marker(7, false), BY_COORDINATOR)
-      log.roll()
-      await lives.commit(log, 2)
-      await lives.rest()
+] as const)('when each %s of a truncation fails with %s in turn,', (operation, code) => {
+  test.each(['repeated', 'stopped'])(
+    'the aborted transactions match the markers once the truncation is %s',
+    async (then) => {
+      for (let nth = 1, hasFailed = true; hasFailed; nth++) {
+        const lives = new Lives(1)
+        let log = await lives.open()
+        log.append(numbered(7, 0, { transactional: true }), EPOCH)
+        log.append(batch(), EPOCH)
+        log.append(marker(7, false), BY_COORDINATOR)
+        log.roll()
+        await lives.commit(log, 2)
+        await lives.rest()
 
-      const fault = { operations: [operation], nth, effect: fail(code) }
-      const removeFault = lives.machine.volume.inject(fault)
-      const [cut] = await lives.world.settle(Promise.allSettled([log.truncateTo(2)]))
-      hasFailed = cut.status === 'rejected'
-      removeFault()
-      await lives.rest()
-      if (then === 'repeated' && log.isUsable) await lives.world.settle(log.truncateTo(log.logEnd))
-      log = await lives.reopenAfter('stop')
+        const fault = { operations: [operation], nth, effect: fail(code) }
+        const removeFault = lives.machine.volume.inject(fault)
+        const [cut] = await lives.world.settle(Promise.allSettled([log.truncateTo(2)]))
+        hasFailed = cut.status === 'rejected'
+        removeFault()
+        await lives.rest()
+        if (then === 'repeated' && log.isUsable)
+          await lives.world.settle(log.truncateTo(log.logEnd))
+        log = await lives.reopenAfter('stop')
 
-      const aborted = log.logEnd > 2 ? [{ producerId: 7, firstOffset: 0 }] : []
-      expect([await abortedIn(lives, log), log.damage], `call ${nth}`).toEqual([aborted, []])
-    }
-  })
+        const aborted = log.logEnd > 2 ? [{ producerId: 7, firstOffset: 0 }] : []
+        expect([await abortedIn(lives, log), log.damage], `call ${nth}`).toEqual([aborted, []])
+      }
+    },
+  )
 })
 
 test('a sync that finds no descriptor does not hide a failed one beside it', async () => {

@@ -45,19 +45,19 @@ async function warningsFor(aheadMs: readonly number[], config = {}): Promise<str
     .map(({ level, message }) => `${level} ${/offset \d+/.exec(message)?.[0]}`)
 }
 
-test("warns once of a future timestamp that blocks a segment's retention", async () => {
+test('retention warns once of a future timestamp that keeps a segment from expiring', async () => {
   expect(await warningsFor([-DAY_MS, -DAY_MS, 2 * DAY_MS, -DAY_MS])).toEqual(['warn offset 2'])
   // Nanoseconds, read as milliseconds: no calendar has such a day.
   expect(await warningsFor([1.7e15 * 8])).toEqual(['warn offset 0'])
 })
 
-test('does not warn of small clock differences, or without time retention', async () => {
+test('retention does not warn of small clock differences, or if there is no retention by time', async () => {
   expect(await warningsFor([500, 30_000])).toEqual([])
   expect(await warningsFor([DAY_MS], { retentionMs: -1 })).toEqual([])
   expect(await warningsFor([DAY_MS], { cleanupDelete: false, cleanupCompact: true })).toEqual([])
 })
 
-test('a disk that cannot tell the age of a segment fails the log dir, not the process', async () => {
+test('a failure to read the age of a segment takes the log dir offline, and does not end the process', async () => {
   const path = temporaryDirectory()
   paths.push(path)
   let isBroken = false

@@ -19,7 +19,7 @@ export async function retain(log: LogState, now: WallTime): Promise<number> {
   // Only the first segment that stays matters, so look at twice as many each time until one does.
   for (let wanted = 4; ; wanted *= 2) {
     const front = log.segments.slice(0, wanted)
-    for (const segment of front) await learnTimestamp(log, segment)
+    for (const segment of front) await loadLargestTimestamp(log, segment)
     // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
     if (log.phase !== 'open' || log.compaction.swap !== null) return 0
     if (!isSameList(front, log.segments.slice(0, front.length))) continue
@@ -59,7 +59,7 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
  * Checks the time index, and leaves the largest timestamp in `segment.indexes.largest`, where
  * {@link factsOf} reads it without waiting. It may stay null if the segment is unreadable.
  */
-async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
+async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
     await runLater(restartAtTruncation(log, () => segmentTimestamp(log, segment)))
   } catch (error) {

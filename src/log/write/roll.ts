@@ -3,7 +3,7 @@ import { trimmed } from '../../base/index.ts'
 import { activeSegment, countUpTo } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { Segment } from '../segments/segment.ts'
-import { settleSoon } from '../flush/log-flush.ts'
+import { scheduleFullFlush } from '../flush/log-flush.ts'
 
 /**
  * Seals the active segment and starts a new one at `baseOffset`: the log end, or the end of a gap
@@ -17,7 +17,8 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
     throw log.ends.bug(`begin a segment at ${baseOffset} after the one at ${active.baseOffset}`)
   }
   active.seal()
-  // Otherwise a power cut could keep only the new segment, which would pass for the log's start.
+  // Otherwise a power cut could keep only the new segment, which would be mistaken for the log's
+  // start.
   if (!isStartDurable(log)) log.env.writer.syncDirectoryFirst(log.path)
   const segment = newSegment(log, baseOffset)
   try {
@@ -31,9 +32,10 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   }
   log.segments = log.segments.concat(segment)
   backlog.unsnapshottedBytes = 0
-  // The cleaner compacts only settled segments, so settle a compacted log soon.
-  if (log.config.cleanupCompact) settleSoon(log)
-  else if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
+  // The cleaner compacts only below the recovery point, so schedule a full flush for a compacted
+  // log.
+  if (log.config.cleanupCompact) scheduleFullFlush(log)
+  else if (backlog.recoveryBytes > 0) log.env.needsFullFlush(log)
   return segment
 }
 
@@ -51,9 +53,9 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 }
 
 export function createSegment(log: LogState, segment: Segment): void {
-  // Even a creation that fails may have made a file, whose removal a flush or a stop must sync.
+  // Even a creation that fails may have made a file, whose removal a flush or a shutdown must sync.
   log.directory.changed()
-  log.backlog.needsSealing = true
+  log.backlog.needsFlushOnClose = true
   segment.create(log.config, log.env.entropy.random())
 }
 
@@ -68,7 +70,7 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
     for (const segment of segments) trash.add(segment.markDeleted(), log.config.fileDeleteDelayMs)
   } catch (error) {
     // Fail the log dir: a file that can be neither renamed nor removed would become part of the log
-    // again at the next start.
+    // again at the next startup.
     throw health.syncFailed(error)
   }
   log.segments = trimmed(log.segments.filter(({ retired }) => !retired))

@@ -81,7 +81,7 @@ async function open(path: string): Promise<PartitionLog> {
   return logOf(manager, 't', 0)
 }
 
-test('an epoch that a start has cut off does not come back behind records of an earlier one', async () => {
+test('an epoch that recovery has truncated does not come back after records of an earlier epoch', async () => {
   const home = directory()
   const written = await create(home)
   for (let i = 0; i < 3; i++) written.append(batch(), { leaderEpoch: 6 })
@@ -98,7 +98,7 @@ test('an epoch that a start has cut off does not come back behind records of an 
   expect(Buffer.concat(await readAll(found, 1000))).toEqual(Buffer.concat(await readAll(log, 1000)))
 })
 
-test('nor does one that a follower has cut off, when the power goes', async () => {
+test('an epoch that a follower has truncated does not come back after a power cut', async () => {
   for (const seed of seeds(5, 40, 120)) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
@@ -120,7 +120,7 @@ test('nor does one that a follower has cut off, when the power goes', async () =
   }
 })
 
-test('nor does anything by a journal whose removal a kill has interrupted', async () => {
+test('a journal whose removal was interrupted by a kill does not undo a later truncation', async () => {
   for (const seed of seeds(2, 20, 60)) {
     const { world, machine, openOn } = simulated(seed, 128 * 1024)
     const manager = await world.settle(openOn('before'))
@@ -146,7 +146,7 @@ test('nor does anything by a journal whose removal a kill has interrupted', asyn
   }
 })
 
-test('what is cut within a batch ends at its beginning, and a torn end there is none of flushed records', async () => {
+test('a truncation inside a batch lowers the recovery point to its start, so that a torn tail there is no damage', async () => {
   const home = directory()
   const written = await create(home)
   for (let i = 0; i < 2; i++) written.append(batch({ records: 10 }), EPOCH)
@@ -175,7 +175,7 @@ test('a log that has lost its last segments lowers its recovery point before it 
   expect([log.logEnd, checkpoint]).toEqual([5, '0\n1\nt 0 5\n'])
 })
 
-test('a log that begins anew while older segments are still being removed keeps its file', async () => {
+test('a log that restarts while older segments are still being removed keeps its new segment', async () => {
   const path = directory()
   const starts = new PatientDisk('log-start-offset-checkpoint.tmp')
   const clock = new MovableClock()
@@ -200,7 +200,7 @@ test('a log that begins anew while older segments are still being removed keeps 
 })
 
 test.each([20, 120])(
-  'a read that a cut overtakes does not lead the next reader astray (values of %i bytes)',
+  'a read that a truncation overtakes leaves no wrong hint for the next reader (values of %i bytes)',
   async (valueBytes) => {
     const reads = new PatientDisk('.log', 'readLater')
     const clock = new MovableClock()
@@ -229,7 +229,7 @@ test.each([20, 120])(
   },
 )
 
-test('a settling and a cut that begin at the same moment come one after the other', async () => {
+test('a full flush and a truncation that begin at the same moment run one after the other', async () => {
   const path = directory()
   const clock = new MovableClock()
   const epochFiles = new PatientDisk('leader-epoch-checkpoint.tmp')
@@ -238,16 +238,16 @@ test('a settling and a cut that begin at the same moment come one after the othe
   const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (const leaderEpoch of [3, 4, 5]) log.append(batch(), { leaderEpoch })
   epochFiles.held = []
-  const settled = clock.advance(6000)
+  const flushed = clock.advance(6000)
   const cut = log.truncateTo(1)
-  await settled
+  await flushed
   epochFiles.release()
   await cut
   expect(telemetry.lines.map(({ event }) => event)).not.toContain('log.dir.failed')
   expect(realDisk.readFile(`${path}/${EPOCHS}`).toString()).toBe('0\n1\n3 0\n')
 })
 
-test('what is written late behind a cut is not in the page cache because what was cut off is', () => {
+test('a queued append after a truncation does not count as written because the truncated one was', () => {
   const queue = { added: 5, done: 0 }
   const end = new WrittenEnd(queue)
   end.appended(90)
@@ -261,7 +261,7 @@ test('what is written late behind a cut is not in the page cache because what wa
   expect(end.of(60)).toBe(60)
 })
 
-test('whatever cannot be read while a log is cut, the next attempt knows its producers', async () => {
+test('whichever read fails during a truncation, the next attempt restores the producer state', async () => {
   const config = { ...SMALL, segmentBytes: 1000 }
   for (let failing = 1, isFailing = true; isFailing; failing++) {
     const faulty = new FaultyDisk()
@@ -319,7 +319,7 @@ test('retention frees space on a full disk, and leaves no files behind', async (
   expect(log.segmentCount).toBeLessThan(before.length)
 })
 
-test('a cut that a full disk refused lowers the recovery point on the disk when it is tried again', async () => {
+test('a truncation that failed on a full disk lowers the checkpointed recovery point when it is retried', async () => {
   const path = directory()
   const faulty = new FaultyDisk()
   const { manager } = await openManager(path, { disk: faulty.disk })
@@ -340,7 +340,7 @@ test('a cut that a full disk refused lowers the recovery point on the disk when 
   expect(checkpoint).toBe('0\n1\nt 0 5\n')
 })
 
-test('retention in the middle of a cut leaves a log that can be written and read', async () => {
+test('retention during a truncation leaves a log that can be written and read', async () => {
   for (let reads = 0; reads < 12; reads++) {
     const slowly = new PatientDisk('.log', 'readLater')
     const path = directory()
@@ -368,7 +368,7 @@ test('retention in the middle of a cut leaves a log that can be written and read
   }
 })
 
-test('a cut during the rebuild of an index leaves no entry for a removed batch', async () => {
+test('a truncation during the rebuild of an index leaves no entry for a removed batch', async () => {
   const path = directory()
   const first = (await openManager(path)).manager
   const written = await first.openOrCreate('t', 0, freshUuid(), SMALL)
@@ -393,7 +393,7 @@ test('a cut during the rebuild of an index leaves no entry for a removed batch',
   expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestampMs: 1004 })
 })
 
-test('what is durable stays behind segments that are on their way out when the power goes', async () => {
+test('durable records survive a power cut while earlier segments are still being deleted', async () => {
   for (const seed of seeds(4, 40, 120)) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
@@ -417,7 +417,7 @@ test('what is durable stays behind segments that are on their way out when the p
   }
 })
 
-test('a full disk gets room also when all has expired', async () => {
+test('retention frees space on a full disk also when all segments have expired', async () => {
   const path = directory()
   const faulty = new FaultyDisk()
   const { manager } = await openManager(path, { disk: faulty.disk })
@@ -434,7 +434,7 @@ test('a full disk gets room also when all has expired', async () => {
   expect([log.logStart, log.sizeBytes]).toEqual([200, 0])
 })
 
-test('a cut that a full disk has interrupted is durable when the next attempt says so', async () => {
+test('a truncation that a full disk interrupted is durable when the next attempt resolves', async () => {
   const faulty = new FaultyDisk()
   const { manager } = await openManager(directory(), { disk: faulty.disk })
   managers.push(manager)
@@ -443,7 +443,7 @@ test('a cut that a full disk has interrupted is durable when the next attempt sa
   await log.flush()
   faulty.fault = (_, name) => (name.includes('leader-epoch') ? 'NO_SPACE' : null)
   await expect(log.truncateTo(5)).rejects.toMatchObject({ code: 'NO_SPACE' })
-  expect([log.logEnd, log.isHalfCut]).toEqual([5, true])
+  expect([log.logEnd, log.isTruncationIncomplete]).toEqual([5, true])
   const synced: string[] = []
   faulty.fault = (action, name) => {
     if (action.startsWith('sync')) synced.push(name.slice(name.indexOf('t-0')))
@@ -451,10 +451,10 @@ test('a cut that a full disk has interrupted is durable when the next attempt sa
   }
   await log.truncateTo(5)
   expect(synced).toEqual(expect.arrayContaining(['t-0', LOG]))
-  expect(log.isHalfCut).toBe(false)
+  expect(log.isTruncationIncomplete).toBe(false)
 })
 
-test('a new start whose segment a full disk refused is finished by the next cut', async () => {
+test('a full truncation that could not create its segment on a full disk is finished by the next truncation', async () => {
   const faulty = new FaultyDisk()
   const { manager } = await openManager(directory(), { disk: faulty.disk })
   managers.push(manager)
@@ -463,15 +463,15 @@ test('a new start whose segment a full disk refused is finished by the next cut'
   faulty.fault = (action, name) =>
     action === 'create' && name.endsWith('.log') ? 'NO_SPACE' : null
   await expect(log.truncateFully(50)).rejects.toMatchObject({ code: 'NO_SPACE' })
-  expect([log.logEnd, log.isHalfCut]).toEqual([50, true])
+  expect([log.logEnd, log.isTruncationIncomplete]).toEqual([50, true])
   faulty.fault = () => null
   await log.truncateTo(50)
   log.append(batch(), EPOCH)
   await log.flush()
-  expect([log.logStart, log.durableEnd, log.isHalfCut]).toEqual([50, 51, false])
+  expect([log.logStart, log.durableEnd, log.isTruncationIncomplete]).toEqual([50, 51, false])
 })
 
-test('a follower that a start has left with too many epochs waits until the file has lost them', async () => {
+test('a follower that recovery left with too many epochs waits until they are removed from the epoch file', async () => {
   const home = directory()
   const written = await create(home)
   for (let i = 0; i < 3; i++) written.append(batch(), { leaderEpoch: 6 })
@@ -483,7 +483,7 @@ test('a follower that a start has left with too many epochs waits until the file
   managers.push(manager)
   epochFiles.held = []
   const log = await logOf(manager, 't', 0)
-  // It is settled without delay: the file is being written.
+  // The log gets a full flush without delay, so the file is being written.
   await expect.poll(() => clock.advance(1000).then(() => epochFiles.held)).toHaveLength(1)
   const cut = log.truncateTo(log.logEnd).then(() => realDisk.readFile(`${path}/${EPOCHS}`))
   await settleDown()
@@ -491,7 +491,7 @@ test('a follower that a start has left with too many epochs waits until the file
   expect((await cut).toString()).toBe('0\n1\n6 0\n')
 })
 
-test('a scrub that a cut overtakes does not bring back aborted transactions', async () => {
+test('a scrub that a truncation overtakes does not bring back aborted transactions', async () => {
   const config = { ...SMALL, segmentBytes: 100_000 }
   for (let at = 1, reads = at; reads >= at; at++) {
     const { manager } = await openManager(directory(), { config })

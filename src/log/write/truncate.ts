@@ -22,21 +22,24 @@ import { runLater, runNow } from '../disk/steps.ts'
 interface EndChange {
   /** The recovery point must come down to here first. It is at most the new log end. */
   readonly trustedEnd: number
-  /** Runs in one turn, so no reader sees half of it. Call it in the turn of the plan. */
+  /**
+   * Synchronous, so that no reader sees half of the change. Call it right after planning, with no
+   * `await` in between.
+   */
   apply(): void
 }
 
 /** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
-  if (offset >= log.ends.logEnd && !log.backlog.isHalfCut) {
+  if (offset >= log.ends.logEnd && !log.backlog.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
     log.epochs.truncateFromEnd(log.ends.logEnd)
     if (!log.epochFile.isAhead) return
     return exclusively(log, async () => {
-      log.backlog.isHalfCut = true
+      log.backlog.isTruncationIncomplete = true
       await syncEpochs(log)
-      log.backlog.isHalfCut = false
+      log.backlog.isTruncationIncomplete = false
     })
   }
   await exclusively(log, async () => {
@@ -48,7 +51,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
 export async function restartAt(log: LogState, offset: number): Promise<void> {
   // No checkpoint says where the metadata log starts, so a later segment that survives a power cut
-  // alone would pass for its start. Remove those durably while the first one still exists.
+  // alone would be mistaken for its start. Remove those durably while the first one still exists.
   if (!log.listed) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
@@ -72,7 +75,7 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
       await log.env.health.guard(work)
     } finally {
       const message = `Cannot wait for records of ${log.name}: they were truncated`
-      log.env.commits.refuseFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
+      log.env.commits.rejectFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
     }
     checkUsable(log)
   })
@@ -81,7 +84,7 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
 /** The steps of every truncation. */
 async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   const { backlog, env } = log
-  backlog.needsSealing = true
+  backlog.needsFlushOnClose = true
   let change = plan()
   // Plan again after waiting, because retention may have moved the log start meanwhile.
   for (let loweredTo = Infinity; change.trustedEnd < loweredTo; change = plan()) {
@@ -93,7 +96,7 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   }
 
   const { recoveryPoint } = log.ends
-  backlog.isHalfCut = true
+  backlog.isTruncationIncomplete = true
   change.apply()
   const { logStart, logEnd } = log.ends
   // Recovery would trust the unflushed records that get these offsets next.
@@ -112,10 +115,10 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
     // a power cut could bring them back, and recovery would trust their unflushed records.
     log.ends.flushed(target)
-    log.ends.settled(logEnd)
+    log.ends.advanceRecoveryPoint(logEnd)
     await checkpointStart(log, logStart)
   }
-  backlog.isHalfCut = false
+  backlog.isTruncationIncomplete = false
 }
 
 async function syncEpochs(log: LogState): Promise<void> {
@@ -126,12 +129,12 @@ async function syncEpochs(log: LogState): Promise<void> {
 async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
   const { recoveryPoint } = log.ends
   if (recoveryPoint <= offset) return
-  log.ends.unsettled(offset)
+  log.ends.lowerRecoveryPoint(offset)
   try {
     await log.env.checkpoints.write('recoveryPoint')
   } catch (error) {
     // The disk still has the higher value, so the next attempt must write again.
-    log.ends.settled(recoveryPoint)
+    log.ends.advanceRecoveryPoint(recoveryPoint)
     throw error
   }
 }
@@ -184,7 +187,7 @@ function cut(log: LogState, removed: readonly Segment[], plan: SegmentCut): void
 
 /** Drops what derives from the removed records, except for the producers. */
 function forgetFrom(log: LogState, offset: number): void {
-  log.backlog.unsettledBytes = unsyncedBytesOf(log)
+  log.backlog.recoveryBytes = unsyncedBytesOf(log)
   log.hot = null
   log.hints = null
   log.writtenEnd.truncated(offset)
@@ -193,7 +196,7 @@ function forgetFrom(log: LogState, offset: number): void {
 }
 
 /** Makes the first segment of a newly opened log durable, and its end. */
-export function confirmEnds(log: LogState): Promise<void> {
+export function syncStartAndEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const confirm = (): Promise<void> => {
     if (activeSegment(log).onDisk) return syncEnd(log)

@@ -5,7 +5,7 @@
  */
 import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
-import { isDiskFull, keepAside, LogError } from '../../log/index.ts'
+import { copyToStrayDir, isDiskFull, LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
@@ -377,7 +377,7 @@ export class Follower {
   /** The leader lacks committed records, so this may be their last copy. */
   async #keepAside(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
-    const fate = await keepAside(log, offset).then(
+    const fate = await copyToStrayDir(log, offset).then(
       (path) => `They are kept in ${path}`,
       (error: unknown) => {
         if (!(error instanceof LogError) || !log.isUsable) throw error

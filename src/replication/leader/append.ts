@@ -107,7 +107,7 @@ export function storageFailure(leader: Leader, error: unknown): AppendOutcome {
 function awaitsRepair({ state, replica, env, startedMs }: Leader): boolean {
   return (
     state.followers.length > 0 &&
-    replica.log.hasHiddenBatches &&
+    replica.log.mayMissDuplicates &&
     env.clock.monotonicMs() < startedMs + REPAIR_WAIT_MS_MAX
   )
 }

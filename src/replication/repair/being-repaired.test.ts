@@ -54,7 +54,7 @@ async function startOthers(): Promise<void> {
 
 async function repaired(): Promise<void> {
   const { log } = cluster.broker(1).partition()
-  for (let i = 0; i < 5000 && (log.damage.length > 0 || log.hasHiddenBatches); i++) await pass(1)
+  for (let i = 0; i < 5000 && (log.damage.length > 0 || log.mayMissDuplicates); i++) await pass(1)
   expect(log.damage).toEqual([])
 }
 

@@ -5,7 +5,7 @@
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
-import { LogError, Pacer } from '../../log/index.ts'
+import { LogError, Throttler } from '../../log/index.ts'
 import type { FetchBatches, LogDamage, LogManager, PartitionLog } from '../../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { RpcError } from '../../rpc/index.ts'
@@ -46,7 +46,7 @@ const BACKOFF_MS_MAX = 60_000
 export class Repairs {
   readonly counts: RepairCounts = { ranges: 0, bytes: 0, failed: 0 }
   readonly #env: RepairEnv
-  readonly #pacer: Pacer
+  readonly #pacer: Throttler
   readonly #jobs = new Map<PartitionLog, RepairJob>()
   #timer: Timer | null = null
   #work: Promise<void> | null = null
@@ -55,7 +55,7 @@ export class Repairs {
 
   constructor(env: RepairEnv) {
     this.#env = env
-    this.#pacer = new Pacer(env.clock, () => env.settings().get('log.scrub.bytes.per.second'))
+    this.#pacer = new Throttler(env.clock, () => env.settings().get('log.scrub.bytes.per.second'))
     env.logs.onDamage = (log) => this.#note(log)
     for (const log of env.logs.opened()) if (log.damage.length > 0) this.#note(log)
   }

@@ -1,6 +1,6 @@
 /** Metrics of the commit journals, by log dir. Everything here runs only during a scrape. */
 import type { Sample } from '../../io/index.ts'
-import type { JournalFigures } from '../../log/index.ts'
+import type { JournalStats } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 
 /** Registers them all. Call once. */
@@ -40,10 +40,7 @@ export function registerJournalMetrics(broker: Broker): void {
   })
 }
 
-function byDir(
-  broker: Broker,
-  samplesOf: (figures: JournalFigures) => readonly Sample[],
-): Sample[] {
+function byDir(broker: Broker, samplesOf: (figures: JournalStats) => readonly Sample[]): Sample[] {
   return broker.logs.dirs.flatMap(({ path, journalFigures }) =>
     journalFigures === null
       ? []

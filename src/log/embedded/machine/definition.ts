@@ -6,7 +6,10 @@ import type { MachineOptions, Serializer } from './contracts.ts'
 
 const SNAPSHOT_BYTES = 4 * 1024 * 1024
 
-/** The program's functions, checked. Whatever they throw becomes the cause of a LogError. */
+/**
+ * Validates and calls the functions that define a state machine. Whatever they throw becomes the
+ * cause of a LogError.
+ */
 export class Definition<State extends object, Change, Result> {
   readonly snapshotBytes: number
   readonly #path: string
@@ -45,7 +48,7 @@ export class Definition<State extends object, Change, Result> {
 
   /**
    * Returns the bytes of a change, and what a replay will make of them. So a change that cannot be
-   * decoded never enters the log, and the caller may go on to modify its own object.
+   * decoded never enters the log, and the caller may continue to modify its own object.
    */
   encodeChange(change: Change): { readonly bytes: Buffer; readonly copy: Change } {
     return this.#call('INVALID', 'encode a change (see changeFormat)', () => {
@@ -109,7 +112,7 @@ function objectOf<State>(state: State): State {
   throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
 }
 
-/** Shares the memory of bytes. */
+/** Returns a view on a Uint8Array, without copying it. */
 function bufferOf(bytes: Bytes): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes)
   if (bytes instanceof Uint8Array) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
@@ -120,8 +123,8 @@ function bufferOf(bytes: Bytes): Buffer {
  * The default format of changes and snapshots.
  *
  * JSON that throws TypeError for a value which would come back as another. `JSON.stringify` alone
- * turns a Map into `{}`, and nobody would notice before the next start. A property that is undefined
- * counts as absent.
+ * turns a Map into `{}`, and nobody would notice before the next startup. A property that is
+ * undefined counts as absent.
  *
  * @param repeats what becomes of an object that the value holds twice. A change may be split, because
  *   `apply` only ever sees its decoded copy. A state may not: a later change would alter both places
@@ -132,21 +135,21 @@ function exactJson<Value>(repeats: 'split' | 'refuse'): Serializer<Value> {
     encode(value) {
       // First, because it refuses cycles.
       const text = JSON.stringify(value)
-      const misfit = misfitIn(value, repeats === 'refuse' ? new Set() : null)
-      if (misfit === null) return text
-      const where = misfit.path.length === 0 ? '' : ` at ${misfit.path.join('.')}`
-      throw new TypeError(`JSON cannot hold the ${misfit.kind}${where}`)
+      const found = findNonJsonValue(value, repeats === 'refuse' ? new Set() : null)
+      if (found === null) return text
+      const where = found.path.length === 0 ? '' : ` at ${found.path.join('.')}`
+      throw new TypeError(`JSON cannot hold the ${found.kind}${where}`)
     },
     decode: (bytes) => JSON.parse(bytes.toString()) as Value,
   }
 }
 
-interface Misfit {
+interface NonJsonValue {
   readonly kind: string
   readonly path: readonly (string | number)[]
 }
 
-function misfitIn(value: unknown, seen: Set<object> | null): Misfit | null {
+function findNonJsonValue(value: unknown, seen: Set<object> | null): NonJsonValue | null {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return null
   if (typeof value === 'number') {
     return Number.isFinite(value) ? null : { kind: `number ${value}`, path: [] }
@@ -159,8 +162,8 @@ function misfitIn(value: unknown, seen: Set<object> | null): Misfit | null {
   if (seen?.has(value)) return { kind: 'second reference to an object', path: [] }
   seen?.add(value)
   for (const [key, part] of isArray ? value.entries() : Object.entries(value)) {
-    const misfit = part === undefined && !isArray ? null : misfitIn(part, seen)
-    if (misfit !== null) return { ...misfit, path: [key, ...misfit.path] }
+    const found = part === undefined && !isArray ? null : findNonJsonValue(part, seen)
+    if (found !== null) return { ...found, path: [key, ...found.path] }
   }
   return null
 }

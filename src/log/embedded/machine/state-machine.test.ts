@@ -33,7 +33,7 @@ function lists() {
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index)
 
-test('ten callers that take snapshots as they go lose none of their changes', async () => {
+test('a state machine loses no change of ten callers that take snapshots meanwhile', async () => {
   const { open, settle } = lists()
   const list = await open()
   const caller = async (who: number): Promise<void> => {
@@ -50,7 +50,7 @@ test('ten callers that take snapshots as they go lose none of their changes', as
   expect(again.log.start).toBeGreaterThan(0)
 })
 
-test('a change is applied only when it is durable, and as it was at the call', async () => {
+test('a state machine applies a change only when it is durable, and as it was at the call', async () => {
   const { open, settle } = lists()
   const list = await open()
   const change = { amount: 1, note: undefined }
@@ -61,7 +61,7 @@ test('a change is applied only when it is durable, and as it was at the call', a
   expect(list.state.items).toStrictEqual([{ amount: 1 }])
 })
 
-test('types follow from the definition', async () => {
+test('the types of a state machine are inferred from its options', async () => {
   const { io, settle } = lists()
   const opening = openStateMachine('/d', {
     initial: () => new Map<string, number>(),
@@ -79,8 +79,8 @@ test('types follow from the definition', async () => {
   expect(words.state.get('a')).toBe(1)
 })
 
-describe('snapshots', () => {
-  test('are taken by themselves, ever more rarely as the state grows', async () => {
+describe('the snapshots of a state machine', () => {
+  test('are taken automatically, and more rarely as the state grows', async () => {
     const { open, settle } = lists()
     const list = await open({ snapshotBytes: 500, segmentBytes: 1024 })
     const saves = vi.spyOn(list.log, 'saveSnapshot')
@@ -92,7 +92,7 @@ describe('snapshots', () => {
     expect([again.state, again.log.start]).toEqual([list.state, offsets.at(-2)])
   })
 
-  test('count the changes of earlier runs', async () => {
+  test('become due by the changes of earlier runs too', async () => {
     const { open, settle } = lists()
     for (const number of upTo(6)) {
       const list = await open({ snapshotBytes: 300 })
@@ -102,7 +102,7 @@ describe('snapshots', () => {
     expect((await open()).log.stats().snapshotOffset).toBe(5)
   })
 
-  test('that are asked for at once share their work', async () => {
+  test('share their work if they are requested at the same time', async () => {
     const { open, settle } = lists()
     const list = await open()
     const saves = vi.spyOn(list.log, 'saveSnapshot')
@@ -123,7 +123,7 @@ describe('snapshots', () => {
     expect((await open()).state.items).toEqual(['a', 'a'])
   })
 
-  test('that fail are reported, lose nothing, and are tried again', async () => {
+  test('are reported and retried if they fail, and lose nothing', async () => {
     const { open, settle, volume, events, world } = lists()
     const list = await open({ snapshotBytes: 100 })
     const effect = { kind: 'fail', code: 'IO' } as const
@@ -136,7 +136,7 @@ describe('snapshots', () => {
     expect([list.log.stats().snapshotOffset, list.log.start]).toEqual([4, 0])
   })
 
-  test('of a state that has outgrown JSON warn the process, if nobody listens', async () => {
+  test('emit a process warning if JSON cannot hold the state and there is no listener', async () => {
     const { open, settle } = lists()
     const warnings = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const apply = ({ items }: List): number => items.push(new Set())
@@ -148,7 +148,7 @@ describe('snapshots', () => {
   })
 })
 
-describe('an apply that throws', () => {
+describe('an apply function', () => {
   const cause = new Error('a bug')
   const apply = ({ items }: List, change: unknown): number => {
     const length = items.push(change)
@@ -157,7 +157,7 @@ describe('an apply that throws', () => {
   }
   const FAILED = { code: 'FAILED', message: expect.stringMatching(/offset 1.*a bug/), cause }
 
-  test('fails the machine, which neither shows nor stores the state in doubt', async () => {
+  test('that throws fails the state machine, which neither shows nor stores the doubtful state', async () => {
     const { open, settle } = lists()
     const list = await open({ apply, snapshotBytes: 1 })
     const results = await settle(Promise.allSettled(['a', 'b', 'c'].map((it) => list.commit(it))))
@@ -172,14 +172,14 @@ describe('an apply that throws', () => {
     expect((await open()).state.items).toEqual(['a', 'b', 'c'])
   })
 
-  test('or that returns a promise', async () => {
+  test('that returns a promise is rejected', async () => {
     const { open, settle } = lists()
     const list = await open({ apply: () => Promise.resolve(1) as never })
     await expect(settle(list.commit('a'))).rejects.toThrow('apply returned a promise')
   })
 })
 
-test('a change that is refused leaves no trace, and the others go on', async () => {
+test('a change that a state machine refuses leaves no trace, and other changes succeed', async () => {
   const { open, settle, volume } = lists()
   const list = await open({ batchBytesMax: 200 })
   const effect = { kind: 'fail', code: 'NO_SPACE' } as const
@@ -204,7 +204,7 @@ test.each<[unknown, string]>([
   [Buffer.of(1), 'the Buffer'],
   [{ run() {} }, 'the function value at run'],
   [Object.create(null), 'the object without a prototype'],
-])('JSON refuses %o, which would come back as something else', async (change, what) => {
+])('the JSON format refuses %o, which would be decoded as something else', async (change, what) => {
   const list = await lists().open()
   await expect(list.commit(change)).rejects.toThrow(`JSON cannot hold ${what}`)
 })
@@ -242,7 +242,7 @@ test('an object that a change holds twice is two objects, live and in a replay',
   expect((await open({ apply })).state).toEqual(list.state)
 })
 
-test('close finishes what has begun, and refuses the rest', async () => {
+test('closing a state machine finishes the work that has begun, and refuses the rest', async () => {
   const { open, settle } = lists()
   const list = await open({ snapshotBytes: 1 })
   const begun = [list.commit('a'), list.snapshot(), list.commit('b')]
@@ -254,7 +254,7 @@ test('close finishes what has begun, and refuses the rest', async () => {
   expect([again.state.items, again.log.recovery.clean]).toEqual([['a', 'b'], true])
 })
 
-test('a record that went past the machine fails it, before a snapshot can hide that', async () => {
+test('a record that is appended directly to the log fails the state machine before a snapshot can hide it', async () => {
   const { open, settle } = lists()
   const list = await open({ snapshotBytes: 1 })
   list.log.append('"a"')
@@ -263,7 +263,7 @@ test('a record that went past the machine fails it, before a snapshot can hide t
   expect((await open()).state.items).toEqual(['a', 'b'])
 })
 
-test('a log without its first changes is refused, and not taken for a new state', async () => {
+test('a state machine refuses a log that lacks its first changes, instead of starting from the initial state', async () => {
   const { open, settle, io } = lists()
   const log = await settle(openLog('/d', { io }))
   await settle(log.commitAll(['1', '2']))
@@ -281,9 +281,12 @@ test.each<[object, string]>([
   [{ changeFormat: JSON }, 'changeFormat needs the functions encode and decode'],
   [{ snapshotBytes: Number.NaN }, 'snapshotBytes is NaN'],
   [{ retentionMs: 1000 }, 'retentionMs would remove changes'],
-])('the options %o are refused before anything is written', async (options, problem) => {
-  const { open, io } = lists()
-  const refusal = { code: 'INVALID', message: expect.stringContaining(problem) }
-  await expect(open(options)).rejects.toMatchObject(refusal)
-  expect(io.disk.exists('/d')).toBe(false)
-})
+])(
+  'openStateMachine refuses the options %o before it writes anything',
+  async (options, problem) => {
+    const { open, io } = lists()
+    const refusal = { code: 'INVALID', message: expect.stringContaining(problem) }
+    await expect(open(options)).rejects.toMatchObject(refusal)
+    expect(io.disk.exists('/d')).toBe(false)
+  },
+)

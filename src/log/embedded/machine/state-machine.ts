@@ -1,15 +1,15 @@
 /**
  * Implements {@link StateMachine}, where the members are documented.
  *
- * It rests on two promises of `Log.commit`: commits resolve in the order of their offsets, and one
- * that is refused leaves no record unless the log has failed. The state and `appliedEnd` change
+ * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and
+ * one that is refused leaves no record unless the log has failed. The state and `appliedEnd` change
  * together in one synchronous step, and a snapshot reads both in another.
  */
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
 import type { Log } from '../contracts.ts'
-import { checkOpening, insistOn, openForReading, openForWriting } from '../open-log.ts'
+import { validateOpenArguments, insistOn, openForReading, openForWriting } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
 import { ReadOnlyMachine } from '../read-only/state-machine.ts'
@@ -42,7 +42,7 @@ export async function openStateMachine<State extends object, Change, Result>(
 ): Promise<StateMachine<State, Change, Result> | ReadOnlyStateMachine<State>> {
   const definition = new Definition(path, options)
   const initial = definition.initial()
-  checkOpening(path, options, MACHINE_OPTIONS)
+  validateOpenArguments(path, options, MACHINE_OPTIONS)
   if (options.readOnly === true) {
     const machine = new ReadOnlyMachine(await openForReading(path, options), definition, initial)
     await machine.sync()
@@ -162,7 +162,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     this.#laterBytes = 0
     this.#snapshots.request().catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
-      // Every commit tells of a failed log or machine.
+      // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
       const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
       insistOn({ level: 'error', event: 'log.snapshot.failed', message }, this.#onEvent)
@@ -170,7 +170,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   }
 
   async #saveSnapshot(): Promise<void> {
-    // If `apply` itself has asked, let it finish.
+    // If `apply` itself has requested the snapshot, let it finish.
     await Promise.resolve()
     const data = this.#definition.encodeState(this.state)
     this.#snapshotBytes = data.length

@@ -127,7 +127,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.#call(async () => {
       const files = this.#files
       for (;;) {
-        // First, so that no snapshot of the list lies beyond the end.
+        // List the snapshots first, so that no snapshot of the list lies beyond the end.
         const offsets = files.snapshotOffsets()
         await this.sync()
         for (const offset of offsets.filter((it) => it >= this.start && it <= this.end)) {
@@ -155,7 +155,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.close()
   }
 
-  /** The log ends where a recovery would cut it: at the first batch that is not whole. */
+  /** The log ends where recovery would truncate it: at the first batch that is not whole. */
   async #findEnds(): Promise<void> {
     const files = this.#files
     refuseMoved(this.#io.disk, this.path)

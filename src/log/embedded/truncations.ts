@@ -1,8 +1,8 @@
 /**
- * The history of truncations of the log's end. Truncated offsets are reused, so code that remembers
- * an offset checks here whether it still means the same record.
+ * Records each truncation of the log's end. Truncated offsets are reused, so code that remembers an
+ * offset checks here whether it still means the same record.
  */
-export class Cuts {
+export class Truncations {
   /** The number of truncations that have ended. At most one more is running. */
   ended = 0
   readonly #offsets: number[] = []

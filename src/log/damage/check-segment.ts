@@ -6,28 +6,29 @@ import { IndexCheck } from './index-check.ts'
 import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
-import { bearsOnTransactions } from '../producers/producers.ts'
+import { affectsTransactions } from '../producers/producers.ts'
 import { noteRewrite } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { restartAtTruncation, runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
-import { survey } from './survey.ts'
+import { scanForDamage } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
-import { settleSoon } from '../flush/log-flush.ts'
+import { scheduleFullFlush } from '../flush/log-flush.ts'
 
 /**
- * Records the segment's damage and rebuilds its indexes so that reads find the batches after it.
+ * Scans the segment for damage, records it, and rebuilds its indexes so that reads find the batches
+ * after it.
  *
  * @returns false if the segment was truncated, repaired or removed meanwhile, so that the result
  *   was discarded
  */
-export function* examine(log: LogState, segment: Segment): Steps<boolean> {
+export function* checkAndReindex(log: LogState, segment: Segment): Steps<boolean> {
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
-  const isSame = yield* learnDamage(log, segment, (header, position) => {
-    builder.note(header, position)
+  const isSame = yield* updateDamage(log, segment, (header, position) => {
+    builder.addBatch(header, position)
   })
   // Reindex even without damage: in that case a wrong index caused the problem.
   if (isSame) yield* reindex(log, segment, builder, end)
@@ -46,7 +47,7 @@ export async function scrubLog(
     try {
       const steps = restartAtTruncation(log, () => scrubSegment(log, segment))
       const found = await runPaced(steps, mayRead)
-      if (found.length > 0) settleSoon(log)
+      if (found.length > 0) scheduleFullFlush(log)
       for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
       if (!segment.retired) throw log.env.health.failed(error)
@@ -56,14 +57,14 @@ export async function scrubLog(
 }
 
 /**
- * Like {@link examine}, but also compares a sealed segment's indexes with its batches and rebuilds
+ * Like {@link checkAndReindex}, but also compares a sealed segment's indexes with its batches and rebuilds
  * the wrong ones.
  *
  * @returns what was wrong with the indexes
  */
 function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (segment === activeSegment(log)) {
-    yield* learnDamage(log, segment, () => {})
+    yield* updateDamage(log, segment, () => {})
     return []
   }
   const end = segment.sizeBytes
@@ -74,10 +75,10 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
     producersAt(log, segment.baseOffset),
     segment.baseOffset < (log.compaction.cleanEnd ?? 0),
   )
-  const isSame = yield* learnDamage(log, segment, (header, position, buffer) => {
-    builder.note(header, position)
-    check.note(header, position)
-    txns?.note(header, buffer)
+  const isSame = yield* updateDamage(log, segment, (header, position, buffer) => {
+    builder.addBatch(header, position)
+    check.addBatch(header, position)
+    txns?.addBatch(header, buffer)
   })
   if (!isSame) return []
   const isUnchanged = watchChanges(log)
@@ -103,13 +104,16 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
 
 /** The open transactions at the start of the segment; null if there is no snapshot for it. */
 function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
-  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, bearsOnTransactions)
+  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, affectsTransactions)
 }
 
-/** Records the segment's damage. False if it was truncated, repaired or removed meanwhile. */
-export function* learnDamage(log: LogState, segment: Segment, visit: VisitAll): Steps<boolean> {
+/**
+ * Scans the segment and records its damage. Returns false if the segment was truncated, repaired or
+ * removed meanwhile.
+ */
+export function* updateDamage(log: LogState, segment: Segment, visit: VisitAll): Steps<boolean> {
   const isUnchanged = watchChanges(log)
-  const { mends } = segment
+  const { repairWrites } = segment
   const range = {
     file: segment.log,
     end: segment.sizeBytes,
@@ -118,9 +122,9 @@ export function* learnDamage(log: LogState, segment: Segment, visit: VisitAll): 
     mayHaveGaps: mayHaveGapsIn(log),
     epochs: log.epochs,
   }
-  const damage = yield* survey(range, visit)
-  if (!isUnchanged([segment]) || segment.mends !== mends) return false
-  segment.surveyed = true
+  const damage = yield* scanForDamage(range, visit)
+  if (!isUnchanged([segment]) || segment.repairWrites !== repairWrites) return false
+  segment.wasScanned = true
   replaceDamage(log, segment, damage)
   return true
 }
@@ -136,13 +140,13 @@ function* reindex(
 ): Steps<void> {
   const { baseOffset, log: file } = segment
   const isUnchanged = watchChanges(log)
-  const note = (header: BatchHeader, position: number): boolean => {
-    builder.note(header, position)
+  const addBatch = (header: BatchHeader, position: number): boolean => {
+    builder.addBatch(header, position)
     return true
   }
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
-    const scan = yield* scanBatches({ file, from, end, baseOffset }, COLD_HEADERS, note)
+    const scan = yield* scanBatches({ file, from, end, baseOffset }, COLD_HEADERS, addBatch)
     // Give up after a concurrent truncation: the builder still has entries for the removed batches.
     if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position

@@ -1,7 +1,7 @@
 import type { Clock } from '../../io/index.ts'
 
 /** Limits background work to a number of bytes per second. */
-export class Pacer {
+export class Throttler {
   readonly #clock: Clock
   readonly #bytesPerSecond: () => number
   /** When the next piece of work may begin (monotonic). */

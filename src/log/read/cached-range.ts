@@ -1,4 +1,7 @@
-/** Checked batches that the `ReadCache` keeps in memory, and the part of them that answers a read. */
+/**
+ * A range of validated batches that the `ReadCache` keeps in memory, and how to answer a read from
+ * it.
+ */
 import { countWhile, NO_ITEMS } from '../../base/index.ts'
 import { BATCH_HEADER_SIZE, batchSizeAt } from '../../records/index.ts'
 import { hasTransactionalBatch, offsetEndAt } from '../../records/index.ts'
@@ -8,13 +11,14 @@ import type { Damage, ReadBatches, ReadOptions } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /**
- * A consumer takes the rest of a piece although the log has more, if that is at least this much
- * and this part of what it asks for. Its next read then begins where those of the others do.
+ * A consumer gets only the rest of a cached range, although the log has more, if that rest is at
+ * least this large and this share of its `maxBytes`. Its next read then begins where those of the
+ * other consumers do.
  */
 const REST_BYTES_MIN = 64 * 1024
 const REST_SHARE_MIN = 1 / 4
 
-/** Whole, sound batches that lie side by side in a segment. */
+/** Whole, valid batches that lie side by side in a segment. */
 export interface Extent {
   readonly segment: Segment
   readonly position: number
@@ -30,9 +34,9 @@ export interface Extent {
   readonly isTail: boolean
 }
 
-export class Piece {
+export class CachedRange {
   readonly log: LogState
-  /** `ahead` only until its consumer has come. */
+  /** Where the batches came from. `ahead` (read-ahead) becomes `read` at the first use. */
   origin: 'append' | 'read' | 'ahead'
   readonly extent: Extent
   /** The memory that the block keeps alive. */
@@ -51,7 +55,7 @@ export class Piece {
   /** No batch in so many bytes belongs to a transaction; -1 if one does. */
   #plainBytes = 0
 
-  constructor(log: LogState, origin: Piece['origin'], extent: Extent) {
+  constructor(log: LogState, origin: CachedRange['origin'], extent: Extent) {
     this.log = log
     this.origin = origin
     this.extent = extent
@@ -65,7 +69,7 @@ export class Piece {
 
   /**
    * False once the log was truncated, compacted, moved or closed, or the segment was deleted,
-   * examined or repaired. So the code that changes a log need not know that pieces exist.
+   * scanned for damage or repaired. So the code that changes a log need not know about the cache.
    */
   get isCurrent(): boolean {
     const { log } = this
@@ -92,7 +96,7 @@ export class Piece {
   }
 
   /**
-   * The part that answers a read at an offset of this piece. Null if the log may have a better
+   * The part that answers a read at an offset of this range. Null if the log may have a better
    * answer, or no batch fits.
    */
   partFor(offset: number, options: ReadOptions): ReadBatches | null {
@@ -101,7 +105,7 @@ export class Piece {
     const { block } = extent
     const start = offset === extent.offset ? 0 : this.#firstEndingAfter(offset, Infinity)
     const firstBytes = batchSizeAt(block, start)
-    // A read must go on past batches that compaction has emptied: see read.ts.
+    // A read must continue past batches that compaction has emptied: see read.ts.
     if (firstBytes === BATCH_HEADER_SIZE) return null
     const mayExceed = minOneBatch && firstBytes <= firstBatchBytesMax
     const endMax = start + (mayExceed ? Math.max(maxBytes, firstBytes) : maxBytes)
