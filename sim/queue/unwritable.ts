@@ -12,8 +12,8 @@ import type { Scene } from './scene.ts'
 
 /** More than the deliveries that a broker gives a record. */
 const RESTARTS = 12
-/** Enough to join the group and to get a job. */
-const LIFE_MS = 400
+/** Enough to join the group, to get partitions at the next heartbeat, and to get a job. */
+const LIFE_MS = 1_200
 
 /** For three replicas of each partition. */
 export async function restartWhileUnwritable(
