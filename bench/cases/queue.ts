@@ -7,7 +7,14 @@ import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { startOurs, startPeers, stopSystem } from '../queue/systems.ts'
 import type { System } from '../queue/systems.ts'
-import { addTurn, latencyTurn, memoryTurn, workTurn } from '../queue/turns.ts'
+import {
+  addTurn,
+  idleTurn,
+  latencyTurn,
+  memoryTurn,
+  startIdling,
+  workTurn,
+} from '../queue/turns.ts'
 
 /** One number for each system, in their order. */
 interface Figure {
@@ -21,14 +28,21 @@ type Measure = (systems: readonly System[], options: BenchOptions) => Promise<Fi
 /** By concurrency, for turns of a second. */
 const WARM_UP_JOBS = { 1: 4_000, 100: 40_000 }
 
+const IDLE_QUEUES = 100
+/** For turns of a second. It spans several of each queue's heartbeats and polls. */
+const IDLE_MS = 20_000
+
 const LOADS: ReadonlyArray<{ readonly name: string; readonly measure: Measure }> = [
   { name: 'work-100', measure: working(100) },
   { name: 'work-1', measure: working(1) },
   { name: 'add-100', measure: adding(100) },
   { name: 'add-1', measure: adding(1) },
+  { name: 'add-ids-100', measure: adding(100, true) },
+  { name: 'add-ids-1', measure: adding(1, true) },
   { name: 'latency', measure: latency },
-  // Last, because it leaves its jobs in the queue.
+  // These come last, because they leave their jobs and their workers.
   { name: 'memory', measure: memory },
+  { name: 'idle', measure: idle },
 ]
 
 export async function queueCase(table: Table, options: BenchOptions): Promise<void> {
@@ -81,11 +95,23 @@ function working(concurrency: keyof typeof WARM_UP_JOBS): Measure {
   }
 }
 
-function adding(loops: number): Measure {
+function adding(loops: number, hasIds = false): Measure {
   return async (systems, { rounds, durationMs }) => {
-    const all = await warmTurns(systems, rounds, (system) => addTurn(system, loops, durationMs))
-    return [{ label: `adds/s, ${loops} in flight`, values: all.map(median), isMoreBetter: true }]
+    const all = await warmTurns(systems, rounds, (it) => addTurn(it, loops, durationMs, hasIds))
+    const label = `adds/s${hasIds ? ' with ids' : ''}, ${loops} in flight`
+    return [{ label, values: all.map(median), isMoreBetter: true }]
   }
+}
+
+async function idle(systems: readonly System[], { durationMs }: BenchOptions): Promise<Figure[]> {
+  const forMs = (IDLE_MS * durationMs) / 1000
+  await Promise.all(systems.map((system) => startIdling(system, IDLE_QUEUES)))
+  // Side by side, because together they leave the machine almost idle.
+  const all = await Promise.all(systems.map((system) => idleTurn(system, forMs)))
+  return (['server', 'worker'] as const).map((part) => ({
+    label: `${part}'s % of a core, ${IDLE_QUEUES} idle queues`,
+    values: all.map((cores) => 100 * cores[part]),
+  }))
 }
 
 async function latency(systems: readonly System[], options: BenchOptions): Promise<Figure[]> {

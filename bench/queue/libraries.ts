@@ -23,11 +23,13 @@ export interface Place {
 }
 
 export interface OpenQueue {
-  /** Resolves when the job is on the disk. */
-  add(mail: Mail): Promise<unknown>
+  /** Resolves when the job is on the disk. A second call with the same `id`, a UUID, would add none. */
+  add(mail: Mail, id?: string): Promise<unknown>
   /** The fastest way to add many. */
   addAll(mails: readonly Mail[]): Promise<unknown>
   work(handler: (mail: Mail) => Promise<void>, concurrency: number): Promise<void>
+  /** Starts a worker on each of these other queues. They end with the process. */
+  workOnOthers(names: readonly string[]): Promise<void>
   /** Lets the server clean up after earlier turns, so that they do not slow the next. */
   tidy?(): Promise<void>
   /** How many jobs the server has that are not done. */
@@ -38,12 +40,16 @@ export interface OpenQueue {
 
 async function highwater({ port, folder, queue: name }: Place): Promise<OpenQueue> {
   const { openQueue } = load(folder, './dist/queue.js') as typeof built
-  const queue = await openQueue<Mail>(name, { brokers: [`127.0.0.1:${port}`], onError: fail })
+  const options = { brokers: [`127.0.0.1:${port}`], onError: fail }
+  const queue = await openQueue<Mail>(name, options)
   return {
-    add: (mail) => queue.add(mail),
+    add: (mail, id) => queue.add(mail, id === undefined ? undefined : { id }),
     addAll: (mails) => Promise.all(mails.map((mail) => queue.add(mail))),
     work: async (handler, concurrency) =>
       queue.work(({ value }) => handler(value), { concurrency }),
+    async workOnOthers(names) {
+      for (const other of names) (await openQueue(other, options)).work(nothing)
+    },
     // A worker's memory is measured, so it must not load these sources.
     unfinished: async () => (await import('./share-lag.ts')).shareLag(port, name),
     close: () => queue.close(),
@@ -62,7 +68,7 @@ interface BullMq {
     name: string,
     options: object,
   ) => BullPart & {
-    add(name: string, data: Mail): Promise<unknown>
+    add(name: string, data: Mail, options?: object): Promise<unknown>
     addBulk(jobs: Array<{ name: string; data: Mail }>): Promise<unknown>
     getJobCountByTypes(...types: string[]): Promise<number>
   }
@@ -76,7 +82,7 @@ async function bullMq({ port, folder, queue: name }: Place): Promise<OpenQueue> 
   queue.on('error', fail)
   const workers: BullPart[] = []
   return {
-    add: (data) => queue.add('mail', data),
+    add: (data, id) => queue.add('mail', data, id === undefined ? undefined : { jobId: id }),
     addAll: (mails) => queue.addBulk(mails.map((data) => ({ name: 'mail', data }))),
     async work(handler, concurrency) {
       // A few workers, each with its own connection, are faster than a single one.
@@ -87,6 +93,9 @@ async function bullMq({ port, folder, queue: name }: Place): Promise<OpenQueue> 
         worker.on('error', fail)
         workers.push(worker)
       }
+    },
+    async workOnOthers(names) {
+      for (const other of names) new Worker(other, nothing, { connection }).on('error', fail)
     },
     unfinished: () => queue.getJobCountByTypes('waiting', 'active', 'delayed', 'failed'),
     async close() {
@@ -101,7 +110,7 @@ interface Boss {
   start(): Promise<unknown>
   stop(): Promise<void>
   createQueue(name: string, options: object): Promise<void>
-  send(name: string, data: Mail): Promise<unknown>
+  send(name: string, data: Mail, options?: object): Promise<unknown>
   insert(name: string, jobs: Array<{ data: Mail }>): Promise<unknown>
   work(
     name: string,
@@ -127,7 +136,7 @@ async function pgBoss({ port, folder, queue: name, isUrgent }: Place): Promise<O
   await boss.start()
   await boss.createQueue(name, { notify: isUrgent })
   return {
-    add: (data) => boss.send(name, data),
+    add: (data, id) => boss.send(name, data, id === undefined ? undefined : { id }),
     addAll: (mails) =>
       boss.insert(
         name,
@@ -140,6 +149,12 @@ async function pgBoss({ port, folder, queue: name, isUrgent }: Place): Promise<O
         // It then fetches again without a pause. `burstWhenBatchFull` ignores batches of one.
         boss.notifyWorker(id)
       })
+    },
+    async workOnOthers(names) {
+      for (const other of names) {
+        await boss.createQueue(other, { notify: isUrgent })
+        await boss.work(other, {}, nothing)
+      }
     },
     async tidy() {
       await boss.deleteStoredJobs(name)
@@ -158,6 +173,8 @@ async function pgBoss({ port, folder, queue: name, isUrgent }: Place): Promise<O
 }
 
 export const LIBRARIES = { highwater, bullMq, pgBoss }
+
+async function nothing(): Promise<void> {}
 
 function load(folder: string, id: string): unknown {
   return createRequire(join(folder, 'package.json'))(id)

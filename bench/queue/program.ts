@@ -2,6 +2,7 @@
  * The process that adds jobs, or the one that works: `program.ts LIBRARY`. It reads one command from
  * each line of stdin, and answers with one line. It lives through all turns, so that it stays warm.
  */
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serveCommands } from '../lib/remote-commands.ts'
 import { LIBRARIES } from './libraries.ts'
@@ -50,14 +51,14 @@ const commands = {
   },
 
   /** Adds single jobs. Each loop makes a pause after each, if one is given. */
-  async add(loops: number, durationMs: number, pauseMs: number) {
+  async add(loops: number, durationMs: number, pauseMs: number, hasIds = false) {
     const startMs = nowMs()
     let count = 0
     await inFlight(
       loops,
       () => nowMs() - startMs < durationMs,
       async () => {
-        await queue.add(mail())
+        await queue.add(mail(), hasIds ? randomUUID() : undefined)
         count += 1
         if (pauseMs > 0) await sleep(pauseMs)
       },
@@ -77,6 +78,9 @@ const commands = {
     }, concurrency)
   },
 
+  workOnOthers: (count: number) =>
+    queue.workOnOthers(Array.from({ length: count }, (_, index) => `idle-${index}`)),
+
   async untilStarted(count: number) {
     while (startsMs.length < count) await sleep(20)
   },
@@ -93,3 +97,5 @@ const commands = {
 export type Commands = typeof commands
 
 await serveCommands(commands)
+// The workers of idle queues would keep it alive.
+process.exit()

@@ -18,6 +18,7 @@ const START_MS_MAX = 60_000
 
 interface QueueServer {
   readonly port: number
+  pids(): Promise<readonly number[]>
   /** Without the kernel's page cache. */
   memoryBytes(): Promise<number>
   stop(): Promise<void>
@@ -52,6 +53,7 @@ export async function startOurs(name: string, checkout: string): Promise<System>
   const node = await startHighwater({ 'log.flush.before.ack': 'true' }, name, checkout)
   return system(name, 'highwater', checkout, {
     port: node.port,
+    pids: async () => node.pids,
     memoryBytes: async () => residentBytesOf(node.pids),
     stop: () => node.stop(),
   })
@@ -89,6 +91,7 @@ async function startRedis(programs: string): Promise<QueueServer> {
   await child.waitForOutput(/Ready to accept connections/, START_MS_MAX)
   return {
     port,
+    pids: async () => [child.pid],
     memoryBytes: async () => residentBytesOf([child.pid]),
     async stop() {
       await child.stop()
@@ -117,13 +120,15 @@ async function startPostgres(programs: string): Promise<QueueServer> {
   const args = Object.entries(settings).map(([key, value]) => `--${key}=${value}`)
   const child = new Child('setpriv', [...command('postgres'), ...args], { cwd })
   await child.waitForOutput(/ready to accept connections/, START_MS_MAX)
+  const pids = async (): Promise<number[]> => {
+    const { stdout } = await runOk('ps', ['-o', 'pid=', '--ppid', String(child.pid)])
+    return [child.pid, ...stdout.trim().split(/\s+/).map(Number)]
+  }
   return {
     port,
+    pids,
     // Its processes share their buffers, which the sum of their resident sets would count many times.
-    async memoryBytes() {
-      const { stdout } = await runOk('ps', ['-o', 'pid=', '--ppid', String(child.pid)])
-      return ownBytesOf([child.pid, ...stdout.trim().split(/\s+/).map(Number)])
-    },
+    memoryBytes: async () => ownBytesOf(await pids()),
     async stop() {
       await child.stop()
       rmSync(cwd, { recursive: true })

@@ -1,7 +1,7 @@
 /** One turn of each load on one system. A turn begins with an empty queue. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runOk } from '../../test/harness/processes.ts'
-import { residentBytesOf } from '../lib/figures.ts'
+import { cpuSecondsOf, residentBytesOf } from '../lib/figures.ts'
 import type { System } from './systems.ts'
 
 /** The concurrency of a worker that only has to empty the queue, or to be busy. */
@@ -11,8 +11,9 @@ const PAUSE_MS = 5
 /** How long a worker waits or works before its memory is read. */
 const SETTLING_MS = 2_000
 
-async function open({ server, folder, adder, worker }: System, isUrgent = false): Promise<void> {
-  const place = { port: server.port, folder, queue: isUrgent ? 'urgent' : 'mails', isUrgent }
+async function open(system: System, queue: 'mails' | 'urgent' | 'orders' = 'mails'): Promise<void> {
+  const { server, folder, adder, worker } = system
+  const place = { port: server.port, folder, queue, isUrgent: queue === 'urgent' }
   await adder.call('open', place)
   await worker.call('open', place)
 }
@@ -46,12 +47,18 @@ export async function workTurn(system: System, concurrency: number, jobs: number
 }
 
 /** Acknowledged jobs a second, while no worker runs. */
-export async function addTurn(system: System, loops: number, durationMs: number): Promise<number> {
+export async function addTurn(
+  system: System,
+  loops: number,
+  durationMs: number,
+  hasIds: boolean,
+): Promise<number> {
   const { adder, worker } = system
-  await open(system)
+  // The workers of a queue that has had ids follow its shared state from then on.
+  await open(system, hasIds ? 'orders' : 'mails')
   await sync()
-  const lead = await adder.call('add', loops, durationMs / 5, 0)
-  const { count, perSecond } = await adder.call('add', loops, durationMs, 0)
+  const lead = await adder.call('add', loops, durationMs / 5, 0, hasIds)
+  const { count, perSecond } = await adder.call('add', loops, durationMs, 0, hasIds)
   await adder.call('tidy')
   await worker.call('work', MANY, 0)
   await finish(system, lead.count + count)
@@ -61,7 +68,7 @@ export async function addTurn(system: System, loops: number, durationMs: number)
 /** For each job, the milliseconds from the call of `add` until its handler runs in an idle worker. */
 export async function latencyTurn(system: System, durationMs: number): Promise<number[]> {
   const { adder, worker } = system
-  await open(system, true)
+  await open(system, 'urgent')
   await sync()
   await worker.call('work', 1, 0)
   // The first job shows that the worker is ready.
@@ -71,6 +78,27 @@ export async function latencyTurn(system: System, durationMs: number): Promise<n
   const { count } = await adder.call('add', 1, durationMs, PAUSE_MS)
   await finish(system, 1 + count)
   return (await worker.call('delaysMs')).slice(1)
+}
+
+/** Starts a worker on each of so many empty queues, in one process. They stay. */
+export async function startIdling(
+  { server, folder, worker }: System,
+  count: number,
+): Promise<void> {
+  await worker.call('open', { port: server.port, folder, queue: 'idle', isUrgent: false })
+  await worker.call('workOnOthers', count)
+}
+
+/** The cores that the workers' process takes, and its server, once they have settled. */
+export async function idleTurn({ server, worker }: System, forMs: number) {
+  await sleep(forMs / 2)
+  const before = new Map(
+    [worker.pid, ...(await server.pids())].map((it) => [it, cpuSecondsOf([it])]),
+  )
+  await sleep(forMs)
+  const coresOf = (pids: readonly number[]): number =>
+    pids.reduce((sum, it) => sum + cpuSecondsOf([it]) - (before.get(it) ?? 0), 0) / (forMs / 1000)
+  return { worker: coresOf([worker.pid]), server: coresOf(await server.pids()) }
 }
 
 /** The memory with so many waiting jobs and a worker that takes its time. They stay in the queue. */
