@@ -28,7 +28,7 @@ interface Question {
   obstacle?: string | undefined
 }
 
-const RUNS_AGAIN = 'goes back into the queue, with the same id and all its attempts.'
+const RUNS_AGAIN = 'goes back into the queue, with the same id and fresh attempts.'
 const IS_LOST = 'would never run, and nothing can bring it back.'
 const ALSO_UNLISTED = 'That includes those that the list does not show.'
 
