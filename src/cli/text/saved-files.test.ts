@@ -25,13 +25,13 @@ test.for([
   AVRO.replace(FIELD, `${FIELD},\r\n// {"name":"old","type":"int"}\r\n`),
   JSON.stringify({ subject: 'links-value', id: 1, schema: AVRO }),
 ])('reads the Avro schema %j', async (text) => {
-  const { codec } = await compileFile(saved(text), undefined)
+  const { codec } = await compileFile(saved(text), undefined, {})
   expect(JSON.parse(codec.decode(codec.encode('{}', false), false))).toEqual({ url: 'a://"/*,]*/' })
 })
 
 test('takes a schema for Protobuf if no JSON follows its comments', async () => {
   const text = '// {"a"}\nsyntax = "proto3"; message A { int32 a = 1; }'
-  expect((await compileFile(saved(text), undefined)).type).toBe('PROTOBUF')
+  expect((await compileFile(saved(text), undefined, {})).type).toBe('PROTOBUF')
 })
 
 test('plans and contexts may have comments', () => {
