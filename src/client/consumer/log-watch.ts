@@ -11,8 +11,8 @@ import type { FetchPosition } from './fetch.ts'
 
 /** A fetch waits only this long while callers come and go, because a new one needs a new fetch. */
 const SHORT_WAIT_MS = 250
-/** After so long without a change, a fetch waits for half of the client's timeout. */
-const CALM_MS = 1_000
+/** After so long without a new caller, a fetch waits for half of the client's timeout. */
+const STABLE_MS = 1_000
 /** The pause after a fetch that has woken somebody, who will be back with new positions. */
 const PAUSE_MS = 100
 
@@ -91,7 +91,7 @@ class LeaderWatch {
     this.#isRunning = false
   }
 
-  /** Returns the waiters for whom there is news. */
+  /** Returns the waiters whose partitions have new records or an error. */
   async #fetch(client: ClusterClient): Promise<Waiter[]> {
     const node = await client.node(this.#leaderId, 'watch')
     const waiters = [...this.#waiters]
@@ -101,21 +101,23 @@ class LeaderWatch {
       .flatMap(({ positions }) => positions)
       .sort((a, b) => b.position - a.position)
     const positions = [...new Map(all.map((it) => [partitionName(it), it])).values()]
-    const isCalm = client.nowMs() - this.#addedMs >= CALM_MS
-    if (isCalm) this.#waitingOn = node
+    const isLongPoll = client.nowMs() - this.#addedMs >= STABLE_MS
+    if (isLongPoll) this.#waitingOn = node
     try {
-      const waitMs = isCalm ? client.timeoutMs / 2 : SHORT_WAIT_MS
+      const waitMs = isLongPoll ? client.timeoutMs / 2 : SHORT_WAIT_MS
       const fetched = await fetchOnce(node, positions, 'read_uncommitted', 1, waitMs)
       if (fetched.errorCode !== 0) return waiters
-      const changed = new Set(
-        fetched.partitions
-          .filter(({ errorCode, records }) => errorCode !== 0 || Boolean(records?.length))
-          .map(({ topic, partitionIndex }) => partitionName(topic, partitionIndex)),
+      // With a limit of one byte, only the first partition that has records returns any (KIP-74).
+      const ends = new Map(
+        fetched.partitions.map(({ topic, partitionIndex, errorCode, highWatermark }) => [
+          partitionName(topic, partitionIndex),
+          errorCode === 0 ? highWatermark : Infinity,
+        ]),
       )
-      if (changed.size === 0) return []
-      return waiters.filter((it) => it.positions.some((one) => changed.has(partitionName(one))))
+      const hasChanged = (it: FetchPosition) => it.position < (ends.get(partitionName(it)) ?? 0)
+      return waiters.filter((it) => it.positions.some(hasChanged))
     } catch (error) {
-      const isEndedByAdd = isCalm && this.#waitingOn === null
+      const isEndedByAdd = isLongPoll && this.#waitingOn === null
       if (isEndedByAdd) return []
       throw error
     } finally {

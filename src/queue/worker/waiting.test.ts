@@ -87,6 +87,20 @@ describe('a delay keeps its length', { tags: 'ci' }, () => {
 })
 
 it(
+  'the queues of one process start their delayed jobs on time, also if all get one at once',
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const program = new Program(world)
+    const names = Array.from({ length: 12 }, (_, index) => `q${index}`)
+    const workers = await Promise.all(names.map((name) => workIn(world, program, name)))
+    await Promise.all(workers.map(({ waitMsOf }) => waitMsOf(200)))
+    await world.sleep(2_000)
+    const waitsMs = await Promise.all(workers.map(({ waitMsOf }) => waitMsOf(200)))
+    expect(Math.max(...waitsMs)).toBeLessThan(700)
+  }),
+)
+
+it(
   'idle queues share their connections, send few requests, and still wake and close at once',
   { tags: 'ci' },
   inWorld(async (world) => {
