@@ -49,7 +49,10 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
 
 function poolFor(options: ClientOptions & WithTestClock): ConnectionPool {
   const { brokers, tls, sasl, properties } = options
-  const key = JSON.stringify([[brokers].flat(), tls, sasl, properties, TEST_CLOCK in options])
+  // Field by field, because a getter or a `toJSON` could make two logins look the same.
+  const pems = typeof tls === 'object' ? [tls.ca, tls.cert, tls.key] : tls
+  const login = [sasl?.mechanism, sasl?.username, sasl?.password, Object.entries(properties ?? {})]
+  const key = JSON.stringify([[brokers].flat(), pems, login, TEST_CLOCK in options])
   const pool = pools.get(key) ?? new ConnectionPool(() => pools.delete(key))
   pools.set(key, pool)
   return pool
