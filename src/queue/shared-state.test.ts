@@ -3,7 +3,9 @@ import { describe, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../test/harness/rights/requests.ts'
 import { listGroups, visibleTopics } from '../client/admin/index.ts'
 import { Membership } from '../client/consumer/index.ts'
+import { KafkaError } from '../client/index.ts'
 import { patternTypes } from '../metadata/index.ts'
+import { errorCodes } from '../protocol/index.ts'
 import { deleteQueue } from './admin/queues.ts'
 import type { Queue, Timing } from './api.ts'
 import { FinalError } from './errors.ts'
@@ -195,6 +197,29 @@ it(
     await (await world.open('q')).resume()
     await drained(world, queue)
     expect([early.length + late.length, await queue.isPaused()]).toEqual([5, false])
+  }),
+)
+
+it(
+  "a queue's first pause also stops a worker that has lost its coordinator, and so has left the group",
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const [queue, client] = [await world.open<string>('q'), world.client()]
+    const ran: string[] = []
+    ;(await world.open<string>('q', {}, client)).work(({ value }) => ran.push(value))
+    await queue.add('before')
+    await world.until(() => ran.length === 1)
+    // The worker's next regular check for shared state is then five seconds away.
+    await world.sleep(5_100 - (client.nowMs() % 5_000))
+    const connection = await client.coordinator('q', 'heartbeat')
+    const failure = new KafkaError(errorCodes.COORDINATOR_NOT_AVAILABLE, 'find the coordinator')
+    vi.spyOn(client, 'coordinator').mockRejectedValue(failure)
+    connection.close()
+    await world.sleep(2_500)
+    await queue.pause()
+    await queue.add('after')
+    await world.sleep(3_000)
+    expect(ran).toEqual(['before'])
   }),
 )
 

@@ -76,6 +76,7 @@ export class Membership {
   readonly #running: Promise<void>
   #coordinator: NodeConnection | null = null
   #stopWatching = (): void => {}
+  #connectedMs: number | null = null
   #epoch = JOIN
   /** As the coordinator has sent it. Topics whose names are still unknown are not in `#assigned`. */
   #granted: AssignedTopics = []
@@ -102,6 +103,14 @@ export class Membership {
 
   get epoch(): number {
     return this.#epoch
+  }
+
+  /**
+   * Since when its heartbeats have succeeded without a break, by `client.nowMs()`. Null while they do
+   * not: the coordinator may then have removed the member.
+   */
+  get connectedMs(): number | null {
+    return this.#coordinator?.isClosed === false ? this.#connectedMs : null
   }
 
   /**
@@ -164,6 +173,7 @@ export class Membership {
   /** Returns how long the next heartbeat may wait. */
   async #heartbeat(): Promise<number> {
     const answer = await this.#send(this.#epoch)
+    this.#connectedMs ??= this.#client.nowMs()
     this.#epoch = answer.memberEpoch
     this.#granted = answer.assignment?.topicPartitions ?? this.#granted
     if (this.#granted.some(({ topicId }) => !this.#topicNames.has(topicId))) {
@@ -212,6 +222,7 @@ export class Membership {
   #useCoordinator(node: NodeConnection | null): void {
     this.#stopWatching()
     this.#coordinator = node
+    this.#connectedMs = null
     this.#stopWatching = node?.onClosed(() => this.hurry()) ?? (() => {})
   }
 
@@ -244,6 +255,7 @@ export class Membership {
   }
 
   #loseAll(): void {
+    this.#connectedMs = null
     this.#epoch = JOIN
     this.#granted = []
     this.#held = []

@@ -4,10 +4,11 @@
  *
  * Whoever pauses or cancels first waits until each member of the share group has enrolled, that is,
  * has promised to ask before every job. A member that joins later reads the state before its first.
+ * One that has lost its coordinator may be out of the group, so it reads the state before each.
  */
 import { partitionName } from '../../base/index.ts'
 import { pause } from '../../client/consumer/index.ts'
-import type { AssignedPartition } from '../../client/consumer/index.ts'
+import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
 import { mayPass } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
@@ -15,18 +16,18 @@ import { Retries } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Wakeup } from '../worker/wakeup.ts'
 import { Batcher } from './batcher.ts'
-import { refOf, WINNERS_MAX } from './machine.ts'
+import { isFinished, refOf, WINNERS_MAX } from './machine.ts'
 import type { JobRef, TakenEnds, Verdict } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 
-/** How often a worker looks whether the queue has got shared state. */
-const LOOK_INTERVAL_MS = 5_000
+/** How often a worker checks whether the queue has got shared state. */
+const REFRESH_INTERVAL_MS = 5_000
 /** The same for a user without the right to see it, because a broker logs each denial. */
 const DENIED_INTERVAL_MS = 300_000
 /** The same while it is paused, because nothing else tells it that the queue was made anew. */
 const PAUSED_INTERVAL_MS = 1_000
-/** A worker that has not looked for this long may have been dropped from its group meanwhile. */
-const TRUST_MS = 20_000
+/** A worker that has not refreshed the state for this long may have been dropped from its group meanwhile. */
+const STALE_MS = 20_000
 
 interface Place {
   readonly partition: AssignedPartition
@@ -41,17 +42,17 @@ export class Gate {
   readonly #wakeup: Wakeup
   readonly #requests: Batcher<JobRef, Verdict[] | null>
   /** By topic: the worker's current members. */
-  readonly #members = new Map<string, string>()
+  readonly #members = new Map<string, Membership>()
   /** By the index of a partition of the queue's own topic: the last job that it has taken. */
   readonly #taken = new Map<
     number,
     { readonly topicId: AssignedPartition['topicId']; end: number }
   >()
-  /** When the last look began that has succeeded. */
-  #lookedMs = -Infinity
-  /** False until a look has begun after a delivery, and so after the worker has joined its group. */
-  #isTrusted = false
-  #looking: Promise<void> | null = null
+  /** When the last refresh began that has succeeded. */
+  #refreshedMs = -Infinity
+  /** The same for one that has asked all brokers. Null if none has since the state was dropped. */
+  #refreshedFromAllMs: number | null = null
+  #refreshing: Promise<void> | null = null
   #isDenied = false
   #isPaused = false
   #overflowCount: number | null = null
@@ -74,9 +75,8 @@ export class Gate {
   }
 
   /** Call it for each member of the share group that the worker makes. */
-  readonly noteMember = (topic: string, memberId: string): void => {
-    this.#members.set(topic, memberId)
-    this.#isTrusted = false
+  readonly noteMember = (topic: string, member: Membership): void => {
+    this.#members.set(topic, member)
     if (this.#unenrolled().length > 0) this.#wakeup.wake()
   }
 
@@ -88,18 +88,18 @@ export class Gate {
     // Another worker of this program may have opened the state already.
     this.#isPaused = this.#shared.current?.isPaused ?? false
     stopping.addEventListener('abort', this.#wakeup.wake)
-    for (let lookedTurn = -1; !stopping.aborted;) {
-      // All queues of a process look at the same moment, and so share a request.
-      const intervalMs = this.#lookIntervalMs()
+    for (let refreshedTurn = -1; !stopping.aborted;) {
+      // All queues of a process refresh at the same moment, and so share a request.
+      const intervalMs = this.#refreshIntervalMs()
       const turn = Math.floor(client.nowMs() / intervalMs)
       try {
-        if (turn !== lookedTurn) await this.#look(turn)
+        if (turn !== refreshedTurn) await this.#refresh(turn)
         await this.#enrol()
       } catch (error) {
         // This only reports: the next turn is soon enough. The worker's other parts tell of outages.
         if (!stopping.aborted && !mayPass(error)) this.#retries.pauseMsAfter(error)
       }
-      lookedTurn = turn
+      refreshedTurn = turn
       await this.#wakeup.sleep(Math.max(1, (turn + 1) * intervalMs - client.nowMs()))
     }
     listeners.delete(this.#onChange)
@@ -108,15 +108,29 @@ export class Gate {
   /** Waits through outages, and never rejects. Most jobs of most queues get no promise. */
   admit(job: JobRecord, place: Place): Verdict | Promise<Verdict> {
     this.#noteTaken(place)
-    const mayPass = job.claim === null && this.#isFresh() && !this.#shared.current?.asksForAll
-    return mayPass ? 'run' : this.#askPatiently(job)
+    const mustAsk =
+      job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(place)
+    return mustAsk ? this.#askWithRetries(job, place) : 'run'
   }
 
-  async #askPatiently(job: JobRecord): Promise<Verdict> {
+  /** Tells the other workers that a job is done. Never rejects: at worst they run it again. */
+  async reportDone(job: JobRecord): Promise<void> {
+    const nowMs = this.#shared.client.io.clock.wallMs()
+    await this.#shared.commit('finish', { job: refOf(job), nowMs }).catch(() => {})
+  }
+
+  /** True if a worker has called {@link reportDone} for the job. Never rejects. */
+  async isReportedDone(job: JobRecord): Promise<boolean> {
+    if (!this.#isDenied) await this.#refreshFromAll().catch(() => {})
+    const state = this.#shared.current
+    return state !== null && isFinished(state, job)
+  }
+
+  async #askWithRetries(job: JobRecord, place: Place): Promise<Verdict> {
     const { stopping } = this.#context
     while (!stopping.aborted) {
       try {
-        const verdict = await this.#ask(job)
+        const verdict = await this.#ask(job, place)
         if (verdict !== null) return verdict
       } catch (error) {
         if (stopping.aborted) break
@@ -127,9 +141,9 @@ export class Gate {
   }
 
   /** Null if the state was dropped meanwhile. */
-  async #ask(job: JobRecord): Promise<Verdict | null> {
+  async #ask(job: JobRecord, place: Place): Promise<Verdict | null> {
     const missesState = job.claim !== null && this.#shared.current === null
-    if (!this.#isFresh() || (missesState && !this.#isDenied)) await this.#lookThoroughly()
+    if (this.#mustRefresh(place) || (missesState && !this.#isDenied)) await this.#refreshFromAll()
     const state = this.#shared.current
     if (state === null && this.#isDenied && job.claim?.key === job.id) this.#reportDenied(job)
     if (state === null) return this.#isFresh() ? 'run' : null
@@ -138,26 +152,36 @@ export class Gate {
     return (await outcome)?.[index] ?? null
   }
 
-  #lookIntervalMs(): number {
+  #refreshIntervalMs(): number {
     if (this.#isDenied) return DENIED_INTERVAL_MS
-    return this.#isPaused ? PAUSED_INTERVAL_MS : LOOK_INTERVAL_MS
+    return this.#isPaused ? PAUSED_INTERVAL_MS : REFRESH_INTERVAL_MS
+  }
+
+  /** A caller of `pause` or `cancel` waits only for the workers that are in the group at that time. */
+  #mustRefresh({ partition: { topic } }: Place): boolean {
+    if (!this.#isFresh()) return true
+    if (this.#isDenied || this.#shared.current?.asksForAll) return false
+    return (
+      (this.#members.get(topic)?.connectedMs ?? Infinity) > (this.#refreshedFromAllMs ?? -Infinity)
+    )
   }
 
   #isFresh(): boolean {
-    if (!this.#isTrusted) return false
-    return this.#isDenied || this.#shared.client.nowMs() - this.#lookedMs < TRUST_MS
+    if (this.#refreshedFromAllMs === null) return false
+    return this.#isDenied || this.#shared.client.nowMs() - this.#refreshedMs < STALE_MS
   }
 
-  /** Callers share a look, but only one that begins after their call. */
-  async #lookThoroughly(): Promise<void> {
+  /** Callers share a refresh, but only one that begins after their call. */
+  async #refreshFromAll(): Promise<void> {
+    const calledMs = this.#shared.client.nowMs()
     // Its own callers get its failure.
-    await this.#looking?.catch(() => {})
-    this.#looking ??= this.#look().finally(() => (this.#looking = null))
-    await this.#looking
-    this.#isTrusted = true
+    await this.#refreshing?.catch(() => {})
+    this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = null))
+    await this.#refreshing
+    this.#refreshedFromAllMs = Math.max(this.#refreshedFromAllMs ?? calledMs, calledMs)
   }
 
-  async #look(turn?: number): Promise<void> {
+  async #refresh(turn?: number): Promise<void> {
     const beganMs = this.#shared.client.nowMs()
     try {
       this.#isDenied = !(await this.#shared.refresh(turn))
@@ -166,13 +190,13 @@ export class Gate {
       if (!(error instanceof QueueError) || error.code !== 'NOT_ALLOWED') throw error
       this.#isDenied = true
     }
-    this.#lookedMs = Math.max(this.#lookedMs, beganMs)
+    this.#refreshedMs = Math.max(this.#refreshedMs, beganMs)
   }
 
   readonly #onChange = (): void => {
     const state = this.#shared.current
-    // The state has failed or was deleted. Only a look tells which.
-    if (state === null) this.#isTrusted = false
+    // The state has failed or was deleted. Only a refresh tells which.
+    if (state === null) this.#refreshedFromAllMs = null
     if (this.#unenrolled().length > 0) this.#wakeup.wake()
     this.#noteOverflow(state?.overflowCount ?? null)
     if (this.#isPaused === (state?.isPaused ?? false)) return
@@ -184,7 +208,8 @@ export class Gate {
   #unenrolled(): string[] {
     const state = this.#shared.current
     if (!state?.asksForAll) return []
-    return [...this.#members.values()].filter((member) => !state.members.has(member))
+    const ids = Array.from(this.#members.values(), ({ memberId }) => memberId)
+    return ids.filter((id) => !state.members.has(id))
   }
 
   async #enrol(): Promise<void> {

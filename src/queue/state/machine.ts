@@ -51,7 +51,7 @@ export interface StoredSchedule {
 
 export interface QueueState {
   readonly winners: Map<string, Winner>
-  /** By {@link discardKey}. */
+  /** By {@link discardKey} or {@link finishedKey}. */
   readonly discards: Map<string, Discard>
   readonly takenEnds: Map<string, number>
   readonly schedules: Map<string, StoredSchedule>
@@ -109,8 +109,15 @@ const CHANGES = {
     if (state.isPaused) return jobs.map(() => 'return')
     noteTaken(state, ends)
     const verdicts = jobs.map((job) => take(state, job, nowMs))
-    if (Math.abs(nowMs - state.sweptMs) >= SWEEP_INTERVAL_MS) sweep(state, nowMs)
+    sweep(state, nowMs)
     return verdicts
+  },
+
+  /** A handler has returned after its job's lock had ended, so other workers may have copies. */
+  finish(state: QueueState, { job, nowMs }: { job: JobRef; nowMs: number }): void {
+    const forgetMs = nowMs + DISCARD_MEMORY_MS
+    state.discards.set(finishedKey(job), { status: 'dropped', dueMs: 0, forgetMs })
+    sweep(state, nowMs)
   },
 
   askForAll(state: QueueState): void {
@@ -268,6 +275,15 @@ export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
   return status === 'waiting' || status === 'dropped' || isDuplicate(state, job)
 }
 
+export function isFinished(state: Readonly<QueueState>, job: JobRef): boolean {
+  return state.discards.has(finishedKey(job))
+}
+
+/** Not the job's own key, which would drop every later job of that id from another producer. */
+function finishedKey(job: JobRef): string {
+  return `finished ${discardKey(job)}`
+}
+
 function discardKey({ id, claim }: JobRef): string {
   return `${claim?.token ?? ''} ${id}`
 }
@@ -331,6 +347,7 @@ function noteTaken({ takenEnds }: QueueState, ends: TakenEnds): void {
 }
 
 function sweep(state: QueueState, nowMs: number): void {
+  if (Math.abs(nowMs - state.sweptMs) < SWEEP_INTERVAL_MS) return
   state.sweptMs = nowMs
   for (const entries of [state.winners, state.discards]) {
     for (const [key, { forgetMs }] of entries) {

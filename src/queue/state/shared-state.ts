@@ -26,7 +26,7 @@ import type { Finding } from './topic-finder.ts'
 type Machine = ReplicatedMachine<QueueState, Change, unknown>
 
 /** A call that takes this long may be waiting for a topic that has been deleted. */
-const SUSPICION_MS = 1_000
+const DELETION_CHECK_MS = 1_000
 /** How long a close waits for a snapshot that is being stored. */
 const CLOSING_MS = 5_000
 
@@ -180,8 +180,8 @@ export class SharedState {
     const action = `use the shared state of queue '${this.layout.name}'`
     if (this.#isClosed) throw new QueueError('UNAVAILABLE', `Cannot ${action}: it is closed`)
     // Its failure leaves the call to its own timeout.
-    const suspect = (): void => void this.#dropIfDeleted().catch(() => {})
-    const timer = repeat(this.client.io.clock, SUSPICION_MS, suspect)
+    const checkDeleted = (): void => void this.#dropIfDeleted().catch(() => {})
+    const timer = repeat(this.client.io.clock, DELETION_CHECK_MS, checkDeleted)
     let opened = handle.value
     try {
       opened ??= await handle.open()

@@ -12,7 +12,7 @@ import { Batcher } from './batcher.ts'
 export type Finding = { readonly topicId: Uuid } | 'absent' | 'hidden'
 
 /** How long the answer of one broker waits for those of the others. */
-const PATIENCE_MS = 500
+const OTHER_ANSWERS_MS = 500
 
 const batchers = new WeakMap<NodeConnection, Batcher<string, Decoded<typeof MetadataResponse>>>()
 
@@ -40,7 +40,9 @@ export class TopicFinder {
       throw errors[0] ?? new KafkaError(errorCodes.BROKER_NOT_AVAILABLE, 'find a broker')
     })
     if (first !== 'absent') return first
-    const all = await Promise.all(asked.map((it) => within(this.#client.io.clock, PATIENCE_MS, it)))
+    const all = await Promise.all(
+      asked.map((it) => within(this.#client.io.clock, OTHER_ANSWERS_MS, it)),
+    )
     return all.find((it) => it !== null && it !== 'absent') ?? 'absent'
   }
 

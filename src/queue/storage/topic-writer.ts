@@ -94,12 +94,12 @@ export class TopicWriter {
     this.#written = this.#written.then(async () => {
       await nextTurn(this.#client.io.clock)
       this.#open = null
-      await this.#sendPatiently(group.records).then(group.resolve, group.reject)
+      await this.#sendWithRetries(group.records).then(group.resolve, group.reject)
     })
     return group
   }
 
-  async #sendPatiently(records: ReadonlySet<ProducedRecord>): Promise<void> {
+  async #sendWithRetries(records: ReadonlySet<ProducedRecord>): Promise<void> {
     const backoff = new Backoff(this.#client, OPENING_MS)
     while (records.size > 0) {
       try {

@@ -42,6 +42,12 @@ export class FinishedJobs {
     if (entry?.task === task || this.has(task)) this.#entries.delete(task.job.id)
   }
 
+  /** True if the handler has returned in this very delivery. */
+  isDone(task: Task): boolean {
+    const entry = this.#entries.get(task.job.id)
+    return entry?.task === task && entry.isDone
+  }
+
   /** True if the delivery needs only to be accepted. */
   has({ job, delivery }: Task): boolean {
     this.#dropExpired()

@@ -97,7 +97,7 @@ export class LeaderSession implements Fetcher {
   #idleUntilMs = 0
   #foundNothingMs = -Infinity
   /** The session, while its fetch waits for long. */
-  #parked: ShareSession | null = null
+  #longPolling: ShareSession | null = null
   #interruption: Promise<void> | null = null
 
   constructor(options: SessionOptions) {
@@ -109,12 +109,12 @@ export class LeaderSession implements Fetcher {
     return this.#hasFoundJobs && this.#assigned.length > 0
   }
 
-  get isParked(): boolean {
-    return this.#parked !== null
+  get isLongPolling(): boolean {
+    return this.#longPolling !== null
   }
 
   interrupt(): void {
-    if (this.#parked !== null) this.#interruption ??= this.#endWait(this.#parked)
+    if (this.#longPolling !== null) this.#interruption ??= this.#endWait(this.#longPolling)
   }
 
   wake(): void {
@@ -185,11 +185,11 @@ export class LeaderSession implements Fetcher {
     const sentMs = client.nowMs()
     const { acknowledgements, answered } = this.#takeAcknowledgements(false)
     const waitMs = this.#waitMsFor(reservation, acknowledgements.length > 0)
-    if (waitMs > LONG_WAIT_MS) this.#parked = session
+    if (waitMs > LONG_WAIT_MS) this.#longPolling = session
     let deliveries: readonly Delivery[] = []
     try {
       const fetched = await session.fetch(this.#assigned, count, waitMs, acknowledgements)
-      this.#parked = null
+      this.#longPolling = null
       answered(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
       const wasRunning = this.#isRunning
@@ -200,12 +200,12 @@ export class LeaderSession implements Fetcher {
         if (!mayWait) this.#idleUntilMs = this.#foundNothingMs + IDLE_MS
         return
       }
-      // The locks of a parked fetch have begun at the end of its wait.
+      // The locks of a long poll have begun at the end of its wait.
       const lockedMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
       if (!wasRunning) this.#watchLocks(session, Math.max(sentMs, lockedMs))
       receive(deliveries)
     } finally {
-      this.#parked = null
+      this.#longPolling = null
       slots.release(count - deliveries.length)
       answered(false)
     }
@@ -222,7 +222,7 @@ export class LeaderSession implements Fetcher {
     const { client, leaderId } = this.#options
     try {
       const other = await client.node(leaderId, 'interrupt')
-      while (this.isParked && !(await session.interrupt(other))) {
+      while (this.isLongPolling && !(await session.interrupt(other))) {
         await sleep(client.io.clock, IDLE_MS)
       }
     } catch {

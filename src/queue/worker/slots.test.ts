@@ -5,13 +5,13 @@ import { Slots } from './slots.ts'
 /** A session that always wants jobs, and that acts only when it is awake. */
 class Session {
   isBusy = false
-  isParked = false
+  isLongPolling = false
   isAwake = true
   reserved = 0
   turns = 0
 
   interrupt(): void {
-    this.isParked = false
+    this.isLongPolling = false
   }
 
   wake(): void {

@@ -7,8 +7,8 @@ export interface Fetcher {
   /** Its last fetch has brought jobs. */
   readonly isBusy: boolean
   /** Its fetch waits for a long time, unless it is interrupted. */
-  readonly isParked: boolean
-  /** Ends the wait of a parked fetch, whose slots then come back. */
+  readonly isLongPolling: boolean
+  /** Ends the wait of a long poll, whose slots then come back. */
   interrupt(): void
   /** Asks it to call {@link Slots.reserve} again. */
   wake(): void
@@ -67,7 +67,7 @@ export class Slots {
     this.#wakeNext()
     const others = [...this.#fetchers].filter((it) => it !== fetcher)
     const mayWait = this.#waiting.size === 0 && !others.some(({ isBusy }) => isBusy)
-    const isAlone = mayWait && this.#available >= others.filter((it) => !it.isParked).length
+    const isAlone = mayWait && this.#available >= others.filter((it) => !it.isLongPolling).length
     return { count, mayWait, isAlone }
   }
 

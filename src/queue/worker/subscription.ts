@@ -20,7 +20,7 @@ const UNASSIGNED_MS = 30_000
 interface Sink extends Pick<SessionOptions, 'slots' | 'receive' | 'onIdleBehind'> {
   /** The member has no partitions, or a session has failed. The queue's topics may be affected. */
   readonly onTrouble: () => void
-  readonly onJoining: (topic: string, memberId: string) => void
+  readonly onJoining: (topic: string, member: Membership) => void
 }
 
 export class Subscription {
@@ -51,7 +51,7 @@ export class Subscription {
     // A share member that was dropped joins again, and keeps its locks.
     const options = { groupId: layout.name, topics: [topic], intervalMsMin, warn: () => {} }
     this.#member = new Membership(client, 'share', options)
-    sink.onJoining(topic, this.#member.memberId)
+    sink.onJoining(topic, this.#member)
   }
 
   /** Ends when the queue closes or the membership fails, but only after the jobs that it has taken. */

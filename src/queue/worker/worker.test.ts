@@ -134,6 +134,29 @@ describe('a handler that blocks the event loop beyond its lock', { tags: 'ci' },
   )
 
   it(
+    'and returns makes no dead letter, however many workers there are',
+    inWorld(async (world) => {
+      const adder = await world.open<string>('q')
+      await adder.add('report')
+      let runCount = 0
+      // Each worker closes after the job, so that none meets it twice.
+      for (let round = 0; round < 6; round++) {
+        const program = new Program(world)
+        const queue = await program.open()
+        queue.work(async () => {
+          runCount += 1
+          program.block(BLOCK_MS)
+          await program.sleep(1)
+          void queue.close()
+        })
+        await world.sleep(round === 0 ? 15_000 : 30_000)
+      }
+      expect([runCount, await unfinishedCount(world)]).toEqual([4, 0])
+      expect(await lettersOf(adder)).toEqual([])
+    }),
+  )
+
+  it(
     'and loses its connection runs once, if it never looks at its signal',
     inWorld(async (world) => {
       const program = new Program(world)

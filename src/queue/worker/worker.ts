@@ -53,7 +53,7 @@ const INTERRUPTIONS_MAX = 5
 
 export class Worker<T> {
   /** Resolves after {@link stop}, when the worker has left its groups. */
-  readonly stopped: Promise<unknown>
+  readonly #left: Promise<unknown>
   readonly #stop = new AbortController()
   readonly #context: WorkerContext
   readonly #options: WorkerOptions<T> & AttemptOptions<T>
@@ -70,6 +70,7 @@ export class Worker<T> {
   readonly #begun = new WeakSet<Delivery>()
   /** The long jobs of which the program has been told. */
   readonly #holdingUp = new WeakSet<Delivery>()
+  #reportedDone: Promise<void> = Promise.resolve()
   /** Tasks that wait for the gate's verdict. */
   #admittingCount = 0
   /** Tasks that have started, and whose acceptance the leader has not answered. */
@@ -102,7 +103,7 @@ export class Worker<T> {
     }
     const { topic: other, now } = options.queue
     const topics = other === undefined ? [layout.name] : [layout.name, other]
-    this.stopped = Promise.all([
+    this.#left = Promise.all([
       ...topics.map((topic) =>
         keepRunning(context, `take jobs from topic '${topic}'`, () =>
           new Subscription(context, topic, sink).run(),
@@ -116,6 +117,11 @@ export class Worker<T> {
       ),
       this.#gate.run(),
     ])
+  }
+
+  /** Read it after {@link stop} has resolved. It resolves when the worker needs the cluster no more. */
+  get stopped(): Promise<unknown> {
+    return this.#left.then(() => this.#reportedDone)
   }
 
   /** Starts no more handlers. Resolves when the running ones have ended, or have timed out. */
@@ -195,10 +201,16 @@ export class Worker<T> {
       // The next fetch carries the acceptance, so it need not wait for it.
       this.#slots.release(1, this.#begun.has(delivery) ? 0 : 1)
       if (await accepted) this.#finished.confirm(task)
+      else if (isSuspect(task) && this.#finished.isDone(task)) this.#reportDone(task)
       this.#activeCount -= 1
       if (isExclusive) this.#exclusiveCount -= 1
       this.#dispatch()
     })
+  }
+
+  /** A handler that blocks beyond its lock would go from worker to worker, and end as a dead letter. */
+  #reportDone({ job }: Task): void {
+    this.#reportedDone = this.#reportedDone.then(() => this.#gate.reportDone(job))
   }
 
   async #run(task: Task): Promise<void> {
@@ -259,7 +271,8 @@ export class Worker<T> {
     return isStored
   }
 
-  #recover(task: Task, isCounted: boolean): Promise<boolean> {
+  async #recover(task: Task, isCounted: boolean): Promise<boolean> {
+    if (isSuspect(task) && (await this.#gate.isReportedDone(task.job))) return true
     const job = { ...task.job, interruptions: task.job.interruptions + (isCounted ? 1 : 0) }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
     const error = `The job was interrupted ${job.interruptions} times, at last while it ran alone. It may crash or block its process`

@@ -26,7 +26,7 @@ export interface Member {
   awaited: 'join' | 'sync' | null
   /** Not in the log: when it was last told of partitions that it has not confirmed since. */
   toldAtMs: number | null
-  /** Not in the log: what has carried its last heartbeat. */
+  /** Not in the log: the connection of its last heartbeat. */
   connection?: Connection | undefined
 }
 

@@ -29,7 +29,7 @@ export interface Member {
   current: Current
   /** Not stored: since when it has been waiting for partitions, by the wall clock. */
   waitingSinceMs: number | null
-  /** Not stored: what has carried its last heartbeat. */
+  /** Not stored: the connection of its last heartbeat. */
   connection?: Connection | undefined
 }
 
