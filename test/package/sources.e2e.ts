@@ -12,7 +12,7 @@ const NEAR_NODE = ['src/io/', 'src/records/compression/']
 /** Their simulated faults judge our own logic, not Node's. The clients' tests run their code. */
 const SIMULATED_ROOMS = ['log', 'node', 'quorum', 'replication']
 const OTHER_ROOMS = readdirSync(join(projectRoot, 'src'))
-  .filter((room) => room !== 'io' && !SIMULATED_ROOMS.includes(room))
+  .filter((room) => room !== 'README.md' && room !== 'io' && !SIMULATED_ROOMS.includes(room))
   .map((room) => `src/${room}/`)
 
 /** The test's own timeout comes first. */

@@ -13,7 +13,7 @@ import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { restartAtTruncation, runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
-import { scanForDamage } from './survey.ts'
+import { scanForDamage } from './damage-scan.ts'
 import { TxnCheck } from './txn-check.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
 

@@ -12,7 +12,7 @@ import type { Damage } from '../results.ts'
 import { COLD_HEADERS, findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { Visit, VisitAll } from '../segments/scan.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
-import { scanForDamage } from '../damage/survey.ts'
+import { scanForDamage } from '../damage/damage-scan.ts'
 
 /**
  * With more producers than this in a range, one pass checks all its batches. Checking each one's

@@ -2,7 +2,7 @@
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
-import { scanForDamage } from '../damage/survey.ts'
+import { scanForDamage } from '../damage/damage-scan.ts'
 import { TxnCheck } from '../damage/txn-check.ts'
 import { runLater } from '../disk/steps.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
