@@ -50,7 +50,7 @@ async function run(
       return null
     }
     const { sharing } = setup
-    if (sharing) sources.push(await keepPorts(io, allProperties(sources), sharing.ports))
+    if (sharing) sources.push(await keepPorts(io, sources, sharing.ports))
     node = await startWithAddressFile(io, sources, stopped, sharing)
   } catch (caught) {
     if (caught instanceof StartGivenUp) return null

@@ -2,6 +2,7 @@
 import { NetworkError, sleep } from '../../../io/index.ts'
 import type { Io } from '../../../io/index.ts'
 import type { Ports } from '../../address-file/format.ts'
+import { mergeProperties } from '../../config/server-properties.ts'
 import type { PropertySource } from '../../config/server-properties.ts'
 
 const KEYS = ['listeners', 'http.listener', 'schema.registry.listener']
@@ -14,9 +15,11 @@ const RETRY_MS = 50
 /** Returns the settings that do so. A listener whose port stays taken keeps its 0. */
 export async function keepPorts(
   io: Io,
-  properties: ReadonlyMap<string, string>,
+  sources: readonly PropertySource[],
   ports: Ports,
 ): Promise<PropertySource> {
+  // Without the listener that `cluster.join` adds. It would count as the user's, and lose its security.
+  const properties = mergeProperties(sources)
   const endMs = io.clock.monotonicMs() + PATIENCE_MS
   const keep = async (key: string, listener: string): Promise<string> => {
     const [, name = '', host] = ANY_PORT.exec(listener) ?? []
