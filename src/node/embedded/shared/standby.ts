@@ -51,6 +51,12 @@ const QUIET_MS = 2_000
 /** Repeats `LOCK` of the room `log`, which a guest must not load. */
 const LOG_DIR_LOCK = '.lock'
 
+const IN_CONTAINER = 'another process has it in another container or network namespace'
+const HOST_STARTS =
+  'another process is starting its node, and has told no address yet. It may wait for the machines of cluster.join'
+const NOT_SHARED =
+  'another process has it and has told no address. It may be an older Highwater, or Apache Kafka'
+
 export class Standby {
   /** Resolves when nothing of it is alive: with null after {@link stop}, if all went well. */
   readonly ended: Promise<NodeError | null>
@@ -103,7 +109,9 @@ export class Standby {
     onFound(null)
     const unlock = running === null ? tryLock(`${dir}/${HOST_LOCK}`) : null
     try {
-      if (unlock === null || isFileLocked(`${dir}/${LOG_DIR_LOCK}`)) this.#wait(running)
+      if (running !== null) this.#wait(`${IN_CONTAINER} (${describeOwner(running)})`, PATIENCE_MS)
+      else if (unlock === null) this.#wait(HOST_STARTS, Infinity)
+      else if (isFileLocked(`${dir}/${LOG_DIR_LOCK}`)) this.#wait(NOT_SHARED, PATIENCE_MS)
       else await this.#host()
     } finally {
       unlock?.()
@@ -111,15 +119,11 @@ export class Standby {
   }
 
   /** Gives up only a start. A guest's clients may well be served, as by a host with a full disk. */
-  #wait(running: AddressFile | null): void {
+  #wait(holder: string, patienceMs: number): void {
     const { dir } = this.#options
     const nowMs = nodeClock.monotonicMs()
     const waiting = (this.#waiting ??= { sinceMs: nowMs, isLogged: false })
-    const holder =
-      running === null
-        ? 'another process has it and has told no address. It may be an older Highwater, or Apache Kafka'
-        : `another process has it in another container or network namespace (${describeOwner(running)})`
-    if (this.#ports === null && nowMs - waiting.sinceMs >= PATIENCE_MS) {
+    if (this.#ports === null && nowMs - waiting.sinceMs >= patienceMs) {
       throw new NodeError('LOCKED', `Cannot use log dir ${dir}: ${holder}`)
     }
     if (waiting.isLogged || nowMs - waiting.sinceMs < QUIET_MS) return

@@ -1,0 +1,40 @@
+/** test/package/shared-node.e2e.ts has the cases that need no wait of 30 s. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { nodeClock, nodeDisk } from '../../../io/index.ts'
+import { HOST_LOCK } from '../../address-file/format.ts'
+import type { NodeError } from '../errors.ts'
+import { Standby } from './standby.ts'
+
+/** Lets a standby wait for two minutes while somebody else holds this lock, and tells no address. */
+async function waitBehind(lock: string): Promise<NodeError | null> {
+  const dir = mkdtempSync(join(tmpdir(), 'highwater-standby-'))
+  const unlock = nodeDisk.lock(join(dir, lock))
+  let minutes = 0
+  const clock = vi.spyOn(nodeClock, 'monotonicMs').mockImplementation(() => minutes * 60_000)
+  onTestFinished(() => {
+    clock.mockRestore()
+    unlock()
+    rmSync(dir, { recursive: true })
+  })
+  const standby: Standby = new Standby({
+    dir,
+    setup: () => expect.unreachable('It must not start a node'),
+    onFound() {
+      if (++minutes > 2) standby.stop()
+    },
+    onDegraded() {},
+    onLog() {},
+  })
+  return standby.ended
+}
+
+it('a guest waits as long as its host waits for the machines of cluster.join', async () => {
+  expect(await waitBehind(HOST_LOCK)).toBeNull()
+})
+
+it('a guest gives up on a process that has the directory and does not share it', async () => {
+  expect(await waitBehind('.lock')).toMatchObject({ code: 'LOCKED' })
+})
