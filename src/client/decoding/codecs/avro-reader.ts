@@ -22,6 +22,7 @@ export function readAsJson(type: AvroType, bytes: Uint8Array): string {
 class Reader {
   readonly #input: AvroInput
   #emptyItems = 0
+  #emptyRecords = 0
 
   constructor(input: AvroInput) {
     this.#input = input
@@ -65,10 +66,14 @@ class Reader {
 
   /** A search spends most of its time here, so it builds no list for `objectText`. */
   #record({ fields }: RecordType): string {
+    const start = this.#input.position
     let text = ''
     for (const { name, type } of fields.values()) {
       text += `${text && ','}${JSON.stringify(name)}:${this.json(type)}`
     }
+    // Two empty records in a record double with each level. Each byte read so far allows one more.
+    if (this.#input.position === start && ++this.#emptyRecords > EMPTY_ITEMS_MAX + start)
+      throw new Error(`more than ${EMPTY_ITEMS_MAX} empty records`)
     return `{${text}}`
   }
 

@@ -43,8 +43,8 @@ class Writer {
       case 'double':
         return this.#float(type.kind, given)
       case 'string':
-        if (typeof given === 'string') output.string(given)
-        return typeof given === 'string'
+        if (isText(given)) output.string(given)
+        return isText(given)
       case 'bytes':
       case 'fixed':
         return this.#bytes(type, given)
@@ -103,7 +103,10 @@ class Writer {
   #items(type: AvroType, entries: ReadonlyArray<[number | string, Json]>, path: string): void {
     if (entries.length > 0) this.#output.integer(entries.length)
     for (const [key, item] of entries) {
-      if (typeof key === 'string') this.#output.string(key)
+      if (typeof key === 'string') {
+        if (!key.isWellFormed()) throw cannotHold(`a key of ${path}`, key)
+        this.#output.string(key)
+      }
       this.write(type, item, `${path}.${key}`)
     }
     this.#output.integer(0)
@@ -159,6 +162,11 @@ class Writer {
       }
     })
   }
+}
+
+/** False also for half of a surrogate pair, which UTF-8 would replace by U+FFFD. */
+function isText(given: Json): given is string {
+  return typeof given === 'string' && given.isWellFormed()
 }
 
 /** Null unless it is a string with one character for each byte. */

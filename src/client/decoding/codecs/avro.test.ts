@@ -183,3 +183,19 @@ it('drops no value of a key that is given twice', () => {
   const codec = codecOf({ type: 'map', values: 'int' })
   expect(() => codec.encode('{"a":1,"a":2}', true)).toThrow('two values for the key "a"')
 })
+
+it.each([
+  ['string', '"a\\ud83d"'],
+  [{ type: 'map', values: 'int' }, '{"a\\ud83d":1}'],
+])('refuses half of a surrogate pair in %j, which UTF-8 cannot store', (schema, json) => {
+  expect(() => codecOf(schema).encode(json, true)).toThrow('cannot hold')
+})
+
+it('refuses a schema that makes millions of empty records out of no byte', () => {
+  let type = { ...record(), name: 'R0' }
+  for (let level = 1; level <= 20; level++) {
+    const twice = record({ name: 'a', type }, { name: 'b', type: type.name })
+    type = { ...twice, name: `R${level}` }
+  }
+  expect(() => void codecOf(type).decode(new Uint8Array(), true)).toThrow('empty records')
+})
