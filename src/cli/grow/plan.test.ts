@@ -24,7 +24,15 @@ function broker(id: number, own: Record<string, Given> = {}): RunningBroker {
     ...own,
   }
   const settings = new Map(Object.entries(all).map(([key, it]) => [key, setting(key, it)]))
-  return { id, host: `m${id}`, port: 9092, rack: null, isFenced: false, settings }
+  const address = { host: `m${id}`, port: 9092 }
+  return { id, ...address, rack: null, isFenced: false, settings, readOnlyKeys: new Set() }
+}
+
+/** Apache Kafka does not know our own keys, and reads the replication factors only at its start. */
+function apacheBroker(id: number, own: Record<string, Given> = {}): RunningBroker {
+  const ours = broker(id, own)
+  const settings = new Map([...ours.settings].filter(([key]) => key !== 'log.flush.before.ack'))
+  return { ...ours, settings, readOnlyKeys: new Set(['default.replication.factor']) }
 }
 
 function replica(id: number, changes: Partial<QuorumReplica> = {}): QuorumReplica {
@@ -106,6 +114,20 @@ it("no setting is lowered, and a user's choice about flushing stays", () => {
   ]
   const { defaults } = planGrowth({ ...JOINED, running })
   expect(defaults.map((it) => `${it.target.name}=${it.value}`)).toEqual(['=5', '2=3'])
+})
+
+it('it refuses to raise a setting that a broker reads only at its start', () => {
+  expect(() => planGrowth({ ...JOINED, running: [broker(1), broker(2), apacheBroker(3)] })).toThrow(
+    'node 3 cannot change default.replication.factor while it runs',
+  )
+})
+
+it('single copies go on flushing beside a broker that does not know that setting', () => {
+  const apache = (id: number) => apacheBroker(id, { 'default.replication.factor': '3' })
+  const defaultsOf = (...running: RunningBroker[]) =>
+    planGrowth({ ...JOINED, running }).defaults.map(({ name }) => name)
+  expect(defaultsOf(broker(1), broker(2), apache(3))).toContain('log.flush.before.ack')
+  expect(defaultsOf(apache(1), apache(2), apache(3))).toEqual([])
 })
 
 it("a node with a new disk takes the vote of its lost one, but never a running voter's", () => {

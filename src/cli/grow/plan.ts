@@ -116,10 +116,16 @@ const ALL_BROKERS: ConfigTarget = { kind: 'broker', name: '' }
 
 /** Gives the key at least this value on every broker, and lowers it on none. */
 function raiseOnBrokers({ running }: Survey, name: string, wanted: number): SettingChange[] {
-  const values = running.flatMap(({ id, settings }) => {
+  const values = running.flatMap(({ id, settings, readOnlyKeys }) => {
     const { value, origin } = settings.get(name) ?? {}
     // A broker that does not know the key has no such topic either.
     if (value === undefined) return []
+    // The cluster would store the new value, but this broker would never report it.
+    if (readOnlyKeys.has(name) && Number(value) < wanted) {
+      refuse(
+        `node ${id} cannot change ${name} while it runs, as Apache Kafka and older versions of Highwater cannot. Set ${name}=${wanted} in its configuration, and restart it`,
+      )
+    }
     return { id, count: Number(value), isOwn: origin === 'broker, dynamic' }
   })
   const shared = values.filter(({ isOwn }) => !isOwn).map(({ count }) => count)
@@ -137,7 +143,9 @@ function raiseOnBrokers({ running }: Survey, name: string, wanted: number): Sett
  * replica is assigned, even before it has a single record. So growing makes the flush explicit.
  */
 function keepFlushing({ running, quorum, topics }: Survey): SettingChange[] {
-  const isDefault = running.every(({ settings }) => settings.get(FLUSH_KEY)?.origin === 'default')
+  // Apache Kafka's brokers do not know the key.
+  const known = running.flatMap(({ settings }) => settings.get(FLUSH_KEY) ?? [])
+  const isDefault = known.length > 0 && known.every(({ origin }) => origin === 'default')
   const hasSingleCopy =
     quorum.voters.length === 1 ||
     topics.some(({ partitions }) => partitions.some(({ replicas }) => replicas.length === 1))

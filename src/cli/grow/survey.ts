@@ -5,6 +5,7 @@ import {
   listBrokers,
   listReassignments,
   logDirsOf,
+  readOnlyBrokerKeys,
 } from '../../client/admin/index.ts'
 import type {
   Broker,
@@ -21,6 +22,8 @@ import { sizesIn } from '../reassign/sizes.ts'
 
 export interface RunningBroker extends Broker {
   readonly settings: Settings
+  /** Those of its settings that it reads only at its start. */
+  readonly readOnlyKeys: ReadonlySet<string>
 }
 
 export interface Survey {
@@ -41,10 +44,12 @@ export async function survey(client: ClusterClient): Promise<Survey> {
   const running = await Promise.all(
     brokers
       .filter(({ isFenced }) => !isFenced)
-      .map(async (it) => ({
-        ...it,
-        settings: await brokerSettings(await client.node(it.id), it.id, null),
-      })),
+      .map(async (it) => {
+        const node = await client.node(it.id)
+        const settings = await brokerSettings(node, it.id, null)
+        const readOnlyKeys = await readOnlyBrokerKeys(node, it.id, [...settings.keys()])
+        return { ...it, settings, readOnlyKeys }
+      }),
   )
   const ids = running.map(({ id }) => id)
   // Before the topics, so that a topic that is created in between does not look like a hidden one.

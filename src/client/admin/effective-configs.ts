@@ -55,6 +55,16 @@ export async function brokerSettings(
   return settings ?? new Map()
 }
 
+/** Returns those of `keys` that a broker reads only at its start. `node` must be connected to it. Throws KafkaError. */
+export async function readOnlyBrokerKeys(
+  node: NodeConnection,
+  brokerId: number,
+  keys: readonly string[],
+): Promise<Set<string>> {
+  const [entries = []] = await entriesOf(node, BROKER, [String(brokerId)], keys, false)
+  return new Set(entries.filter(({ readOnly }) => readOnly).map(({ name }) => name))
+}
+
 /** A value of a key at one level. It applies unless a level with a lower `source` has one. */
 export type Candidate = Entry['synonyms'][number]
 

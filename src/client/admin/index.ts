@@ -14,7 +14,7 @@ export {
 export type { ConfigChange, ConfigKind, ConfigTarget, ConfigValue } from './configs.ts'
 export { cordonBroker, isBrokerCordoned, uncordonBroker } from './cordon.ts'
 export { deadLetterCounts } from './dead-letters.ts'
-export { brokerSettings, topicSettings } from './effective-configs.ts'
+export { brokerSettings, readOnlyBrokerKeys, topicSettings } from './effective-configs.ts'
 export type { Setting, Settings } from './effective-configs.ts'
 export {
   levelText,
