@@ -175,7 +175,7 @@ describe('cancel', () => {
       const member = new Membership(world.client(), 'share', options)
       await world.until(() => member.epoch > 0)
       const failures = await Promise.all([queue.cancel(id), queue.pause()].map(failureOf))
-      for (const failure of failures) expect(failure?.message).toMatch(/may be of Highwater 0\.2/)
+      for (const failure of failures) expect(failure?.message).toMatch(/may be of an earlier build/)
       expect(await idsOf(queue, 'waiting')).toEqual([id])
     }),
   )

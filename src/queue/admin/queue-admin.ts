@@ -217,7 +217,7 @@ export class QueueAdmin {
       const [late] = members.filter((it) => !this.#shared.current?.members.has(it.memberId))
       if (late === undefined) return
       if (client.nowMs() < endMs) continue
-      const message = `Cannot ${action}: the worker '${late.clientId}' at ${late.host} does not follow the queue's shared state. It may be of Highwater 0.2, or lack the rights for the topics '${state}' and '${state}.meta'`
+      const message = `Cannot ${action}: the worker '${late.clientId}' at ${late.host} does not follow the queue's shared state. It may be of an earlier build, or lack the rights for the topics '${state}' and '${state}.meta'`
       throw new QueueError('UNAVAILABLE', message)
     }
   }
