@@ -32,7 +32,7 @@ function stateOf(node: Node, epoch: number): NonNullable<Node['state']> {
 }
 
 function append(checks: Checks, node: Node, name: string, epoch = 1): void {
-  const entry = { offset: node.logEnd, epoch, name, facts: null }
+  const entry = { offset: node.logEnd, epoch, name, controlState: null }
   checks.appends(node, entry)
   node.append(entry)
 }

@@ -57,7 +57,7 @@ export class Checks {
 
   /** A leader changes the voters only after the last change is committed (Raft thesis 4.1). */
   changesVoters(node: Node): void {
-    const last = node.disk.entries.findLast(({ facts }) => facts !== null)
+    const last = node.disk.entries.findLast(({ controlState }) => controlState !== null)
     if (last === undefined || last.offset < (node.state?.highWatermark ?? 0)) return
     const text = `node ${node.id} changes the voters before offset ${last.offset} is committed`
     throw new Violation('one change at a time', text)

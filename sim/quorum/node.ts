@@ -3,13 +3,13 @@ import { assert } from '../../src/base/index.ts'
 import { afterSnapshot, emptyLog, startingAt, withBatch } from '../../src/quorum/core/log-shape.ts'
 import type { LogShape } from '../../src/quorum/core/log-shape.ts'
 import { checkState } from '../../src/quorum/invariants.ts'
-import { noFacts } from '../../src/quorum/storage/metadata-batch.ts'
-import type { QuorumFacts } from '../../src/quorum/storage/metadata-batch.ts'
+import { noControlState } from '../../src/quorum/storage/metadata-batch.ts'
+import type { ControlState } from '../../src/quorum/storage/metadata-batch.ts'
 import { initialState, nextTickMs, step } from '../../src/quorum/core/quorum.ts'
 import type { Election } from '../../src/quorum/storage/quorum-state.ts'
 import type { SnapshotId } from '../../src/quorum/snapshots/snapshot-file.ts'
 import type {
-  FactsAt,
+  ControlStateAt,
   QuorumEffect,
   QuorumEvent,
   QuorumState,
@@ -22,13 +22,13 @@ export interface Entry {
   readonly offset: number
   readonly epoch: number
   readonly name: string
-  readonly facts: QuorumFacts | null
+  readonly controlState: ControlState | null
 }
 
 /** A snapshot, with the names of all records that it covers. */
 export interface StoredSnapshot {
   readonly id: SnapshotId
-  readonly facts: QuorumFacts
+  readonly controlState: ControlState
   readonly names: readonly string[]
 }
 
@@ -53,7 +53,7 @@ export interface NodeSetup {
   readonly canVote: boolean
   readonly autoJoin: boolean
   readonly timings: QuorumTimings
-  readonly firstFacts: QuorumFacts
+  readonly firstControlState: ControlState
   readonly staticVoters: VoterSet
   readonly bootstrap: VoterSet
 }
@@ -108,16 +108,17 @@ export class Node {
       ...(disk.base.offsetEnd === 0 ? emptyLog : afterSnapshot(disk.base)),
       snapshot: disk.snapshot?.id ?? null,
     }
-    const formatted = this.forgetsVoters ? noFacts : setup.firstFacts
-    const first: FactsAt = {
+    const formatted = this.forgetsVoters ? noControlState : setup.firstControlState
+    const first: ControlStateAt = {
       offsetEnd: disk.base.offsetEnd,
-      facts: disk.base.offsetEnd === 0 ? formatted : (disk.snapshot?.facts ?? formatted),
+      controlState:
+        disk.base.offsetEnd === 0 ? formatted : (disk.snapshot?.controlState ?? formatted),
       isBootstrap: disk.base.offsetEnd === 0 && formatted.voters !== null,
     }
-    const history: FactsAt[] = [first]
-    for (const { epoch, offset, facts } of disk.entries) {
+    const controlHistory: ControlStateAt[] = [first]
+    for (const { epoch, offset, controlState } of disk.entries) {
       log = withBatch(log, epoch, offset + 1)
-      if (facts !== null) history.push({ offsetEnd: offset + 1, facts })
+      if (controlState !== null) controlHistory.push({ offsetEnd: offset + 1, controlState })
     }
     log = { ...log, durableEnd: disk.base.offsetEnd + disk.syncedCount }
     this.delivered = disk.snapshot?.id.offsetEnd ?? 0
@@ -127,7 +128,7 @@ export class Node {
       staticVoters: setup.staticVoters,
       bootstrapServers: setup.bootstrap.map(({ id }) => this.endpointOf(id)),
       log,
-      history,
+      controlHistory,
       canVote: setup.canVote,
       autoJoin: setup.autoJoin,
       timings: setup.timings,

@@ -57,7 +57,7 @@ export function drawQuorum(seed: number, bounds: ProfileBounds = {}): QuorumProf
     kraftVersionMin: 0,
     kraftVersionMax: 1,
   }))
-  const firstFacts = { kraftVersion, voters: kraftVersion === 0 ? null : voters }
+  const firstControlState = { kraftVersion, voters: kraftVersion === 0 ? null : voters }
   const nodes = Array.from({ length: voterCount + observerCount }, (_, index): NodeSetup => {
     const isObserver = index >= voterCount
     return {
@@ -66,7 +66,8 @@ export function drawQuorum(seed: number, bounds: ProfileBounds = {}): QuorumProf
       autoJoin: joins,
       timings,
       // Only a node that was formatted as a voter knows the voters from the start.
-      firstFacts: isObserver && kraftVersion === 1 ? { kraftVersion: 0, voters: null } : firstFacts,
+      firstControlState:
+        isObserver && kraftVersion === 1 ? { kraftVersion: 0, voters: null } : firstControlState,
       staticVoters: kraftVersion === 0 ? voters : [],
       bootstrap: voters,
     }

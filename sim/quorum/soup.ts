@@ -183,11 +183,11 @@ export class Soup {
       }
       case 'appendEpochStart': {
         if (node.state !== null) this.checks.leads(node, node.state)
-        const facts =
+        const controlState =
           effect.voters === null
             ? null
             : { kraftVersion: node.state?.kraftVersion ?? 0, voters: effect.voters }
-        this.#appendOwn(node, facts)
+        this.#appendOwn(node, controlState)
         node.epochStartAppended = true
         return
       }
@@ -220,8 +220,8 @@ export class Soup {
         node.installSnapshot(snapshot)
         this.snapshotsInstalled += 1
         this.checks.snapshot(node, snapshot.names)
-        const { id, facts } = snapshot
-        return this.feed(node, { kind: 'snapshotInstalled', id, facts })
+        const { id, controlState } = snapshot
+        return this.feed(node, { kind: 'snapshotInstalled', id, controlState })
       }
       case 'fail':
         throw new Violation('protocol', `node ${node.id}: ${effect.message}`)
@@ -231,13 +231,18 @@ export class Soup {
 
   readonly #fetched = new Map<Node, StoredSnapshot>()
 
-  #appendOwn(node: Node, facts: Entry['facts']): void {
+  #appendOwn(node: Node, controlState: Entry['controlState']): void {
     const { state } = node
     if (state === null) return
-    const entry = { offset: node.logEnd, epoch: state.epoch, name: `r${this.#names++}`, facts }
+    const entry = {
+      offset: node.logEnd,
+      epoch: state.epoch,
+      name: `r${this.#names++}`,
+      controlState,
+    }
     this.checks.appends(node, entry)
     node.append(entry)
-    const batch = { epoch: entry.epoch, offsetEnd: node.logEnd, facts }
+    const batch = { epoch: entry.epoch, offsetEnd: node.logEnd, controlState }
     this.feed(node, { kind: 'appended', batches: [batch] })
   }
 
@@ -252,7 +257,7 @@ export class Soup {
     const batches = entries.map((entry) => ({
       epoch: entry.epoch,
       offsetEnd: entry.offset + 1,
-      facts: entry.facts,
+      controlState: entry.controlState,
     }))
     this.feed(node, { kind: 'appended', batches })
   }
@@ -355,7 +360,7 @@ export class Soup {
     }
     const { epoch, leader, role } = node.state
     const leaderId = role.name === 'resigned' ? null : (leader?.id ?? null)
-    const news: LeaderAndEpoch = {
+    const leaderInfo: LeaderAndEpoch = {
       errorCode:
         reply.kind === 'plain' || reply.kind === 'vote' || reply.kind === 'fetch'
           ? reply.errorCode
@@ -364,7 +369,7 @@ export class Soup {
       leaderId,
       leaderEndpoint: leader?.endpoint ?? null,
     }
-    const event = answerEvent(node, asked, reply, news)
+    const event = answerEvent(node, asked, reply, leaderInfo)
     if (event === null || this.#isLost()) return
     this.after(this.#delayMs(), () => {
       if (!this.#canPass(node, asked.from) || asked.from.life !== asked.life) return
@@ -395,7 +400,8 @@ export class Soup {
         this.#canPass(source, node) &&
         snapshot?.id.offsetEnd === id.offsetEnd &&
         snapshot.id.epoch === id.epoch
-      if (!isThere || this.#isLost()) return this.feed(node, { kind: 'snapshotFailed', news: null })
+      if (!isThere || this.#isLost())
+        return this.feed(node, { kind: 'snapshotFailed', leaderInfo: null })
       this.#fetched.set(node, snapshot)
       this.feed(node, { kind: 'snapshotProgress' })
       this.after(this.#delayMs(), () => {
@@ -411,10 +417,14 @@ export class Soup {
     const offsetEnd = Math.min(state.highWatermark ?? 0, node.logEnd)
     const last = node.entryAt(offsetEnd - 1)
     if (last === undefined || offsetEnd <= (disk.snapshot?.id.offsetEnd ?? 0)) return
-    const known = state.history.findLast((at) => at.offsetEnd <= offsetEnd)
+    const known = state.controlHistory.findLast((at) => at.offsetEnd <= offsetEnd)
     if (known === undefined) return
     const id = { offsetEnd, epoch: last.epoch }
-    disk.snapshot = { id, facts: known.facts, names: this.checks.committed.slice(0, offsetEnd) }
+    disk.snapshot = {
+      id,
+      controlState: known.controlState,
+      names: this.checks.committed.slice(0, offsetEnd),
+    }
     this.feed(node, { kind: 'snapshotWritten', id })
     if (this.prng.chance(0.5) || node.state === null) return
     const before = disk.base.offsetEnd
@@ -450,22 +460,22 @@ function answerEvent(
   node: Node,
   { to, request }: Asked,
   reply: Reply,
-  news: LeaderAndEpoch,
+  leaderInfo: LeaderAndEpoch,
 ): QuorumEvent | null {
   const from = to.id ?? node.id
   switch (request.kind) {
     case 'vote': {
       const isGranted = reply.kind === 'vote' && reply.isGranted
-      return { kind: 'voteAnswered', from, preVote: request.preVote, news, isGranted }
+      return { kind: 'voteAnswered', from, preVote: request.preVote, leaderInfo, isGranted }
     }
     case 'beginEpoch':
-      return { kind: 'beginEpochAnswered', from, news }
+      return { kind: 'beginEpochAnswered', from, leaderInfo }
     case 'endEpoch':
-      return { kind: 'endEpochAnswered', from, news }
+      return { kind: 'endEpochAnswered', from, leaderInfo }
     case 'updateVoter':
     case 'addVoter':
     case 'removeVoter':
-      return { kind: 'membershipAnswered', news }
+      return { kind: 'membershipAnswered', leaderInfo }
     default: {
       if (reply.kind !== 'fetch') return null
       const { highWatermark, diverging, snapshot, read } = reply
@@ -477,7 +487,7 @@ function answerEvent(
               read.offset - first,
               Math.min(read.offsetEnd - first, read.offset - first + READ_MAX),
             )
-      const answer = { ...news, highWatermark, diverging, snapshot, payload }
+      const answer = { ...leaderInfo, highWatermark, diverging, snapshot, payload }
       return { kind: 'fetchAnswered', id: request.id, answer }
     }
   }

@@ -22,7 +22,7 @@ export function metadataFileParts(image: MetadataImage): Generator<Buffer> {
     epoch: 0,
     lastContainedLogTimestampMs: 0,
     nowMs: 0,
-    facts: { kraftVersion: 0, voters: null },
+    controlState: { kraftVersion: 0, voters: null },
     values: encodedRecords(image),
   })
 }

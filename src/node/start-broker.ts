@@ -110,7 +110,7 @@ export async function startBroker(
   await quorum.whenCaughtUp()
   // A copy of a disk has the marker of a clean stop too, but with an older epoch.
   const lastEpoch = metadata.image.cluster.broker(identity.nodeId)?.epoch
-  broker.partitions.recall(logs.previousBrokerEpoch === lastEpoch)
+  broker.partitions.setPreviousShutdown(logs.previousBrokerEpoch === lastEpoch)
   if (core.authorizer !== null) await checkController(core, controller)
   refuseUnrestoredBroker(core)
   await lifecycle.register()

@@ -93,13 +93,13 @@ export class Delivery {
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error)
   }
 
-  /** Hands out nothing more. */
+  /** Stops the delivery, and rejects all waiters with `error`. */
   stop(error: QuorumError): void {
     this.#isStopped = true
     this.refuse(error)
   }
 
-  /** Resolves when nothing is being handed out. */
+  /** Resolves when no delivery is running. */
   async idle(): Promise<void> {
     while (this.#running !== null) await this.#running
   }

@@ -37,7 +37,7 @@ async function othersThanLeader(cluster: Cluster): Promise<Member[]> {
 }
 
 describe('a full disk', () => {
-  it('of followers and observers keeps them back, and they catch up when there is room', async () => {
+  it('stalls followers and observers, which catch up when there is space', async () => {
     const cluster = await Cluster.start({ voters: 3, observers: 1 })
     await cluster.propose('before')
     await cluster.converged(1)
@@ -51,7 +51,7 @@ describe('a full disk', () => {
     expect(failuresOf(cluster)).toEqual([])
   })
 
-  it('may have had room for some of what was fetched', async () => {
+  it('that takes only some of the fetched batches does not keep the replica from catching up', async () => {
     const cluster = await Cluster.start({ voters: 3, observers: 1 })
     const observer = cluster.members[3] as Member
     cluster.kill(observer)
@@ -71,21 +71,24 @@ describe('a full disk', () => {
   it.each([
     ['the election', ELECTION],
     ['the first record of an epoch', LOG],
-  ])('that keeps %s from being written puts the leadership off', async (_name, path) => {
-    const cluster = await Cluster.start({ voters: 3 })
-    await cluster.propose('before')
-    const others = await othersThanLeader(cluster)
-    const makeRoom = fill(others, path)
-    for (const member of cluster.members) if (!others.includes(member)) cluster.kill(member)
-    await cluster.world.run({ forMs: 10_000 })
-    expect(others.some(({ running }) => running?.changes.at(-1)?.isSelf === true)).toBe(false)
-    makeRoom()
-    await cluster.propose('after')
-    expect(await cluster.converged(2)).toEqual(['after', 'before'])
-    expect(failuresOf(cluster)).toEqual([])
-  })
+  ])(
+    'that blocks the write of %s delays the leadership until there is space',
+    async (_name, path) => {
+      const cluster = await Cluster.start({ voters: 3 })
+      await cluster.propose('before')
+      const others = await othersThanLeader(cluster)
+      const makeRoom = fill(others, path)
+      for (const member of cluster.members) if (!others.includes(member)) cluster.kill(member)
+      await cluster.world.run({ forMs: 10_000 })
+      expect(others.some(({ running }) => running?.changes.at(-1)?.isSelf === true)).toBe(false)
+      makeRoom()
+      await cluster.propose('after')
+      expect(await cluster.converged(2)).toEqual(['after', 'before'])
+      expect(failuresOf(cluster)).toEqual([])
+    },
+  )
 
-  it('of a leader hands the leadership to those who have room', async () => {
+  it('on the leader makes it hand over to voters that have space', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const { id } = await cluster.leader()
@@ -97,7 +100,7 @@ describe('a full disk', () => {
     expect(failuresOf(cluster)).toEqual([])
   })
 
-  it('of a leader whose vote the others need leaves it the leadership', async () => {
+  it('on the leader does not make it resign if the other voters are no majority', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const [other] = await othersThanLeader(cluster)
@@ -112,7 +115,7 @@ describe('a full disk', () => {
     expect(await cluster.converged(2)).toEqual(['after', 'before'])
   })
 
-  it('everywhere ends when there is room somewhere again', async () => {
+  it('on all voters blocks commits only until a majority has space again', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const [first, ...others] = cluster.members.map((member) => fill([member], /./))
@@ -136,7 +139,7 @@ describe('a full disk', () => {
     expect(cluster.world.nowMs - startedMs).toBeLessThan(2_000)
   })
 
-  it('refuses a change of the voters, and the next one is possible', async () => {
+  it('fails a voter change, which succeeds when there is space again', async () => {
     const cluster = await Cluster.start({ voters: 3, isDynamic: true })
     await cluster.propose('before')
     const { id, running } = await cluster.leader()

@@ -15,10 +15,10 @@ export { formatDirectories, readBootstrapRecords, readIdentity } from './format/
 export type { FormatDeps, FormatOptions, FormattedDirectory } from './format/format-driver.ts'
 export { METADATA_LOG, METADATA_LOG_DIRECTORY, openMetadataLog } from './storage/log-driver.ts'
 export {
-  isStoredLogWhole,
+  isStoredLogIntact,
   readStoredImage,
   readStoredVoters,
-  surveyMetadataLog,
+  inspectMetadataLog,
 } from './storage/stored-driver.ts'
 export type { MetadataFiles } from './storage/stored-driver.ts'
 export { METADATA_BATCH_SIZE_MAX } from './storage/metadata-batch.ts'

@@ -10,7 +10,7 @@ const self = { id: 1, directoryId: 'QQQQQQQQQQQQQQQQQQQQQQ' }
 const other = { ...self, id: 2 }
 const log = withBatch(emptyLog, 1, 10)
 const voter: QuorumState = {
-  ...initialState({ self, selfEndpoints: [], staticVoters: [], log, history: [] }),
+  ...initialState({ self, selfEndpoints: [], staticVoters: [], log, controlHistory: [] }),
   epoch: 3,
   votedFor: self,
   highWatermark: 5,

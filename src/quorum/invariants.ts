@@ -80,12 +80,12 @@ function checkEffect({ role, epoch, log, canVote }: QuorumState, effect: QuorumE
 }
 
 export function checkState(state: QuorumState): void {
-  const { log, epoch, highWatermark, history, role, self } = state
+  const { log, epoch, highWatermark, controlHistory, role, self } = state
   checkShape(log)
   assert(lastEpochOf(log) <= epoch, 'No record is of a later epoch than its replica')
   assert((highWatermark ?? 0) <= log.end, 'The high watermark is within the log')
-  const factsEnd = history.at(-1)?.offsetEnd ?? 0
-  assert(factsEnd <= log.end, 'The voters come from a record that is in the log')
+  const votersEnd = controlHistory.at(-1)?.offsetEnd ?? 0
+  assert(votersEnd <= log.end, 'The voters come from a record that is in the log')
   if (role.name !== 'leader') return
   assert(leaderIdOf(state) === self.id && state.votedFor === self, 'A leader has voted for itself')
   assert(role.epochStart <= log.end, 'A leader keeps the records that it was elected with')

@@ -63,7 +63,7 @@ function failuresOf({ running }: Member): string[] {
   return running?.failures ?? []
 }
 
-it('keeps what it acknowledged through kills, power cuts, freezes and partitions', async () => {
+it('a quorum keeps acknowledged records through kills, power cuts, freezes and partitions', async () => {
   let acknowledgedInAll = 0
   let epochs = 0
   for (const seed of SEEDS) {

@@ -13,7 +13,7 @@ describe.each([
   ['configured voters', false],
   ['voters in the log', true],
 ])('a quorum of three with %s', (_name, isDynamic) => {
-  it('elects one leader, and everybody gets what it commits', async () => {
+  it('elects one leader, and all replicas get what it commits', async () => {
     const cluster = await Cluster.start({ voters: 3, observers: 1, isDynamic })
     for (let i = 0; i < 10; i++) await cluster.propose(`a${i}`)
     expect(await cluster.converged(10)).toHaveLength(10)
@@ -27,7 +27,7 @@ describe.each([
     }
   })
 
-  it('elects another leader soon when the first is killed, and the first comes back', async () => {
+  it('soon elects another leader when the first is killed, which catches up after a restart', async () => {
     const cluster = await Cluster.start({ voters: 3, isDynamic })
     await cluster.propose('before')
     const first = await cluster.leader()
@@ -45,7 +45,7 @@ describe.each([
 })
 
 describe('a quorum of three', () => {
-  it('hands its leadership over when the leader stops in order', async () => {
+  it('hands the leadership over when the leader shuts down cleanly', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const first = await cluster.leader()
@@ -59,7 +59,7 @@ describe('a quorum of three', () => {
     expect(first.running.changes.at(-1)).toMatchObject({ isSelf: false })
   })
 
-  it('goes on without a leader that is cut off, which acknowledges nothing any more', async () => {
+  it('replaces a leader that is cut off, which acknowledges nothing more', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const first = await cluster.leader()
@@ -79,7 +79,7 @@ describe('a quorum of three', () => {
     expect(first.running.failures).toEqual([])
   })
 
-  it('does not leave a leader for one voter that cannot hear it', async () => {
+  it('keeps its leader when only one voter is cut off from it', async () => {
     const cluster = await Cluster.start({ voters: 3 })
     await cluster.propose('before')
     const leader = await cluster.leader()
@@ -95,7 +95,7 @@ describe('a quorum of three', () => {
     expect(leader.running.quorum.epoch).toBe(1)
   })
 
-  it('lets no voter vote that lost its disk', async () => {
+  it('does not count a voter that has lost its disk', async () => {
     const cluster = await Cluster.start({ voters: 3, isDynamic: true })
     await cluster.propose('before')
     const leader = await cluster.leader()
@@ -122,7 +122,7 @@ describe('a quorum of three', () => {
     await cluster.propose('after')
   })
 
-  it('takes answers that are cut off as those of Apache Kafka, and asks again for one without a whole batch', async () => {
+  it('accepts fetch responses that end in a partial batch, and retries one without a whole batch', async () => {
     let answers = 0
     const alterFetched = (records: Buffer): Buffer =>
       ++answers % 3 === 0 ? records.subarray(0, 100) : cutOff(records, 500)
@@ -135,7 +135,7 @@ describe('a quorum of three', () => {
     expect(cluster.members.flatMap(({ running }) => running?.failures)).toEqual([])
   })
 
-  it('brings a voter that was away for long back by a snapshot', async () => {
+  it('catches up a voter that was down for long with a snapshot', async () => {
     const retention = { snapshotAfterBytes: 600, snapshotDelayMs: 0, retainedBytes: 2000 }
     const cluster = await Cluster.start({
       voters: 3,
@@ -157,8 +157,8 @@ describe('a quorum of three', () => {
   })
 })
 
-describe('the voters of a quorum', () => {
-  it('grow by one that has caught up, and shrink again, the leader too', async () => {
+describe('the voter set of a quorum', () => {
+  it('grows by a node that has caught up, and shrinks even by its leader', async () => {
     const cluster = await Cluster.start({ voters: 1, observers: 2, isDynamic: true })
     await cluster.propose('alone')
     const [first, second, third] = cluster.members as [Member, Member, Member]
@@ -182,7 +182,7 @@ describe('the voters of a quorum', () => {
     expect(await cluster.converged(3)).toEqual(['alone', 'three', 'two'])
   })
 
-  it('do not accept a node that has not caught up, or is of another cluster', async () => {
+  it('does not accept a node that has not caught up, or is of another cluster', async () => {
     const cluster = await Cluster.start({ voters: 1, observers: 1, isDynamic: true })
     const [, second] = cluster.members as [Member, Member]
     cluster.kill(second)
@@ -199,7 +199,7 @@ describe('the voters of a quorum', () => {
     })
   })
 
-  it('answer in time when a change cannot be committed', async () => {
+  it('answers REQUEST_TIMED_OUT when a change cannot be committed in time', async () => {
     let isStarved = false
     const alterFetched = (records: Buffer): Buffer => (isStarved ? Buffer.alloc(0) : records)
     const cluster = await Cluster.start({ voters: 1, observers: 1, isDynamic: true, alterFetched })
@@ -216,7 +216,7 @@ describe('the voters of a quorum', () => {
     })
   })
 
-  it('do not take an address that was meant for the leader of another epoch', async () => {
+  it('refuses an UpdateRaftVoter of another leader epoch', async () => {
     const cluster = await Cluster.start({ voters: 3, isDynamic: true })
     await cluster.propose('a')
     const { id, running } = await cluster.leader()
@@ -233,7 +233,7 @@ describe('the voters of a quorum', () => {
     expect(running.quorum.voters).toEqual(voters)
   })
 
-  it("are described with each voter's progress", async () => {
+  it("appears in DescribeQuorum with each voter's progress", async () => {
     const cluster = await Cluster.start({ voters: 3, observers: 1, isDynamic: true })
     await cluster.propose('a')
     await cluster.converged(1)
@@ -261,7 +261,7 @@ describe('the voters of a quorum', () => {
     expect(refused.topics[0]?.partitions[0]).toMatchObject({ errorCode: 6, leaderId: leader.id })
   })
 
-  it('accept a node again that lost its disk, if it may join by itself', async () => {
+  it('takes back a node that lost its disk, if auto-join is enabled', async () => {
     const cluster = await Cluster.start({
       voters: 3,
       isDynamic: true,
@@ -282,7 +282,7 @@ describe('the voters of a quorum', () => {
     await cluster.propose('after')
   })
 
-  it('follow the address of one that moved', async () => {
+  it('records the new address of a voter that has moved', async () => {
     const cluster = await Cluster.start({ voters: 3, isDynamic: true })
     await cluster.propose('a')
     const leader = await cluster.leader()

@@ -101,7 +101,7 @@ describe.each([
     expect(acknowledgedInAll).toBeGreaterThan(SEEDS.length * 10)
   })
 
-  it('stops cleanly and goes on where it was', async () => {
+  it('has all its records after each clean restart', async () => {
     const { machine, directoryId } = await formatted()
     const run = <T>(promise: Promise<T>): Promise<T> => machine.world.settle(promise)
     for (let round = 0; round < 3; round++) {

@@ -61,7 +61,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
   return error instanceof QuorumError ? error.code : `no QuorumError: ${String(error)}`
 }
 
-describe('the first start', () => {
+describe('the first start of a quorum', () => {
   it('leads epoch 1 and begins the log with LeaderChange, KRaftVersion and KRaftVoters', async () => {
     const node = await setup()
     const { quorum } = await node.start()
@@ -72,7 +72,7 @@ describe('the first start', () => {
     expect(quorumStateOf(node)).toMatchObject({ leaderId: 1, leaderEpoch: 1, data_version: 1 })
   })
 
-  it('with static voters writes no voter set and the old quorum-state', async () => {
+  it('with static voters writes no voter set, and a quorum-state file of version 0', async () => {
     const node = await setup(false)
     const voter = { id: 1, directoryId: 'AAAAAAAAAAAAAAAAAAAAAA', endpoints: [ENDPOINT] }
     const staticVoters = [{ ...voter, kraftVersionMin: 0, kraftVersionMax: 1 }]
@@ -81,7 +81,7 @@ describe('the first start', () => {
     expect(quorumStateOf(node)).toMatchObject({ currentVoters: [{ voterId: 1 }], data_version: 0 })
   })
 
-  it('refuses a node that cannot lead', async () => {
+  it('fails if the node is not the voter, or there are no voters', async () => {
     const node = await setup()
     const bare = await setup(false)
     const other = { directoryId: 'QQQQQQQQQQQQQQQQQQQQQQ' }
@@ -91,7 +91,7 @@ describe('the first start', () => {
   })
 })
 
-describe('proposals', () => {
+describe('records proposed to the quorum', () => {
   it('are answered when they are on disk and the listener has them, not before', async () => {
     const node = await setup()
     const { quorum, listener } = await node.start()
@@ -123,7 +123,7 @@ describe('proposals', () => {
     expect(listener.batches.map(({ offsetLast }) => offsetLast)).toEqual([2, 3, 4, 5])
   })
 
-  it('are not forgotten when they commit at the very end of a delivery', async () => {
+  it('are delivered even if they commit just as an earlier delivery ends', async () => {
     for (let microtasks = 0; microtasks < 12; microtasks++) {
       const node = await setup()
       const { quorum } = await node.start()
@@ -138,7 +138,7 @@ describe('proposals', () => {
     }
   })
 
-  it('too large for a batch are refused alone', async () => {
+  it('fail with TOO_LARGE if they exceed a batch, and later ones succeed', async () => {
     const node = await setup()
     const { quorum } = await node.start()
     const count = METADATA_BATCH_SIZE_MAX / 32_000 + 1
@@ -147,7 +147,7 @@ describe('proposals', () => {
     expect(await node.run(quorum.propose([marked('a')]))).toMatchObject({ baseOffset: 3 })
   })
 
-  it('find a full disk, and go on when there is space again', async () => {
+  it('fail with NO_SPACE on a full disk, and succeed when there is space again', async () => {
     const node = await setup()
     const { quorum, failures } = await node.start()
     node.log.appendError = new LogError('NO_SPACE', 'full')
@@ -159,15 +159,15 @@ describe('proposals', () => {
 })
 
 describe('a full disk at the start', () => {
-  it('is reported to callers that wait for a quorum of one', async () => {
+  it('fails the start of a quorum of one with NO_SPACE', async () => {
     const node = await setup()
     node.log.appendError = new LogError('NO_SPACE', 'full')
     expect(await codeOf(node.start())).toBe('NO_SPACE')
   })
 })
 
-describe('a failing metadata log dir', () => {
-  it('ends everything at a failed append, once', async () => {
+describe('a quorum whose metadata log fails', () => {
+  it('stops at a failed append, and reports the failure once', async () => {
     const node = await setup()
     const { quorum, failures } = await node.start()
     node.log.appendError = new LogError('FAILED', 'EIO')
@@ -192,13 +192,13 @@ describe('a failing metadata log dir', () => {
     expect(failures).toEqual(['LOG_DIR_FAILED'])
   })
 
-  it('fails the start without a call to anybody', async () => {
+  it('rejects its start with LOG_DIR_FAILED if the first flush fails', async () => {
     const node = await setup()
     node.log.flushError = new LogError('FAILED', 'EIO')
     expect(await codeOf(node.start())).toBe('LOG_DIR_FAILED')
   })
 
-  it('stops at a record that cannot be followed', async () => {
+  it('stops with UNSUPPORTED at a record of an unknown type', async () => {
     const node = await setup()
     const { quorum, failures } = await node.start()
     const unknownType = Buffer.from([1, 99, 0])
@@ -207,8 +207,8 @@ describe('a failing metadata log dir', () => {
   })
 })
 
-describe('a restart', () => {
-  it('leads a higher epoch, keeps offsets, and repeats everything committed', async () => {
+describe('a restarted quorum of one', () => {
+  it('leads a higher epoch, keeps its offsets, and replays all committed records', async () => {
     const node = await setup()
     const first = await node.start()
     await node.run(first.quorum.propose([marked('a')]))
@@ -241,7 +241,7 @@ describe('a restart', () => {
     expect(second.quorum.epoch).toBe(2)
   })
 
-  it('refuses to go on without its memory of elections', async () => {
+  it('refuses to start with a damaged quorum-state file', async () => {
     const node = await setup()
     await node.start()
     node.machine
@@ -250,7 +250,7 @@ describe('a restart', () => {
     expect(await codeOf(node.start(node.log.crash()))).toBe('DAMAGED')
   })
 
-  it('loses nothing acknowledged and repeats in order, whatever a crash leaves', async () => {
+  it('replays all acknowledged records in order, whatever a crash has left', async () => {
     for (const seed of seeds(6, 60, 180)) {
       const prng = new Prng(seed)
       const node = await setup()
@@ -284,8 +284,8 @@ describe('a restart', () => {
   })
 })
 
-describe('close', () => {
-  it('ends what waits and needs no more of the log', async () => {
+describe('closing the quorum', () => {
+  it('fails waiting and later proposals with CLOSED', async () => {
     const node = await setup()
     const { quorum, failures } = await node.start()
     node.log.flushesAtOnce = false

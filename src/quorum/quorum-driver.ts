@@ -10,8 +10,8 @@ import { errorCodes } from '../protocol/index.ts'
 import { Delivery } from './delivery-driver.ts'
 import type { MetadataListener } from './delivery-driver.ts'
 import { messageOf, QuorumError } from './error.ts'
-import { figuresOf } from './figures.ts'
-import type { QuorumFigures } from './figures.ts'
+import { statsOf } from './stats.ts'
+import type { QuorumStats } from './stats.ts'
 import { isFullDisk, readElection } from './storage/files-driver.ts'
 import type { MetadataLog } from './storage/log-driver.ts'
 import {
@@ -19,8 +19,8 @@ import {
   buildUpgradeBatch,
   METADATA_BATCH_SIZE_MAX,
 } from './storage/metadata-batch.ts'
-import { examine } from './storage/open-driver.ts'
-import type { Found } from './storage/open-driver.ts'
+import { loadQuorumFiles } from './storage/open-driver.ts'
+import type { LoadedFiles } from './storage/open-driver.ts'
 import { otherVoters } from './network/peers.ts'
 import { stateOf } from './quorum-options.ts'
 import type { KnownLeader, LeaderChange, QuorumOptions } from './quorum-options.ts'
@@ -56,7 +56,7 @@ interface Waiter {
 const BYTES_MAX = 1024 * 1024
 /** How long a stopping leader waits for the responses to EndQuorumEpoch. */
 const RESIGN_WAIT_MS = 500
-const UNLED_EPOCHS_TO_WARN = 3
+const LEADERLESS_EPOCHS_TO_WARN = 3
 
 export class Quorum {
   readonly #deps: QuorumDeps
@@ -68,7 +68,7 @@ export class Quorum {
   readonly #replica: Replica
   readonly #requests: QuorumRequests
   readonly #limiter: LogLimiter
-  #told: LeaderChange = { leaderId: null, epoch: 0, isSelf: false }
+  #lastNotified: LeaderChange = { leaderId: null, epoch: 0, isSelf: false }
   #catchingUp: Waiter[] = []
   #failure: QuorumError | null = null
   #started = false
@@ -82,7 +82,7 @@ export class Quorum {
     log: MetadataLog,
     listener: MetadataListener,
     options: QuorumOptions,
-    found: Found,
+    found: LoadedFiles,
   ) {
     this.#deps = deps
     this.#log = log
@@ -141,7 +141,7 @@ export class Quorum {
     options: QuorumOptions,
   ): Promise<Quorum> {
     try {
-      const found = await examine(deps, log)
+      const found = await loadQuorumFiles(deps, log)
       const quorum = new Quorum(deps, log, listener, options, found)
       await quorum.#start(found.snapshot)
       return quorum
@@ -152,10 +152,10 @@ export class Quorum {
 
   /** Node id of the leader; null: not known. */
   get leaderId(): number | null {
-    return this.#replica.news(errorCodes.NONE).leaderId
+    return this.#replica.leaderInfo(errorCodes.NONE).leaderId
   }
   get leader(): KnownLeader {
-    const { leaderId, epoch, leaderEndpoint } = this.#replica.news(errorCodes.NONE)
+    const { leaderId, epoch, leaderEndpoint } = this.#replica.leaderInfo(errorCodes.NONE)
     return { id: leaderId, epoch, endpoint: leaderEndpoint }
   }
   get epoch(): number {
@@ -193,9 +193,9 @@ export class Quorum {
   heardMs(nodeId: number): number | null {
     return heardMs(this.#state, nodeId)
   }
-  get figures(): QuorumFigures {
+  get figures(): QuorumStats {
     const { records, peers } = this.#replica
-    return figuresOf(this.#state, { records, traffic: peers.traffic })
+    return statsOf(this.#state, { records, traffic: peers.traffic })
   }
   /** The error that stopped the quorum; null while it runs. */
   get failure(): QuorumError | null {
@@ -204,7 +204,7 @@ export class Quorum {
 
   /**
    * Appends framed metadata records as one batch, before it returns: the first gets offset
-   * {@link nextOffset}. They count once {@link whenCommitted} says so.
+   * {@link nextOffset}. They are committed when {@link whenCommitted} resolves.
    *
    * @throws QuorumError `NOT_LEADER`; `TOO_LARGE` and `NO_SPACE` refuse this batch only, nothing
    *   was written; `LOG_DIR_FAILED`, `DAMAGED` and `CLOSED` are final. A leader that keeps finding
@@ -393,13 +393,13 @@ export class Quorum {
     if (otherVoters(this.#state).length === 0) return
     this.#replica.feed({ kind: 'resign' })
     // The node may still be leader here: a full disk can delay the `resign` event.
-    const isHeard = (): boolean => {
+    const isAcknowledged = (): boolean => {
       const { role: now } = this.#state
       return now.name === 'resigned' ? now.askAtMs.size === 0 : now.name !== 'leader'
     }
     const { clock } = this.#deps
     const endMs = clock.monotonicMs() + RESIGN_WAIT_MS
-    while (!isHeard() && clock.monotonicMs() < endMs) {
+    while (!isAcknowledged() && clock.monotonicMs() < endMs) {
       await sleep(clock, 10)
     }
   }
@@ -416,10 +416,10 @@ export class Quorum {
       this.#logFailedElection(before)
     }
     if (role.name === 'leader' || role.name === 'failed') {
-      if (role.name === 'leader') this.#tellLeadership()
+      if (role.name === 'leader') this.#notifyLeadership()
     } else {
       const isOther = leader !== null && leader.id !== this.#options.nodeId
-      this.#tell({ leaderId: isOther ? leader.id : null, epoch, isSelf: false })
+      this.#notifyLeaderChange({ leaderId: isOther ? leader.id : null, epoch, isSelf: false })
     }
     this.#wakeCaughtUp()
   }
@@ -428,11 +428,12 @@ export class Quorum {
   #logRole(): void {
     const { role, leader, epoch, log } = this.#state
     const name = `${epoch}/${leader?.id ?? ''}/${role.name}`
-    const isNews = name !== this.#logged && (role.name === 'leader' || role.name === 'follower')
-    if (isNews) this.#logged = name
+    const isNewLeader =
+      name !== this.#logged && (role.name === 'leader' || role.name === 'follower')
+    if (isNewLeader) this.#logged = name
     const text =
       role.name === 'leader' ? 'Leads the metadata quorum' : `Metadata quorum: ${role.name}`
-    this.#deps.telemetry.log(isNews ? 'info' : 'debug', `quorum.${role.name}`, text, {
+    this.#deps.telemetry.log(isNewLeader ? 'info' : 'debug', `quorum.${role.name}`, text, {
       epoch,
       leaderId: leader?.id ?? null,
       logStart: log.base.offsetEnd,
@@ -442,35 +443,35 @@ export class Quorum {
 
   /** A few failures are normal while voters start, so only a series of epochs is a warning. */
   #logFailedElection({ role: was, epoch, voters }: QuorumState): void {
-    const { role, epoch: epochNow, unledEpochs } = this.#state
+    const { role, epoch: epochNow, leaderlessEpochs } = this.#state
     if (was.name !== 'prospective' && was.name !== 'candidate') return
-    // A pre-vote is overtaken by a new epoch, and an election is decided by any leader.
+    // It is no failure if a leader has emerged, or if a pre-vote has led to a new epoch.
     const isOver = role.name === 'leader' || (role.name === 'follower' && !role.isLost)
     if (isOver || (was.name === 'prospective' && epochNow > epoch)) return
     const what = was.name === 'candidate' ? 'election' : 'pre-vote'
     const message = `The ${what} in epoch ${epoch} has failed: ${was.ballot.granted.length} of ${voters.length} voters agreed`
-    const level = unledEpochs >= UNLED_EPOCHS_TO_WARN ? 'warn' : 'info'
+    const level = leaderlessEpochs >= LEADERLESS_EPOCHS_TO_WARN ? 'warn' : 'info'
     const fields = { epoch, timeoutMs: Math.round(electionTimeoutMs(this.#state)) }
     this.#limiter.log(level, 'quorum.election.failed', message, fields)
   }
 
-  #tell(change: LeaderChange): void {
-    const { leaderId, epoch, isSelf } = this.#told
+  #notifyLeaderChange(change: LeaderChange): void {
+    const { leaderId, epoch, isSelf } = this.#lastNotified
     if (leaderId === change.leaderId && epoch === change.epoch && isSelf === change.isSelf) return
-    this.#told = change
+    this.#lastNotified = change
     this.#options.onLeaderChange?.(change)
   }
 
   /** Reports this node as leader once the listener has the first record of its epoch. */
-  #tellLeadership(): void {
+  #notifyLeadership(): void {
     const { role, self, epoch } = this.#state
     if (role.name !== 'leader' || this.#delivery.offset <= role.epochStart) return
-    if (this.#acceptsImage()) this.#tell({ leaderId: self.id, epoch, isSelf: true })
+    if (this.#acceptsImage()) this.#notifyLeaderChange({ leaderId: self.id, epoch, isSelf: true })
   }
 
   #onDelivered(sizeBytes: number): void {
     this.#uncountedBytes += sizeBytes
-    this.#tellLeadership()
+    this.#notifyLeadership()
     this.#wakeCaughtUp()
   }
 
@@ -485,11 +486,11 @@ export class Quorum {
 
   #snapshotSource(): ReturnType<SnapshotSource> {
     const { image } = this.#listener
-    const { history } = this.#state
+    const { controlHistory } = this.#state
     const offsetEnd = image.provenance.offsetLast + 1
-    const known = history.findLast((at) => at.offsetEnd <= offsetEnd) ?? history[0]
-    const facts = known?.facts ?? { kraftVersion: 0, voters: null }
-    return { image, facts }
+    const known = controlHistory.findLast((at) => at.offsetEnd <= offsetEnd) ?? controlHistory[0]
+    const controlState = known?.controlState ?? { kraftVersion: 0, voters: null }
+    return { image, controlState }
   }
 
   #fail(cause: unknown): void {
@@ -498,7 +499,7 @@ export class Quorum {
     this.#end(failure)
     this.#deps.telemetry.log('error', 'quorum.failed', failure.message, { code: failure.code })
     if (this.#started) this.#options.onFailure(failure)
-    // The node now stops in order, and must not mark this log dir as stopped cleanly.
+    // The node now shuts down, and must not mark this log dir as stopped cleanly.
     if (failure.cause instanceof AssertionError) this.#log.failDir(failure.cause)
   }
 

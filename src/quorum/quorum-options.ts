@@ -2,7 +2,7 @@
 import type { Uuid } from '../base/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import type { QuorumError } from './error.ts'
-import type { Found } from './storage/open-driver.ts'
+import type { LoadedFiles } from './storage/open-driver.ts'
 import { initialState } from './core/quorum.ts'
 import type { RetentionOptions } from './snapshots/snapshot-generator-driver.ts'
 import { TIMING_DEFAULTS } from './core/state.ts'
@@ -50,7 +50,9 @@ export interface QuorumOptions {
    * false.
    */
   readonly autoJoin?: boolean
-  /** A controller whose node id votes with another directory id takes that vote over. Default false. */
+  /**
+   * A controller whose node id votes with another directory id replaces that voter. Default false.
+   */
   readonly replacesLostVoter?: boolean
   /** `controller.quorum.bootstrap.servers`: nodes to ask for the leader, besides the voters. */
   readonly bootstrapServers?: readonly HostPort[]
@@ -77,9 +79,9 @@ export interface QuorumOptions {
   readonly onFailure: (error: QuorumError) => void
 }
 
-/** The core's state before it begins. */
-export function stateOf(options: QuorumOptions, found: Found): QuorumState {
-  const { log, history, snapshot } = found
+/** Builds the core's initial state from the options and the files. */
+export function stateOf(options: QuorumOptions, found: LoadedFiles): QuorumState {
+  const { log, controlHistory, snapshot } = found
   return initialState({
     self: { id: options.nodeId, directoryId: options.directoryId },
     selfEndpoints: options.endpoints,
@@ -91,7 +93,7 @@ export function stateOf(options: QuorumOptions, found: Found): QuorumState {
     bootstrapServers: options.bootstrapServers ?? [],
     listenerName: options.listenerName ?? null,
     log,
-    history,
+    controlHistory,
     highWatermark: snapshot?.id.offsetEnd ?? null,
   })
 }

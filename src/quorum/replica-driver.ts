@@ -13,19 +13,24 @@ import { errorCodes } from '../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, wholeBatches } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
 import type { Delivery } from './delivery-driver.ts'
-import { RecordCounts } from './figures.ts'
+import { RecordCounts } from './stats.ts'
 import { checkAgainstLog, checkState } from './invariants.ts'
 import { FullDiskRetry } from './storage/full-disk-driver.ts'
 import { isFullDisk, writeElection } from './storage/files-driver.ts'
 import type { MetadataLog } from './storage/log-driver.ts'
 import type { Election } from './storage/quorum-state.ts'
 import { lastEpochOf } from './core/log-shape.ts'
-import { buildEpochStart, buildVotersBatch, foldFacts, noFacts } from './storage/metadata-batch.ts'
+import {
+  buildEpochStart,
+  buildVotersBatch,
+  applyControlBatch,
+  noControlState,
+} from './storage/metadata-batch.ts'
 import { knownEndpoint } from './network/peers.ts'
 import { Peers } from './network/peers-driver.ts'
 import type { PeersDeps, PeersOptions } from './network/peers-driver.ts'
 import { nextTickMs, step } from './core/quorum.ts'
-import { growthOf } from './core/timeouts.ts'
+import { timeoutFactor } from './core/timeouts.ts'
 import { SnapshotFetcher } from './snapshots/snapshot-exchange-driver.ts'
 import type { SnapshotDeps } from './snapshots/snapshots-driver.ts'
 import type {
@@ -45,7 +50,7 @@ export interface LocalHealth {
   readonly slowdown: number
 }
 
-/** Everything that a quorum touches. */
+/** The I/O that a quorum uses. */
 export interface QuorumDeps extends SnapshotDeps {
   readonly clock: Clock
   readonly network: Network
@@ -66,9 +71,9 @@ export interface ReplicaEvents {
 }
 
 /** The core's reply, with the epoch and leader at that moment. */
-export interface Answer<R extends Reply = Reply> {
+export interface ReplyWithLeader<R extends Reply = Reply> {
   readonly reply: R
-  readonly news: LeaderAndEpoch
+  readonly leaderInfo: LeaderAndEpoch
 }
 
 export type ReplicaOptions = PeersOptions & { readonly snapshotBytesMax: number }
@@ -83,7 +88,7 @@ export class Replica {
   readonly #fetcher: SnapshotFetcher
   readonly #fullDisk: FullDiskRetry
   readonly #queue: QuorumEvent[] = []
-  readonly #asked = new Map<number, (answer: Answer) => void>()
+  readonly #pendingReplies = new Map<number, (answer: ReplyWithLeader) => void>()
   #state: QuorumState
   #checkedState: QuorumState | null = null
   #token = 0
@@ -116,7 +121,8 @@ export class Replica {
     // Connections use this clock for their timeouts, which grow with those of the core.
     const clock: PeersDeps['clock'] = {
       monotonicMs: () => deps.clock.monotonicMs(),
-      after: (delayMs, callback) => deps.clock.after(delayMs * growthOf(this.#state), callback),
+      after: (delayMs, callback) =>
+        deps.clock.after(delayMs * timeoutFactor(this.#state), callback),
     }
     this.peers = new Peers({ ...deps, clock }, options, report)
     const { id: nodeId, directoryId } = state.self
@@ -159,11 +165,11 @@ export class Replica {
   }
 
   /** Passes another node's request to the core and resolves with the reply. */
-  ask(event: (token: number) => QuorumEvent): Promise<Answer> {
+  ask(event: (token: number) => QuorumEvent): Promise<ReplyWithLeader> {
     if (this.#isStopped) return Promise.resolve(this.#refusal())
     return new Promise((resolve) => {
       const token = ++this.#token
-      this.#asked.set(token, resolve)
+      this.#pendingReplies.set(token, resolve)
       this.feed(event(token))
     })
   }
@@ -178,8 +184,8 @@ export class Replica {
     this.#fullDisk.stop()
     this.#fetcher.stop()
     this.peers.close()
-    for (const resolve of this.#asked.values()) resolve(this.#refusal())
-    this.#asked.clear()
+    for (const resolve of this.#pendingReplies.values()) resolve(this.#refusal())
+    this.#pendingReplies.clear()
   }
 
   /** Appends a batch as the leader, at once. Throws LogError. */
@@ -190,14 +196,14 @@ export class Replica {
     assert(log.end === this.#log.logEnd, 'The core knows where the metadata log ends')
     const appended = this.#log.append(checked, { leaderEpoch: epoch })
     assert(appended.kind === 'appended', 'A batch without a producer is never refused')
-    const [{ facts }] = this.#describe(batch, [checked.header]) as [AppendedBatch]
-    const own = { epoch, offsetEnd: appended.lastOffset + 1, facts }
+    const [{ controlState }] = this.#describe(batch, [checked.header]) as [AppendedBatch]
+    const own = { epoch, offsetEnd: appended.lastOffset + 1, controlState }
     this.records.noteAppended(log.end, own.offsetEnd, this.#deps.clock.monotonicMs())
-    this.#takeNow({ kind: 'appended', batches: [own] })
+    this.#processNow({ kind: 'appended', batches: [own] })
   }
 
   /** The epoch and leader to put into a response. */
-  news(errorCode: number): LeaderAndEpoch {
+  leaderInfo(errorCode: number): LeaderAndEpoch {
     const { epoch, leader, role } = this.#state
     const isKnown = leader !== null && role.name !== 'resigned' && role.name !== 'failed'
     const leaderId = isKnown ? leader.id : null
@@ -207,9 +213,9 @@ export class Replica {
     return { errorCode, epoch, leaderId, leaderEndpoint }
   }
 
-  #refusal(): Answer {
+  #refusal(): ReplyWithLeader {
     const errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
-    return { reply: { kind: 'plain', errorCode }, news: this.news(errorCode) }
+    return { reply: { kind: 'plain', errorCode }, leaderInfo: this.leaderInfo(errorCode) }
   }
 
   #moment(): Moment {
@@ -237,7 +243,7 @@ export class Replica {
   #step(event: QuorumEvent): readonly QuorumEffect[] {
     if (this.#isStopped) return []
     const before = this.#state
-    // The log may have been truncated while the event was queued, so read its durable end anew.
+    // The log may have been truncated while the event was queued, so read its durable end again.
     const now: QuorumEvent =
       event.kind === 'synced'
         ? { kind: 'synced', durableEnd: Math.min(this.#log.durableEnd, before.log.end) }
@@ -251,7 +257,7 @@ export class Replica {
   }
 
   /** Processes an event at once, bypassing the queue. All its effects must be synchronous. */
-  #takeNow(event: QuorumEvent): void {
+  #processNow(event: QuorumEvent): void {
     for (const effect of this.#step(event)) {
       const pending = this.#perform(effect)
       assert(pending === null, `The effects of '${event.kind}' must not wait`)
@@ -286,8 +292,8 @@ export class Replica {
         return null
       case 'answer': {
         const { reply, token } = effect
-        this.#asked.get(token)?.({ reply, news: this.news(reply.errorCode) })
-        this.#asked.delete(token)
+        this.#pendingReplies.get(token)?.({ reply, leaderInfo: this.leaderInfo(reply.errorCode) })
+        this.#pendingReplies.delete(token)
         return null
       }
       case 'fetchSnapshot':
@@ -304,7 +310,8 @@ export class Replica {
 
   /**
    * Nothing waits for a write that only adds the leader to a stored epoch and vote. A replica that
-   * forgets its leader in a crash still cannot vote twice, and stands only in a later epoch.
+   * forgets its leader in a crash still cannot vote twice, and runs for election only in a later
+   * epoch.
    */
   #persist(election: Election): Promise<void> | null {
     const { kraftVersion, voters, role } = this.#state
@@ -313,9 +320,9 @@ export class Replica {
     const written = this.#persisting.then(() => this.#fullDisk.run(write))
     this.#persisting = written.catch((error: unknown) => this.#events.onFailure(error))
     const knowsLeader = role.name === 'follower' || role.name === 'leader'
-    const mayGoOn = knowsLeader && election.epoch === this.#persistedEpoch
+    const canSkipWait = knowsLeader && election.epoch === this.#persistedEpoch
     this.#persistedEpoch = election.epoch
-    return mayGoOn ? null : written
+    return canSkipWait ? null : written
   }
 
   #appendEpochStart(effect: Extract<QuorumEffect, { kind: 'appendEpochStart' }>): void {
@@ -336,7 +343,7 @@ export class Replica {
       this.appendOwn(buildVotersBatch(voters, this.#deps.clock.wallMs()))
     } catch (error) {
       if (!isFullDisk(error)) throw error
-      this.#takeNow({ kind: 'votersRefused' })
+      this.#processNow({ kind: 'votersRefused' })
     }
   }
 
@@ -360,28 +367,32 @@ export class Replica {
       }
     }
     if (problem === null) {
-      return this.#takeNow({ kind: 'appended', batches: this.#describe(fetched, headers) })
+      return this.#processNow({ kind: 'appended', batches: this.#describe(fetched, headers) })
     }
     const message = `Cannot append what the leader of epoch ${epoch} sent: ${problem}`
     this.#deps.telemetry.log('warn', 'quorum.fetch.refused', message)
-    this.#takeNow({ kind: 'appendRefused' })
+    this.#processNow({ kind: 'appendRefused' })
   }
 
   /** The disk was full before the last of the batches was written. */
   #appendedInPart(fetched: Buffer, headers: readonly BatchHeader[], error: unknown): void {
     this.#fullDisk.noteFull(error)
     const written = headers.filter((header) => offsetEndOf(header) <= this.#log.logEnd)
-    if (written.length === 0) return this.#takeNow({ kind: 'diskFull' })
-    this.#takeNow({ kind: 'appended', batches: this.#describe(fetched, written) })
+    if (written.length === 0) return this.#processNow({ kind: 'diskFull' })
+    this.#processNow({ kind: 'appended', batches: this.#describe(fetched, written) })
   }
 
   #describe(buffer: Buffer, headers: readonly BatchHeader[]): AppendedBatch[] {
-    let facts = this.#state.history.at(-1)?.facts ?? noFacts
+    let controlState = this.#state.controlHistory.at(-1)?.controlState ?? noControlState
     return headers.map((header) => {
-      const after = foldFacts(facts, buffer, header)
+      const after = applyControlBatch(controlState, buffer, header)
       const offsetEnd = header.baseOffset + header.lastOffsetDelta + 1
-      const batch = { epoch: header.leaderEpoch, offsetEnd, facts: after === facts ? null : after }
-      facts = after
+      const batch = {
+        epoch: header.leaderEpoch,
+        offsetEnd,
+        controlState: after === controlState ? null : after,
+      }
+      controlState = after
       return batch
     })
   }
@@ -394,7 +405,7 @@ export class Replica {
     }
     const message = `Cut the metadata log from ${from} to ${offset}: the leader has other records`
     this.#deps.telemetry.log('info', 'quorum.truncated', message, { from, offset })
-    this.#takeNow({ kind: 'truncated' })
+    this.#processNow({ kind: 'truncated' })
   }
 
   #sync(logEnd: number): void {
@@ -409,7 +420,7 @@ export class Replica {
 
   async #installSnapshot(): Promise<void> {
     const found = await this.#fetcher.install()
-    if (found === null) return this.#takeNow({ kind: 'snapshotFailed', news: null })
+    if (found === null) return this.#processNow({ kind: 'snapshotFailed', leaderInfo: null })
     const { id, snapshot } = found
     await this.#delivery.idle()
     await this.#fullDisk.run(() => this.#log.truncateFully(id.offsetEnd))
@@ -421,7 +432,7 @@ export class Replica {
       offsetEnd: id.offsetEnd,
       epoch: id.epoch,
     })
-    this.#takeNow({ kind: 'snapshotInstalled', id, facts: snapshot.facts })
+    this.#processNow({ kind: 'snapshotInstalled', id, controlState: snapshot.controlState })
   }
 
   #armTimer(): void {

@@ -7,7 +7,7 @@ import { LogError } from '../log/embedded/index.ts'
 import type { LogEvent, LogRecord } from '../log/embedded/index.ts'
 import { CLUSTER_ID, sourceOf, TestWorld } from '../node/test-world.fixture.ts'
 import { AppendAtEndRequest } from '../protocol/own/index.ts'
-import { Lease } from '../replication/leader/lease.ts'
+import { LeaderLease } from '../replication/leader/lease.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import type { LogSettings, MachineSettings } from './api.ts'
 import { ReplicatedLog, ReplicatedMachine } from './index.ts'
@@ -131,8 +131,8 @@ export async function codeOf(call: Promise<unknown>): Promise<string> {
 
 /** The brokers then lack AppendAtEnd, and a leader that is cut off goes on answering. */
 export function actAsApacheKafka(): void {
-  vi.spyOn(Lease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
-  vi.spyOn(Lease.prototype, 'confirm').mockReturnValue(true)
+  vi.spyOn(LeaderLease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
+  vi.spyOn(LeaderLease.prototype, 'confirm').mockReturnValue(true)
   // oxlint-disable-next-line unbound-method -- it is called with `this` below
   const { versionOf } = NodeConnection.prototype
   vi.spyOn(NodeConnection.prototype, 'versionOf').mockImplementation(function (

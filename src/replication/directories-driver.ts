@@ -17,7 +17,7 @@ export interface DirectoriesEnv {
   assignReplicasToDirs(request: AssignReplicas): Promise<AssignedReplicas>
 }
 
-interface Placed {
+interface Assignment {
   readonly topicId: Uuid
   readonly index: number
   readonly directoryId: Uuid
@@ -35,24 +35,24 @@ const GONE: ReadonlySet<number> = new Set([
 
 export class DirectoryAssignments {
   readonly #env: DirectoriesEnv
-  readonly #onSettled: (placed: Placed) => void
+  readonly #onConfirmed: (assignment: Assignment) => void
   /** Assignments that the controller has not confirmed yet, by partition. */
-  readonly #waiting = new Map<string, Placed>()
+  readonly #waiting = new Map<string, Assignment>()
   #retryCount = 0
   #timer: Timer | null = null
-  #isAsking = false
+  #isInFlight = false
   #isClosed = false
 
-  /** @param onSettled called when the newest report for a replica needs no repeating */
-  constructor(env: DirectoriesEnv, onSettled: (placed: Placed) => void) {
+  /** @param onConfirmed called when the newest report for a replica needs no retry */
+  constructor(env: DirectoriesEnv, onConfirmed: (assignment: Assignment) => void) {
     this.#env = env
-    this.#onSettled = onSettled
+    this.#onConfirmed = onConfirmed
   }
 
   /** Queues a report for a replica whose log dir differs from the one in the metadata. */
-  note(topicId: Uuid, index: number, directoryId: Uuid): void {
+  enqueue(topicId: Uuid, index: number, directoryId: Uuid): void {
     this.#waiting.set(partitionKey(topicId, index), { topicId, index, directoryId })
-    this.#askIn(0)
+    this.#scheduleSend(0)
   }
 
   close(): void {
@@ -60,25 +60,25 @@ export class DirectoryAssignments {
     this.#timer?.cancel()
   }
 
-  #askIn(delayMs: number): void {
-    if (this.#isAsking || this.#isClosed || this.#timer !== null) return
+  #scheduleSend(delayMs: number): void {
+    if (this.#isInFlight || this.#isClosed || this.#timer !== null) return
     this.#timer = this.#env.clock.after(delayMs, () => {
       this.#timer = null
-      void this.#ask()
+      void this.#sendQueued()
     })
   }
 
-  async #ask(): Promise<void> {
-    this.#isAsking = true
+  async #sendQueued(): Promise<void> {
+    this.#isInFlight = true
     const asked = [...this.#waiting].slice(0, PARTITIONS_MAX)
     const isAnswered = await this.#send(new Map(asked))
-    this.#isAsking = false
+    this.#isInFlight = false
     if (isAnswered) this.#retryCount = 0
     if (this.#waiting.size === 0) return
-    this.#askIn(isAnswered ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX))
+    this.#scheduleSend(isAnswered ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX))
   }
 
-  async #send(asked: ReadonlyMap<string, Placed>): Promise<boolean> {
+  async #send(asked: ReadonlyMap<string, Assignment>): Promise<boolean> {
     try {
       const answer = await this.#env.assignReplicasToDirs(this.#request(asked.values()))
       if (answer.errorCode !== 0) return this.#failed(errorName(answer.errorCode))
@@ -87,9 +87,9 @@ export class DirectoryAssignments {
         for (const { topicId, partitions } of topics) {
           for (const { partitionIndex, errorCode } of partitions) {
             const key = partitionKey(topicId, partitionIndex)
-            const isSettled = errorCode === 0 || GONE.has(errorCode)
-            if (isSettled) this.#settle(key, asked.get(key))
-            isDone &&= isSettled
+            const isConfirmed = errorCode === 0 || GONE.has(errorCode)
+            if (isConfirmed) this.#confirm(key, asked.get(key))
+            isDone &&= isConfirmed
           }
         }
       }
@@ -100,10 +100,10 @@ export class DirectoryAssignments {
     }
   }
 
-  #settle(key: string, asked: Placed | undefined): void {
+  #confirm(key: string, asked: Assignment | undefined): void {
     if (asked === undefined || this.#waiting.get(key) !== asked) return
     this.#waiting.delete(key)
-    this.#onSettled(asked)
+    this.#onConfirmed(asked)
   }
 
   #failed(why: string): false {
@@ -112,10 +112,10 @@ export class DirectoryAssignments {
     return false
   }
 
-  #request(placed: Iterable<Placed>): AssignReplicas {
+  #request(assignment: Iterable<Assignment>): AssignReplicas {
     type Directory = AssignReplicas['directories'][number]
     const directories = new Map<Uuid, Directory>()
-    for (const { topicId, index, directoryId } of placed) {
+    for (const { topicId, index, directoryId } of assignment) {
       const directory = directories.get(directoryId) ?? { id: directoryId, topics: [] }
       directories.set(directoryId, directory)
       let topic = directory.topics.find((one) => one.topicId === topicId)

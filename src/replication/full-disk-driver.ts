@@ -1,10 +1,11 @@
 /**
  * Takes a replica out of its in-sync replica set (ISR) when its disk has no room for the next
- * record, so that commits do not wait until the leader gives it up.
+ * record, so that commits do not wait until the leader removes it.
  *
- * Kafka's protocol has one way for a replica to leave by itself: it tells the controller that its log
- * dir is offline (KIP-858). So this works with any leader and any controller. Once the metadata shows
- * the change, `Partitions` reports the real log dir again, and the replica can rejoin by catching up.
+ * Kafka's protocol has one way for a replica to leave by itself: it tells the controller that its
+ * log dir is offline (KIP-858). So this works with any leader and any controller. Once the metadata
+ * shows the change, `Partitions` reports the real log dir again, and the replica can rejoin by
+ * catching up.
  *
  * A replica that gets no records stays in sync. It holds nobody up, and is still a complete copy.
  */
@@ -18,9 +19,9 @@ import type { TopicPolicy } from './policy.ts'
 
 /**
  * The controller does not check `min.insync.replicas` for such a report. So the members of an ISR
- * take turns, the leader first, and each sees whether an earlier one has left.
+ * leave this far apart, the leader first, and each sees whether an earlier one has left.
  */
-const TURN_MS = 150
+const STAGGER_MS = 150
 
 interface FullDiskEnv {
   readonly nodeId: number
@@ -41,11 +42,12 @@ interface PartitionOwner {
 export class FullDiskWithdrawals {
   readonly #env: FullDiskEnv
   readonly #owner: PartitionOwner
-  /** The replicas that wait for their turn, by `partitionKey`. */
-  readonly #turns = new Map<string, Timer>()
+  /** The timers of the replicas that are about to leave, by `partitionKey`. */
+  readonly #timers = new Map<string, Timer>()
   /**
-   * The {@link #progressOf} at which each replica last left. If it is back in the ISR with no more,
-   * the others could not commit without it either, and leaving again would only fill the metadata log.
+   * The {@link #progressOf} at which each replica last left. If it is back in the ISR without
+   * having stored more, the others could not commit without it either, and leaving again would only
+   * fill the metadata log.
    */
   readonly #leftAt = new Map<string, string>()
 
@@ -58,16 +60,16 @@ export class FullDiskWithdrawals {
   onDiskFull(topicId: Uuid, index: number): void {
     const { nodeId, clock } = this.#env
     const key = partitionKey(topicId, index)
-    const image = this.#turns.has(key) ? null : this.#imageIfMayLeave(topicId, index)
+    const image = this.#timers.has(key) ? null : this.#imageIfMayLeave(topicId, index)
     if (image === null) return
     const progress = this.#progressOf(topicId, image)
     if (this.#leftAt.get(key) === progress) return
-    const turn = [...new Set([image.leader, ...image.replicas])].indexOf(nodeId)
-    const timer = clock.after(turn * TURN_MS, () => {
-      this.#turns.delete(key)
+    const rank = [...new Set([image.leader, ...image.replicas])].indexOf(nodeId)
+    const timer = clock.after(rank * STAGGER_MS, () => {
+      this.#timers.delete(key)
       this.#leave(topicId, index, progress)
     })
-    this.#turns.set(key, timer)
+    this.#timers.set(key, timer)
   }
 
   /** The replica is no longer on this node. */
@@ -76,7 +78,7 @@ export class FullDiskWithdrawals {
   }
 
   close(): void {
-    for (const timer of this.#turns.values()) timer.cancel()
+    for (const timer of this.#timers.values()) timer.cancel()
   }
 
   #leave(topicId: Uuid, index: number, progress: string): void {

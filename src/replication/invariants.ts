@@ -1,7 +1,7 @@
 /**
  * What holds for a replica with a usable log between any two events. The simulator checks it after
- * each step, and it assumes a sound controller. The cheap checks, which run in production and assume
- * nothing about other nodes, stand where the state changes.
+ * each step, and it assumes a correct controller. The cheap checks, which run in production and
+ * assume nothing about other nodes, stand where the state changes.
  */
 import { AssertionError } from '../base/index.ts'
 import type { TopicsImage } from '../metadata/index.ts'
@@ -24,7 +24,7 @@ export function checkPartition(partition: Partition): void {
   check(partition, waitingCount === 0, 'an append waits on a node that does not lead')
 }
 
-function checkLeader(partition: Partition, { state, replica, inheritedEnd }: Leader): void {
+function checkLeader(partition: Partition, { state, replica, initialHighWatermark }: Leader): void {
   const { logEnd } = replica.log
   const { isr } = state
   check(partition, state.epochStart <= logEnd, 'the leader has lost records')
@@ -36,7 +36,7 @@ function checkLeader(partition: Partition, { state, replica, inheritedEnd }: Lea
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')
     const isUnheard = ackedEnd < 0 && isr.committed.includes(nodeId)
-    const hasCommitted = replica.highWatermark > inheritedEnd
+    const hasCommitted = replica.highWatermark > initialHighWatermark
     check(partition, !(isUnheard && hasCommitted), 'it has committed without a member of the ISR')
     // The fetches of its session would keep it in sync.
     check(partition, idleIn === null || ackedEnd === logEnd, 'a follower is idle but lacks records')

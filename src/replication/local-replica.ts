@@ -64,7 +64,7 @@ export class LocalReplica {
   copiedReplacingEnd = 0
   /** How far the log had reached before it lost records. 0 once they are back, or given up. */
   knownEnd = 0
-  /** Null until a producer gives up waiting for this replica as its leader. */
+  /** Uncommitted appends whose producers have stopped waiting. Null until there is one. */
   abandoned: AbandonedAppends | null = null
   #highWatermark: number
 
@@ -132,7 +132,7 @@ export class LocalReplica {
    * Retries a truncation that a full disk interrupted. Returns null if there is none. The promise
    * also resolves if the disk is still full.
    */
-  finishCut(): Promise<void> | null {
+  finishTruncation(): Promise<void> | null {
     const { log } = this
     if (!log.isTruncationIncomplete) return null
     return log.truncateTo(log.logEnd).catch((error: unknown) => {

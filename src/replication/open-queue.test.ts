@@ -15,7 +15,7 @@ function setup() {
   return { queue, begun, running, endOne }
 }
 
-test('replicas open in their order, a limited number at once, and each once', async () => {
+test('queued replicas open in order, at most 256 at a time, and each only once', async () => {
   const { queue, begun, running, endOne } = setup()
   queue.add('t', 999)
   while (running.length > 0) {
@@ -26,7 +26,7 @@ test('replicas open in their order, a limited number at once, and each once', as
   expect(begun).toEqual([...Array(1001).keys()].filter((index) => index !== 300))
 })
 
-test('opens that never end hold up the others only until a check finds no progress', async () => {
+test('stalled opens block the queued replicas only until a periodic check finds no progress', async () => {
   const { queue, begun, endOne } = setup()
   await endOne()
   queue.check()

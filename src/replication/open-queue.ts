@@ -1,7 +1,7 @@
 import { partitionKey, present } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 
-/** More than a log dir works on at once, and few enough that a request does not wait for long. */
+/** Enough to keep a log dir busy, and few enough that a request's own open does not wait long. */
 const OPENS_AT_ONCE = 256
 
 /**
@@ -14,14 +14,14 @@ export class OpenQueue {
   /** Kept, because a new iterator would step over all deleted entries again. */
   #next = this.#waiting.entries()
   #runningCount = 0
-  #hasMoved = false
+  #hasProgressed = false
 
   /** @param open returns null if the replica needs no opening any more. Must not reject. */
   constructor(open: (topicId: Uuid, index: number) => Promise<unknown> | null) {
     this.#open = open
   }
 
-  /** Opens the replica now if there is room, and otherwise in its turn. */
+  /** Opens the replica now if there is room, and otherwise queues it. */
   add(topicId: Uuid, index: number): void {
     if (this.#waiting.size === 0) this.#next = this.#waiting.entries()
     this.#waiting.set(partitionKey(topicId, index), [topicId, index])
@@ -29,12 +29,12 @@ export class OpenQueue {
   }
 
   /**
-   * Call it now and then. If no open has ended since the last call, all begin: a stalled log dir
-   * must not keep the replicas of the others closed.
+   * Call it periodically. If no open has finished since the last call, it starts all queued ones: a
+   * stalled log dir must not keep the replicas in the other log dirs closed.
    */
   check(): void {
-    if (!this.#hasMoved) this.#startUpTo(Infinity)
-    this.#hasMoved = false
+    if (!this.#hasProgressed) this.#startUpTo(Infinity)
+    this.#hasProgressed = false
   }
 
   #startUpTo(runningMax: number): void {
@@ -50,7 +50,7 @@ export class OpenQueue {
 
   #ended(): void {
     this.#runningCount -= 1
-    this.#hasMoved = true
+    this.#hasProgressed = true
     this.#startUpTo(OPENS_AT_ONCE)
   }
 }

@@ -22,7 +22,7 @@ interface OpenerEnv {
   image(): MetadataImage
 }
 
-/** Whoever keeps the partitions once they are open. */
+/** What the opener needs from `Partitions`, which holds the partitions once they are open. */
 interface PartitionOwner {
   readonly refused: RefusedTopics
   /** Keeps opens in order with the owner's deletions. */
@@ -42,7 +42,7 @@ export interface UnopenedReplica {
 export class Opener {
   readonly #env: OpenerEnv
   readonly #owner: PartitionOwner
-  readonly #queue = new OpenQueue((topicId, index) => this.#openInTurn(topicId, index))
+  readonly #queue = new OpenQueue((topicId, index) => this.#openQueued(topicId, index))
   /** Partitions whose log is being opened, by topic id and index. */
   readonly #opening = new Map<string, Promise<Partition>>()
   /** Partitions whose last open has failed, by topic id and index. */
@@ -66,12 +66,12 @@ export class Opener {
     return this.#opening.has(partitionKey(topic.id, index))
   }
 
-  /** Opens the replica in its turn, unless it may wait for its first use. */
+  /** Queues the replica for opening, unless it may stay closed until its first use. */
   openIfNeeded(topic: TopicImage, image: PartitionImage): void {
     if (this.#needsOpening(topic, image)) this.#queue.add(topic.id, image.index)
   }
 
-  /** Opens the replica now. Rejects with LogError (CLOSED if the open was withdrawn meanwhile). */
+  /** Opens the replica now. Rejects with LogError (CLOSED if the open was cancelled meanwhile). */
   open(topic: TopicImage, image: PartitionImage): Promise<Partition> {
     const key = partitionKey(topic.id, image.index)
     const known = this.#opening.get(key)
@@ -103,23 +103,23 @@ export class Opener {
   }
 
   /** Makes a running open fail, and forgets a failed one. */
-  withdraw(topic: TopicImage, index: number): void {
+  cancel(topic: TopicImage, index: number): void {
     this.#opening.delete(partitionKey(topic.id, index))
     this.#unopened.delete(partitionKey(topic.id, index))
   }
 
-  /** Call it now and then: see {@link OpenQueue.check}. */
+  /** Call it periodically: see {@link OpenQueue.check}. */
   check(): void {
     this.#queue.check()
   }
 
-  /** Withdraws all opens. */
+  /** Cancels all opens. */
   close(): void {
     this.#isClosed = true
     this.#opening.clear()
   }
 
-  #openInTurn(topicId: Uuid, index: number): Promise<unknown> | null {
+  #openQueued(topicId: Uuid, index: number): Promise<unknown> | null {
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined || !this.#needsOpening(topic, image)) return null
@@ -148,7 +148,7 @@ export class Opener {
     }
   }
 
-  /** Clients hear only KAFKA_STORAGE_ERROR, and try again. The log says why, once for each cause. */
+  /** Logs each new cause once, because clients only get KAFKA_STORAGE_ERROR and retry. */
   #noteUnopened(topic: TopicImage, partition: number, error: LogError): void {
     const { code, message: problem } = error
     if (isDiskFull(error)) this.#owner.onDiskFull(topic.id, partition)
@@ -169,8 +169,8 @@ function gone({ name }: TopicImage, { index }: PartitionImage): LogError {
 }
 
 /**
- * For calls whose failure is made up for later: a periodic check retries an open or a role, and the
- * next partition of the same name sets aside a directory that could not be renamed.
+ * For calls whose failure is recovered from later: a periodic check retries an open or a role, and
+ * the next partition of the same name sets aside a directory that could not be renamed.
  */
 export function ignoreLogError(error: unknown): void {
   if (!(error instanceof LogError)) throw error

@@ -92,8 +92,8 @@ const fromStart: FetchSpec = {
   lastFetchedEpoch: -1,
 }
 
-describe('Partition', () => {
-  test('in page-cache mode an append is committed at once', async () => {
+describe('a partition', () => {
+  test('commits an append at once if it has one replica and no flush.before.ack', async () => {
     const partition = await makePartition(false)
     expect(partition.append(batchOf('a'), -1)).toMatchObject({
       ok: true,
@@ -104,7 +104,7 @@ describe('Partition', () => {
     expect(partition.highWatermark).toBe(1)
   })
 
-  test('nobody sees gathered appends before the page cache has them', async () => {
+  test('neither commits nor replicates buffered appends before they reach the page cache', async () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
     const { log } = partition
     vi.spyOn(log.state.env.writer.budget, 'isCovered').mockReturnValue(true)
@@ -118,7 +118,7 @@ describe('Partition', () => {
     expect([records.length, log.ackEnd]).toEqual([log.sizeBytes, 3])
   })
 
-  test('asserts that nothing is appended, committed or acknowledged out of turn', async () => {
+  test('asserts against an invalid high watermark, an early ack and an append in an old epoch', async () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1, 2] })
     const { replica, leader } = partition
     partition.append(batchOf('a'), -1)
@@ -130,7 +130,7 @@ describe('Partition', () => {
     expect(partition.log.logEnd).toBe(1)
   })
 
-  test('with flush before ack nothing is acknowledged or visible before the disk has it', async () => {
+  test('with flush.before.ack neither acknowledges nor serves a record before it is on disk', async () => {
     const partition = await makePartition(true)
     for (const acks of [-1, 1] as const) {
       const appended = partition.append(batchOf('a'), acks)
@@ -148,7 +148,7 @@ describe('Partition', () => {
     expect(partition.append(batchOf('b'), 0)).toMatchObject({ ok: true, isAcked: true })
   })
 
-  test('appends that come during a flush are acknowledged, too', async () => {
+  test('acknowledges appends that arrive during a flush', async () => {
     const partition = await makePartition(true)
     const codes: number[] = []
     const pending = Array.from({ length: 20 }, () => {
@@ -164,7 +164,7 @@ describe('Partition', () => {
     expect(codes).toEqual(Array.from({ length: 20 }, () => 0))
   })
 
-  test('refuses acks=all with too few replicas in sync, but not acks=1', async () => {
+  test('refuses acks=all below min.insync.replicas, but accepts acks=1', async () => {
     const partition = await makePartition(false, { minInsyncReplicas: 2, replicas: [1, 2] })
     expect(partition.append(batchOf('a'), -1)).toMatchObject({
       ok: false,
@@ -177,16 +177,19 @@ describe('Partition', () => {
   test.each([
     ['fewer in sync and a higher minimum', { isr: [1, 2], minInsyncReplicas: 1 }, [1], 2],
     ['more in sync and a lower minimum', { isr: [1], minInsyncReplicas: 2 }, [1, 2], 1],
-  ])('%s come together: nothing is committed in between', async (_what, before, isr, minimum) => {
-    const partition = await makePartition(false, { replicas: [1, 2], ...before })
-    partition.append(batchOf('a'), 1)
-    expect(partition.highWatermark).toBe(0)
-    const assignment = { ...alone, replicas: [1, 2], isr, partitionEpoch: 1 }
-    partition.lead(assignment, policyWith({ flushBeforeAck: false }, minimum), env)
-    expect(partition.highWatermark).toBe(0)
-  })
+  ])(
+    'commits nothing in between when it gets %s in one change',
+    async (_what, before, isr, minimum) => {
+      const partition = await makePartition(false, { replicas: [1, 2], ...before })
+      partition.append(batchOf('a'), 1)
+      expect(partition.highWatermark).toBe(0)
+      const assignment = { ...alone, replicas: [1, 2], isr, partitionEpoch: 1 }
+      partition.lead(assignment, policyWith({ flushBeforeAck: false }, minimum), env)
+      expect(partition.highWatermark).toBe(0)
+    },
+  )
 
-  test('who waits is told when another leads, and waits on when this one leads again', async () => {
+  test('fails waiting producers when another node leads, but not when it leads the next epoch', async () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1, 2] })
     const assignment = { ...alone, replicas: [1, 2], isr: [1, 2] }
     partition.append(batchOf('a'), -1)
@@ -204,7 +207,7 @@ describe('Partition', () => {
     expect(codes).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER])
   })
 
-  test('nothing is kept of requests that have timed out', async () => {
+  test('keeps no waiter of a request that has timed out', async () => {
     const partition = await makePartition(false)
     for (let i = 0; i < 300; i++) {
       const pending = pendingAcks([{ partition, acks: -1, offsetEnd: 99, done: () => {} }])
@@ -220,7 +223,7 @@ describe('Partition', () => {
     expect(codes).toEqual([0])
   })
 
-  test('an epoch that was led without a record is forgotten by who follows', async () => {
+  test('drops an epoch in which it led without appending when it becomes a follower', async () => {
     const partition = await makePartition(false)
     partition.append(batchOf('a'), -1)
     partition.lead({ ...alone, leaderEpoch: 4 }, partition.policy, env)
@@ -232,7 +235,7 @@ describe('Partition', () => {
     expect(partition.log.latestEpoch).toBe(3)
   })
 
-  test('nobody leads with a log that a full disk has left half cut', async () => {
+  test('does not become leader until a truncation that a full disk interrupted has finished', async () => {
     let isFull = false
     const openLater: typeof io.disk.openLater = async (path, mode) => {
       if (isFull && path.includes('leader-epoch')) throw new DiskError('NO_SPACE', 'write', path)
@@ -248,7 +251,10 @@ describe('Partition', () => {
     await partition.follower?.busy
     isFull = true
     const diverged = { errorCode: 0, records: null, highWatermark: 1, logStartOffset: 0 }
-    partition.follower?.take({ ...diverged, divergingEpoch: { epoch: 3, endOffset: 1 } }, 3)
+    partition.follower?.applyResponse(
+      { ...diverged, divergingEpoch: { epoch: 3, endOffset: 1 } },
+      3,
+    )
     partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
     await expect.poll(() => partition.hasNoRole).toBe(true)
     expect(partition.append(batchOf('d'), -1)).toMatchObject({ ok: false })
@@ -258,7 +264,7 @@ describe('Partition', () => {
     expect([partition.highWatermark, partition.log.isTruncationIncomplete]).toEqual([1, false])
   })
 
-  test('who sends a batch again does not wait for those that came after it', () => {
+  test('acknowledges a retried batch without waiting for later batches', () => {
     const waiters = new CommitWaiters()
     const woken: string[] = []
     waiters.add(200, () => woken.push('later'))
@@ -267,7 +273,7 @@ describe('Partition', () => {
     expect(woken).toEqual(['again'])
   })
 
-  test('an ack that does not come in time is a time-out', async () => {
+  test('answers REQUEST_TIMED_OUT if acks=all is not reached in time', async () => {
     const partition = await makePartition(false)
     const codes: number[] = []
     const pending = pendingAcks([
@@ -277,7 +283,7 @@ describe('Partition', () => {
     expect(codes).toEqual([errorCodes.REQUEST_TIMED_OUT])
   })
 
-  test('with acks=1 the answer waits for the disk beyond the timeout, unless the client is gone', async () => {
+  test('with acks=1 waits for the disk beyond the timeout, unless the client disconnects', async () => {
     const partition = await makePartition(true)
     const codes: number[] = []
     const waitFor = (offsetEnd: number): PendingAcks =>
@@ -291,7 +297,7 @@ describe('Partition', () => {
     expect(partition.replica.ackEndWaiters.count).toBe(0)
   })
 
-  test('what is flushed before the request asks is acknowledged all the same', async () => {
+  test('acknowledges a record that was flushed before its request began to wait', async () => {
     const partition = await makePartition(true)
     const codes: number[] = []
     partition.append(batchOf('a'), -1)
@@ -303,7 +309,7 @@ describe('Partition', () => {
     expect(codes).toEqual([0])
   })
 
-  test('checks the epochs of a fetch (KIP-320, KIP-595)', async () => {
+  test('validates the epochs of a fetch (KIP-320, KIP-595)', async () => {
     const partition = await makePartition(false)
     partition.append(batchOf('a'), -1)
     const fetch = async (spec: Partial<FetchSpec>): Promise<FetchOutcome> =>
@@ -324,7 +330,7 @@ describe('Partition', () => {
     })
   })
 
-  test('a consumer gets nothing beyond a high watermark that has fallen during its read', async () => {
+  test('gives a consumer nothing beyond a high watermark that has fallen during the read', async () => {
     const partition = await makePartition(false)
     const { log, replica } = partition
     for (const value of 'abc') partition.append(batchOf(value), -1)
@@ -338,7 +344,7 @@ describe('Partition', () => {
     expect([errorCode, records.length]).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER, 0])
   })
 
-  test('a waiting fetch wakes when enough bytes have become visible, or when time is up', async () => {
+  test('wakes a waiting fetch when minBytes have become visible, or at its timeout', async () => {
     const partition = await makePartition(false)
     let woken = false
     const { buffer } = batchOf('a')
@@ -361,7 +367,7 @@ describe('Partition', () => {
     expect(partition.replica.consumerFetches.count).toBe(0)
   })
 
-  test('a fetch whose client is gone waits no longer', async () => {
+  test('ends a waiting fetch when its client disconnects', async () => {
     const partition = await makePartition(false)
     let leave: () => void = () => {}
     const waiting = awaitBytes(

@@ -68,7 +68,7 @@ export class Partition {
     this.replica = new LocalReplica(log, topicId, traffic)
     this.endWhileClosed = log.logEnd
     this.#policy = policy
-    // Half the size of an arrow function, which also keeps its scope.
+    // A bound function needs half the memory of an arrow function, which also retains its scope.
     log.onStartMoved = this.#startMoved.bind(this)
   }
 
@@ -179,7 +179,7 @@ export class Partition {
     return this.isRecovering || this.isInDoubt || this.isRestoring
   }
 
-  /** True if this node leads as far as it knows, but may have been replaced. See `Lease`. */
+  /** True if this node leads as far as it knows, but may have been replaced. See `LeaderLease`. */
   get isInDoubt(): boolean {
     return this.#leader?.lease.isInDoubt ?? false
   }
@@ -239,8 +239,8 @@ export class Partition {
   }
 
   #adopt(policy: TopicPolicy): void {
-    // A producer that still runs has gone on since the archived point, or counts from 0 again. So
-    // it may begin at any sequence number, as in a new topic.
+    // A producer that still runs has advanced since the backup, or has restarted at sequence 0. So
+    // after a restore it may begin at any sequence number, as in a new topic.
     if (this.isRestoring && !policy.isRestoring) this.log.expireProducers(Infinity)
     this.#policy = policy
     this.replica.markChanged()
@@ -262,7 +262,7 @@ export class Partition {
     this.#vetting ??= Promise.withResolvers()
   }
 
-  /** Resolves when any role follows {@link awaitVetting}. Null unless the replica is being vetted. */
+  /** Resolves when the vetting ends with any change of role. Null unless it is being vetted. */
   get vetting(): Promise<void> | null {
     return this.#vetting?.promise ?? null
   }
@@ -288,7 +288,8 @@ export class Partition {
       this.#beginNextRole = begin
       return
     }
-    const truncation = busy?.then(() => this.replica.finishCut()) ?? this.replica.finishCut()
+    const truncation =
+      busy?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
     if (truncation === null) return begin()
     this.#beginNextRole = begin
     this.#truncation = truncation.then(() => {
@@ -376,7 +377,8 @@ export class Partition {
       const errorCode = isReread ? 0 : leader.fetched(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
-      // The follower gets the appends of this turn together, and not before the page cache.
+      // Wait until the buffered appends of this event loop turn are in the page cache, and send
+      // them together.
       const { gathering } = this.log
       if (gathering !== null)
         return gathering.then(() => this.fetchForFollower(spec, follower, true))

@@ -105,7 +105,7 @@ function batchOf(value: string): CheckedBatch {
   return { buffer, header: readBatchHeader(buffer, 0) }
 }
 
-test('metadata goes on where a log dir does not: a change and a deletion after its failure', async () => {
+test('applying a topic deletion does not throw when it makes the log dir fail', async () => {
   const { disk, image, topic, partitions, logs } = await setup()
   const partition = await partitions.get(topic, topic.partitions[0]!)
   partition.append(batchOf('a'), -1)
@@ -115,7 +115,7 @@ test('metadata goes on where a log dir does not: a change and a deletion after i
   expect(partition.isUsable).toBe(false)
 })
 
-test('one partition that cannot begin does not keep the others from their metadata', async () => {
+test('applying metadata does not throw if a role cannot start, and the next change starts it', async () => {
   const { image, topic, partitions } = await setup()
   const [first] = topic.partitions
   const partition = await partitions.get(topic, first!)
@@ -130,7 +130,7 @@ test('one partition that cannot begin does not keep the others from their metada
   expect(partition.leader).not.toBeNull()
 })
 
-test('no leader is followed before this process is registered', async () => {
+test('a broker opens no follower before it has registered', async () => {
   vi.useFakeTimers()
   const { image, logs, partitions } = await setup({ leader: 2, others: [2] })
   await vi.advanceTimersByTimeAsync(100_000)
@@ -140,14 +140,14 @@ test('no leader is followed before this process is registered', async () => {
   await expect.poll(() => [...partitions.active()]).toHaveLength(1)
 })
 
-test('the controller hears where a replica lies also if the partition has no leader: it may be the one to be', async () => {
+test('a broker reports the log dir of a leaderless replica, so that the controller can elect it', async () => {
   const { image, topic, logs, partitions, assignReplicasToDirs } = await setup({ leader: -1 })
   await logs.openOrCreate('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
   partitions.start(image)
   await expect.poll(() => assignReplicasToDirs).toHaveBeenCalled()
 })
 
-test('the controller hears of a leaderless replica whose topic id could not be read at first', async () => {
+test('a broker retries reporting a leaderless replica whose topic id it could not read at first', async () => {
   const { image, topic, logs, partitions, assignReplicasToDirs } = await setup({ leader: -1 })
   await logs.openOrCreate('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
   vi.spyOn(logs.get('t', 0)!, 'belongsTo').mockImplementationOnce(() => {
@@ -161,7 +161,7 @@ test('the controller hears of a leaderless replica whose topic id could not be r
   expect(assignReplicasToDirs).toHaveBeenCalled()
 })
 
-test('a partition whose log dir has failed is left as it is', async () => {
+test('a metadata change skips a partition whose log dir has failed', async () => {
   const { disk, image, topic, partitions, logs } = await setup()
   const partition = await partitions.get(topic, topic.partitions[0]!)
   partition.append(batchOf('a'), -1)
@@ -183,15 +183,18 @@ test.each([
   ['this broker', { type: 4, name: '1' }, true],
   ['all brokers', { type: 4, name: '' }, true],
   ['another broker', { type: 4, name: '2' }, false],
-])('a changed configuration of %s holds at once: %j, %s', async (_of, resource, isOurs) => {
-  const { image, topic, logs, partitions, policy } = await setup()
-  await partitions.get(topic, topic.partitions[0]!)
-  policy.now = policyWith({ retentionMs: 77 }, 1)
-  partitions.apply({ ...deltaOf(image, []), configs: [resource] })
-  expect(logs.get('t', 0)?.config.retentionMs === 77).toBe(isOurs)
-})
+])(
+  'a changed configuration of %s (%j) reaches the log at once: %s',
+  async (_of, resource, isOurs) => {
+    const { image, topic, logs, partitions, policy } = await setup()
+    await partitions.get(topic, topic.partitions[0]!)
+    policy.now = policyWith({ retentionMs: 77 }, 1)
+    partitions.apply({ ...deltaOf(image, []), configs: [resource] })
+    expect(logs.get('t', 0)?.config.retentionMs === 77).toBe(isOurs)
+  },
+)
 
-test('a large change reaches a partition in a later turn, or with its first request', async () => {
+test('a large metadata change reaches a partition asynchronously, or at its first request', async () => {
   const { image, topic, partitions, policy, time } = await setup()
   const partition = await partitions.get(topic, topic.partitions[0]!)
   const other = { topic: { ...topic, id: 'other' }, partition: topic.partitions[0]! }

@@ -53,10 +53,13 @@ import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
 import type { FetchTarget } from './requests/session-partitions.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
-import { answerQuestion } from './vetting/questions.ts'
+import { answerProbe } from './vetting/questions.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
 
-/** A change reaches this many partitions at once, so that a failover waits behind no other change. */
+/**
+ * A metadata change is applied to this many partitions synchronously, and to the rest through a
+ * queue. So a small change, such as a failover, never waits behind a large one.
+ */
 const REFRESHES_AT_ONCE = 200
 
 export interface PartitionsOptions {
@@ -101,9 +104,9 @@ export class Partitions {
   readonly #probation = new Probation()
   /** The last fetch of each follower's node, whatever partitions it named. */
   readonly #fetchedMs = new Map<number, number>()
-  /** Passes opens and deletions on to the logs in their order, a few per turn of the loop. */
+  /** Runs the opens and deletions of logs in order, a few per turn of the event loop. */
   readonly #logCalls: Turns
-  /** Does the same for changes of the metadata, which must not wait behind thousands of opens. */
+  /** A separate queue for metadata changes, which must not wait behind thousands of opens. */
   readonly #changes: Turns
   /** Open partitions for which a change waits in {@link #changes}. */
   readonly #outdated = new Set<Partition>()
@@ -253,11 +256,11 @@ export class Partitions {
     return partition?.follower?.isReady === true ? partition : null
   }
 
-  /** Answers an elected replica that vets its log: see `vetting/questions.ts`. */
-  answer(question: FetchTarget): FetchOutcome {
-    const { topicId, topic: name, partition: index } = question
+  /** Answers the probe of an elected replica that compares its log: see `vetting/questions.ts`. */
+  answer(probe: FetchTarget): FetchOutcome {
+    const { topicId, topic: name, partition: index } = probe
     const followed = this.followed(topicId, name, index)
-    if (followed?.isUsable === true) return answerQuestion(followed, question)
+    if (followed?.isUsable === true) return answerProbe(followed, probe)
     const topic = this.#options.image().topics.byId(topicId)
     const isBroken =
       topic === undefined ||
@@ -267,7 +270,9 @@ export class Partitions {
     return failedFetch(isBroken ? errorCodes.KAFKA_STORAGE_ERROR : errorCodes.OFFSET_NOT_AVAILABLE)
   }
 
-  /** An open partition in the role that the newest image gives it, so a request sees no other. */
+  /**
+   * Returns an open partition, after applying any queued change, so a request sees no stale role.
+   */
   #current(topicId: Uuid, index: number): Partition | undefined {
     const partition = this.#byTopic.get(topicId)?.get(index)
     if (partition === undefined || !this.#outdated.has(partition)) return partition
@@ -278,10 +283,11 @@ export class Partitions {
   /**
    * Call it when this node has found a controller, before {@link start}.
    *
-   * @param isStopProven the log dirs are as this broker's last process has left them in a clean stop
+   * @param wasCleanShutdown the log dirs have the clean-shutdown marker of this broker's previous
+   *   registration
    */
-  recall(isStopProven: boolean): void {
-    this.#vetting.recall(isStopProven)
+  setPreviousShutdown(wasCleanShutdown: boolean): void {
+    this.#vetting.setPreviousShutdown(wasCleanShutdown)
   }
 
   /** True if a replica that can be elected may have lost records, and is not vetted yet. */
@@ -297,7 +303,7 @@ export class Partitions {
   start(image: MetadataImage): void {
     this.#vetting.start()
     this.#directories.reportMoves(image)
-    this.#leaveOthers(image.topics)
+    this.#markStrayLogs(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
       for (const { index } of topic.partitions) this.#refreshSoon(topic.id, index)
@@ -316,7 +322,7 @@ export class Partitions {
    * Keeps, but stops managing, logs that the metadata does not assign to this node. They may be
    * copies that an operator has restored. `node/storage/last-run.ts` knows those that are not.
    */
-  #leaveOthers(topics: TopicsImage): void {
+  #markStrayLogs(topics: TopicsImage): void {
     const { logs, nodeId } = this.#options
     for (const log of logs.list()) {
       const image = topics.byName(log.topic)?.partitions[log.partition]
@@ -335,7 +341,7 @@ export class Partitions {
     for (const topic of delta.topics.removed) this.#remove(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
       const hasLeft = before?.replicas.includes(nodeId) && !partition.replicas.includes(nodeId)
-      if (hasLeft === true) this.#leave(topic, partition.index)
+      if (hasLeft === true) this.#deleteReplica(topic, partition.index)
       else this.#refreshSoon(topic.id, partition.index)
     }
     for (const resource of delta.configs) {
@@ -462,11 +468,11 @@ export class Partitions {
     const partition = this.#byTopic.get(topic.id)?.get(image.index)
     if (!image.replicas.includes(this.#options.nodeId)) {
       const isKnown = partition !== undefined || this.#opener.isOpening(topic, image.index)
-      if (isKnown) this.#leave(topic, image.index)
+      if (isKnown) this.#deleteReplica(topic, image.index)
       return
     }
     if (this.#refused.has(topic.name)) return this.#refuse(topic, image)
-    this.#vetting.see(topic.id, image)
+    this.#vetting.onMetadata(topic.id, image)
     if (partition === undefined) {
       const { logs } = this.#options
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
@@ -517,7 +523,7 @@ export class Partitions {
       else partition.awaitVetting(leaderEpoch, policy)
     } else if (leader < 0) partition.becomeLeaderless(leaderEpoch)
     else {
-      // Whoever has forced this election has given the missing records up.
+      // An unclean election means that the loss of the missing records was accepted.
       if (image.leaderRecovering) this.#forgetLoss(partition.replica)
       const listeners = { onCaughtUp: this.#caughtUp, onDiskFull: this.#onDiskFull }
       const options = { leaderId: leader, leaderEpoch, telemetry, ...listeners }
@@ -546,31 +552,31 @@ export class Partitions {
     const isListed = (key: string): boolean =>
       isThrottledReplica(ofTopic.get(key), replica.index, nodeId)
     const asLeader = isListed('leader.replication.throttled.replicas')
-    // Commits wait for a follower that is in sync, and its leader would take it for silent.
+    // Never throttle an in-sync follower: commits wait for it, and its leader would think it dead.
     const asFollower = !isr.includes(nodeId) && isListed('follower.replication.throttled.replicas')
     replica.throttled = asLeader || asFollower ? { asLeader, asFollower } : UNTHROTTLED
   }
 
   #remove(topic: TopicImage): void {
-    for (const { index } of topic.partitions) this.#leave(topic, index)
+    for (const { index } of topic.partitions) this.#deleteReplica(topic, index)
     this.#byTopic.delete(topic.id)
     this.#traffic.delete(topic.id)
   }
 
   /** Closes and deletes a replica that is no longer assigned to this node. */
-  #leave(topic: TopicImage, index: number): void {
+  #deleteReplica(topic: TopicImage, index: number): void {
     const { logs } = this.#options
     this.#close(topic, index)
     this.#logCalls.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
   }
 
-  /** Ends a replica's role, or withdraws its open. Returns the partition if it was open. */
+  /** Ends a replica's role, or cancels its open. Returns the partition if it was open. */
   #close(topic: TopicImage, index: number): Partition | undefined {
     const partitions = this.#byTopic.get(topic.id)
     const partition = partitions?.get(index)
     partitions?.delete(index)
     if (partition !== undefined) this.#outdated.delete(partition)
-    this.#opener.withdraw(topic, index)
+    this.#opener.cancel(topic, index)
     this.#vetting.forget(topic.id, index)
     this.#fullDisk.forget(topic.id, index)
     void partition?.close()

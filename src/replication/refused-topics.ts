@@ -17,7 +17,7 @@ export class RefusedTopics {
     this.#env = env
   }
 
-  /** Why the topic is refused, and the way out. Null if it is not. */
+  /** Why the topic is refused, and what the operator can do. Null if it is not. */
   reasonOf(topic: string): string | null {
     const refusal = topicRefusal(this.#env.image().configs.ofTopic(topic))
     return refusal && `Cannot lead or follow the topic ${topic}: ${refusal}`

@@ -1,4 +1,4 @@
-/** Decides when the controller must hear which log dir holds a replica of this node (KIP-858). */
+/** Decides when to tell the controller which log dir holds a replica of this node (KIP-858). */
 import type { Uuid } from '../base/index.ts'
 import type { LogManager, StoredLog } from '../log/index.ts'
 import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
@@ -36,38 +36,44 @@ export class ReplicaDirectories {
     const recorded = image.directories[image.replicas.indexOf(this.#env.nodeId)]
     const directoryId = this.#idOf(logDir)
     if (directoryId === null || directoryId === recorded || !isOurs()) return
-    this.#assignments.note(topicId, image.index, directoryId)
+    this.#assignments.enqueue(topicId, image.index, directoryId)
   }
 
   declareLost(topicId: Uuid, index: number): void {
-    this.#assignments.note(topicId, index, directoryIds.LOST)
+    this.#assignments.enqueue(topicId, index, directoryIds.LOST)
   }
 
   /** Keeps the controller from electing the replica, until its log dir is reported again. */
   declareShort(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    this.#assignments.note(topicId, index, directoryIds.SHORT)
+    this.#assignments.enqueue(topicId, index, directoryIds.SHORT)
   }
 
-  /** Takes the replica out of the ISR. Unlike {@link declareShort}, it casts no doubt on the log. */
+  /**
+   * Takes the replica out of the ISR. Unlike {@link declareShort}, it does not make it a suspect.
+   */
   declareFull(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    this.#assignments.note(topicId, index, directoryIds.FULL)
+    this.#assignments.enqueue(topicId, index, directoryIds.FULL)
   }
 
   /** Reports the log dir even if the image names it, which makes the controller try an election. */
   offer({ topicId, index, log }: Partition): void {
     const directoryId = this.#idOf(log.logDir)
-    if (directoryId !== null) this.#assignments.note(topicId, index, directoryId)
+    if (directoryId !== null) this.#assignments.enqueue(topicId, index, directoryId)
   }
 
-  /** From now on, and for the moves of which the last process could not tell the controller. */
+  /**
+   * Reports each move between log dirs to the controller from now on, and also the moves that the
+   * previous process finished without reporting them.
+   */
   reportMoves({ topics, features }: MetadataImage): void {
     const { logs, nodeId } = this.#env
     logs.moves.onMoved = (log) => this.#moved(log)
     for (const log of logs.moves.unconfirmed()) this.#moved(log)
     if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    // The target of such a move may have failed since the start looked for lost replicas.
+    // The target log dir of an unreported move may have failed since startup checked for lost
+    // replicas.
     for (const { topicId, partition } of logs.missing()) {
       const image = topicId ? topics.partition(topicId, partition) : undefined
       const directory = image?.directories[image.replicas.indexOf(nodeId)]
@@ -102,7 +108,7 @@ export class ReplicaDirectories {
     }
     try {
       if (this.#refused.has(topic.name) || !log.belongsTo(topic.id)) return
-      this.#assignments.note(topic.id, log.partition, directoryId)
+      this.#assignments.enqueue(topic.id, log.partition, directoryId)
     } catch (error) {
       ignoreLogError(error)
     }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 
 describe('ReplicationThrottle', () => {
-  test('lets through as much as the rate says, over any time', () => {
+  test('lets through the configured rate over a minute', () => {
     const throttle = new ReplicationThrottle(() => 1_000)
     let sent = 0
     for (let nowMs = 0; nowMs <= 60_000; nowMs += 10) {
@@ -14,7 +14,7 @@ describe('ReplicationThrottle', () => {
     expect(sent).toBeLessThanOrEqual(61_500)
   })
 
-  test('a large piece is paid for afterwards; a new rate holds at once', () => {
+  test('blocks until a large transfer is paid off, and applies a new rate at once', () => {
     let rate = 100
     const throttle = new ReplicationThrottle(() => rate)
     throttle.record(1_100, 0)
@@ -25,7 +25,7 @@ describe('ReplicationThrottle', () => {
     expect(throttle.isExceeded(10_101)).toBe(false)
   })
 
-  test('without a limit nothing is exceeded', () => {
+  test('is never exceeded without a limit', () => {
     const throttle = new ReplicationThrottle(() => Number.MAX_SAFE_INTEGER)
     throttle.record(1e12, 0)
     expect(throttle.isExceeded(0)).toBe(false)
@@ -39,6 +39,6 @@ test.each([
   ['0:2,1:3', true],
   ['1:2, 0:3', false],
   ['11:3', false],
-])('%j names replica 3 of partition 1: %s', (list, expected) => {
+])('the list of throttled replicas %j names broker 3 for partition 1: %s', (list, expected) => {
   expect(isThrottledReplica(list, 1, 3)).toBe(expected)
 })

@@ -12,9 +12,9 @@ export const voteNotKept: Exhibit = {
   patches: [
     {
       file: 'src/quorum/core/election.ts',
-      find: `    turn.set({ votedFor: request.candidate })
-    turn.persist()`,
-      replace: '    turn.set({ votedFor: request.candidate })',
+      find: `    context.set({ votedFor: request.candidate })
+    context.persist()`,
+      replace: '    context.set({ votedFor: request.candidate })',
     },
   ],
 }

@@ -22,12 +22,12 @@ export const voterSpeaksBeforeItsDisk: Exhibit = {
     },
     {
       file: 'src/quorum/core/follower.ts',
-      find: `  learnHighWatermark(turn)
-  if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  else resumeFetching(turn)`,
-      replace: `  learnHighWatermark(turn)
-  if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  resumeFetching(turn)`,
+      find: `  learnHighWatermark(context)
+  if (canVote) context.do({ kind: 'sync', logEnd: log.end })
+  else resumeFetching(context)`,
+      replace: `  learnHighWatermark(context)
+  if (canVote) context.do({ kind: 'sync', logEnd: log.end })
+  resumeFetching(context)`,
     },
   ],
 }

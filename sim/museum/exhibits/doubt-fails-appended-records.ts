@@ -11,9 +11,9 @@ export const doubtFailsAppendedRecords: Exhibit = {
   patches: [
     {
       file: 'src/replication/leader/follower-watch.ts',
-      find: '    leader.propose(state.withoutDead(',
+      find: '    leader.propose(\n',
       replace: `    if (lease.isInDoubt) replica.failWaiters('leadershipLost')
-    leader.propose(state.withoutDead(`,
+    leader.propose(\n`,
     },
   ],
 }

@@ -11,7 +11,7 @@ import {
   newRestoredClusterId,
   readIdentity,
   readStoredImage,
-  surveyMetadataLog,
+  inspectMetadataLog,
 } from '../../quorum/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
@@ -121,7 +121,7 @@ function hasRunHere(disk: Disk, node: RestoreTarget, clusterId: string): boolean
   // A broker that was left out has formatted itself and copied the metadata, but was refused.
   return (
     isController ||
-    (surveyMetadataLog(disk, path).hasRecords &&
+    (inspectMetadataLog(disk, path).hasRecords &&
       readStoredImage(disk, path).cluster.broker(nodeId) !== undefined)
   )
 }

@@ -9,7 +9,7 @@ import {
   errorCodes,
   errorName,
 } from '../../protocol/index.ts'
-import { formatDirectories, readStoredVoters, surveyMetadataLog } from '../../quorum/index.ts'
+import { formatDirectories, readStoredVoters, inspectMetadataLog } from '../../quorum/index.ts'
 import type { VoterSet } from '../../quorum/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
 import type { NodeSecurity } from '../../security/node/index.ts'
@@ -49,7 +49,7 @@ export async function joinCluster(
       `Cannot set node.id: found ${nodeId}, but ${dirs.join(', ')} belongs to node ${known.nodeId}. If this machine brings the data, list it first in ${JOIN_KEY}, as ${known.nodeId}@HOST, and give it that node.id. Otherwise start it with an empty directory`,
     )
   }
-  if (known !== undefined && surveyMetadataLog(io.disk, metadataLogDir).hasRecords) {
+  if (known !== undefined && inspectMetadataLog(io.disk, metadataLogDir).hasRecords) {
     const stored = { ...known, voters: readStoredVoters(io.disk, metadataLogDir) }
     if (knowsOtherVoters(stored)) return
     const others = members.filter(({ id }) => id !== nodeId)

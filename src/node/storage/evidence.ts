@@ -21,7 +21,7 @@ import {
   QUORUM_STATE_FILE,
   readIdentity,
   readStoredVoters,
-  surveyMetadataLog,
+  inspectMetadataLog,
 } from '../../quorum/index.ts'
 import type { DirectoryIdentity, MetadataFiles } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -43,7 +43,7 @@ export function checkEvidence(deps: Deps, config: NodeConfig): void {
     unlessUnreadable(() => ({
       path,
       identity: readIdentity(deps.disk, path),
-      metadata: surveyMetadataLog(deps.disk, path),
+      metadata: inspectMetadataLog(deps.disk, path),
     })),
   )
   checkDirectoryIds(dirs)
@@ -74,7 +74,7 @@ export function checkMetadataEnd(
   brokerEpoch: number | null,
 ): void {
   if (brokerEpoch === null || brokerEpoch < logEnd) return
-  const end = Math.max(logEnd, surveyMetadataLog(disk, config.metadataLogDir).snapshotEnd)
+  const end = Math.max(logEnd, inspectMetadataLog(disk, config.metadataLogDir).snapshotEnd)
   // `checkEvidence` has judged a log without records.
   if (end === 0 || brokerEpoch < end || !isOnlyVoter(disk, config)) return
   throw new ConfigError(

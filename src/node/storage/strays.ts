@@ -10,10 +10,10 @@ import { listPartitionDirs, LOCK, removePartitionDir, surveyLogDir } from '../..
 import type { PartitionDir } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {
-  isStoredLogWhole,
+  isStoredLogIntact,
   readIdentity,
   readStoredImage,
-  surveyMetadataLog,
+  inspectMetadataLog,
 } from '../../quorum/index.ts'
 import { ConfigError } from '../config/server-properties.ts'
 
@@ -138,7 +138,7 @@ function whyMetadataMayLag(
   logDirs: readonly string[],
   registeredEpoch: number,
 ): string | null {
-  if (!isStoredLogWhole(disk, metadataLogDirOf(disk, logDirs))) {
+  if (!isStoredLogIntact(disk, metadataLogDirOf(disk, logDirs))) {
     return "the metadata log cannot be read to its end: see 'highwater log verify'"
   }
   const isCurrent = logDirs.every((dir) => {
@@ -164,7 +164,7 @@ function nodeIdOf(disk: Disk, logDirs: readonly string[]): number {
 }
 
 function metadataLogDirOf(disk: Disk, logDirs: readonly string[]): string {
-  const found = logDirs.filter((dir) => surveyMetadataLog(disk, dir).hasRecords)
+  const found = logDirs.filter((dir) => inspectMetadataLog(disk, dir).hasRecords)
   if (found[0] !== undefined && found.length === 1) return found[0]
   throw new ConfigError(
     found.length === 0

@@ -3,7 +3,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { leaderHighWatermark, replicaName } from './transitions.ts'
-import type { QuorumState, Replica } from './state.ts'
+import type { QuorumState, ReplicaProgress } from './state.ts'
 import { isVoter } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
 import { METADATA_TOPIC } from '../network/wire-requests.ts'
@@ -73,8 +73,9 @@ function described(
   nowMs: number,
 ): Response['topics'][number]['partitions'][number] {
   const { role, self, epoch, voters, log } = state
-  const replicas: ReadonlyMap<string, Replica> = role.name === 'leader' ? role.replicas : new Map()
-  const row = (key: ReplicaKey, replica: Replica | undefined): ReplicaRow => ({
+  const replicas: ReadonlyMap<string, ReplicaProgress> =
+    role.name === 'leader' ? role.replicas : new Map()
+  const row = (key: ReplicaKey, replica: ReplicaProgress | undefined): ReplicaRow => ({
     replicaId: key.id,
     replicaDirectoryId: key.directoryId,
     logEndOffset: replica?.end ?? UNKNOWN,

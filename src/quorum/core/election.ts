@@ -22,8 +22,8 @@ import {
   observe,
   randomTimeoutMs,
 } from './transitions.ts'
-import { electionTimeoutMs, fetchTimeoutMs, growthOf } from './timeouts.ts'
-import type { Turn } from './turn.ts'
+import { electionTimeoutMs, fetchTimeoutMs, timeoutFactor } from './timeouts.ts'
+import type { StepContext } from './step-context.ts'
 import { isMajority } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
 
@@ -42,28 +42,28 @@ function skipsTooFar(state: QuorumState, epoch: number): boolean {
   return epoch > Math.max(SKIPPED_EPOCH_MAX, state.epoch + 1)
 }
 
-export function onVoteAsked(turn: Turn, token: number, request: VoteRequestCore): void {
-  const errorCode = voteProblem(turn.state, request)
+export function onVoteAsked(context: StepContext, token: number, request: VoteRequestCore): void {
+  const errorCode = voteErrorCode(context.state, request)
   if (errorCode !== errorCodes.NONE) {
-    return turn.answer(token, { kind: 'vote', errorCode, isGranted: false })
+    return context.answer(token, { kind: 'vote', errorCode, isGranted: false })
   }
-  if (request.epoch > turn.state.epoch) becomeUnattached(turn, request.epoch)
-  const isGranted = mayGrant(turn, request)
+  if (request.epoch > context.state.epoch) becomeUnattached(context, request.epoch)
+  const isGranted = mayGrant(context, request)
   // The candidate's log is too short, so the election waits for this node.
-  if (!isGranted && request.preVote && missesLeader(turn))
-    turn.setRole('follower', { fetchTimeoutAtMs: turn.nowMs })
-  if (isGranted && !request.preVote && turn.state.votedFor === null) {
-    becomeUnattached(turn, turn.state.epoch, turn.nowMs + randomTimeoutMs(turn))
-    turn.set({ votedFor: request.candidate })
-    turn.persist()
+  if (!isGranted && request.preVote && missesLeader(context))
+    context.setRole('follower', { fetchTimeoutAtMs: context.nowMs })
+  if (isGranted && !request.preVote && context.state.votedFor === null) {
+    becomeUnattached(context, context.state.epoch, context.nowMs + randomTimeoutMs(context))
+    context.set({ votedFor: request.candidate })
+    context.persist()
   }
-  turn.answer(token, { kind: 'vote', errorCode, isGranted })
+  context.answer(token, { kind: 'vote', errorCode, isGranted })
   // Slow voters ask for pre-votes at the same time. If all went on, each would vote for itself.
-  const givesWay = isGranted && request.preVote && request.candidate.id < turn.state.self.id
-  if (givesWay) endPreVote(turn, electionTimeoutMs(turn.state))
+  const givesWay = isGranted && request.preVote && request.candidate.id < context.state.self.id
+  if (givesWay) endPreVote(context, electionTimeoutMs(context.state))
 }
 
-function voteProblem(state: QuorumState, request: VoteRequestCore): number {
+function voteErrorCode(state: QuorumState, request: VoteRequestCore): number {
   const { epoch, voter, lastEpoch, lastOffset, preVote } = request
   const isLogPossible =
     lastOffset >= 0 && lastEpoch >= 0 && (preVote ? lastEpoch <= epoch : lastEpoch < epoch)
@@ -86,24 +86,25 @@ function sameDirectory(a: ReplicaKey, b: ReplicaKey): boolean {
 }
 
 /**
- * True for a follower that has not given up its silent leader only because its own slowness has
- * stretched the fetch timeout. Another voter's pre-vote confirms the silence, and ends that patience.
+ * True for a follower whose leader has been silent for the configured fetch timeout, but which
+ * still waits because it is slow itself and has extended that timeout. Another voter's pre-vote
+ * confirms the silence, so the follower stops waiting.
  */
-function missesLeader({ state, nowMs }: Turn): boolean {
+function missesLeader({ state, nowMs }: StepContext): boolean {
   const { role, leaderHeardMs, timings } = state
   if (role.name !== 'follower' || !role.hasFetched || role.isLost) return false
   return nowMs - leaderHeardMs >= timings.fetchTimeoutMs
 }
 
-function mayGrant(turn: Turn, request: VoteRequestCore): boolean {
-  const { role, votedFor, leader, log } = turn.state
+function mayGrant(context: StepContext, request: VoteRequestCore): boolean {
+  const { role, votedFor, leader, log } = context.state
   const { candidate, preVote, lastEpoch, lastOffset } = request
   const own = lastEpochOf(log)
   const isUpToDate = lastEpoch > own || (lastEpoch === own && lastOffset >= log.end)
   if (preVote) {
     if (role.name === 'leader' || role.name === 'failed') return false
     const hasLeader = role.name === 'follower' && role.hasFetched && !role.isLost
-    return isUpToDate && (!hasLeader || missesLeader(turn))
+    return isUpToDate && (!hasLeader || missesLeader(context))
   }
   if (role.name === 'leader' || role.name === 'resigned' || role.name === 'failed') return false
   if (votedFor !== null) return votedFor.id === candidate.id && sameDirectory(votedFor, candidate)
@@ -111,18 +112,18 @@ function mayGrant(turn: Turn, request: VoteRequestCore): boolean {
 }
 
 export function onVoteAnswered(
-  turn: Turn,
+  context: StepContext,
   answer: {
     readonly from: number
     readonly preVote: boolean
-    readonly news: LeaderAndEpoch
+    readonly leaderInfo: LeaderAndEpoch
     readonly isGranted: boolean
   },
 ): void {
-  const { from, preVote, news, isGranted } = answer
-  observe(turn, news)
-  const { role, epoch, voters } = turn.state
-  if (news.epoch !== epoch || !voters.some(({ id }) => id === from)) return
+  const { from, preVote, leaderInfo, isGranted } = answer
+  observe(context, leaderInfo)
+  const { role, epoch, voters } = context.state
+  if (leaderInfo.epoch !== epoch || !voters.some(({ id }) => id === from)) return
   if (role.name !== (preVote ? 'prospective' : 'candidate')) return
   const { granted, rejected, askAtMs } = role.ballot
   const ballot: Ballot = {
@@ -130,131 +131,140 @@ export function onVoteAnswered(
     rejected: isGranted ? rejected.filter((id) => id !== from) : [...new Set([...rejected, from])],
     askAtMs: new Map([...askAtMs].filter(([id]) => id !== from)),
   }
-  turn.set({ role: { ...role, ballot } })
+  context.set({ role: { ...role, ballot } })
   if (isMajority(ballot.granted.length, voters)) {
-    if (preVote) becomeCandidate(turn)
-    else becomeLeader(turn)
+    if (preVote) becomeCandidate(context)
+    else becomeLeader(context)
   } else if (isMajority(voters.length - ballot.rejected.length, voters)) {
     return
-  } else if (preVote) losePreVote(turn)
-  else waitAfterLoss(turn)
+  } else if (preVote) losePreVote(context)
+  else waitAfterLoss(context)
 }
 
 /** A voter does not support pre-votes (KIP-996), so the real election starts at once. */
-export function onPreVoteUnsupported(turn: Turn): void {
-  if (turn.role('prospective') !== null) becomeCandidate(turn)
+export function onPreVoteUnsupported(context: StepContext): void {
+  if (context.role('prospective') !== null) becomeCandidate(context)
 }
 
-function backoffMs(turn: Turn): number {
-  const { retries, timings } = turn.state
-  turn.set({ retries: retries + 1 })
+function backoffMs(context: StepContext): number {
+  const { retries, timings } = context.state
+  context.set({ retries: retries + 1 })
   const leastMs = timings.electionTimeoutMs * BACKOFF_SHARE
   const mostMs = Math.min(timings.electionBackoffMaxMs, leastMs * 2 ** Math.min(retries + 1, 10))
-  return (leastMs + turn.random * mostMs) * growthOf(turn.state)
+  return (leastMs + context.random * mostMs) * timeoutFactor(context.state)
 }
 
-function losePreVote(turn: Turn): void {
-  endPreVote(turn, backoffMs(turn))
+function losePreVote(context: StepContext): void {
+  endPreVote(context, backoffMs(context))
 }
 
 /** Follows the known leader again or becomes unattached, until it is time for the next pre-vote. */
-function endPreVote(turn: Turn, waitMs: number): void {
-  const { leader, epoch, role } = turn.state
+function endPreVote(context: StepContext, waitMs: number): void {
+  const { leader, epoch, role } = context.state
   if (role.name !== 'prospective') return
-  if (leader === null) return becomeUnattached(turn, epoch, turn.nowMs + waitMs)
-  becomeFollower(turn, epoch, leader.id, leader.endpoint)
-  const fetchTimeoutAtMs = turn.nowMs + Math.min(fetchTimeoutMs(turn.state), 2 * waitMs)
-  turn.setRole('follower', { fetchTimeoutAtMs, isLost: true })
+  if (leader === null) return becomeUnattached(context, epoch, context.nowMs + waitMs)
+  becomeFollower(context, epoch, leader.id, leader.endpoint)
+  const fetchTimeoutAtMs = context.nowMs + Math.min(fetchTimeoutMs(context.state), 2 * waitMs)
+  context.setRole('follower', { fetchTimeoutAtMs, isLost: true })
 }
 
-function waitAfterLoss(turn: Turn): void {
-  const role = turn.role('candidate')
+function waitAfterLoss(context: StepContext): void {
+  const role = context.role('candidate')
   if (role === null || role.isLost) return
-  const endsAtMs = Math.min(role.endsAtMs, turn.nowMs + backoffMs(turn))
-  turn.setRole('candidate', { isLost: true, endsAtMs })
+  const endsAtMs = Math.min(role.endsAtMs, context.nowMs + backoffMs(context))
+  context.setRole('candidate', { isLost: true, endsAtMs })
 }
 
-export function onBeginEpochAsked(turn: Turn, token: number, request: BeginEpochCore): void {
-  const { state } = turn
+export function onBeginEpochAsked(
+  context: StepContext,
+  token: number,
+  request: BeginEpochCore,
+): void {
+  const { state } = context
   const { epoch, leaderId, voter, endpoints } = request
-  const refuse = (errorCode: number): void => turn.answer(token, { kind: 'plain', errorCode })
+  const refuse = (errorCode: number): void => context.answer(token, { kind: 'plain', errorCode })
   if (epoch < state.epoch) return refuse(errorCodes.FENCED_LEADER_EPOCH)
   if (leaderId < 0 || leaderId === state.self.id) return refuse(errorCodes.INVALID_REQUEST)
   const isOther = epoch === state.epoch && state.leader !== null && state.leader.id !== leaderId
   if (isOther || skipsTooFar(state, epoch)) return refuse(errorCodes.INVALID_REQUEST)
   if (!isAddressedTo(state, voter)) return refuse(errorCodes.INVALID_VOTER_KEY)
   const leaderEndpoint = chooseEndpoint(endpoints, state.listenerName)
-  observe(turn, { epoch, leaderId, leaderEndpoint })
-  turn.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
+  observe(context, { epoch, leaderId, leaderEndpoint })
+  context.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
 /** The leader resigns. Its preferred successor stands for election at once, the others later. */
-export function onEndEpochAsked(turn: Turn, token: number, request: EndEpochCore): void {
-  const { state } = turn
+export function onEndEpochAsked(context: StepContext, token: number, request: EndEpochCore): void {
+  const { state } = context
   const { epoch, leaderId, candidates, endpoints } = request
-  const refuse = (errorCode: number): void => turn.answer(token, { kind: 'plain', errorCode })
+  const refuse = (errorCode: number): void => context.answer(token, { kind: 'plain', errorCode })
   if (epoch < state.epoch) return refuse(errorCodes.FENCED_LEADER_EPOCH)
   if (leaderId < 0 || leaderId === state.self.id) return refuse(errorCodes.INVALID_REQUEST)
   const isOther = epoch === state.epoch && state.leader !== null && state.leader.id !== leaderId
   if (isOther || skipsTooFar(state, epoch)) return refuse(errorCodes.INVALID_REQUEST)
-  observe(turn, { epoch, leaderId, leaderEndpoint: chooseEndpoint(endpoints, state.listenerName) })
+  observe(context, {
+    epoch,
+    leaderId,
+    leaderEndpoint: chooseEndpoint(endpoints, state.listenerName),
+  })
   const rank = candidates.findIndex(({ id }) => id === state.self.id)
-  losesLeader(turn, rank < 0 ? candidates.length : rank)
-  turn.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
+  scheduleCandidacy(context, rank < 0 ? candidates.length : rank)
+  context.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
 /** The leader is dead or silent. The voter with the next id stands for election first. */
-export function onLeaderGone(turn: Turn): void {
-  const { voters, self, leader } = turn.state
+export function onLeaderGone(context: StepContext): void {
+  const { voters, self, leader } = context.state
   const ids = voters.map(({ id }) => id).toSorted((a, b) => a - b)
   const of = (id: number): number => Math.max(0, ids.indexOf(id))
   const count = Math.max(1, ids.length)
-  losesLeader(turn, (of(self.id) - of(leader?.id ?? 0) - 1 + count) % count)
+  scheduleCandidacy(context, (of(self.id) - of(leader?.id ?? 0) - 1 + count) % count)
 }
 
-function losesLeader(turn: Turn, rank: number): void {
-  const { state, nowMs, random } = turn
-  const role = turn.role('follower')
+function scheduleCandidacy(context: StepContext, rank: number): void {
+  const { state, nowMs, random } = context
+  const role = context.role('follower')
   if (role === null || role.isLost) return
   const stepMs = electionTimeoutMs(state) * SUCCESSION_SHARE
   const atMs = nowMs + (rank + random / 4) * stepMs
-  turn.setRole('follower', {
+  context.setRole('follower', {
     isLost: true,
     fetchTimeoutAtMs: Math.min(role.fetchTimeoutAtMs, atMs),
   })
 }
 
 /** Runs the timers of the roles that have no leader. */
-export function tickElection(turn: Turn): void {
-  const { state, nowMs } = turn
+export function tickElection(context: StepContext): void {
+  const { state, nowMs } = context
   const { role } = state
   switch (role.name) {
     case 'unattached':
       if (nowMs >= role.electionAtMs) {
-        if (isVoterNow(state)) becomeProspective(turn)
-        else becomeUnattached(turn, state.epoch, Infinity)
+        if (isVoterNow(state)) becomeProspective(context)
+        else becomeUnattached(context, state.epoch, Infinity)
       }
       return
     case 'prospective':
-      if (nowMs >= role.endsAtMs) losePreVote(turn)
-      else askForVotes(turn)
+      if (nowMs >= role.endsAtMs) losePreVote(context)
+      else askForVotes(context)
       return
     case 'candidate':
-      if (nowMs >= role.endsAtMs) becomeProspective(turn)
-      else if (!role.isLost) askForVotes(turn)
+      if (nowMs >= role.endsAtMs) becomeProspective(context)
+      else if (!role.isLost) askForVotes(context)
       return
     case 'resigned':
       // A voter must not vote in the epoch that it led.
-      if (nowMs >= role.endsAtMs) becomeUnattached(turn, state.epoch + (isVoterNow(state) ? 1 : 0))
-      else sendEndEpoch(turn)
+      if (nowMs >= role.endsAtMs)
+        becomeUnattached(context, state.epoch + (isVoterNow(state) ? 1 : 0))
+      else sendEndEpoch(context)
       return
     default:
   }
 }
 
-function sendEndEpoch(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('resigned')
+function sendEndEpoch(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('resigned')
   if (role === null) return
   const askAtMs = new Map(role.askAtMs)
   for (const voter of otherVoters(state)) {
@@ -271,15 +281,19 @@ function sendEndEpoch(turn: Turn): void {
       candidates,
       endpoints: selfEndpoints,
     } as const
-    turn.do({ kind: 'send', to, request })
+    context.do({ kind: 'send', to, request })
   }
-  turn.setRole('resigned', { askAtMs })
+  context.setRole('resigned', { askAtMs })
 }
 
-export function onEndEpochAnswered(turn: Turn, from: number, news: LeaderAndEpoch): void {
-  observe(turn, news)
-  const role = turn.role('resigned')
+export function onEndEpochAnswered(
+  context: StepContext,
+  from: number,
+  leaderInfo: LeaderAndEpoch,
+): void {
+  observe(context, leaderInfo)
+  const role = context.role('resigned')
   if (role === null) return
   const askAtMs = new Map([...role.askAtMs].filter(([id]) => id !== from))
-  turn.setRole('resigned', { askAtMs })
+  context.setRole('resigned', { askAtMs })
 }

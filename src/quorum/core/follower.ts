@@ -4,8 +4,8 @@
 import { errorCodes } from '../../protocol/index.ts'
 import { onLeaderGone } from './election.ts'
 import { afterSnapshot, lastEpochOf, truncated, truncationFor } from './log-shape.ts'
-import { sendMembership } from './membership.ts'
-import { leaderAddress, someAddress } from '../network/peers.ts'
+import { sendVoterChange } from './membership.ts'
+import { leaderAddress, randomPeerAddress } from '../network/peers.ts'
 import type {
   Address,
   LeaderAndEpoch,
@@ -22,63 +22,63 @@ import {
   observe,
 } from './transitions.ts'
 import { electionTimeoutMs, fetchTimeoutMs } from './timeouts.ts'
-import type { Turn } from './turn.ts'
+import type { StepContext } from './step-context.ts'
 
 /** Maximum wait of a fetch at the leader (KafkaRaftClient). Short fetch timeouts lower it. */
 const FETCH_MAX_WAIT_MS = 500
 
-export function tickFollower(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('follower')
+export function tickFollower(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('follower')
   if (role !== null && nowMs >= role.fetchTimeoutAtMs && state.fetching.kind !== 'applying') {
-    if (role.hasFetched && !role.isLost) onLeaderSilent(turn, role.fetchTimeoutAtMs)
-    else if (isVoterNow(state)) return becomeProspective(turn)
-    else becomeUnattached(turn, state.epoch)
+    if (role.hasFetched && !role.isLost) onLeaderSilent(context, role.fetchTimeoutAtMs)
+    else if (isVoterNow(state)) return becomeProspective(context)
+    else becomeUnattached(context, state.epoch)
   }
-  sendFetch(turn)
-  sendMembership(turn)
+  sendFetch(context)
+  sendVoterChange(context)
 }
 
-function onLeaderSilent(turn: Turn, timeoutAtMs: number): void {
-  const { leader, leaderHeardMs, timings } = turn.state
+function onLeaderSilent(context: StepContext, timeoutAtMs: number): void {
+  const { leader, leaderHeardMs, timings } = context.state
   // If the timer is late, this node was paused itself, and the leader's answer may be waiting.
-  if (leader !== null && turn.nowMs - timeoutAtMs < timings.fetchTimeoutMs / 4) {
-    turn.set({ silentLeader: { ...leader, heardMs: leaderHeardMs } })
+  if (leader !== null && context.nowMs - timeoutAtMs < timings.fetchTimeoutMs / 4) {
+    context.set({ silentLeader: { ...leader, heardMs: leaderHeardMs } })
   }
-  turn.setRole('follower', { fetchTimeoutAtMs: Infinity })
-  onLeaderGone(turn)
+  context.setRole('follower', { fetchTimeoutAtMs: Infinity })
+  onLeaderGone(context)
 }
 
 /**
  * The silent leader, while the voters are probably replacing it. A replica that went back to it
  * then would learn of its successor only after another fetch timeout.
  */
-function shunnedLeader({ state, nowMs }: Turn): SilentLeader | null {
+function leaderToAvoid({ state, nowMs }: StepContext): SilentLeader | null {
   const { silentLeader } = state
-  const shunnedMs = fetchTimeoutMs(state) + electionTimeoutMs(state)
-  return silentLeader !== null && nowMs < silentLeader.heardMs + shunnedMs ? silentLeader : null
+  const avoidForMs = fetchTimeoutMs(state) + electionTimeoutMs(state)
+  return silentLeader !== null && nowMs < silentLeader.heardMs + avoidForMs ? silentLeader : null
 }
 
 /** Fetches from the leader. If the leader is unknown, the fetch goes to any peer to discover it. */
-export function sendFetch(turn: Turn): void {
-  const { state, nowMs } = turn
+export function sendFetch(context: StepContext): void {
+  const { state, nowMs } = context
   const { role, fetching, log, canVote } = state
   const isFollower = role.name === 'follower'
   if (!isFollower && role.name !== 'unattached' && role.name !== 'resigned') return
   if (fetching.kind !== 'idle' || fetching.atMs > nowMs) return
   // Flush first: any peer may be the leader, which counts the fetch as an acknowledgement.
   if (canVote && log.durableEnd < log.end) {
-    turn.set({ fetching: { kind: 'applying' } })
-    return turn.do({ kind: 'sync', logEnd: log.end })
+    context.set({ fetching: { kind: 'applying' } })
+    return context.do({ kind: 'sync', logEnd: log.end })
   }
   const to = isFollower
-    ? leaderAddress(state, turn.random)
-    : someAddress(state, turn.random, shunnedLeader(turn)?.endpoint)
+    ? leaderAddress(state, context.random)
+    : randomPeerAddress(state, context.random, leaderToAvoid(context)?.endpoint)
   const id = state.fetchId + 1
   if (to === null) {
-    return turn.set({ fetching: { kind: 'idle', atMs: nowMs + DISCOVERY_EVERY_MS } })
+    return context.set({ fetching: { kind: 'idle', atMs: nowMs + DISCOVERY_EVERY_MS } })
   }
-  turn.set({ fetchId: id, fetching: { kind: 'sent', id } })
+  context.set({ fetchId: id, fetching: { kind: 'sent', id } })
   const request = {
     kind: 'fetch',
     id,
@@ -89,183 +89,192 @@ export function sendFetch(turn: Turn): void {
     highWatermark: state.highWatermark ?? -1,
     maxWaitMs: isFollower ? Math.min(FETCH_MAX_WAIT_MS, state.timings.fetchTimeoutMs / 4) : 0,
   } as const
-  turn.do({ kind: 'send', to, request })
+  context.do({ kind: 'send', to, request })
 }
 
-function fetchAgainIn(turn: Turn, delayMs: number): void {
-  turn.set({ fetching: { kind: 'idle', atMs: turn.nowMs + delayMs } })
+function fetchAgainIn(context: StepContext, delayMs: number): void {
+  context.set({ fetching: { kind: 'idle', atMs: context.nowMs + delayMs } })
 }
 
-export function onFetchAnswered(turn: Turn, id: number, answer: FetchAnswer): void {
-  const { fetching, epoch, timings } = turn.state
+export function onFetchAnswered(context: StepContext, id: number, answer: FetchAnswer): void {
+  const { fetching, epoch, timings } = context.state
   const isAwaited = fetching.kind === 'sent' && fetching.id === id
-  const before = turn.role('follower')
-  if (isAwaited) fetchAgainIn(turn, 0)
-  const isHearsay = answer.errorCode !== errorCodes.NONE && answer.epoch === epoch
-  if (!isHearsay || answer.leaderId !== shunnedLeader(turn)?.id) observe(turn, answer)
-  const role = turn.role('follower')
+  const before = context.role('follower')
+  if (isAwaited) fetchAgainIn(context, 0)
+  const isSecondHand = answer.errorCode !== errorCodes.NONE && answer.epoch === epoch
+  if (!isSecondHand || answer.leaderId !== leaderToAvoid(context)?.id) observe(context, answer)
+  const role = context.role('follower')
   // Drop a stale response or one that changed the epoch. The next fetch gets the data again.
-  if (!isAwaited || turn.state.epoch !== epoch) return
-  if (role === null) return fetchAgainIn(turn, DISCOVERY_EVERY_MS)
+  if (!isAwaited || context.state.epoch !== epoch) return
+  if (role === null) return fetchAgainIn(context, DISCOVERY_EVERY_MS)
   if (before === null) return
-  const isOfLeader = answer.epoch === epoch && answer.leaderId === turn.state.leader?.id
+  const isOfLeader = answer.epoch === epoch && answer.leaderId === context.state.leader?.id
   if (answer.errorCode !== errorCodes.NONE || !isOfLeader) {
     // The leader says that it no longer leads, as it does after a restart.
-    if (answer.epoch === epoch && answer.leaderId === null) onLeaderGone(turn)
-    return fetchAgainIn(turn, timings.retryBackoffMs)
+    if (answer.epoch === epoch && answer.leaderId === null) onLeaderGone(context)
+    return fetchAgainIn(context, timings.retryBackoffMs)
   }
-  onFetched(turn, answer)
+  onFetched(context, answer)
 }
 
-function onFetched(turn: Turn, answer: FetchAnswer): void {
-  heardLeader(turn)
+function onFetched(context: StepContext, answer: FetchAnswer): void {
+  resetFetchTimeout(context)
   const { highWatermark, diverging, snapshot, payload } = answer
-  if (diverging !== null) return truncate(turn, diverging)
-  if (snapshot !== null) return fetchSnapshot(turn, snapshot)
-  turn.setRole('follower', { leaderHighWatermark: highWatermark })
+  if (diverging !== null) return truncate(context, diverging)
+  if (snapshot !== null) return fetchSnapshot(context, snapshot)
+  context.setRole('follower', { leaderHighWatermark: highWatermark })
   if (payload === null) {
-    learnHighWatermark(turn)
-    return sendFetch(turn)
+    learnHighWatermark(context)
+    return sendFetch(context)
   }
-  turn.set({ fetching: { kind: 'applying' } })
-  turn.do({ kind: 'append', epoch: turn.state.epoch, payload })
+  context.set({ fetching: { kind: 'applying' } })
+  context.do({ kind: 'append', epoch: context.state.epoch, payload })
 }
 
 /** Restarts the fetch timeout after a response from the leader. */
-function heardLeader(turn: Turn): void {
-  turn.set({ retries: 0, unledEpochs: 0, leaderHeardMs: turn.nowMs, silentLeader: null })
-  turn.setRole('follower', {
-    fetchTimeoutAtMs: turn.nowMs + fetchTimeoutMs(turn.state),
+function resetFetchTimeout(context: StepContext): void {
+  context.set({ retries: 0, leaderlessEpochs: 0, leaderHeardMs: context.nowMs, silentLeader: null })
+  context.setRole('follower', {
+    fetchTimeoutAtMs: context.nowMs + fetchTimeoutMs(context.state),
     hasFetched: true,
     isLost: false,
   })
 }
 
-function truncate(turn: Turn, end: NonNullable<FetchAnswer['diverging']>): void {
-  const { log, highWatermark, history } = turn.state
+function truncate(context: StepContext, end: NonNullable<FetchAnswer['diverging']>): void {
+  const { log, highWatermark, controlHistory } = context.state
   const offset = truncationFor(log, end)
   if (offset === null || offset < (highWatermark ?? 0)) {
     const message = `Cannot follow the leader: its log parts from this one at ${offset ?? 'a lost offset'}, below the high watermark ${highWatermark}`
-    return turn.do({ kind: 'fail', message })
+    return context.do({ kind: 'fail', message })
   }
-  const kept = history.filter((at, index) => index === 0 || at.offsetEnd <= offset)
-  turn.set({ log: truncated(log, offset), fetching: { kind: 'applying' }, history: kept })
-  takeFacts(turn)
-  turn.do({ kind: 'truncate', offset })
+  const kept = controlHistory.filter((at, index) => index === 0 || at.offsetEnd <= offset)
+  context.set({ log: truncated(log, offset), fetching: { kind: 'applying' }, controlHistory: kept })
+  adoptControlState(context)
+  context.do({ kind: 'truncate', offset })
 }
 
 /** Takes the voter set and kraft.version from the latest control record. */
-export function takeFacts(turn: Turn): void {
-  const { history, staticVoters } = turn.state
-  const facts = history.at(-1)?.facts
-  turn.set({
-    kraftVersion: facts?.kraftVersion ?? 0,
-    voters: facts?.voters ?? staticVoters,
+export function adoptControlState(context: StepContext): void {
+  const { controlHistory, staticVoters } = context.state
+  const controlState = controlHistory.at(-1)?.controlState
+  context.set({
+    kraftVersion: controlState?.kraftVersion ?? 0,
+    voters: controlState?.voters ?? staticVoters,
   })
 }
 
-function fetchSnapshot(turn: Turn, id: NonNullable<FetchAnswer['snapshot']>): void {
-  const { highWatermark, epoch, timings } = turn.state
-  const from = leaderAddress(turn.state, turn.random)
+function fetchSnapshot(context: StepContext, id: NonNullable<FetchAnswer['snapshot']>): void {
+  const { highWatermark, epoch, timings } = context.state
+  const from = leaderAddress(context.state, context.random)
   // Never replace committed records with an older snapshot. No leader has one of a later epoch.
   if (from === null || id.offsetEnd < (highWatermark ?? 0) || id.epoch > epoch) {
-    return fetchAgainIn(turn, timings.retryBackoffMs)
+    return fetchAgainIn(context, timings.retryBackoffMs)
   }
-  turn.set({ fetching: { kind: 'snapshot', id } })
-  turn.do({ kind: 'fetchSnapshot', id, from, epoch })
+  context.set({ fetching: { kind: 'snapshot', id } })
+  context.do({ kind: 'fetchSnapshot', id, from, epoch })
 }
 
 export function onSnapshotEvent(
-  turn: Turn,
+  context: StepContext,
   event: Extract<
     QuorumEvent,
     { kind: 'snapshotProgress' | 'snapshotFetched' | 'snapshotFailed' | 'snapshotInstalled' }
   >,
 ): void {
-  if (event.kind === 'snapshotInstalled') return installed(turn, event)
-  if (event.kind === 'snapshotFailed' && event.news !== null) observe(turn, event.news)
-  const { fetching, timings } = turn.state
-  const role = turn.role('follower')
+  if (event.kind === 'snapshotInstalled') return installed(context, event)
+  if (event.kind === 'snapshotFailed' && event.leaderInfo !== null)
+    observe(context, event.leaderInfo)
+  const { fetching, timings } = context.state
+  const role = context.role('follower')
   if (fetching.kind !== 'snapshot' || role === null) return
-  if (event.kind === 'snapshotFailed') return fetchAgainIn(turn, timings.retryBackoffMs)
-  heardLeader(turn)
+  if (event.kind === 'snapshotFailed') return fetchAgainIn(context, timings.retryBackoffMs)
+  resetFetchTimeout(context)
   if (event.kind === 'snapshotProgress') return
-  turn.set({ fetching: { kind: 'applying' } })
-  turn.do({ kind: 'installSnapshot', id: event.id })
+  context.set({ fetching: { kind: 'applying' } })
+  context.do({ kind: 'installSnapshot', id: event.id })
 }
 
 function installed(
-  turn: Turn,
-  { id, facts }: Extract<QuorumEvent, { kind: 'snapshotInstalled' }>,
+  context: StepContext,
+  { id, controlState }: Extract<QuorumEvent, { kind: 'snapshotInstalled' }>,
 ): void {
-  turn.set({
+  context.set({
     log: afterSnapshot(id),
-    history: [{ offsetEnd: id.offsetEnd, facts }],
-    highWatermark: Math.max(turn.state.highWatermark ?? 0, id.offsetEnd),
-    fetching: { kind: 'idle', atMs: turn.nowMs },
+    controlHistory: [{ offsetEnd: id.offsetEnd, controlState }],
+    highWatermark: Math.max(context.state.highWatermark ?? 0, id.offsetEnd),
+    fetching: { kind: 'idle', atMs: context.nowMs },
   })
-  takeFacts(turn)
-  sendFetch(turn)
+  adoptControlState(context)
+  sendFetch(context)
 }
 
 /** The fetched records are appended. A replica that can vote flushes them before the next fetch. */
-export function onFollowerAppended(turn: Turn): void {
-  const { log, canVote } = turn.state
-  learnHighWatermark(turn)
-  if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  else resumeFetching(turn)
+export function onFollowerAppended(context: StepContext): void {
+  const { log, canVote } = context.state
+  learnHighWatermark(context)
+  if (canVote) context.do({ kind: 'sync', logEnd: log.end })
+  else resumeFetching(context)
 }
 
-export function onTruncated(turn: Turn): void {
-  const { log, canVote } = turn.state
-  if (canVote && log.durableEnd < log.end) turn.do({ kind: 'sync', logEnd: log.end })
-  else resumeFetching(turn)
+export function onTruncated(context: StepContext): void {
+  const { log, canVote } = context.state
+  if (canVote && log.durableEnd < log.end) context.do({ kind: 'sync', logEnd: log.end })
+  else resumeFetching(context)
 }
 
 /** Fetches again once the last response is applied and, on a voter, flushed. */
-export function resumeFetching(turn: Turn): void {
-  const { fetching, log, canVote } = turn.state
+export function resumeFetching(context: StepContext): void {
+  const { fetching, log, canVote } = context.state
   if (fetching.kind !== 'applying') return
   if (canVote && log.durableEnd < log.end) return
-  fetchAgainIn(turn, 0)
-  sendFetch(turn)
+  fetchAgainIn(context, 0)
+  sendFetch(context)
 }
 
-export function onAppendRefused(turn: Turn): void {
-  if (turn.state.fetching.kind === 'applying') fetchAgainIn(turn, turn.state.timings.retryBackoffMs)
+export function onAppendRefused(context: StepContext): void {
+  if (context.state.fetching.kind === 'applying')
+    fetchAgainIn(context, context.state.timings.retryBackoffMs)
 }
 
 /** Pauses fetching, so that the leader does not keep resending data that cannot be written. */
-export function onDiskFull(turn: Turn): void {
-  const { fetching, timings } = turn.state
+export function onDiskFull(context: StepContext): void {
+  const { fetching, timings } = context.state
   const isWriting = fetching.kind === 'applying' || fetching.kind === 'snapshot'
-  if (isWriting) fetchAgainIn(turn, timings.fetchTimeoutMs / 4)
+  if (isWriting) fetchAgainIn(context, timings.fetchTimeoutMs / 4)
 }
 
 /** Adopts the leader's high watermark, capped at the local log end. It never falls. */
-function learnHighWatermark(turn: Turn): void {
-  const { log, highWatermark } = turn.state
-  const theirs = turn.role('follower')?.leaderHighWatermark ?? null
+function learnHighWatermark(context: StepContext): void {
+  const { log, highWatermark } = context.state
+  const theirs = context.role('follower')?.leaderHighWatermark ?? null
   if (theirs === null) return
   const reached = Math.min(theirs, log.end)
   if (reached <= (highWatermark ?? -1)) return
-  turn.set({ highWatermark: reached })
-  turn.do({ kind: 'commit', highWatermark: reached })
+  context.set({ highWatermark: reached })
+  context.do({ kind: 'commit', highWatermark: reached })
 }
 
-export function onFetchFailed(turn: Turn, id: number, reason: FailureReason, to: Address): void {
-  const { fetching, leader, timings } = turn.state
+export function onFetchFailed(
+  context: StepContext,
+  id: number,
+  reason: FailureReason,
+  to: Address,
+): void {
+  const { fetching, leader, timings } = context.state
   if (fetching.kind !== 'sent' || fetching.id !== id) return
-  const isFollower = turn.role('follower') !== null
-  if (!isFollower) return fetchAgainIn(turn, DISCOVERY_EVERY_MS)
+  const isFollower = context.role('follower') !== null
+  if (!isFollower) return fetchAgainIn(context, DISCOVERY_EVERY_MS)
   // A broken connection proves nothing, but a refused one means that the process is gone.
-  if (reason === 'refused' && to.id === leader?.id) onLeaderGone(turn)
-  fetchAgainIn(turn, reason === 'lost' ? 0 : timings.retryBackoffMs * (1 + turn.random))
-  sendFetch(turn)
+  if (reason === 'refused' && to.id === leader?.id) onLeaderGone(context)
+  fetchAgainIn(context, reason === 'lost' ? 0 : timings.retryBackoffMs * (1 + context.random))
+  sendFetch(context)
 }
 
-export function onMembershipAnswered(turn: Turn, news: LeaderAndEpoch): void {
-  observe(turn, news)
-  const isAccepted = news.errorCode === errorCodes.NONE && news.epoch === turn.state.epoch
-  if (isAccepted && turn.role('follower') !== null) turn.setRole('follower', { hasAnnounced: true })
+export function onMembershipAnswered(context: StepContext, leaderInfo: LeaderAndEpoch): void {
+  observe(context, leaderInfo)
+  const isAccepted =
+    leaderInfo.errorCode === errorCodes.NONE && leaderInfo.epoch === context.state.epoch
+  if (isAccepted && context.role('follower') !== null)
+    context.setRole('follower', { hasAnnounced: true })
 }

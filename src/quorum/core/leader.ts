@@ -4,23 +4,29 @@ import { errorCodes } from '../../protocol/index.ts'
 import {
   fetchRefusal,
   leaderHighWatermark,
-  leaderProblem,
+  leaderErrorCode,
   observe,
   replicaName,
   resign,
 } from './transitions.ts'
 import { compareLogs } from './log-shape.ts'
 import { addressOf, otherVoters } from '../network/peers.ts'
-import type { LeaderAndEpoch, FetchCore, FetchReply, QuorumState, Replica } from './state.ts'
+import type {
+  LeaderAndEpoch,
+  FetchCore,
+  FetchReply,
+  QuorumState,
+  ReplicaProgress,
+} from './state.ts'
 import { fetchTimeoutMs } from './timeouts.ts'
-import type { RoleOf, Turn } from './turn.ts'
+import type { RoleOf, StepContext } from './step-context.ts'
 import { isMajority, isVoter, majorityEnd } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
 import { onChangeCommitted } from './voter-changes.ts'
 
 /** A leader resigns after this many fetch timeouts without a majority fetching (KAFKA-15489). */
 const CHECK_QUORUM_TIMEOUTS = 1.5
-/** After this many fetch timeouts without a refused append, the full-disk timer starts anew. */
+/** After this many fetch timeouts without a refused append, the full-disk timer restarts. */
 const FULL_DISK_PAUSE_TIMEOUTS = 3
 /** Observers that were silent for so long are forgotten. */
 const OBSERVER_FORGOTTEN_MS = 5 * 60 * 1000
@@ -28,32 +34,36 @@ const OBSERVER_FORGOTTEN_MS = 5 * 60 * 1000
 type LeaderRole = RoleOf<'leader'>
 
 /** A fetch is also an acknowledgement: the voter has flushed everything below the fetch offset. */
-export function onFetchAsked(turn: Turn, token: number, request: FetchCore): void {
+export function onFetchAsked(context: StepContext, token: number, request: FetchCore): void {
   const { replica, epoch, offset, lastEpoch, maxWaitMs } = request
   const refuse = (errorCode: number): void =>
-    turn.answer(token, fetchRefusal(turn.state, errorCode))
+    context.answer(token, fetchRefusal(context.state, errorCode))
   const isPossible = lastEpoch >= 0 && lastEpoch <= epoch && offset >= 0 && maxWaitMs >= 0
   if (!isPossible) return refuse(errorCodes.INVALID_REQUEST)
-  const problem = leaderProblem(turn.state, epoch)
-  if (problem !== errorCodes.NONE) return refuse(problem)
-  const position = compareLogs(turn.state.log, offset, lastEpoch)
-  if (position.kind !== 'valid') {
-    noteFetch(turn, replica, null)
-    return turn.answer(token, {
-      ...fetchReply(turn.state, offset),
+  const errorCode = leaderErrorCode(context.state, epoch)
+  if (errorCode !== errorCodes.NONE) return refuse(errorCode)
+  const comparison = compareLogs(context.state.log, offset, lastEpoch)
+  if (comparison.kind !== 'valid') {
+    noteFetch(context, replica, null)
+    return context.answer(token, {
+      ...fetchReply(context.state, offset),
       read: null,
-      diverging: position.kind === 'diverging' ? position.end : null,
-      snapshot: position.kind === 'snapshot' ? position.id : null,
+      diverging: comparison.kind === 'diverging' ? comparison.end : null,
+      snapshot: comparison.kind === 'snapshot' ? comparison.id : null,
     })
   }
-  noteFetch(turn, replica, offset)
-  commit(turn)
-  const role = turn.role('leader')
+  noteFetch(context, replica, offset)
+  commit(context)
+  const role = context.role('leader')
   // This fetch may have committed the leader's own removal from the voter set.
   if (role === null) return refuse(errorCodes.NOT_LEADER_OR_FOLLOWER)
-  const parked = { token, ...request, deadlineMs: turn.nowMs + untilTickMs(turn.nowMs, maxWaitMs) }
-  if (isFetchDue(turn, parked)) turn.answer(token, fetchReply(turn.state, offset))
-  else turn.setRole('leader', { parked: [...role.parked, parked] })
+  const parked = {
+    token,
+    ...request,
+    deadlineMs: context.nowMs + untilTickMs(context.nowMs, maxWaitMs),
+  }
+  if (isFetchDue(context, parked)) context.answer(token, fetchReply(context.state, offset))
+  else context.setRole('leader', { parked: [...role.parked, parked] })
 }
 
 function fetchReply(state: QuorumState, offset: number): FetchReply & { readonly kind: 'fetch' } {
@@ -67,7 +77,7 @@ function fetchReply(state: QuorumState, offset: number): FetchReply & { readonly
 }
 
 function isFetchDue(
-  { state, nowMs }: Turn,
+  { state, nowMs }: StepContext,
   { offset, highWatermark, deadlineMs }: LeaderRole['parked'][number],
 ): boolean {
   const known = leaderHighWatermark(state) ?? -1
@@ -75,19 +85,19 @@ function isFetchDue(
 }
 
 /** Answers waiting fetches that have new records or a higher high watermark, or have timed out. */
-export function wakeFetches(turn: Turn): void {
-  const role = turn.role('leader')
+export function wakeFetches(context: StepContext): void {
+  const role = context.role('leader')
   if (role === null || role.parked.length === 0) return
-  const due = role.parked.filter((parked) => isFetchDue(turn, parked))
+  const due = role.parked.filter((parked) => isFetchDue(context, parked))
   if (due.length === 0) return
-  turn.setRole('leader', { parked: role.parked.filter((parked) => !due.includes(parked)) })
-  for (const { token, offset } of due) turn.answer(token, fetchReply(turn.state, offset))
+  context.setRole('leader', { parked: role.parked.filter((parked) => !due.includes(parked)) })
+  for (const { token, offset } of due) context.answer(token, fetchReply(context.state, offset))
 }
 
 /** Records a replica's progress. `offset` is null if its log diverges or it needs a snapshot. */
-export function noteFetch(turn: Turn, key: ReplicaKey, offset: number | null): void {
-  const { state, nowMs } = turn
-  const role = turn.role('leader')
+export function noteFetch(context: StepContext, key: ReplicaKey, offset: number | null): void {
+  const { state, nowMs } = context
+  const role = context.role('leader')
   if (role === null || key.id < 0 || key.id === state.self.id) return
   const name = replicaNameIn(state, key)
   const { end } = state.log
@@ -97,17 +107,17 @@ export function noteFetch(turn: Turn, key: ReplicaKey, offset: number | null): v
       ? null
       : offset >= end
         ? nowMs
-        : known !== undefined && offset >= known.leaderEndThen
+        : known !== undefined && offset >= known.leaderEndAtLastFetch
           ? known.lastFetchMs
           : null
-  const replica: Replica = {
+  const replica: ReplicaProgress = {
     key,
     end: offset === null ? (known?.end ?? null) : Math.max(offset, known?.end ?? 0),
     lastFetchMs: nowMs,
     lastCaughtUpMs: caughtUpMs ?? known?.lastCaughtUpMs ?? null,
-    leaderEndThen: end,
+    leaderEndAtLastFetch: end,
   }
-  turn.setRole('leader', { replicas: new Map([...role.replicas, [name, replica]]) })
+  context.setRole('leader', { replicas: new Map([...role.replicas, [name, replica]]) })
 }
 
 /** When the leader last heard a node, as a replica or as its silent predecessor; null: never. */
@@ -131,9 +141,9 @@ function replicaNameIn({ voters }: QuorumState, key: ReplicaKey): string {
  * record: what older epochs left behind is committed by a record of this one (KAFKA-12619, Raft
  * 5.4.2). It never falls.
  */
-export function commit(turn: Turn): void {
-  const { state } = turn
-  const role = turn.role('leader')
+export function commit(context: StepContext): void {
+  const { state } = context
+  const role = context.role('leader')
   if (role === null || state.voters.length === 0) return
   const ends = state.voters.map((voter) =>
     voter.id === state.self.id && isVoter([voter], state.self)
@@ -143,12 +153,12 @@ export function commit(turn: Turn): void {
   const reached = Math.min(majorityEnd(ends), state.log.end)
   const known = state.highWatermark ?? 0
   if (reached <= role.epochStart || reached <= known) return
-  turn.set({ highWatermark: reached, unledEpochs: 0 })
-  turn.do({ kind: 'commit', highWatermark: reached })
-  wakeFetches(turn)
-  onChangeCommitted(turn)
-  const isCommitted = (state.history.at(-1)?.offsetEnd ?? 0) <= reached
-  if (isCommitted && !isVoter(turn.state.voters, state.self)) resign(turn)
+  context.set({ highWatermark: reached, leaderlessEpochs: 0 })
+  context.do({ kind: 'commit', highWatermark: reached })
+  wakeFetches(context)
+  onChangeCommitted(context)
+  const isCommitted = (state.controlHistory.at(-1)?.offsetEnd ?? 0) <= reached
+  if (isCommitted && !isVoter(context.state.voters, state.self)) resign(context)
 }
 
 /** When the leader must resign unless more voters fetch; Infinity for a single voter. */
@@ -163,14 +173,14 @@ export function checkQuorumAtMs(state: QuorumState, role: LeaderRole): number {
   return majorityEnd(seen) + CHECK_QUORUM_TIMEOUTS * fetchTimeoutMs(state)
 }
 
-export function tickLeader(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('leader')
+export function tickLeader(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('leader')
   if (role === null) return
-  if (nowMs >= checkQuorumAtMs(state, role)) return resign(turn)
-  wakeFetches(turn)
-  forgetObservers(turn)
-  sendBeginEpoch(turn)
+  if (nowMs >= checkQuorumAtMs(state, role)) return resign(context)
+  wakeFetches(context)
+  forgetObservers(context)
+  sendBeginEpoch(context)
 }
 
 /**
@@ -178,20 +188,21 @@ export function tickLeader(turn: Turn): void {
  * and check-quorum does not notice. So it resigns after one fetch timeout, if the other voters form
  * a majority. Small batches that still fit do not reset this timer.
  */
-export function onOwnRefused(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('leader')
+export function onLeaderDiskFull(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('leader')
   if (role === null) return
   const timeoutMs = state.timings.fetchTimeoutMs
   const { sinceMs, lastMs } = role.fullDisk ?? { sinceMs: nowMs, lastMs: nowMs }
-  const isSameTime = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * timeoutMs
-  const fullDisk = { sinceMs: isSameTime ? sinceMs : nowMs, lastMs: nowMs }
-  turn.setRole('leader', { fullDisk })
-  if (nowMs - fullDisk.sinceMs >= timeoutMs && isDispensable(state, role, nowMs)) resign(turn)
+  const isSamePeriod = nowMs - lastMs <= FULL_DISK_PAUSE_TIMEOUTS * timeoutMs
+  const fullDisk = { sinceMs: isSamePeriod ? sinceMs : nowMs, lastMs: nowMs }
+  context.setRole('leader', { fullDisk })
+  if (nowMs - fullDisk.sinceMs >= timeoutMs && hasCaughtUpMajority(state, role, nowMs))
+    resign(context)
 }
 
 /** True if a majority without the leader is caught up, which shows that their disks have space. */
-function isDispensable(state: QuorumState, role: LeaderRole, nowMs: number): boolean {
+function hasCaughtUpMajority(state: QuorumState, role: LeaderRole, nowMs: number): boolean {
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
@@ -203,20 +214,21 @@ function isDispensable(state: QuorumState, role: LeaderRole, nowMs: number): boo
   return isMajority(ready.length, voters)
 }
 
-function forgetObservers(turn: Turn): void {
-  const role = turn.role('leader')
+function forgetObservers(context: StepContext): void {
+  const role = context.role('leader')
   if (role === null) return
-  const isOld = ({ key, lastFetchMs }: Replica): boolean =>
-    !isVoter(turn.state.voters, key) && turn.nowMs - (lastFetchMs ?? 0) > OBSERVER_FORGOTTEN_MS
+  const isOld = ({ key, lastFetchMs }: ReplicaProgress): boolean =>
+    !isVoter(context.state.voters, key) &&
+    context.nowMs - (lastFetchMs ?? 0) > OBSERVER_FORGOTTEN_MS
   if (![...role.replicas.values()].some(isOld)) return
   const replicas = new Map([...role.replicas].filter(([, replica]) => !isOld(replica)))
-  turn.setRole('leader', { replicas })
+  context.setRole('leader', { replicas })
 }
 
 /** Sends BeginQuorumEpoch to the voters, and repeats it for those not fetching (KAFKA-16926). */
-function sendBeginEpoch(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('leader')
+function sendBeginEpoch(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('leader')
   if (role === null) return
   const againMs = state.timings.fetchTimeoutMs / 2
   const beginAtMs = new Map<number, number>()
@@ -235,11 +247,11 @@ function sendBeginEpoch(turn: Turn): void {
       voter: { id, directoryId },
       endpoints: selfEndpoints,
     } as const
-    turn.do({ kind: 'send', to, request })
+    context.do({ kind: 'send', to, request })
   }
-  turn.setRole('leader', { beginAtMs })
+  context.setRole('leader', { beginAtMs })
 }
 
-export function onBeginEpochAnswered(turn: Turn, news: LeaderAndEpoch): void {
-  observe(turn, news)
+export function onBeginEpochAnswered(context: StepContext, leaderInfo: LeaderAndEpoch): void {
+  observe(context, leaderInfo)
 }

@@ -61,7 +61,7 @@ function commonLength(a: Twin, b: Twin): number {
   return length
 }
 
-describe('the shape of a log', () => {
+describe("the core's view of the metadata log", () => {
   it('knows where each epoch ends', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(3), { maxLength: 20 }), fc.nat(30), (steps, asked) => {
@@ -74,7 +74,7 @@ describe('the shape of a log', () => {
     )
   })
 
-  it('leads any follower to the end of the common prefix in few rounds', () => {
+  it('makes any follower truncate to the common prefix in a few rounds', () => {
     fc.assert(
       fc.property(twoLogs, ({ leader, follower }) => {
         const ours = shapeOf(leader)
@@ -99,7 +99,7 @@ describe('the shape of a log', () => {
     )
   })
 
-  it('answers the same once its beginning is gone, or with a snapshot', () => {
+  it('gives the same result, or a snapshot, after the start of the log is deleted', () => {
     fc.assert(
       fc.property(twoLogs, fc.nat(20), ({ leader, follower }, cut) => {
         const whole = shapeOf(leader)
@@ -118,7 +118,7 @@ describe('the shape of a log', () => {
     )
   })
 
-  it('goes on after a snapshot, and gives an empty log the newest one', () => {
+  it('continues after a snapshot, and gives an empty follower the newest snapshot', () => {
     const id = { offsetEnd: 10, epoch: 3 }
     const log = withBatch(afterSnapshot(id), 5, 12)
     expect(compareLogs(log, 10, 3)).toEqual({ kind: 'valid' })
@@ -131,7 +131,7 @@ describe('the shape of a log', () => {
     expect(compareLogs(emptyLog, 0, 0)).toEqual({ kind: 'valid' })
   })
 
-  it('never lets epochs fall or the end stand still', () => {
+  it('asserts that epochs never fall and that each batch advances the log end', () => {
     const log = withBatch(emptyLog, 3, 2)
     expect(() => withBatch(log, 2, 3)).toThrow('must not fall')
     expect(() => withBatch(log, 3, 2)).toThrow('must rise')

@@ -71,7 +71,7 @@ export function withSnapshot(log: LogShape, id: SnapshotId): LogShape {
   return id.offsetEnd > (log.snapshot?.offsetEnd ?? -1) ? { ...log, snapshot: id } : log
 }
 
-/** The log that begins anew after a snapshot. */
+/** The log that restarts after a snapshot. */
 export function afterSnapshot(id: SnapshotId): LogShape {
   return { base: id, epochs: [], end: id.offsetEnd, durableEnd: id.offsetEnd, snapshot: id }
 }
@@ -92,7 +92,7 @@ export function endOfEpoch(log: LogShape, epoch: number): EpochEnd | null {
 }
 
 /** How a fetching replica's log relates to the leader's. */
-export type Position =
+export type LogComparison =
   /** It is a prefix of the leader's log. */
   | { readonly kind: 'valid' }
   /** It diverges, and the replica must truncate to the end of this epoch. */
@@ -104,9 +104,9 @@ export type Position =
  * Compares the log of a sender, which ends at `offset` with a record of `lastEpoch`, with the
  * leader's. An empty log gets the newest snapshot where there is one: shorter than the whole log.
  */
-export function compareLogs(log: LogShape, offset: number, lastEpoch: number): Position {
+export function compareLogs(log: LogShape, offset: number, lastEpoch: number): LogComparison {
   const { base, snapshot } = log
-  const viaSnapshot: Position = { kind: 'snapshot', id: snapshot ?? base }
+  const viaSnapshot: LogComparison = { kind: 'snapshot', id: snapshot ?? base }
   if (offset === 0) return snapshot === null ? { kind: 'valid' } : viaSnapshot
   if (offset < base.offsetEnd) return viaSnapshot
   if (offset === base.offsetEnd && base.offsetEnd > 0) {

@@ -5,30 +5,30 @@
 import { leaderAddress } from '../network/peers.ts'
 import type { Outgoing, QuorumState } from './state.ts'
 import { isVoterNow } from './transitions.ts'
-import type { Turn } from './turn.ts'
+import type { StepContext } from './step-context.ts'
 import { isVoter, KRAFT_VERSION_MAX, KRAFT_VERSION_MIN, sameEndpoints } from './voters.ts'
 import type { Voter } from './voters.ts'
 
 /** Sends at most one request per fetch timeout, until the voter set is correct. */
-export function sendMembership(turn: Turn): void {
-  const { state, nowMs } = turn
-  const role = turn.role('follower')
-  if (role === null || !role.hasFetched || nowMs < role.membershipAtMs) return
-  turn.setRole('follower', { membershipAtMs: nowMs + state.timings.fetchTimeoutMs })
-  const to = leaderAddress(state, turn.random)
-  const request = wanted(state, role.hasAnnounced)
-  if (request?.kind === 'removeVoter') turn.set({ isReplacingVoter: true })
-  else if (isVoter(state.voters, state.self)) turn.set({ isReplacingVoter: false })
-  if (to !== null && request !== null) turn.do({ kind: 'send', to, request })
+export function sendVoterChange(context: StepContext): void {
+  const { state, nowMs } = context
+  const role = context.role('follower')
+  if (role === null || !role.hasFetched || nowMs < role.voterChangeAtMs) return
+  context.setRole('follower', { voterChangeAtMs: nowMs + state.timings.fetchTimeoutMs })
+  const to = leaderAddress(state, context.random)
+  const request = neededRequest(state, role.hasAnnounced)
+  if (request?.kind === 'removeVoter') context.set({ isReplacingVoter: true })
+  else if (isVoter(state.voters, state.self)) context.set({ isReplacingVoter: false })
+  if (to !== null && request !== null) context.do({ kind: 'send', to, request })
 }
 
-/** This replica as it should stand in the voter set. */
+/** This replica as it should appear in the voter set. */
 export function ownVoter({ self, selfEndpoints }: QuorumState): Voter {
   const range = { kraftVersionMin: KRAFT_VERSION_MIN, kraftVersionMax: KRAFT_VERSION_MAX }
   return { ...self, endpoints: selfEndpoints, ...range }
 }
 
-function wanted(state: QuorumState, hasAnnounced: boolean): Outgoing | null {
+function neededRequest(state: QuorumState, hasAnnounced: boolean): Outgoing | null {
   const { self, selfEndpoints, canVote, kraftVersion, epoch, voters } = state
   if (!canVote || selfEndpoints.length === 0) return null
   const voter = ownVoter(state)

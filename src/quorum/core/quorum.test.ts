@@ -10,7 +10,7 @@ const endpoint = { name: 'CONTROLLER', host: 'localhost', port: 9093 }
 const own: Voter = { ...self, endpoints: [endpoint], kraftVersionMin: 0, kraftVersionMax: 1 }
 const second: Voter = { ...own, id: 2, directoryId: 'RRRRRRRRRRRRRRRRRRRRRQ' }
 const third: Voter = { ...own, id: 3, directoryId: 'SSSSSSSSSSSSSSSSSSSSSQ' }
-const NO_NEWS = { errorCode: 0, leaderId: null, leaderEndpoint: null }
+const NO_LEADER = { errorCode: 0, leaderId: null, leaderEndpoint: null }
 
 interface Options extends Partial<Parameters<typeof initialState>[0]> {
   readonly voters?: readonly Voter[]
@@ -18,13 +18,14 @@ interface Options extends Partial<Parameters<typeof initialState>[0]> {
 }
 
 function replica({ voters = [own], kraftVersion = 1, ...overrides }: Options = {}): QuorumState {
-  const facts = kraftVersion === 0 ? { kraftVersion, voters: null } : { kraftVersion, voters }
+  const controlState =
+    kraftVersion === 0 ? { kraftVersion, voters: null } : { kraftVersion, voters }
   return initialState({
     self,
     selfEndpoints: [endpoint],
     staticVoters: voters,
     log: emptyLog,
-    history: [{ offsetEnd: 0, facts }],
+    controlHistory: [{ offsetEnd: 0, controlState }],
     ...overrides,
   })
 }
@@ -40,7 +41,7 @@ function runAt(nowMs: number, state: QuorumState, ...events: QuorumEvent[]): Ste
 }
 
 function appended(epoch: number, offsetEnd: number): QuorumEvent {
-  return { kind: 'appended', batches: [{ epoch, offsetEnd, facts: null }] }
+  return { kind: 'appended', batches: [{ epoch, offsetEnd, controlState: null }] }
 }
 
 function kindsOf(effects: readonly QuorumEffect[]): string[] {
@@ -48,18 +49,18 @@ function kindsOf(effects: readonly QuorumEffect[]): string[] {
 }
 
 /** The voter set as formatting leaves it. */
-function bootstrap(voters: readonly Voter[]): QuorumState['history'] {
-  return [{ offsetEnd: 0, facts: { kraftVersion: 1, voters }, isBootstrap: true }]
+function bootstrap(voters: readonly Voter[]): QuorumState['controlHistory'] {
+  return [{ offsetEnd: 0, controlState: { kraftVersion: 1, voters }, isBootstrap: true }]
 }
 
 /** Node 1 stands for election, and node 2 votes for it. */
 function elected(state: QuorumState, nowMs: number): Step {
   const vote = { kind: 'voteAnswered', from: 2, isGranted: true } as const
-  const newsOf = ({ epoch }: QuorumState) => ({ ...NO_NEWS, epoch })
+  const leaderInfoOf = ({ epoch }: QuorumState) => ({ ...NO_LEADER, epoch })
   const asking = runAt(nowMs, state, { kind: 'tick' }).state
-  const preVote = { ...vote, preVote: true, news: newsOf(asking) }
+  const preVote = { ...vote, preVote: true, leaderInfo: leaderInfoOf(asking) }
   const candidate = runAt(nowMs, asking, preVote).state
-  return runAt(nowMs, candidate, { ...vote, preVote: false, news: newsOf(candidate) })
+  return runAt(nowMs, candidate, { ...vote, preVote: false, leaderInfo: leaderInfoOf(candidate) })
 }
 
 const fresh: QuorumEvent = { kind: 'started', election: null }
@@ -74,7 +75,7 @@ describe('a quorum of one', () => {
     ])
   })
 
-  it('leads in a higher epoch than it ever saw, whichever file knows it', () => {
+  it('leads in a higher epoch than any in its quorum-state file or its log', () => {
     const election = { epoch: 7, leaderId: 1, votedFor: self }
     const log6 = withBatch(emptyLog, 6, 1)
     const log9 = withBatch(emptyLog, 9, 1)
@@ -115,7 +116,7 @@ describe('a quorum of one', () => {
     expect(late.effects).toEqual([])
   })
 
-  it('refuses a report of more on disk than was appended', () => {
+  it('asserts that no more is flushed than was appended', () => {
     const led = run(replica(), fresh).state
     expect(() => run(led, { kind: 'synced', durableEnd: 1 })).toThrow('Cannot have 1 on disk')
     expect(() => run(led, appended(1, 0))).toThrow('must rise')
@@ -123,23 +124,26 @@ describe('a quorum of one', () => {
 })
 
 describe('the voter set', () => {
-  it('is repeated in the log when it stands only in the bootstrap snapshot', () => {
-    const { effects } = run(replica({ history: bootstrap([own]) }), fresh)
+  it('is copied into the log when only the bootstrap snapshot has it', () => {
+    const { effects } = run(replica({ controlHistory: bootstrap([own]) }), fresh)
     expect(effects[1]).toMatchObject({ kind: 'appendEpochStart', voters: [own] })
   })
 
-  it('is repeated again when the record that had it is cut off', () => {
+  it('is copied into the log again after its record was truncated', () => {
     const voters = [own, second, third]
-    const facts = { kraftVersion: 1, voters }
-    const led = elected(run(replica({ voters, history: bootstrap(voters) }), fresh).state, 1000)
+    const controlState = { kraftVersion: 1, voters }
+    const led = elected(
+      run(replica({ voters, controlHistory: bootstrap(voters) }), fresh).state,
+      1000,
+    )
     expect(led.effects).toContainEqual(
       expect.objectContaining({ kind: 'appendEpochStart', voters }),
     )
-    const news = { ...NO_NEWS, epoch: 2, leaderId: 2 }
+    const leaderInfo = { ...NO_LEADER, epoch: 2, leaderId: 2 }
     const asking = runAt(
       1000,
       led.state,
-      { kind: 'appended', batches: [{ epoch: 1, offsetEnd: 1, facts }] },
+      { kind: 'appended', batches: [{ epoch: 1, offsetEnd: 1, controlState }] },
       { kind: 'synced', durableEnd: 1 },
       {
         kind: 'beginEpochAsked',
@@ -149,7 +153,7 @@ describe('the voter set', () => {
       { kind: 'tick' },
     ).state
     const diverging = { epoch: 0, endOffset: 0 }
-    const answer = { ...news, highWatermark: null, diverging, snapshot: null, payload: null }
+    const answer = { ...leaderInfo, highWatermark: null, diverging, snapshot: null, payload: null }
     const cut = runAt(
       1000,
       asking,
@@ -163,7 +167,7 @@ describe('the voter set', () => {
     )
   })
 
-  it('follows the address of this node', () => {
+  it("is rewritten when the leader's own address has changed", () => {
     const moved = { ...endpoint, port: 19093 }
     const { effects } = run(replica({ selfEndpoints: [moved] }), fresh)
     const voters = [{ ...own, endpoints: [moved] }]
@@ -178,7 +182,7 @@ describe('the voter set', () => {
     expect(effects[1]).toMatchObject({ kind: 'appendEpochStart', voters: null })
   })
 
-  it('gives no leadership to one of several, and none to an outsider', () => {
+  it('makes a node leader at startup only if that node is the sole voter', () => {
     const namesake = { ...own, directoryId: third.directoryId }
     for (const voters of [[own, second], [second], [namesake]]) {
       const { state, effects } = run(replica({ voters }), fresh)
@@ -202,32 +206,32 @@ function fetchOf(id: number, directoryId: string, offset: number, lastEpoch: num
 }
 
 describe('an election', () => {
-  it('begins with pre-votes that change nothing, and only then takes an epoch', () => {
+  it('begins with pre-votes that change no state, and only then raises the epoch', () => {
     const asked = runAt(1000, run(replica({ voters: [own, second, third] }), fresh).state, {
       kind: 'tick',
     })
     expect(asked.state).toMatchObject({ epoch: 0, votedFor: null, role: { name: 'prospective' } })
     expect(kindsOf(asked.effects).slice(0, 2)).toEqual(['send', 'send'])
-    const news = { ...NO_NEWS, epoch: 0 }
+    const leaderInfo = { ...NO_LEADER, epoch: 0 }
     const won = runAt(1000, asked.state, {
       kind: 'voteAnswered',
       from: 2,
       preVote: true,
-      news,
+      leaderInfo,
       isGranted: true,
     })
     expect(won.state).toMatchObject({ epoch: 1, votedFor: self, role: { name: 'candidate' } })
     expect(kindsOf(won.effects)).toEqual(['persistElection', 'send', 'send'])
   })
 
-  it('gets twice the time after each epoch without a leader, and more on a slow node', () => {
+  it('doubles its timeout after each epoch without a leader, and extends it on a slow node', () => {
     const tick = { kind: 'tick' } as const
     let { state } = run(replica({ voters: [own, second, third] }), fresh)
     const timesMs = [1, 2, 3, 4, 5].map((round) => {
       const nowMs = round * 100_000
-      const news = { ...NO_NEWS, epoch: state.epoch }
+      const leaderInfo = { ...NO_LEADER, epoch: state.epoch }
       const granted = { kind: 'voteAnswered', from: 2, preVote: true, isGranted: true } as const
-      state = runAt(nowMs, state, tick, { ...granted, news }).state
+      state = runAt(nowMs, state, tick, { ...granted, leaderInfo }).state
       return state.role.name === 'candidate' ? state.role.endsAtMs - nowMs : null
     })
     expect(timesMs).toEqual([1000, 2000, 4000, 8000, 8000])
@@ -254,7 +258,7 @@ describe('an election', () => {
     expect(kindsOf(run(voter, asked).effects)).toEqual(['persistElection', 'answer'])
   })
 
-  it('grants a vote once, on disk before it is answered, and only to a log that is as long', () => {
+  it('grants one vote per epoch, stored before the response, and only to an up-to-date log', () => {
     const log = withBatch(emptyLog, 1, 5)
     const voter = run(replica({ voters: [own, second, third], log }), fresh).state
     const ask = (candidate: Voter, lastOffset: number, lastEpoch = 1): QuorumEvent => ({
@@ -273,7 +277,7 @@ describe('an election', () => {
     expect(again.effects).toMatchObject([{ kind: 'answer', reply: { isGranted: true } }])
   })
 
-  it('is not for a node with the disk of another', () => {
+  it('refuses a vote request that is addressed to another directory id', () => {
     const voter = run(replica({ voters: [own, second, third] }), fresh).state
     const request = {
       epoch: 2,
@@ -287,7 +291,7 @@ describe('an election', () => {
     expect(effects).toMatchObject([{ kind: 'answer', reply: { errorCode: 125 } }])
   })
 
-  it('waits while a follower still hears its leader', () => {
+  it('gets no pre-vote from a follower that still hears from its leader', () => {
     const following = run(replica({ voters: [own, second, third] }), fresh, {
       kind: 'beginEpochAsked',
       token: 1,
@@ -305,7 +309,7 @@ describe('an election', () => {
     expect(run(following, asked).effects).toMatchObject([{ reply: { isGranted: true } }])
     const fetched = run(following, { kind: 'tick' })
     const answer = {
-      ...NO_NEWS,
+      ...NO_LEADER,
       epoch: 1,
       leaderId: 2,
       highWatermark: null,
@@ -322,10 +326,10 @@ describe('an election', () => {
   })
 
   it.each([
-    ['grants the pre-vote', 5, true, 'follower'],
-    ['stands itself if its log is longer', 4, false, 'prospective'],
+    ['grant it', 5, true, 'follower'],
+    ['run itself, if its log is longer,', 4, false, 'prospective'],
   ])(
-    'that is slow %s once another voter confirms the silence of the leader',
+    'makes a slow follower that misses its leader %s when another voter asks for a pre-vote',
     (_, lastOffset, isGranted, role) => {
       const at = (nowMs: number, state: QuorumState, event: QuorumEvent): Step =>
         step(state, event, { nowMs, random: 0, slowdown: 4 })
@@ -338,7 +342,7 @@ describe('an election', () => {
         { kind: 'tick' },
       )
       const nothing = { highWatermark: null, diverging: null, snapshot: null, payload: null }
-      const answer = { ...NO_NEWS, epoch: 1, leaderId: 3, ...nothing }
+      const answer = { ...NO_LEADER, epoch: 1, leaderId: 3, ...nothing }
       const heard = at(0, fetching, { kind: 'fetchAnswered', id: fetching.fetchId, answer }).state
       const request = { epoch: 1, candidate: second, voter: self, lastEpoch: 1, lastOffset }
       const asked = { kind: 'voteAsked', token: 2, request: { ...request, preVote: true } } as const
@@ -352,8 +356,8 @@ describe('an election', () => {
   )
 })
 
-describe('a leader of three', () => {
-  it('commits what a second voter has fetched beyond, and ignores observers and voters with another disk', () => {
+describe('the leader of three voters', () => {
+  it('commits what a second voter has fetched, and ignores observers and other directory ids', () => {
     const leader = leading()
     expect(leader).toMatchObject({ role: { name: 'leader' }, highWatermark: null })
     const namesake = runAt(1000, leader, fetchOf(2, third.directoryId, 1, 1))
@@ -363,7 +367,7 @@ describe('a leader of three', () => {
     expect(voter.state.highWatermark).toBe(1)
   })
 
-  it('answers a fetch at once when there is more, and else when something comes', () => {
+  it('parks a fetch at the log end, and answers it when a record is appended', () => {
     const parked = runAt(1000, leading(), fetchOf(9, third.directoryId, 1, 1))
     expect(kindsOf(parked.effects)).not.toContain('answer')
     const more = runAt(1000, parked.state, appended(1, 2))
@@ -398,12 +402,12 @@ describe('a leader of three', () => {
       return state.role.name
     }
 
-    it('steps down when that lasts for a fetch timeout', () => {
+    it('resigns when appends have failed for a fetch timeout', () => {
       expect(roleAfter(1000, 2000, 2900)).toBe('leader')
       expect(roleAfter(1000, 2000, 3000)).toBe('resigned')
     })
 
-    it('forgets a refusal of long ago', () => {
+    it('does not count an append that failed long ago', () => {
       expect(roleAfter(1000, 60_000, 61_000)).toBe('leader')
     })
   })
@@ -425,8 +429,8 @@ describe('a leader of three', () => {
   })
 })
 
-describe('a snapshot of its own', () => {
-  it('does not take the place of a newer one, which came from the leader meanwhile', () => {
+describe('a locally written snapshot', () => {
+  it('does not replace a newer one that was fetched from the leader meanwhile', () => {
     const fetched = { offsetEnd: 1000, epoch: 5 }
     const late = { offsetEnd: 500, epoch: 4 }
     const next = { offsetEnd: 1500, epoch: 5 }

@@ -33,7 +33,7 @@ import {
   onSnapshotEvent,
   onTruncated,
   onMembershipAnswered,
-  takeFacts,
+  adoptControlState,
   tickFollower,
 } from './follower.ts'
 import {
@@ -42,7 +42,7 @@ import {
   noteFetch,
   onBeginEpochAnswered,
   onFetchAsked,
-  onOwnRefused,
+  onLeaderDiskFull,
   tickLeader,
   wakeFetches,
 } from './leader.ts'
@@ -52,7 +52,7 @@ import type { Election } from '../storage/quorum-state.ts'
 import type { AppendedBatch, Moment, QuorumEffect, QuorumEvent, QuorumState } from './state.ts'
 import { TIMING_DEFAULTS } from './state.ts'
 import { becomeProspective, becomeUnattached, isVoterNow, resign } from './transitions.ts'
-import { Turn } from './turn.ts'
+import { StepContext } from './step-context.ts'
 import { onUpgradeAppended } from './version-upgrade.ts'
 import { isVoter } from './voters.ts'
 import {
@@ -69,7 +69,7 @@ export interface Step {
   readonly effects: readonly QuorumEffect[]
 }
 
-type InitialFields = 'self' | 'selfEndpoints' | 'staticVoters' | 'log' | 'history'
+type InitialFields = 'self' | 'selfEndpoints' | 'staticVoters' | 'log' | 'controlHistory'
 type OptionalFields =
   | 'canVote'
   | 'autoJoin'
@@ -83,7 +83,7 @@ type OptionalFields =
 export function initialState(
   init: Pick<QuorumState, InitialFields> & Partial<Pick<QuorumState, OptionalFields>>,
 ): QuorumState {
-  const facts = init.history.at(-1)?.facts
+  const controlState = init.controlHistory.at(-1)?.controlState
   return {
     canVote: true,
     autoJoin: false,
@@ -100,13 +100,13 @@ export function initialState(
     role: { name: 'unattached', electionAtMs: Infinity },
     isReplacingVoter: false,
     retries: 0,
-    unledEpochs: 0,
+    leaderlessEpochs: 0,
     leaderHeardMs: -Infinity,
     slowdown: 1,
     fetching: { kind: 'idle', atMs: Infinity },
     fetchId: 0,
-    voters: facts?.voters ?? init.staticVoters,
-    kraftVersion: facts?.kraftVersion ?? 0,
+    voters: controlState?.voters ?? init.staticVoters,
+    kraftVersion: controlState?.kraftVersion ?? 0,
   }
 }
 
@@ -116,75 +116,75 @@ export function initialState(
  */
 export function step(state: QuorumState, event: QuorumEvent, moment: Moment): Step {
   if (state.role.name === 'failed') return { state, effects: [] }
-  const turn = new Turn(state, moment)
-  take(turn, event)
-  checkStep(state, event, turn.state, turn.effects)
-  return { state: turn.state, effects: turn.effects }
+  const context = new StepContext(state, moment)
+  dispatch(context, event)
+  checkStep(state, event, context.state, context.effects)
+  return { state: context.state, effects: context.effects }
 }
 
-function take(turn: Turn, event: QuorumEvent): void {
+function dispatch(context: StepContext, event: QuorumEvent): void {
   switch (event.kind) {
     case 'started':
-      return start(turn, event.election)
+      return start(context, event.election)
     case 'tick':
-      return tick(turn)
+      return tick(context)
     case 'appended':
-      return appended(turn, event.batches)
+      return appended(context, event.batches)
     case 'synced':
-      return synced(turn, event.durableEnd)
+      return synced(context, event.durableEnd)
     case 'truncated':
-      return onTruncated(turn)
+      return onTruncated(context)
     case 'appendRefused':
-      return onAppendRefused(turn)
+      return onAppendRefused(context)
     case 'diskFull':
-      return onDiskFull(turn)
+      return onDiskFull(context)
     case 'votersRefused':
-      return onVotersRefused(turn)
+      return onVotersRefused(context)
     case 'ownRefused':
-      return onOwnRefused(turn)
+      return onLeaderDiskFull(context)
     case 'snapshotWritten':
-      return turn.set({ log: withSnapshot(turn.state.log, event.id) })
+      return context.set({ log: withSnapshot(context.state.log, event.id) })
     case 'logStartMoved':
-      return turn.set({ log: startingAt(turn.state.log, event.base) })
+      return context.set({ log: startingAt(context.state.log, event.base) })
     case 'snapshotProgress':
     case 'snapshotFetched':
     case 'snapshotFailed':
     case 'snapshotInstalled':
-      return onSnapshotEvent(turn, event)
+      return onSnapshotEvent(context, event)
     case 'voteAsked':
-      return onVoteAsked(turn, event.token, event.request)
+      return onVoteAsked(context, event.token, event.request)
     case 'beginEpochAsked':
-      return onBeginEpochAsked(turn, event.token, event.request)
+      return onBeginEpochAsked(context, event.token, event.request)
     case 'endEpochAsked':
-      return onEndEpochAsked(turn, event.token, event.request)
+      return onEndEpochAsked(context, event.token, event.request)
     case 'fetchAsked':
-      return onFetchAsked(turn, event.token, event.request)
+      return onFetchAsked(context, event.token, event.request)
     case 'snapshotAsked':
-      return noteFetch(turn, event.replica, null)
+      return noteFetch(context, event.replica, null)
     case 'addVoterAsked':
-      return onAddVoterAsked(turn, event.token, event.voter, event.ackWhenCommitted)
+      return onAddVoterAsked(context, event.token, event.voter, event.ackWhenCommitted)
     case 'removeVoterAsked':
-      return onRemoveVoterAsked(turn, event.token, event.voter)
+      return onRemoveVoterAsked(context, event.token, event.voter)
     case 'updateVoterAsked':
-      return onUpdateVoterAsked(turn, event.token, event.request)
+      return onUpdateVoterAsked(context, event.token, event.request)
     case 'changeAbandoned':
-      return onChangeAbandoned(turn, event.token)
+      return onChangeAbandoned(context, event.token)
     case 'voteAnswered':
-      return onVoteAnswered(turn, event)
+      return onVoteAnswered(context, event)
     case 'beginEpochAnswered':
-      return onBeginEpochAnswered(turn, event.news)
+      return onBeginEpochAnswered(context, event.leaderInfo)
     case 'endEpochAnswered':
-      return onEndEpochAnswered(turn, event.from, event.news)
+      return onEndEpochAnswered(context, event.from, event.leaderInfo)
     case 'fetchAnswered':
-      return onFetchAnswered(turn, event.id, event.answer)
+      return onFetchAnswered(context, event.id, event.answer)
     case 'membershipAnswered':
-      return onMembershipAnswered(turn, event.news)
+      return onMembershipAnswered(context, event.leaderInfo)
     case 'requestFailed':
-      return requestFailed(turn, event)
+      return requestFailed(context, event)
     case 'resign':
-      return turn.role('leader') === null ? undefined : resignNow(turn)
+      return context.role('leader') === null ? undefined : resignNow(context)
     case 'failed':
-      return turn.set({ role: { name: 'failed' } })
+      return context.set({ role: { name: 'failed' } })
     default:
       return unreachable(event)
   }
@@ -194,95 +194,96 @@ function take(turn: Turn, event: QuorumEvent): void {
  * A restarted leader must not lead the same epoch again (KAFKA-10527). It may have lost records,
  * and would write different ones with the same offsets and epoch. The stored vote is restored.
  */
-function start(turn: Turn, election: Election | null): void {
-  const { state, nowMs, random } = turn
+function start(context: StepContext, election: Election | null): void {
+  const { state, nowMs, random } = context
   const epoch = Math.max(election?.epoch ?? 0, lastEpochOf(state.log))
-  const isOfFile = election !== null && election.epoch === epoch
+  const isFromFile = election !== null && election.epoch === epoch
   const { electionTimeoutMs, firstElectionMs = electionTimeoutMs } = state.timings
-  turn.set({
+  context.set({
     epoch,
-    votedFor: isOfFile ? election.votedFor : null,
+    votedFor: isFromFile ? election.votedFor : null,
     role: { name: 'unattached', electionAtMs: nowMs + firstElectionMs * (1 + random) },
     fetching: { kind: 'idle', atMs: nowMs },
   })
-  const leaderId = isOfFile ? election.leaderId : null
-  if (leaderId !== null) turn.set({ leader: { id: leaderId, endpoint: null } })
-  if (!isVoterNow(state)) return becomeUnattached(turn, epoch, Infinity)
-  if (state.voters.length === 1 && isVoter(state.voters, state.self)) return becomeProspective(turn)
+  const leaderId = isFromFile ? election.leaderId : null
+  if (leaderId !== null) context.set({ leader: { id: leaderId, endpoint: null } })
+  if (!isVoterNow(state)) return becomeUnattached(context, epoch, Infinity)
+  if (state.voters.length === 1 && isVoter(state.voters, state.self))
+    return becomeProspective(context)
   if (leaderId !== state.self.id) return
   const askAtMs = new Map<number, number>()
   // The end of this role raises the epoch, which would disturb the election among the others.
   const endsAtMs = nowMs + electionTimeoutMs * (1 + random)
-  turn.set({ role: { name: 'resigned', endsAtMs, askAtMs, candidates: [] } })
+  context.set({ role: { name: 'resigned', endsAtMs, askAtMs, candidates: [] } })
 }
 
-function resignNow(turn: Turn): void {
-  resign(turn)
-  tickElection(turn)
+function resignNow(context: StepContext): void {
+  resign(context)
+  tickElection(context)
 }
 
-function tick(turn: Turn): void {
-  tickElection(turn)
-  tickFollower(turn)
-  tickLeader(turn)
+function tick(context: StepContext): void {
+  tickElection(context)
+  tickFollower(context)
+  tickLeader(context)
 }
 
-function appended(turn: Turn, batches: readonly AppendedBatch[]): void {
-  const { state } = turn
+function appended(context: StepContext, batches: readonly AppendedBatch[]): void {
+  const { state } = context
   let { log } = state
-  const history = [...state.history]
-  for (const { epoch, offsetEnd, facts } of batches) {
+  const controlHistory = [...state.controlHistory]
+  for (const { epoch, offsetEnd, controlState } of batches) {
     log = withBatch(log, epoch, offsetEnd)
-    if (facts !== null) history.push({ offsetEnd, facts })
+    if (controlState !== null) controlHistory.push({ offsetEnd, controlState })
   }
-  turn.set({ log })
-  if (history.length > state.history.length) {
-    turn.set({ history })
-    takeFacts(turn)
+  context.set({ log })
+  if (controlHistory.length > state.controlHistory.length) {
+    context.set({ controlHistory })
+    adoptControlState(context)
   }
-  if (turn.role('leader') === null) return onFollowerAppended(turn)
-  if (turn.state.kraftVersion > state.kraftVersion) onUpgradeAppended(turn)
-  turn.do({ kind: 'sync', logEnd: log.end })
-  onChangeAppended(turn)
-  wakeFetches(turn)
-  tickLeader(turn)
+  if (context.role('leader') === null) return onFollowerAppended(context)
+  if (context.state.kraftVersion > state.kraftVersion) onUpgradeAppended(context)
+  context.do({ kind: 'sync', logEnd: log.end })
+  onChangeAppended(context)
+  wakeFetches(context)
+  tickLeader(context)
 }
 
-function synced(turn: Turn, durableEnd: number): void {
-  const { log } = turn.state
+function synced(context: StepContext, durableEnd: number): void {
+  const { log } = context.state
   assert(durableEnd <= log.end, `Cannot have ${durableEnd} on disk: the log ends at ${log.end}`)
-  if (durableEnd > log.durableEnd) turn.set({ log: { ...log, durableEnd } })
-  commit(turn)
-  trimHistory(turn)
-  resumeFetching(turn)
+  if (durableEnd > log.durableEnd) context.set({ log: { ...log, durableEnd } })
+  commit(context)
+  trimControlHistory(context)
+  resumeFetching(context)
 }
 
-/** Drops superseded facts that no truncation can restore, because committed records stay. */
-function trimHistory(turn: Turn): void {
-  const { history, highWatermark } = turn.state
-  const index = history.findLastIndex(({ offsetEnd }) => offsetEnd <= (highWatermark ?? 0))
-  if (index > 0) turn.set({ history: history.slice(index) })
+/** Drops the control states that a committed one has replaced: no truncation can restore them. */
+function trimControlHistory(context: StepContext): void {
+  const { controlHistory, highWatermark } = context.state
+  const index = controlHistory.findLastIndex(({ offsetEnd }) => offsetEnd <= (highWatermark ?? 0))
+  if (index > 0) context.set({ controlHistory: controlHistory.slice(index) })
 }
 
 function requestFailed(
-  turn: Turn,
+  context: StepContext,
   { request, reason, to }: Extract<QuorumEvent, { kind: 'requestFailed' }>,
 ): void {
-  const { role, timings } = turn.state
-  const againMs = turn.nowMs + timings.retryBackoffMs * (1 + turn.random)
+  const { role, timings } = context.state
+  const againMs = context.nowMs + timings.retryBackoffMs * (1 + context.random)
   const id = to.id ?? -1
-  if (request.kind === 'fetch') return onFetchFailed(turn, request.id, reason, to)
+  if (request.kind === 'fetch') return onFetchFailed(context, request.id, reason, to)
   if (request.kind === 'vote' && request.preVote && reason === 'unsupported') {
-    return onPreVoteUnsupported(turn)
+    return onPreVoteUnsupported(context)
   }
   if (request.kind === 'vote' && (role.name === 'prospective' || role.name === 'candidate')) {
     const { askAtMs } = role.ballot
     if (!askAtMs.has(id)) return
     const ballot = { ...role.ballot, askAtMs: new Map([...askAtMs, [id, againMs]]) }
-    return turn.set({ role: { ...role, ballot } })
+    return context.set({ role: { ...role, ballot } })
   }
   if (request.kind === 'endEpoch' && role.name === 'resigned' && role.askAtMs.has(id)) {
-    turn.setRole('resigned', { askAtMs: new Map([...role.askAtMs, [id, againMs]]) })
+    context.setRole('resigned', { askAtMs: new Map([...role.askAtMs, [id, againMs]]) })
   }
 }
 
@@ -301,7 +302,7 @@ export function nextTickMs(state: QuorumState): number {
       return Math.min(role.endsAtMs, fetchAtMs, ...role.askAtMs.values())
     case 'follower': {
       const giveUpAtMs = fetching.kind === 'applying' ? Infinity : role.fetchTimeoutAtMs
-      return Math.min(giveUpAtMs, fetchAtMs, role.hasFetched ? role.membershipAtMs : Infinity)
+      return Math.min(giveUpAtMs, fetchAtMs, role.hasFetched ? role.voterChangeAtMs : Infinity)
     }
     case 'leader':
       return Math.min(

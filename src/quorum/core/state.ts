@@ -1,7 +1,7 @@
 /** The types of the core: a replica's state, the events it receives and the effects it requests. */
 import type { Election } from '../storage/quorum-state.ts'
 import type { EpochEnd, LogShape } from './log-shape.ts'
-import type { QuorumFacts } from '../storage/metadata-batch.ts'
+import type { ControlState } from '../storage/metadata-batch.ts'
 import type { SnapshotId } from '../snapshots/snapshot-file.ts'
 import type { ReplicaKey, Voter, VoterEndpoint, VoterSet } from './voters.ts'
 
@@ -56,14 +56,14 @@ export interface Ballot {
 }
 
 /** The leader's view of a replica's progress. */
-export interface Replica {
+export interface ReplicaProgress {
   readonly key: ReplicaKey
   /** Its log end, which is durable for a voter; null if unknown in this epoch. */
   readonly end: number | null
   readonly lastFetchMs: number | null
   readonly lastCaughtUpMs: number | null
   /** The leader's log end when this replica last fetched. */
-  readonly leaderEndThen: number
+  readonly leaderEndAtLastFetch: number
 }
 
 /** A fetch that waits for new records or a higher high watermark. */
@@ -110,7 +110,7 @@ export type Role =
       readonly sinceMs: number
       readonly granted: readonly number[]
       /** Voters and observers, keyed by `replicaName`. */
-      readonly replicas: ReadonlyMap<string, Replica>
+      readonly replicas: ReadonlyMap<string, ReplicaProgress>
       readonly parked: readonly ParkedFetch[]
       /** When to send BeginQuorumEpoch again, by voter id. */
       readonly beginAtMs: ReadonlyMap<number, number>
@@ -129,8 +129,8 @@ export type Role =
       readonly isLost: boolean
       /** From the last fetch response; null if the leader does not know it yet. */
       readonly leaderHighWatermark: number | null
-      /** When `sendMembership` runs next. */
-      readonly membershipAtMs: number
+      /** When `sendVoterChange` runs next. */
+      readonly voterChangeAtMs: number
       /** This leader has accepted an UpdateRaftVoter of this replica. */
       readonly hasAnnounced: boolean
     }
@@ -155,13 +155,13 @@ export type Fetching =
   | { readonly kind: 'applying' }
   | { readonly kind: 'snapshot'; readonly id: SnapshotId }
 
-/** The quorum's facts as of the record before `offsetEnd`. */
-export interface FactsAt {
+/** The control state that applies from `offsetEnd` on. */
+export interface ControlStateAt {
   readonly offsetEnd: number
-  readonly facts: QuorumFacts
+  readonly controlState: ControlState
   /**
-   * The facts come from the bootstrap snapshot (0-0). Followers never fetch that, so the leader
-   * must copy them into the log. Default: false.
+   * The state comes from the bootstrap snapshot (0-0). Followers never fetch that, so the leader
+   * must copy it into the log. Default: false.
    */
   readonly isBootstrap?: boolean
 }
@@ -194,8 +194,8 @@ export interface QuorumState {
   readonly role: Role
   /** Elections in a row that this node could not win. */
   readonly retries: number
-  /** The epochs that have begun since this node last saw a leader at work. */
-  readonly unledEpochs: number
+  /** The epochs that have begun since this node last heard from a leader, or committed as one. */
+  readonly leaderlessEpochs: number
   /** When a leader last answered a fetch. */
   readonly leaderHeardMs: number
   /** See {@link Moment.slowdown}. */
@@ -208,8 +208,8 @@ export interface QuorumState {
    */
   readonly voters: VoterSet
   readonly kraftVersion: number
-  /** Facts that a truncation may restore, oldest first. The last entry is current. */
-  readonly history: readonly FactsAt[]
+  /** The control states that a truncation may restore, oldest first. The last entry is current. */
+  readonly controlHistory: readonly ControlStateAt[]
   readonly log: LogShape
   /** One past the last record that is known to be committed; null: nothing is known. */
   readonly highWatermark: number | null
@@ -303,7 +303,7 @@ export interface AppendedBatch {
   /** Exclusive. */
   readonly offsetEnd: number
   /** The new voter set and kraft.version if this batch changes them, otherwise null. */
-  readonly facts: QuorumFacts | null
+  readonly controlState: ControlState | null
 }
 
 /**
@@ -335,12 +335,12 @@ export type QuorumEvent =
   /** Another chunk of the snapshot has arrived. */
   | { readonly kind: 'snapshotProgress' }
   | { readonly kind: 'snapshotFetched'; readonly id: SnapshotId }
-  | { readonly kind: 'snapshotFailed'; readonly news: LeaderAndEpoch | null }
+  | { readonly kind: 'snapshotFailed'; readonly leaderInfo: LeaderAndEpoch | null }
   /** The fetched snapshot has replaced the log. */
   | {
       readonly kind: 'snapshotInstalled'
       readonly id: SnapshotId
-      readonly facts: QuorumFacts
+      readonly controlState: ControlState
     }
   | { readonly kind: 'voteAsked'; readonly token: number; readonly request: VoteRequestCore }
   | { readonly kind: 'beginEpochAsked'; readonly token: number; readonly request: BeginEpochCore }
@@ -362,14 +362,22 @@ export type QuorumEvent =
       readonly kind: 'voteAnswered'
       readonly from: number
       readonly preVote: boolean
-      readonly news: LeaderAndEpoch
+      readonly leaderInfo: LeaderAndEpoch
       readonly isGranted: boolean
     }
-  | { readonly kind: 'beginEpochAnswered'; readonly from: number; readonly news: LeaderAndEpoch }
-  | { readonly kind: 'endEpochAnswered'; readonly from: number; readonly news: LeaderAndEpoch }
+  | {
+      readonly kind: 'beginEpochAnswered'
+      readonly from: number
+      readonly leaderInfo: LeaderAndEpoch
+    }
+  | {
+      readonly kind: 'endEpochAnswered'
+      readonly from: number
+      readonly leaderInfo: LeaderAndEpoch
+    }
   | { readonly kind: 'fetchAnswered'; readonly id: number; readonly answer: FetchAnswer }
   /** The response to updateVoter, addVoter or removeVoter. */
-  | { readonly kind: 'membershipAnswered'; readonly news: LeaderAndEpoch }
+  | { readonly kind: 'membershipAnswered'; readonly leaderInfo: LeaderAndEpoch }
   | {
       readonly kind: 'requestFailed'
       readonly to: Address
@@ -417,15 +425,15 @@ export type QuorumEffect =
    * epoch than this.
    */
   | { readonly kind: 'append'; readonly epoch: number; readonly payload: unknown }
-  /** Cut the log, and report `truncated`. */
+  /** Truncate the log, and report `truncated`. */
   | { readonly kind: 'truncate'; readonly offset: number }
   /** fsync the log up to `logEnd`, then report `synced`. */
   | { readonly kind: 'sync'; readonly logEnd: number }
-  /** Records below `highWatermark` are committed: hand them out, in order. */
+  /** Records below `highWatermark` are committed: deliver them to the listener, in order. */
   | { readonly kind: 'commit'; readonly highWatermark: number }
   | { readonly kind: 'send'; readonly to: Address; readonly request: Outgoing }
   | { readonly kind: 'answer'; readonly token: number; readonly reply: Reply }
-  /** Fetch the snapshot piece by piece from the leader. */
+  /** Fetch the snapshot chunk by chunk from the leader. */
   | {
       readonly kind: 'fetchSnapshot'
       readonly id: SnapshotId

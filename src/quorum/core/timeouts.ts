@@ -1,20 +1,23 @@
 /**
- * The quorum's timeouts of the moment. With fixed ones, voters that need longer for an election than
- * the timeout allows would interrupt each other for ever.
+ * The quorum's adaptive timeouts. With fixed ones, voters that need longer for an election than the
+ * timeout allows would interrupt each other for ever.
  */
 import type { QuorumState } from './state.ts'
 
-const GROWTH_MAX = 8
+const FACTOR_MAX = 8
 
-/** Timeouts grow while this node is slow, and double with each election that brings no leader. */
-export function growthOf({ slowdown, unledEpochs }: QuorumState): number {
-  return Math.max(slowdown, Math.min(2 ** (unledEpochs - 1), GROWTH_MAX))
+/**
+ * The factor by which timeouts are multiplied. It grows while this node is slow, and doubles with
+ * each election that brings no leader.
+ */
+export function timeoutFactor({ slowdown, leaderlessEpochs }: QuorumState): number {
+  return Math.max(slowdown, Math.min(2 ** (leaderlessEpochs - 1), FACTOR_MAX))
 }
 
 export function electionTimeoutMs(state: QuorumState): number {
-  return state.timings.electionTimeoutMs * growthOf(state)
+  return state.timings.electionTimeoutMs * timeoutFactor(state)
 }
 
 export function fetchTimeoutMs(state: QuorumState): number {
-  return state.timings.fetchTimeoutMs * growthOf(state)
+  return state.timings.fetchTimeoutMs * timeoutFactor(state)
 }

@@ -7,9 +7,9 @@ import { assert } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { addressOf, knownEndpoint, otherVoters } from '../network/peers.ts'
 import { lastEpochOf } from './log-shape.ts'
-import type { Ballot, LeaderAndEpoch, HostPort, QuorumState, Replica } from './state.ts'
-import { electionTimeoutMs, fetchTimeoutMs, growthOf } from './timeouts.ts'
-import type { Turn } from './turn.ts'
+import type { Ballot, LeaderAndEpoch, HostPort, QuorumState, ReplicaProgress } from './state.ts'
+import { electionTimeoutMs, fetchTimeoutMs, timeoutFactor } from './timeouts.ts'
+import type { StepContext } from './step-context.ts'
 import { isMajority, isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, VoterSet } from './voters.ts'
 
@@ -22,88 +22,95 @@ export const DISCOVERY_EVERY_MS = 100
  * needs a majority of the new voter set, and its own vote does not count.
  */
 export function isVoterNow(state: QuorumState): boolean {
-  const { canVote, voters, self, history, highWatermark } = state
+  const { canVote, voters, self, controlHistory, highWatermark } = state
   if (!canVote || isVoter(voters, self)) return canVote
-  const last = history.at(-1)
+  const last = controlHistory.at(-1)
   if (last === undefined || (highWatermark !== null && last.offsetEnd <= highWatermark))
     return false
-  return isVoter(history.at(-2)?.facts.voters ?? [], self)
+  return isVoter(controlHistory.at(-2)?.controlState.voters ?? [], self)
 }
 
 export function replicaName({ id, directoryId }: ReplicaKey): string {
   return `${id}:${directoryId}`
 }
 
-export function randomTimeoutMs({ state, random }: Turn): number {
+export function randomTimeoutMs({ state, random }: StepContext): number {
   return electionTimeoutMs(state) * (1 + random)
 }
 
-function enterEpoch(turn: Turn, epoch: number): void {
-  turn.set({ epoch, votedFor: null, leader: null, unledEpochs: turn.state.unledEpochs + 1 })
+function enterEpoch(context: StepContext, epoch: number): void {
+  context.set({
+    epoch,
+    votedFor: null,
+    leader: null,
+    leaderlessEpochs: context.state.leaderlessEpochs + 1,
+  })
 }
 
 /** Enters the unattached role in `epoch`. By default, a running election timer keeps running. */
-export function becomeUnattached(turn: Turn, epoch: number, electionAtMs?: number): void {
-  const { state } = turn
+export function becomeUnattached(context: StepContext, epoch: number, electionAtMs?: number): void {
+  const { state } = context
   const { role } = state
   const isNewEpoch = epoch > state.epoch
-  if (isNewEpoch) enterEpoch(turn, epoch)
+  if (isNewEpoch) enterEpoch(context, epoch)
   const running =
     role.name === 'unattached'
       ? role.electionAtMs
       : role.name === 'prospective' || role.name === 'candidate'
         ? role.endsAtMs
         : Infinity
-  const atMs = electionAtMs ?? (running === Infinity ? turn.nowMs + randomTimeoutMs(turn) : running)
-  turn.set({
+  const atMs =
+    electionAtMs ?? (running === Infinity ? context.nowMs + randomTimeoutMs(context) : running)
+  context.set({
     role: { name: 'unattached', electionAtMs: isVoterNow(state) ? atMs : Infinity },
-    fetching: { kind: 'idle', atMs: turn.nowMs },
+    fetching: { kind: 'idle', atMs: context.nowMs },
   })
-  if (isNewEpoch) turn.persist()
-  leaveLeadership(turn, role)
+  if (isNewEpoch) context.persist()
+  leaveLeadership(context, role)
 }
 
 export function becomeFollower(
-  turn: Turn,
+  context: StepContext,
   epoch: number,
   leaderId: number,
   endpoint: HostPort | null,
 ): void {
-  const { state } = turn
+  const { state } = context
   const isNewEpoch = epoch > state.epoch
   const isNewLeader = isNewEpoch || state.leader === null
   const known = endpoint ?? (isNewLeader ? null : (state.leader?.endpoint ?? null))
-  if (isNewEpoch) enterEpoch(turn, epoch)
-  turn.set({
+  if (isNewEpoch) enterEpoch(context, epoch)
+  context.set({
     leader: { id: leaderId, endpoint: known ?? knownEndpoint(state, leaderId) },
     role: {
       name: 'follower',
-      fetchTimeoutAtMs: turn.nowMs + fetchTimeoutMs(turn.state),
+      fetchTimeoutAtMs: context.nowMs + fetchTimeoutMs(context.state),
       hasFetched: false,
       isLost: false,
       leaderHighWatermark: null,
-      membershipAtMs: turn.nowMs + (state.kraftVersion === 0 ? 0 : state.timings.fetchTimeoutMs),
+      voterChangeAtMs:
+        context.nowMs + (state.kraftVersion === 0 ? 0 : state.timings.fetchTimeoutMs),
       hasAnnounced: false,
     },
-    fetching: { kind: 'idle', atMs: turn.nowMs },
+    fetching: { kind: 'idle', atMs: context.nowMs },
   })
-  if (isNewLeader) turn.persist()
-  leaveLeadership(turn, state.role)
+  if (isNewLeader) context.persist()
+  leaveLeadership(context, state.role)
 }
 
 /** Refuses the requests that still wait at a former leader. */
-function leaveLeadership(turn: Turn, role: QuorumState['role']): void {
+function leaveLeadership(context: StepContext, role: QuorumState['role']): void {
   if (role.name !== 'leader') return
   const errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
-  for (const { token } of role.parked) turn.answer(token, fetchRefusal(turn.state, errorCode))
+  for (const { token } of role.parked) context.answer(token, fetchRefusal(context.state, errorCode))
   const token = role.change?.token ?? null
-  if (token !== null) turn.answer(token, { kind: 'plain', errorCode })
+  if (token !== null) context.answer(token, { kind: 'plain', errorCode })
 }
 
 export function fetchRefusal(
   state: QuorumState,
   errorCode: number,
-): Extract<Parameters<Turn['answer']>[1], { kind: 'fetch' }> {
+): Extract<Parameters<StepContext['answer']>[1], { kind: 'fetch' }> {
   return {
     kind: 'fetch',
     errorCode,
@@ -115,8 +122,8 @@ export function fetchRefusal(
   }
 }
 
-function newBallot(turn: Turn): Ballot {
-  const { state, nowMs } = turn
+function newBallot(context: StepContext): Ballot {
+  const { state, nowMs } = context
   const askAtMs = new Map(otherVoters(state).map(({ id }) => [id, nowMs] as const))
   return {
     granted: isVoter(state.voters, state.self) ? [state.self.id] : [],
@@ -127,44 +134,44 @@ function newBallot(turn: Turn): Ballot {
 }
 
 /** Asks the others whether they would vote for it. The only voter need not ask. */
-export function becomeProspective(turn: Turn): void {
-  const { state } = turn
+export function becomeProspective(context: StepContext): void {
+  const { state } = context
   assert(isVoterNow(state), 'Only a voter stands for election')
-  const ballot = newBallot(turn)
-  const endsAtMs = turn.nowMs + randomTimeoutMs(turn)
-  turn.set({ role: { name: 'prospective', ballot, endsAtMs } })
-  if (isMajority(ballot.granted.length, state.voters)) becomeCandidate(turn)
-  else askForVotes(turn)
+  const ballot = newBallot(context)
+  const endsAtMs = context.nowMs + randomTimeoutMs(context)
+  context.set({ role: { name: 'prospective', ballot, endsAtMs } })
+  if (isMajority(ballot.granted.length, state.voters)) becomeCandidate(context)
+  else askForVotes(context)
 }
 
 /**
  * Votes for itself in the next epoch. Vote and, if that is a majority already, leadership are
  * persisted at once.
  */
-export function becomeCandidate(turn: Turn): void {
-  const { state } = turn
-  assert(turn.role('prospective') !== null, 'Only a prospective replica becomes candidate')
-  const ballot = newBallot(turn)
-  enterEpoch(turn, state.epoch + 1)
-  const endsAtMs = turn.nowMs + randomTimeoutMs(turn)
-  turn.set({
+export function becomeCandidate(context: StepContext): void {
+  const { state } = context
+  assert(context.role('prospective') !== null, 'Only a prospective replica becomes candidate')
+  const ballot = newBallot(context)
+  enterEpoch(context, state.epoch + 1)
+  const endsAtMs = context.nowMs + randomTimeoutMs(context)
+  context.set({
     votedFor: state.self,
     role: { name: 'candidate', ballot, endsAtMs, isLost: false },
   })
-  if (isMajority(ballot.granted.length, state.voters)) return becomeLeader(turn)
-  turn.persist()
-  askForVotes(turn)
+  if (isMajority(ballot.granted.length, state.voters)) return becomeLeader(context)
+  context.persist()
+  askForVotes(context)
 }
 
 /** Sends a vote request to each voter that has not answered and whose retry time has come. */
-export function askForVotes(turn: Turn): void {
-  const { state, nowMs } = turn
+export function askForVotes(context: StepContext): void {
+  const { state, nowMs } = context
   const { role, self, epoch, log, timings } = state
   if (role.name !== 'prospective' && role.name !== 'candidate') return
   const askAtMs = new Map(role.ballot.askAtMs)
   for (const voter of otherVoters(state)) {
     if ((askAtMs.get(voter.id) ?? Infinity) > nowMs) continue
-    askAtMs.set(voter.id, nowMs + timings.requestTimeoutMs * growthOf(state))
+    askAtMs.set(voter.id, nowMs + timings.requestTimeoutMs * timeoutFactor(state))
     const to = addressOf(state, voter)
     if (to === null) continue
     const { id, directoryId } = voter
@@ -177,18 +184,18 @@ export function askForVotes(turn: Turn): void {
       lastOffset: log.end,
       preVote: role.name === 'prospective',
     } as const
-    turn.do({ kind: 'send', to, request })
+    context.do({ kind: 'send', to, request })
   }
-  turn.set({ role: { ...role, ballot: { ...role.ballot, askAtMs } } })
+  context.set({ role: { ...role, ballot: { ...role.ballot, askAtMs } } })
 }
 
-export function becomeLeader(turn: Turn): void {
-  const { state, nowMs } = turn
+export function becomeLeader(context: StepContext): void {
+  const { state, nowMs } = context
   const { epoch, self, log } = state
-  const candidate = turn.role('candidate')
+  const candidate = context.role('candidate')
   assert(candidate !== null, 'Only a candidate becomes leader')
   const { granted } = candidate.ballot
-  turn.set({
+  context.set({
     leader: { id: self.id, endpoint: knownEndpoint(state, self.id) },
     retries: 0,
     role: {
@@ -196,7 +203,7 @@ export function becomeLeader(turn: Turn): void {
       epochStart: log.end,
       sinceMs: nowMs,
       granted,
-      replicas: new Map<string, Replica>(),
+      replicas: new Map<string, ReplicaProgress>(),
       parked: [],
       beginAtMs: new Map(otherVoters(state).map(({ id }) => [id, nowMs] as const)),
       change: null,
@@ -204,31 +211,31 @@ export function becomeLeader(turn: Turn): void {
       fullDisk: null,
     },
   })
-  turn.persist()
-  const voters = votersToRepeat(state)
-  turn.do({ kind: 'appendEpochStart', epoch, grantingVoters: granted, voters })
+  context.persist()
+  const voters = votersToWrite(state)
+  context.do({ kind: 'appendEpochStart', epoch, grantingVoters: granted, voters })
 }
 
 /**
  * The voter set that a new leader must write into the log, or null when the log has the right one.
  */
-function votersToRepeat(state: QuorumState): VoterSet | null {
+function votersToWrite(state: QuorumState): VoterSet | null {
   if (state.kraftVersion === 0) return null
   const own = state.voters.find(({ id }) => id === state.self.id)
   const moved =
     own !== undefined &&
     state.selfEndpoints.length > 0 &&
     !sameEndpoints(own.endpoints, state.selfEndpoints)
-  if (!moved) return state.history.at(-1)?.isBootstrap === true ? state.voters : null
+  if (!moved) return state.controlHistory.at(-1)?.isBootstrap === true ? state.voters : null
   return state.voters.map((voter) =>
     voter === own ? { ...voter, endpoints: state.selfEndpoints } : voter,
   )
 }
 
 /** Gives up leadership and ranks the other voters as successors, longest log first. */
-export function resign(turn: Turn): void {
-  const { state } = turn
-  const role = turn.role('leader')
+export function resign(context: StepContext): void {
+  const { state } = context
+  const role = context.role('leader')
   assert(role !== null, 'Only a leader resigns')
   const endOf = (id: number, directoryId: string): number =>
     role.replicas.get(replicaName({ id, directoryId }))?.end ?? -1
@@ -236,44 +243,44 @@ export function resign(turn: Turn): void {
     .map(({ id, directoryId }) => ({ id, directoryId, end: endOf(id, directoryId) }))
     .toSorted((a, b) => b.end - a.end || a.id - b.id)
     .map(({ id, directoryId }) => ({ id, directoryId }))
-  turn.set({
+  context.set({
     silentLeader: null,
     role: {
       name: 'resigned',
-      endsAtMs: turn.nowMs + randomTimeoutMs(turn),
-      askAtMs: new Map(candidates.map(({ id }) => [id, turn.nowMs] as const)),
+      endsAtMs: context.nowMs + randomTimeoutMs(context),
+      askAtMs: new Map(candidates.map(({ id }) => [id, context.nowMs] as const)),
       candidates,
     },
     fetching: { kind: 'idle', atMs: Infinity },
   })
-  leaveLeadership(turn, role)
+  leaveLeadership(context, role)
 }
 
 /** Adopts a higher epoch, or the leader of the current one, that another node reports. */
-export function observe(turn: Turn, news: Omit<LeaderAndEpoch, 'errorCode'>): void {
-  const { state } = turn
-  const { epoch, leaderEndpoint } = news
+export function observe(context: StepContext, leaderInfo: Omit<LeaderAndEpoch, 'errorCode'>): void {
+  const { state } = context
+  const { epoch, leaderEndpoint } = leaderInfo
   if (epoch < state.epoch) return
   // Ignore reports that this node leads. They may refer to a leadership before a restart.
-  const leaderId = news.leaderId === state.self.id ? null : news.leaderId
+  const leaderId = leaderInfo.leaderId === state.self.id ? null : leaderInfo.leaderId
   if (leaderId === null) {
-    if (epoch > state.epoch) becomeUnattached(turn, epoch)
+    if (epoch > state.epoch) becomeUnattached(context, epoch)
     return
   }
   if (epoch > state.epoch || state.leader === null) {
-    return becomeFollower(turn, epoch, leaderId, leaderEndpoint)
+    return becomeFollower(context, epoch, leaderId, leaderEndpoint)
   }
   if (state.leader.id !== leaderId) {
     const message = `Cannot go on: epoch ${epoch} has two leaders, ${state.leader.id} and ${leaderId}`
-    return turn.do({ kind: 'fail', message })
+    return context.do({ kind: 'fail', message })
   }
   if (state.role.name === 'unattached') {
-    becomeFollower(turn, epoch, leaderId, leaderEndpoint)
+    becomeFollower(context, epoch, leaderId, leaderEndpoint)
     // This node just gave up on that leader, and the peers know no other yet. Pause briefly.
-    return turn.set({ fetching: { kind: 'idle', atMs: turn.nowMs + DISCOVERY_EVERY_MS } })
+    return context.set({ fetching: { kind: 'idle', atMs: context.nowMs + DISCOVERY_EVERY_MS } })
   }
   if (leaderEndpoint !== null && state.leader.endpoint === null) {
-    turn.set({ leader: { id: leaderId, endpoint: leaderEndpoint } })
+    context.set({ leader: { id: leaderId, endpoint: leaderEndpoint } })
   }
 }
 
@@ -286,7 +293,7 @@ export function leaderHighWatermark({ role, highWatermark }: QuorumState): numbe
 }
 
 /** NONE if this replica leads the epoch `asked`, otherwise the error code. */
-export function leaderProblem({ role, epoch }: QuorumState, asked: number): number {
+export function leaderErrorCode({ role, epoch }: QuorumState, asked: number): number {
   if (role.name === 'resigned') return errorCodes.NOT_LEADER_OR_FOLLOWER
   if (asked < epoch) return errorCodes.FENCED_LEADER_EPOCH
   if (asked > epoch) return errorCodes.UNKNOWN_LEADER_EPOCH

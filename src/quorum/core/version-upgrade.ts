@@ -9,19 +9,19 @@ import { errorCodes } from '../../protocol/index.ts'
 import { ownVoter } from './membership.ts'
 import type { QuorumState } from './state.ts'
 import { replicaName } from './transitions.ts'
-import type { Turn } from './turn.ts'
+import type { StepContext } from './step-context.ts'
 import type { Voter, VoterSet } from './voters.ts'
 
 /**
  * The leader notes what a configured voter says of itself. Returns the error code of the answer.
  */
-export function noteAnnouncement(turn: Turn, voter: Voter): number {
-  const role = turn.role('leader')
+export function noteAnnouncement(context: StepContext, voter: Voter): number {
+  const role = context.role('leader')
   if (role === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
-  if (!turn.state.voters.some(({ id }) => id === voter.id)) return errorCodes.VOTER_NOT_FOUND
+  if (!context.state.voters.some(({ id }) => id === voter.id)) return errorCodes.VOTER_NOT_FOUND
   const isComplete = voter.directoryId !== ZERO_UUID && voter.endpoints.length > 0
   if (!isComplete) return errorCodes.INVALID_REQUEST
-  turn.setRole('leader', { announced: new Map(role.announced).set(voter.id, voter) })
+  context.setRole('leader', { announced: new Map(role.announced).set(voter.id, voter) })
   return errorCodes.NONE
 }
 
@@ -51,8 +51,8 @@ export function upgradedVoters(state: QuorumState): VoterSet | string {
  * looks it up by node id and directory id. Without this step it would think that no voter has ever
  * fetched, and resign.
  */
-export function onUpgradeAppended(turn: Turn): void {
-  const known = [...(turn.role('leader')?.replicas.values() ?? [])]
+export function onUpgradeAppended(context: StepContext): void {
+  const known = [...(context.role('leader')?.replicas.values() ?? [])]
   const replicas = new Map(known.map((replica) => [replicaName(replica.key), replica]))
-  turn.setRole('leader', { replicas })
+  context.setRole('leader', { replicas })
 }

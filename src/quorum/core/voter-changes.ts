@@ -3,9 +3,9 @@
  * first have committed a record in its epoch.
  */
 import { errorCodes } from '../../protocol/index.ts'
-import { leaderHighWatermark, leaderProblem, replicaName } from './transitions.ts'
+import { leaderHighWatermark, leaderErrorCode, replicaName } from './transitions.ts'
 import type { QuorumState, UpdateVoterCore } from './state.ts'
-import type { Turn } from './turn.ts'
+import type { StepContext } from './step-context.ts'
 import { noteAnnouncement } from './version-upgrade.ts'
 import { isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, Voter, VoterSet } from './voters.ts'
@@ -20,7 +20,7 @@ interface Problem {
 
 /** Why no change can begin now; null: it can. */
 function changeProblem(state: QuorumState): Problem | null {
-  const { role, kraftVersion, history, highWatermark } = state
+  const { role, kraftVersion, controlHistory, highWatermark } = state
   if (role.name !== 'leader') {
     return { errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message: 'This node does not lead' }
   }
@@ -33,7 +33,8 @@ function changeProblem(state: QuorumState): Problem | null {
       'The voters are configured on each node (kraft.version 0) and cannot be changed: raise kraft.version to 1 first'
     return { errorCode: errorCodes.UNSUPPORTED_VERSION, message }
   }
-  const isPending = role.change !== null || (history.at(-1)?.offsetEnd ?? 0) > (highWatermark ?? 0)
+  const isPending =
+    role.change !== null || (controlHistory.at(-1)?.offsetEnd ?? 0) > (highWatermark ?? 0)
   if (!isPending) return null
   const message = 'Another change of the voters is not committed yet'
   return { errorCode: errorCodes.REQUEST_TIMED_OUT, message }
@@ -60,19 +61,19 @@ export function addProblem(state: QuorumState, voter: Voter, nowMs: number): Pro
 }
 
 export function onAddVoterAsked(
-  turn: Turn,
+  context: StepContext,
   token: number,
   voter: Voter,
   ackWhenCommitted: boolean,
 ): void {
-  const problem = addProblem(turn.state, voter, turn.nowMs)
-  if (problem !== null) return turn.answer(token, { kind: 'plain', ...problem })
-  change(turn, [...turn.state.voters, voter], token, ackWhenCommitted)
+  const problem = addProblem(context.state, voter, context.nowMs)
+  if (problem !== null) return context.answer(token, { kind: 'plain', ...problem })
+  change(context, [...context.state.voters, voter], token, ackWhenCommitted)
 }
 
-export function onRemoveVoterAsked(turn: Turn, token: number, key: ReplicaKey): void {
-  const { state } = turn
-  const refuse = (problem: Problem): void => turn.answer(token, { kind: 'plain', ...problem })
+export function onRemoveVoterAsked(context: StepContext, token: number, key: ReplicaKey): void {
+  const { state } = context
+  const refuse = (problem: Problem): void => context.answer(token, { kind: 'plain', ...problem })
   const problem = changeProblem(state)
   if (problem !== null) return refuse(problem)
   const rest = state.voters.filter((voter) => replicaName(voter) !== replicaName(key))
@@ -84,16 +85,20 @@ export function onRemoveVoterAsked(turn: Turn, token: number, key: ReplicaKey): 
     const message = `Node ${key.id} is the only voter`
     return refuse({ errorCode: errorCodes.INVALID_REQUEST, message })
   }
-  change(turn, rest, token)
+  change(context, rest, token)
 }
 
-export function onUpdateVoterAsked(turn: Turn, token: number, request: UpdateVoterCore): void {
-  const { state } = turn
+export function onUpdateVoterAsked(
+  context: StepContext,
+  token: number,
+  request: UpdateVoterCore,
+): void {
+  const { state } = context
   const { voter, epoch } = request
-  const answer = (errorCode: number): void => turn.answer(token, { kind: 'plain', errorCode })
-  const refusal = leaderProblem(state, epoch)
+  const answer = (errorCode: number): void => context.answer(token, { kind: 'plain', errorCode })
+  const refusal = leaderErrorCode(state, epoch)
   if (refusal !== errorCodes.NONE) return answer(refusal)
-  if (state.kraftVersion === 0) return answer(noteAnnouncement(turn, voter))
+  if (state.kraftVersion === 0) return answer(noteAnnouncement(context, voter))
   const problem = changeProblem(state)
   if (problem !== null) return answer(problem.errorCode)
   if (!isVoter(state.voters, voter)) return answer(errorCodes.VOTER_NOT_FOUND)
@@ -106,47 +111,52 @@ export function onUpdateVoterAsked(turn: Turn, token: number, request: UpdateVot
     known.kraftVersionMax === voter.kraftVersionMax
   if (isSame) return answer(errorCodes.NONE)
   change(
-    turn,
+    context,
     state.voters.map((other) => (other.id === voter.id ? voter : other)),
     token,
   )
 }
 
 /** The new voter set takes effect when it is appended. A majority of the new set commits it. */
-function change(turn: Turn, voters: VoterSet, token: number, ackWhenCommitted = true): void {
-  const offsetEnd = turn.state.log.end + 1
-  turn.setRole('leader', { change: { token, offsetEnd, ackWhenCommitted } })
-  turn.do({ kind: 'appendVoters', epoch: turn.state.epoch, voters })
+function change(
+  context: StepContext,
+  voters: VoterSet,
+  token: number,
+  ackWhenCommitted = true,
+): void {
+  const offsetEnd = context.state.log.end + 1
+  context.setRole('leader', { change: { token, offsetEnd, ackWhenCommitted } })
+  context.do({ kind: 'appendVoters', epoch: context.state.epoch, voters })
 }
 
 /** The record could not be written: the voters are as before. */
-export function onVotersRefused(turn: Turn): void {
-  const token = turn.role('leader')?.change?.token ?? null
-  turn.setRole('leader', { change: null })
+export function onVotersRefused(context: StepContext): void {
+  const token = context.role('leader')?.change?.token ?? null
+  context.setRole('leader', { change: null })
   if (token === null) return
   const message = 'The disk of the metadata log is full'
-  turn.answer(token, { kind: 'plain', errorCode: errorCodes.KAFKA_STORAGE_ERROR, message })
+  context.answer(token, { kind: 'plain', errorCode: errorCodes.KAFKA_STORAGE_ERROR, message })
 }
 
 /** After an append, answers a request that does not wait for the commit. */
-export function onChangeAppended(turn: Turn): void {
-  const pending = turn.role('leader')?.change ?? null
+export function onChangeAppended(context: StepContext): void {
+  const pending = context.role('leader')?.change ?? null
   if (pending === null || pending.ackWhenCommitted || pending.token === null) return
-  if (pending.offsetEnd > turn.state.log.end) return
-  turn.setRole('leader', { change: { ...pending, token: null } })
-  turn.answer(pending.token, { kind: 'plain', errorCode: errorCodes.NONE })
+  if (pending.offsetEnd > context.state.log.end) return
+  context.setRole('leader', { change: { ...pending, token: null } })
+  context.answer(pending.token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
 /** Completes the pending change if the high watermark has passed it. */
-export function onChangeCommitted(turn: Turn): void {
-  const pending = turn.role('leader')?.change ?? null
-  if (pending === null || pending.offsetEnd > (turn.state.highWatermark ?? 0)) return
-  turn.setRole('leader', { change: null })
+export function onChangeCommitted(context: StepContext): void {
+  const pending = context.role('leader')?.change ?? null
+  if (pending === null || pending.offsetEnd > (context.state.highWatermark ?? 0)) return
+  context.setRole('leader', { change: null })
   if (pending.token === null) return
-  turn.answer(pending.token, { kind: 'plain', errorCode: errorCodes.NONE })
+  context.answer(pending.token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
-export function onChangeAbandoned(turn: Turn, token: number): void {
-  const pending = turn.role('leader')?.change ?? null
-  if (pending?.token === token) turn.setRole('leader', { change: { ...pending, token: null } })
+export function onChangeAbandoned(context: StepContext, token: number): void {
+  const pending = context.role('leader')?.change ?? null
+  if (pending?.token === token) context.setRole('leader', { change: { ...pending, token: null } })
 }

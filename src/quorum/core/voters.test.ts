@@ -14,7 +14,7 @@ function dumbMajorityEnd(ends: readonly number[]): number {
 }
 
 describe('majorityEnd', () => {
-  it('equals its definition', () => {
+  it('is the highest offset that more than half of the voters have reached', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 7 }), (ends) => {
         expect(majorityEnd(ends)).toBe(dumbMajorityEnd(ends))
@@ -37,7 +37,7 @@ describe('voters', () => {
     expect(votersFromRecord(votersToRecord([voter]))).toEqual([voter])
   })
 
-  it('are known by id and directory, or by id alone while directories are not known', () => {
+  it('are matched by node id and directory id, or by node id alone with kraft.version 0', () => {
     expect(isVoter([voter], { id: 3, directoryId: id })).toBe(true)
     expect(isVoter([voter], { id: 3, directoryId: 'gggggggggggggggggggggg' })).toBe(false)
     expect(isVoter([voter], { id: 4, directoryId: id })).toBe(false)

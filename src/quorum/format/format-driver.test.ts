@@ -37,7 +37,7 @@ function levels(records: readonly MetadataRecord[]): string[] {
 }
 
 describe('formatDirectories', () => {
-  it('writes identity, first voters and the levels that are served', async () => {
+  it('writes the identity, the initial voters and the default feature levels', async () => {
     const node = setup()
     const [directory] = await node.format()
     expect(readIdentity(node.disk, '/data')).toEqual({
@@ -46,9 +46,9 @@ describe('formatDirectories', () => {
       nodeId: 1,
       directoryId: directory?.directoryId,
     })
-    const { facts } = readSnapshotFile(node.disk, BOOTSTRAP_SNAPSHOT)
-    expect(facts.kraftVersion).toBe(1)
-    expect(facts.voters).toMatchObject([
+    const { controlState } = readSnapshotFile(node.disk, BOOTSTRAP_SNAPSHOT)
+    expect(controlState.kraftVersion).toBe(1)
+    expect(controlState.voters).toMatchObject([
       { id: 1, directoryId: directory?.directoryId, endpoints: [FORMAT.standalone] },
     ])
     expect(levels(readBootstrapRecords(node.disk, '/data')).toSorted()).toEqual(
@@ -59,7 +59,7 @@ describe('formatDirectories', () => {
     )
   })
 
-  it('gives each directory an id of its own, and the metadata to one only', async () => {
+  it('gives each directory its own id, and writes the metadata into only one', async () => {
     const node = setup()
     const formatted = await node.format({ dirs: ['/d1', '/data', '/d2'] })
     expect(new Set(formatted.map(({ directoryId }) => directoryId)).size).toBe(3)
@@ -68,7 +68,7 @@ describe('formatDirectories', () => {
     expect(node.disk.exists('/d2/meta.properties')).toBe(true)
   })
 
-  it('writes no voters where they come from elsewhere, and the levels that are asked for', async () => {
+  it('writes no voters if none are given, and writes the requested feature levels', async () => {
     const node = setup()
     const features = new Map([
       ['metadata.version', 25],
@@ -79,7 +79,7 @@ describe('formatDirectories', () => {
     expect(levels(readBootstrapRecords(node.disk, '/data'))).toEqual(['metadata.version=25'])
   })
 
-  it('leaves what is formatted alone', async () => {
+  it('does not change a directory that is already formatted', async () => {
     const node = setup()
     const [first] = await node.format()
     expect(await codeOf(node.format())).toBe('ALREADY_FORMATTED')
@@ -94,7 +94,7 @@ describe('formatDirectories', () => {
     expect(await codeOf(node.format({ ignoreFormatted, clusterId }))).toBe('WRONG_IDENTITY')
   })
 
-  it('refuses a metadata log without identity, and an identity that cannot be read', async () => {
+  it('refuses a metadata log without meta.properties, and an unreadable meta.properties', async () => {
     const node = setup()
     node.disk.makeDirectory(METADATA_DIR)
     node.disk.writeFile(`${METADATA_DIR}/00000000000000000000.log`, Buffer.alloc(0))
@@ -105,7 +105,7 @@ describe('formatDirectories', () => {
     expect(await codeOf(other.format())).toBe('DAMAGED')
   })
 
-  it('can be done again after a power cut at any moment, or is done', async () => {
+  it('has either finished or can be repeated after a power cut at any moment', async () => {
     let cutShort = 0
     for (let nth = 1; nth <= 30; nth++) {
       const node = setup(nth)
@@ -122,8 +122,8 @@ describe('formatDirectories', () => {
         await node.format()
       }
       const directoryId = readIdentity(node.disk, '/data')?.directoryId
-      const { facts } = readSnapshotFile(node.disk, BOOTSTRAP_SNAPSHOT)
-      expect(facts.voters).toMatchObject([{ directoryId }])
+      const { controlState } = readSnapshotFile(node.disk, BOOTSTRAP_SNAPSHOT)
+      expect(controlState.voters).toMatchObject([{ directoryId }])
       expect(levels(readBootstrapRecords(node.disk, '/data'))).toContain('metadata.version=30')
     }
     expect(cutShort).toBeGreaterThan(5)
@@ -131,7 +131,7 @@ describe('formatDirectories', () => {
 })
 
 describe('readBootstrapRecords', () => {
-  it('gives the levels of a new cluster where nothing was left', () => {
+  it("returns a new cluster's feature levels if there is no bootstrap file", () => {
     expect(readBootstrapRecords(setup().disk, '/data')[0]).toEqual(
       metadataRecord('featureLevel', { name: 'metadata.version', featureLevel: 30 }),
     )

@@ -31,11 +31,11 @@ function plan(asked: Partial<FormatFlags>, of: FormatNode = node): ReturnType<ty
 }
 
 describe('planFormat', () => {
-  it('makes one controller the only voter', () => {
+  it('makes the controller the only voter with --standalone', () => {
     expect(plan({ standalone: true })).toMatchObject({ standalone: endpoint, initialVoters: null })
   })
 
-  it('takes any cluster id, as Apache Kafka does', () => {
+  it('accepts any cluster id, as Apache Kafka does', () => {
     // The first one stands in every example of Confluent's, and is no UUID: its last character has
     // bits too many.
     for (const clusterId of ['MkU3OEVBNTcwNTJENDM2Qk', 'my-cluster-id']) {
@@ -43,7 +43,7 @@ describe('planFormat', () => {
     }
   })
 
-  it('takes several first voters, and the directory that they name for this node', () => {
+  it('accepts several initial voters, and uses the directory id that they give this node', () => {
     const initialControllers = `1@a:9093:${D1},2@[::1]:9094:${D2}`
     expect(plan({ initialControllers })).toMatchObject({
       standalone: null,
@@ -55,14 +55,14 @@ describe('planFormat', () => {
     })
   })
 
-  it('leaves the voters to others where that is said, configured, or no matter', () => {
+  it('plans no voters with --no-initial-controllers, with static voters, or for a broker', () => {
     const nobody = { standalone: null, initialVoters: null }
     expect(plan({ noInitialControllers: true })).toMatchObject(nobody)
     expect(plan({}, configured)).toMatchObject(nobody)
     expect(plan({}, broker)).toMatchObject(nobody)
   })
 
-  it('takes the levels of a release, and single ones', () => {
+  it('takes metadata.version from --release-version or --feature', () => {
     const of = (asked: Partial<FormatFlags>): unknown => {
       const result = plan({ noInitialControllers: true, ...asked })
       return typeof result === 'string' ? result : result.features?.get('metadata.version')
@@ -96,7 +96,7 @@ describe('planFormat', () => {
     ['kraft.version=0', { standalone: true, features: ['kraft.version=0'] }, node],
     ['kraft.version=1', { features: ['kraft.version=1'] }, configured],
     ['wanted 21', { standalone: true, releaseVersion: '3.8' }, node],
-  ])('refuses: %s', (message, asked, of) => {
+  ])('refuses invalid flags with a message that contains: %s', (message, asked, of) => {
     expect(plan(asked, of)).toContain(message)
   })
 })

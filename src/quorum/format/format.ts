@@ -17,7 +17,7 @@ import type { MetadataRecord } from '../../metadata/index.ts'
 import { KRAFT_VERSION_MAX, KRAFT_VERSION_MIN } from '../core/voters.ts'
 import type { VoterEndpoint, VoterSet } from '../core/voters.ts'
 import { BOOTSTRAP_SNAPSHOT, encodeSnapshot } from '../snapshots/snapshot-file.ts'
-import { noFacts } from '../storage/metadata-batch.ts'
+import { noControlState } from '../storage/metadata-batch.ts'
 
 export const META_PROPERTIES = 'meta.properties'
 
@@ -57,7 +57,13 @@ export function encodeBootstrapFile(
   const values = [...featureRecords(levels), ...others].map((record) =>
     encodeRecord(record, metadataVersion),
   )
-  return encodeSnapshot({ epoch: 0, lastContainedLogTimestampMs: 0, nowMs, facts: noFacts, values })
+  return encodeSnapshot({
+    epoch: 0,
+    lastContainedLogTimestampMs: 0,
+    nowMs,
+    controlState: noControlState,
+    values,
+  })
 }
 
 /** Content of the snapshot 0-0: the first voters. */
@@ -66,7 +72,7 @@ export function encodeBootstrapSnapshot(voters: VoterSet, nowMs: number): Genera
     epoch: BOOTSTRAP_SNAPSHOT.epoch,
     lastContainedLogTimestampMs: nowMs,
     nowMs,
-    facts: { kraftVersion: KRAFT_VERSION_MAX, voters },
+    controlState: { kraftVersion: KRAFT_VERSION_MAX, voters },
     values: [],
   })
 }

@@ -1,6 +1,6 @@
 /**
- * Both sides of the question in `new-voter.ts`: how a voter that is not formatted asks its peers,
- * and how it answers them.
+ * The requests behind `new-voter.ts`: how an unformatted voter probes its peers, and how it answers
+ * their probes.
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { NetworkError, tlsOf } from '../../io/index.ts'
@@ -30,7 +30,7 @@ const REQUEST_BYTES_MAX = 1024
 const CONTROLLERS = 2
 
 /** A fetch in epoch 0 by no replica. It changes nothing, and its answer has the peer's epoch. */
-const EPOCH_QUESTION = {
+const EPOCH_PROBE = {
   replica: { id: -1, directoryId: ZERO_UUID },
   epoch: 0,
   offset: 0,
@@ -72,10 +72,10 @@ async function readReport(
   { clusterId, nodeId }: Asker,
 ): Promise<PeerReport> {
   if (connection.apiVersions?.apiKeys.length === 0) return 'empty'
-  const question = writeFetch(EPOCH_QUESTION, clusterId, 1)
-  const news = readFetchAnswer(await connection.send(FetchRequest, FetchResponse, question))
-  if (news.errorCode === errorCodes.INCONSISTENT_CLUSTER_ID) return 'otherCluster'
-  if (news.epoch === 0) return 'empty'
+  const question = writeFetch(EPOCH_PROBE, clusterId, 1)
+  const leaderInfo = readFetchAnswer(await connection.send(FetchRequest, FetchResponse, question))
+  if (leaderInfo.errorCode === errorCodes.INCONSISTENT_CLUSTER_ID) return 'otherCluster'
+  if (leaderInfo.epoch === 0) return 'empty'
   if ((connection.versionOf(DescribeClusterRequest) ?? 0) < 1) return 'unsure'
   const { brokers, controllerId } = await connection.send(
     DescribeClusterRequest,

@@ -17,11 +17,14 @@ test.each<[PeerReport[], number, string]>([
   [['unsure', 'neverMember'], 0, 'format'],
   [['wasMember', 'neverMember'], 0, 'wasMember'],
   [['empty', 'otherCluster'], 0, 'otherCluster'],
-])('a voter whose peers say %j after %i ms: %s', (reports, waitedMs, verdict) => {
-  expect(judgeNewVoter(reports, waitedMs)).toBe(verdict)
-})
+])(
+  'an unformatted voter whose peers report %j decides after %i ms: %s',
+  (reports, waitedMs, verdict) => {
+    expect(judgeNewVoter(reports, waitedMs)).toBe(verdict)
+  },
+)
 
-test('a voter that is not formatted says so to another new voter, and to nobody else', async () => {
+test('an unformatted voter answers other unformatted voters, and disconnects everybody else', async () => {
   const world = new World({ seed: 1 })
   const [asked, asker] = [world.machine('a'), world.machine('b')]
   const address = { host: asked.address, port: 9093 }

@@ -23,7 +23,7 @@ export type PeerReport =
  * How long a majority of empty voters waits for the silent ones, which may hold the last copy of
  * the log.
  */
-const PATIENCE_MS = 5_000
+const SILENT_VOTER_WAIT_MS = 5_000
 
 /** @param reports one for each of the other voters */
 export function judgeNewVoter(
@@ -37,5 +37,5 @@ export function judgeNewVoter(
   if (reports.includes('unsure')) return 'wait'
   const silent = reports.filter((report) => report === 'silent').length
   const isMajorityEmpty = silent < (reports.length + 1) / 2
-  return silent === 0 || (isMajorityEmpty && waitedMs >= PATIENCE_MS) ? 'format' : 'wait'
+  return silent === 0 || (isMajorityEmpty && waitedMs >= SILENT_VOTER_WAIT_MS) ? 'format' : 'wait'
 }

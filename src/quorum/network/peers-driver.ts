@@ -26,7 +26,7 @@ import { CLIENT_SOFTWARE, ConnectionCache, NodeConnection, RpcError } from '../.
 import type { ClientSecurity, ConnectionTraffic } from '../../rpc/index.ts'
 import type { Address, FailureReason, HostPort, Outgoing, QuorumEvent } from '../core/state.ts'
 import {
-  noNews,
+  noLeaderInfo,
   readEpochAnswer,
   readFetchAnswer,
   readUpdateVoterAnswer,
@@ -80,9 +80,9 @@ export class Peers {
   /** Sends the request, and later reports its response or failure. */
   send(to: Address, request: Outgoing): void {
     this.#ask(to, request).then(
-      (event) => this.#tell(event),
+      (event) => this.#reportUnlessClosed(event),
       (error: unknown) => {
-        this.#tell({ kind: 'requestFailed', to, request, reason: reasonOf(error) })
+        this.#reportUnlessClosed({ kind: 'requestFailed', to, request, reason: reasonOf(error) })
       },
     )
   }
@@ -133,7 +133,7 @@ export class Peers {
     void this.#connections.dropAll()
   }
 
-  #tell(event: QuorumEvent): void {
+  #reportUnlessClosed(event: QuorumEvent): void {
     if (!this.#isClosed) this.#report(event)
   }
 
@@ -151,12 +151,12 @@ export class Peers {
           BeginQuorumEpochResponse,
           draft,
         )
-        return { kind: 'beginEpochAnswered', from, news: readEpochAnswer(answer) }
+        return { kind: 'beginEpochAnswered', from, leaderInfo: readEpochAnswer(answer) }
       }
       case 'endEpoch': {
         const draft = writeEndEpoch(request, clusterId)
         const answer = await connection.send(EndQuorumEpochRequest, EndQuorumEpochResponse, draft)
-        return { kind: 'endEpochAnswered', from, news: readEpochAnswer(answer) }
+        return { kind: 'endEpochAnswered', from, leaderInfo: readEpochAnswer(answer) }
       }
       case 'fetch': {
         const draft = writeFetch(request, clusterId, this.#options.fetchBytesMax)
@@ -167,17 +167,17 @@ export class Peers {
       case 'updateVoter': {
         const draft = writeUpdateVoter(request, clusterId)
         const answer = await connection.send(UpdateRaftVoterRequest, UpdateRaftVoterResponse, draft)
-        return { kind: 'membershipAnswered', news: readUpdateVoterAnswer(answer) }
+        return { kind: 'membershipAnswered', leaderInfo: readUpdateVoterAnswer(answer) }
       }
       case 'addVoter': {
         const draft = writeAddVoter(request.voter, clusterId, this.#options.requestTimeoutMs)
         const answer = await connection.send(AddRaftVoterRequest, AddRaftVoterResponse, draft)
-        return { kind: 'membershipAnswered', news: noNews(answer.errorCode) }
+        return { kind: 'membershipAnswered', leaderInfo: noLeaderInfo(answer.errorCode) }
       }
       case 'removeVoter': {
         const draft = writeRemoveVoter(request.voter, clusterId)
         const answer = await connection.send(RemoveRaftVoterRequest, RemoveRaftVoterResponse, draft)
-        return { kind: 'membershipAnswered', news: noNews(answer.errorCode) }
+        return { kind: 'membershipAnswered', leaderInfo: noLeaderInfo(answer.errorCode) }
       }
       default:
         return unreachable(request)

@@ -33,12 +33,12 @@ export function knownEndpoint(state: QuorumState, id: number): HostPort | null {
 /**
  * A random other voter or bootstrap server to ask for the leader; null if there is none.
  *
- * @param shunned is chosen only if there is no other
+ * @param avoided is chosen only if there is no other
  */
-export function someAddress(
+export function randomPeerAddress(
   state: QuorumState,
   random: number,
-  shunned: HostPort | null = null,
+  avoided: HostPort | null = null,
 ): Address | null {
   const voters = otherVoters(state)
     .map((voter) => addressOf(state, voter))
@@ -49,13 +49,13 @@ export function someAddress(
     .filter((server) => !isVoterAddress(server))
     .map(({ host, port }) => ({ id: null, host, port }))
   const all: readonly Address[] = [...voters, ...servers]
-  const others = all.filter(({ host, port }) => host !== shunned?.host || port !== shunned.port)
+  const others = all.filter(({ host, port }) => host !== avoided?.host || port !== avoided.port)
   return others[Math.floor(random * others.length)] ?? all[0] ?? null
 }
 
 /** The leader's address or, if that is unknown, a peer that may know it. */
 export function leaderAddress(state: QuorumState, random: number): Address | null {
   const { leader } = state
-  if (leader === null || leader.endpoint === null) return someAddress(state, random)
+  if (leader === null || leader.endpoint === null) return randomPeerAddress(state, random)
   return { id: leader.id, ...leader.endpoint }
 }

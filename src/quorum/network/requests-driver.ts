@@ -1,4 +1,4 @@
-/** Answers what other nodes and tools ask of the quorum: decoded bodies in, response drafts out. */
+/** Handles the quorum's requests: takes a decoded request, and returns the response to encode. */
 import {
   AddRaftVoterApi,
   BeginQuorumEpochApi,
@@ -31,7 +31,7 @@ import type {
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { describeQuorum } from '../core/describe.ts'
-import { leaderProblem } from '../core/transitions.ts'
+import { leaderErrorCode } from '../core/transitions.ts'
 import type { MetadataLog } from '../storage/log-driver.ts'
 import { chooseEndpoint } from './peers.ts'
 import type { QuorumDeps, Replica } from '../replica-driver.ts'
@@ -86,57 +86,57 @@ export class QuorumRequests {
   }
 
   async vote(request: Decoded<typeof VoteRequest>): Promise<Draft<typeof VoteResponse>> {
-    const problem = this.#problem(request.clusterId, readVote(request))
-    if (typeof problem === 'number') return VoteApi.refuse(request, problem)
-    const asked = { kind: 'voteAsked', request: problem } as const
-    const { reply, news } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeVoteAnswer(news, reply.kind === 'vote' && reply.isGranted)
+    const parsed = this.#validate(request.clusterId, readVote(request))
+    if (typeof parsed === 'number') return VoteApi.refuse(request, parsed)
+    const asked = { kind: 'voteAsked', request: parsed } as const
+    const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
+    return writeVoteAnswer(leaderInfo, reply.kind === 'vote' && reply.isGranted)
   }
 
   async beginEpoch(
     request: Decoded<typeof BeginQuorumEpochRequest>,
   ): Promise<Draft<typeof BeginQuorumEpochResponse>> {
-    const problem = this.#problem(request.clusterId, readBeginEpoch(request))
-    if (typeof problem === 'number') return BeginQuorumEpochApi.refuse(request, problem)
-    const asked = { kind: 'beginEpochAsked', request: problem } as const
-    const { news } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeEpochAnswer(news)
+    const parsed = this.#validate(request.clusterId, readBeginEpoch(request))
+    if (typeof parsed === 'number') return BeginQuorumEpochApi.refuse(request, parsed)
+    const asked = { kind: 'beginEpochAsked', request: parsed } as const
+    const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
+    return writeEpochAnswer(leaderInfo)
   }
 
   async endEpoch(
     request: Decoded<typeof EndQuorumEpochRequest>,
   ): Promise<Draft<typeof EndQuorumEpochResponse>> {
-    const problem = this.#problem(request.clusterId, readEndEpoch(request))
-    if (typeof problem === 'number') return EndQuorumEpochApi.refuse(request, problem)
-    const asked = { kind: 'endEpochAsked', request: problem } as const
-    const { news } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeEpochAnswer(news)
+    const parsed = this.#validate(request.clusterId, readEndEpoch(request))
+    if (typeof parsed === 'number') return EndQuorumEpochApi.refuse(request, parsed)
+    const asked = { kind: 'endEpochAsked', request: parsed } as const
+    const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
+    return writeEpochAnswer(leaderInfo)
   }
 
   async fetch(request: Decoded<typeof FetchRequest>): Promise<Draft<typeof FetchResponse>> {
-    const problem = this.#problem(request.clusterId, readFetch(request))
-    if (typeof problem === 'number') return { errorCode: problem, responses: [] }
-    const asked = { kind: 'fetchAsked', request: problem } as const
-    const { reply, news } = await this.#replica.ask((token) => ({ ...asked, token }))
+    const parsed = this.#validate(request.clusterId, readFetch(request))
+    if (typeof parsed === 'number') return { errorCode: parsed, responses: [] }
+    const asked = { kind: 'fetchAsked', request: parsed } as const
+    const { reply, leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
     const nothing = { highWatermark: null, diverging: null, snapshot: null }
     const { base } = this.#replica.state.log
     if (reply.kind !== 'fetch')
-      return writeFetchAnswer({ ...news, ...nothing }, base.offsetEnd, NO_RECORDS)
+      return writeFetchAnswer({ ...leaderInfo, ...nothing }, base.offsetEnd, NO_RECORDS)
     const { read, logStart } = reply
-    if (read === null) return writeFetchAnswer({ ...news, ...reply }, logStart, NO_RECORDS)
-    const maxBytes = Math.min(Math.max(problem.maxBytes, 1), READ_BYTES_MAX)
+    if (read === null) return writeFetchAnswer({ ...leaderInfo, ...reply }, logStart, NO_RECORDS)
+    const maxBytes = Math.min(Math.max(parsed.maxBytes, 1), READ_BYTES_MAX)
     const options = { maxBytes, offsetEndMax: read.offsetEnd, minOneBatch: true }
     const result = await this.#log.read(read.offset, options)
     // If leadership was lost during the read, the records may no longer be valid.
-    if (leaderProblem(this.#replica.state, problem.epoch) !== errorCodes.NONE) {
-      const late = this.#replica.news(errorCodes.NOT_LEADER_OR_FOLLOWER)
+    if (leaderErrorCode(this.#replica.state, parsed.epoch) !== errorCodes.NONE) {
+      const late = this.#replica.leaderInfo(errorCodes.NOT_LEADER_OR_FOLLOWER)
       return writeFetchAnswer({ ...late, ...nothing }, logStart, NO_RECORDS)
     }
     if (result.kind !== 'batches') {
       const errorCode = errorCodes.KAFKA_STORAGE_ERROR
-      return writeFetchAnswer({ ...news, ...nothing, errorCode }, logStart, NO_RECORDS)
+      return writeFetchAnswer({ ...leaderInfo, ...nothing, errorCode }, logStart, NO_RECORDS)
     }
-    return writeFetchAnswer({ ...news, ...reply }, logStart, result.buffer)
+    return writeFetchAnswer({ ...leaderInfo, ...reply }, logStart, result.buffer)
   }
 
   fetchSnapshot(
@@ -146,29 +146,29 @@ export class QuorumRequests {
     const asked = topic?.partitions[0]
     const isOne = request.topics.length === 1 && topic?.partitions.length === 1
     const isMetadata = topic?.name === METADATA_TOPIC && asked?.partition === 0
-    const found = this.#problem(request.clusterId, isOne && isMetadata ? (asked ?? null) : null)
-    if (typeof found === 'number') return Promise.resolve(FetchSnapshotApi.refuse(request, found))
-    const { snapshotId, position, currentLeaderEpoch, replicaDirectoryId } = found
+    const parsed = this.#validate(request.clusterId, isOne && isMetadata ? (asked ?? null) : null)
+    if (typeof parsed === 'number') return Promise.resolve(FetchSnapshotApi.refuse(request, parsed))
+    const { snapshotId, position, currentLeaderEpoch, replicaDirectoryId } = parsed
     const id = { offsetEnd: snapshotId.endOffset, epoch: snapshotId.epoch }
-    const piece = this.#readPiece(id, currentLeaderEpoch, position, request.maxBytes)
-    const news = this.#replica.news(piece.errorCode)
-    if (piece.errorCode === errorCodes.NONE) {
+    const chunk = this.#readChunk(id, currentLeaderEpoch, position, request.maxBytes)
+    const leaderInfo = this.#replica.leaderInfo(chunk.errorCode)
+    if (chunk.errorCode === errorCodes.NONE) {
       const replica = { id: request.replicaId, directoryId: replicaDirectoryId }
       this.#replica.feed({ kind: 'snapshotAsked', replica })
     }
     const partition = {
       index: 0,
-      errorCode: piece.errorCode,
+      errorCode: chunk.errorCode,
       snapshotId,
-      currentLeader: leaderFields(news),
-      size: piece.size,
+      currentLeader: leaderFields(leaderInfo),
+      size: chunk.size,
       position,
-      unalignedRecords: piece.bytes,
+      unalignedRecords: chunk.bytes,
     }
     return Promise.resolve({
       errorCode: errorCodes.NONE,
       topics: [{ name: METADATA_TOPIC, partitions: [partition] }],
-      nodeEndpoints: nodeEndpoints(news),
+      nodeEndpoints: nodeEndpoints(leaderInfo),
     })
   }
 
@@ -231,11 +231,11 @@ export class QuorumRequests {
       return UpdateRaftVoterApi.refuse(request, errorCodes.INCONSISTENT_CLUSTER_ID)
     }
     const asked = { kind: 'updateVoterAsked', request: readUpdateVoter(request) } as const
-    const { news } = await this.#replica.ask((token) => ({ ...asked, token }))
-    return writeUpdateVoterAnswer(news)
+    const { leaderInfo } = await this.#replica.ask((token) => ({ ...asked, token }))
+    return writeUpdateVoterAnswer(leaderInfo)
   }
 
-  /** Waits for the commit of the change, but no longer than allowed. */
+  /** Passes a voter change to the core, and waits up to `timeoutMs` for its reply. */
   async #change(
     timeoutMs: number,
     event: (token: number) => Parameters<Replica['feed']>[0],
@@ -265,12 +265,12 @@ export class QuorumRequests {
   }
 
   /** Returns the parsed request, or a top-level error code. */
-  #problem<T>(clusterId: string | null, request: T | null): T | number {
+  #validate<T>(clusterId: string | null, request: T | null): T | number {
     if (this.#isOtherCluster(clusterId)) return errorCodes.INCONSISTENT_CLUSTER_ID
     return request ?? errorCodes.INVALID_REQUEST
   }
 
-  #readPiece(
+  #readChunk(
     id: SnapshotId,
     epoch: number,
     position: number,
@@ -281,8 +281,8 @@ export class QuorumRequests {
       size: 0,
       bytes: NO_RECORDS,
     })
-    const problem = leaderProblem(this.#replica.state, epoch)
-    if (problem !== errorCodes.NONE) return refuse(problem)
+    const errorCode = leaderErrorCode(this.#replica.state, epoch)
+    if (errorCode !== errorCodes.NONE) return refuse(errorCode)
     const size = this.#snapshots.sizeBytes(id)
     if (size === 0) return refuse(errorCodes.SNAPSHOT_NOT_FOUND)
     if (position < 0 || position >= size) return refuse(errorCodes.POSITION_OUT_OF_RANGE)

@@ -84,7 +84,7 @@ interface LeaderFields {
   readonly leaderEpoch: number
 }
 
-function newsOf(
+function leaderInfoOf(
   { errorCode, leaderId, leaderEpoch }: LeaderFields,
   nodes: Parameters<typeof endpointIn>[0],
 ): LeaderAndEpoch {
@@ -92,8 +92,8 @@ function newsOf(
   return { errorCode, epoch: leaderEpoch, leaderId: id, leaderEndpoint: endpointIn(nodes, id) }
 }
 
-/** An answer that says nothing of the epoch. */
-export function noNews(errorCode: number): LeaderAndEpoch {
+/** For a response that has an error code but no epoch or leader. */
+export function noLeaderInfo(errorCode: number): LeaderAndEpoch {
   return { errorCode, epoch: UNKNOWN, leaderId: null, leaderEndpoint: null }
 }
 
@@ -130,24 +130,24 @@ export function writeVote(
 }
 
 export function readVoteAnswer(response: Decoded<typeof VoteResponse>): {
-  readonly news: LeaderAndEpoch
+  readonly leaderInfo: LeaderAndEpoch
   readonly isGranted: boolean
 } {
   const found = only(response.topics)
-  if (found === null) return { news: noNews(response.errorCode), isGranted: false }
-  return { news: newsOf(found, response.nodeEndpoints), isGranted: found.voteGranted }
+  if (found === null) return { leaderInfo: noLeaderInfo(response.errorCode), isGranted: false }
+  return { leaderInfo: leaderInfoOf(found, response.nodeEndpoints), isGranted: found.voteGranted }
 }
 
 export function writeVoteAnswer(
-  news: LeaderAndEpoch,
+  leaderInfo: LeaderAndEpoch,
   isGranted: boolean,
 ): Draft<typeof VoteResponse> {
-  const { errorCode } = news
-  const answer = { errorCode, ...leaderFields(news), voteGranted: isGranted }
+  const { errorCode } = leaderInfo
+  const answer = { errorCode, ...leaderFields(leaderInfo), voteGranted: isGranted }
   return {
     errorCode: errorCodes.NONE,
     topics: topicsOf(answer),
-    nodeEndpoints: nodeEndpoints(news),
+    nodeEndpoints: nodeEndpoints(leaderInfo),
   }
 }
 
@@ -182,15 +182,19 @@ export function readEpochAnswer(
   response: Decoded<typeof BeginQuorumEpochResponse>,
 ): LeaderAndEpoch {
   const found = only(response.topics)
-  return found === null ? noNews(response.errorCode) : newsOf(found, response.nodeEndpoints)
+  return found === null
+    ? noLeaderInfo(response.errorCode)
+    : leaderInfoOf(found, response.nodeEndpoints)
 }
 
-export function writeEpochAnswer(news: LeaderAndEpoch): Draft<typeof BeginQuorumEpochResponse> {
-  const answer = { errorCode: news.errorCode, ...leaderFields(news) }
+export function writeEpochAnswer(
+  leaderInfo: LeaderAndEpoch,
+): Draft<typeof BeginQuorumEpochResponse> {
+  const answer = { errorCode: leaderInfo.errorCode, ...leaderFields(leaderInfo) }
   return {
     errorCode: errorCodes.NONE,
     topics: topicsOf(answer),
-    nodeEndpoints: nodeEndpoints(news),
+    nodeEndpoints: nodeEndpoints(leaderInfo),
   }
 }
 
@@ -281,12 +285,12 @@ export function writeFetch(
 export function readFetchAnswer(response: Decoded<typeof FetchResponse>): FetchAnswer {
   const found = response.responses[0]?.partitions[0]
   const nothing = { highWatermark: null, diverging: null, snapshot: null, payload: null }
-  if (found === undefined) return { ...noNews(response.errorCode), ...nothing }
+  if (found === undefined) return { ...noLeaderInfo(response.errorCode), ...nothing }
   const { errorCode, currentLeader, divergingEpoch, snapshotId, highWatermark, records } = found
   const leader = { errorCode, ...currentLeader }
   const { epoch, endOffset } = divergingEpoch
   return {
-    ...newsOf(leader, response.nodeEndpoints),
+    ...leaderInfoOf(leader, response.nodeEndpoints),
     highWatermark: highWatermark < 0 || highWatermark === INT64_MAX ? null : highWatermark,
     diverging: epoch < 0 || endOffset < 0 ? null : { epoch, endOffset },
     snapshot:
@@ -403,8 +407,11 @@ export function readUpdateVoterAnswer(
 }
 
 export function writeUpdateVoterAnswer(
-  news: LeaderAndEpoch,
+  leaderInfo: LeaderAndEpoch,
 ): Draft<typeof UpdateRaftVoterResponse> {
-  const { host, port } = news.leaderEndpoint ?? { host: '', port: 0 }
-  return { errorCode: news.errorCode, currentLeader: { ...leaderFields(news), host, port } }
+  const { host, port } = leaderInfo.leaderEndpoint ?? { host: '', port: 0 }
+  return {
+    errorCode: leaderInfo.errorCode,
+    currentLeader: { ...leaderFields(leaderInfo), host, port },
+  }
 }

@@ -21,11 +21,11 @@ export interface SnapshotFetchOptions {
 /** The peer no longer leads or no longer has the snapshot. A new Fetch tells what to get. */
 class SnapshotGone extends Error {
   override readonly name = 'SnapshotGone'
-  readonly news: LeaderAndEpoch
+  readonly leaderInfo: LeaderAndEpoch
 
-  constructor(news: LeaderAndEpoch) {
-    super(`The snapshot cannot be had: error ${news.errorCode}`)
-    this.news = news
+  constructor(leaderInfo: LeaderAndEpoch) {
+    super(`The snapshot cannot be had: error ${leaderInfo.errorCode}`)
+    this.leaderInfo = leaderInfo
   }
 }
 
@@ -37,7 +37,7 @@ export class SnapshotFetcher {
   readonly #options: SnapshotFetchOptions
   readonly #report: (event: QuorumEvent) => void
   #fetched: FoundSnapshot | null = null
-  #turn = 0
+  #generation = 0
   #creating: Promise<unknown> = Promise.resolve()
 
   constructor(
@@ -59,29 +59,29 @@ export class SnapshotFetcher {
    */
   start(from: Address, epoch: number, id: SnapshotId): void {
     this.#fetched = null
-    const turn = ++this.#turn
+    const generation = ++this.#generation
     const report = (event: QuorumEvent): void => {
-      if (turn === this.#turn) this.#report(event)
+      if (generation === this.#generation) this.#report(event)
     }
-    this.#fetch(from, epoch, id, () => turn === this.#turn, report).then(
+    this.#fetch(from, epoch, id, () => generation === this.#generation, report).then(
       (snapshot) => {
-        if (snapshot === null || turn !== this.#turn) return
+        if (snapshot === null || generation !== this.#generation) return
         this.#fetched = { id, snapshot }
         report({ kind: 'snapshotFetched', id })
       },
       (error: unknown) => {
         const { telemetry } = this.#deps
-        const news = error instanceof SnapshotGone ? error.news : null
+        const leaderInfo = error instanceof SnapshotGone ? error.leaderInfo : null
         const text = `Cannot fetch metadata snapshot ${snapshotFileName(id)}: ${error instanceof Error ? error.message : String(error)}`
         const isFull = isFullDisk(error)
         telemetry.log(isFull ? 'error' : 'warn', 'quorum.snapshot.fetch.failed', text)
-        report(isFull ? { kind: 'diskFull' } : { kind: 'snapshotFailed', news })
+        report(isFull ? { kind: 'diskFull' } : { kind: 'snapshotFailed', leaderInfo })
       },
     )
   }
 
   stop(): void {
-    this.#turn += 1
+    this.#generation += 1
   }
 
   /** Durably gives the fetched snapshot its final name; null if there is none. Throws DiskError. */
@@ -113,13 +113,13 @@ export class SnapshotFetcher {
         const draft = this.#draft(epoch, id, position)
         const answer = await connection.send(FetchSnapshotRequest, FetchSnapshotResponse, draft)
         if (!isWanted()) return null
-        const piece = pieceOf(answer)
-        size = piece.size
-        if (piece.bytes.length === 0 || piece.position !== position) {
-          throw new Error(`found ${piece.bytes.length} bytes at ${piece.position} of ${size}`)
+        const chunk = chunkOf(answer)
+        size = chunk.size
+        if (chunk.bytes.length === 0 || chunk.position !== position) {
+          throw new Error(`found ${chunk.bytes.length} bytes at ${chunk.position} of ${size}`)
         }
-        await file.writeLater([Buffer.from(piece.bytes)], position)
-        position += piece.bytes.length
+        await file.writeLater([Buffer.from(chunk.bytes)], position)
+        position += chunk.bytes.length
         report({ kind: 'snapshotProgress' })
       }
       await file.sync()
@@ -167,7 +167,7 @@ export class SnapshotFetcher {
   }
 }
 
-function pieceOf(answer: Decoded<typeof FetchSnapshotResponse>): {
+function chunkOf(answer: Decoded<typeof FetchSnapshotResponse>): {
   readonly size: number
   readonly position: number
   readonly bytes: Buffer

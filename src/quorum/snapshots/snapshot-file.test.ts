@@ -30,7 +30,7 @@ function encode(overrides: Partial<SnapshotDraft> = {}): Buffer {
     epoch: 3,
     lastContainedLogTimestampMs: 42,
     nowMs: 77,
-    facts: { kraftVersion: 1, voters: [voter] },
+    controlState: { kraftVersion: 1, voters: [voter] },
     values: records.map((record) => encodeRecord(record, 30)),
     ...overrides,
   }
@@ -38,7 +38,7 @@ function encode(overrides: Partial<SnapshotDraft> = {}): Buffer {
 }
 
 describe('a snapshot', () => {
-  it('has names that sort by offset, and no other names', () => {
+  it('has a file name that sorts by offset, and no other file name parses as a snapshot', () => {
     const id = { offsetEnd: 1234, epoch: 7 }
     expect(snapshotFileName(id)).toBe('00000000000000001234-0000000007.checkpoint')
     expect(parseSnapshotFileName(snapshotFileName(id))).toEqual(id)
@@ -50,19 +50,19 @@ describe('a snapshot', () => {
   it('survives a round trip', () => {
     const snapshot = decodeSnapshot(encode()) as Snapshot
     expect(snapshot.lastContainedLogTimestampMs).toBe(42)
-    expect(snapshot.facts).toEqual({ kraftVersion: 1, voters: [voter] })
+    expect(snapshot.controlState).toEqual({ kraftVersion: 1, voters: [voter] })
     expect([...snapshot.records()]).toEqual(records)
   })
 
-  it('has several data batches of the epoch, offsets without gaps, and only with kraft.version 1 the voters', () => {
+  it('has consecutive batches of its epoch, and has the voters only with kraft.version 1', () => {
     const headers = [...wholeBatches(encode())]
     expect(headers.length).toBeGreaterThan(4)
     expect(headers.every(({ leaderEpoch, magic }) => leaderEpoch === 3 && magic === 2)).toBe(true)
     expect(headers[0]?.recordCount).toBe(3)
     expect(headers[1]?.baseOffset).toBe(3)
-    const old = encode({ facts: { kraftVersion: 0, voters: null }, values: [] })
+    const old = encode({ controlState: { kraftVersion: 0, voters: null }, values: [] })
     expect([...wholeBatches(old)].map(({ recordCount }) => recordCount)).toEqual([1, 1])
-    expect((decodeSnapshot(old) as Snapshot).facts.voters).toBeNull()
+    expect((decodeSnapshot(old) as Snapshot).controlState.voters).toBeNull()
   })
 
   it('of a new cluster is as large as Apache Kafka writes it', () => {
@@ -70,7 +70,7 @@ describe('a snapshot', () => {
     expect(encode({ values: [] })).toHaveLength(241)
   })
 
-  it('is refused when it is cut anywhere or any byte is changed', () => {
+  it('is refused when it is truncated anywhere or any byte is changed', () => {
     const whole = encode({ values: records.slice(0, 3).map((record) => encodeRecord(record, 30)) })
     for (let size = 0; size < whole.length; size++) {
       expect(typeof decodeSnapshot(whole.subarray(0, size))).toBe('string')
@@ -91,7 +91,7 @@ describe('a snapshot', () => {
         epoch: 1,
         lastContainedLogTimestampMs: 0,
         nowMs: 0,
-        facts: { kraftVersion: 0, voters: null },
+        controlState: { kraftVersion: 0, voters: null },
         values: records.map((record) => encodeRecord(record, 30)),
       }),
     ]

@@ -25,12 +25,12 @@ import {
 } from '../storage/control-records.ts'
 import {
   buildMetadataBatch,
-  foldFacts,
-  noFacts,
+  applyControlBatch,
+  noControlState,
   quorumDrafts,
   readMetadataRecords,
 } from '../storage/metadata-batch.ts'
-import type { QuorumFacts } from '../storage/metadata-batch.ts'
+import type { ControlState } from '../storage/metadata-batch.ts'
 
 /** The state after all records below `offsetEnd`; `epoch` is that of the last of them. */
 export interface SnapshotId {
@@ -65,28 +65,29 @@ export function isBootstrap({ offsetEnd, epoch }: SnapshotId): boolean {
 }
 
 export interface SnapshotDraft {
-  /** Epoch that the file's batches bear. */
+  /** The leader epoch in the headers of the file's batches. */
   readonly epoch: number
   /** Timestamp of the last log batch that the snapshot covers. */
   readonly lastContainedLogTimestampMs: number
   readonly nowMs: number
-  readonly facts: QuorumFacts
+  readonly controlState: ControlState
   /** Framed metadata records. */
   readonly values: Iterable<Buffer>
 }
 
-/** Small enough that encoding one does not hold up the loop, large enough to need few. */
+/** Small enough that encoding one does not block the event loop, large enough to need few. */
 const DATA_BATCH_SIZE = 256 * 1024
 
-/** The file, batch by batch. */
+/** Encodes the snapshot file, one batch at a time. */
 export function* encodeSnapshot(draft: SnapshotDraft): Generator<Buffer> {
-  const { epoch: leaderEpoch, nowMs: timestampMs, facts } = draft
+  const { epoch: leaderEpoch, nowMs: timestampMs, controlState } = draft
   const header = SnapshotHeaderRecord.toBuffer(0, {
     version: 0,
     lastContainedLogTimestamp: draft.lastContainedLogTimestampMs,
   })
   const drafts: ControlDraft[] = [{ type: controlTypes.snapshotHeader, value: header }]
-  if (facts.kraftVersion > 0) drafts.push(...quorumDrafts(facts.kraftVersion, facts.voters ?? []))
+  if (controlState.kraftVersion > 0)
+    drafts.push(...quorumDrafts(controlState.kraftVersion, controlState.voters ?? []))
   yield buildControlBatch(drafts, { baseOffset: 0, leaderEpoch, timestampMs })
 
   let baseOffset = drafts.length
@@ -112,7 +113,7 @@ export function* encodeSnapshot(draft: SnapshotDraft): Generator<Buffer> {
 
 export interface Snapshot {
   readonly lastContainedLogTimestampMs: number
-  readonly facts: QuorumFacts
+  readonly controlState: ControlState
   /** Decodes the metadata records lazily. Throws MetadataError. */
   records(): Generator<MetadataRecord>
 }
@@ -150,7 +151,10 @@ function assembleSnapshot(buffer: Buffer, headers: readonly BatchHeader[]): Snap
   const header = SnapshotHeaderRecord.decode(new Reader(first.value), 0)
   return {
     lastContainedLogTimestampMs: header.lastContainedLogTimestamp,
-    facts: headers.reduce((facts, batch) => foldFacts(facts, buffer, batch), noFacts),
+    controlState: headers.reduce(
+      (controlState, batch) => applyControlBatch(controlState, buffer, batch),
+      noControlState,
+    ),
     *records() {
       for (const batch of headers) yield* readMetadataRecords(buffer, batch)
     },

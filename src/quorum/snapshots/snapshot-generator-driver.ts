@@ -3,7 +3,7 @@ import type { Timer } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { isFullDisk } from '../storage/files-driver.ts'
 import type { MetadataLog } from '../storage/log-driver.ts'
-import type { QuorumFacts } from '../storage/metadata-batch.ts'
+import type { ControlState } from '../storage/metadata-batch.ts'
 import { isBootstrap } from './snapshot-file.ts'
 import type { SnapshotId } from './snapshot-file.ts'
 import type { SnapshotDeps, Snapshots } from './snapshots-driver.ts'
@@ -17,7 +17,8 @@ export interface RetentionOptions {
   /** Delays a due snapshot, to keep it out of a startup or a burst. Default: five seconds. */
   readonly snapshotDelayMs?: number
   /**
-   * `metadata.max.retention.bytes`: above this, the log is cut to what the newest snapshots need.
+   * `metadata.max.retention.bytes`: above this, the oldest snapshots and the log that they cover
+   * are deleted.
    */
   readonly retainedBytes: number
 }
@@ -40,7 +41,7 @@ const LOG_TO_SNAPSHOT = 2
 /** Returns the current state to write into a snapshot. */
 export type SnapshotSource = () => {
   readonly image: MetadataImage
-  readonly facts: QuorumFacts
+  readonly controlState: ControlState
 }
 
 export interface GeneratorEvents {
@@ -113,12 +114,12 @@ export class SnapshotGenerator {
 
   async #write(): Promise<void> {
     this.#logBytes = 0
-    const { image, facts } = this.#source()
+    const { image, controlState } = this.#source()
     try {
       // Roll, so that the old segment ends near this snapshot and can later be deleted whole.
       this.#log.roll()
-      this.#events.onWritten(await this.#snapshots.write(image, facts))
-      await this.#retire()
+      this.#events.onWritten(await this.#snapshots.write(image, controlState))
+      await this.#enforceRetention()
     } catch (error) {
       if (!isFullDisk(error)) throw error
       const message = 'Cannot write a metadata snapshot: the disk is full; trying again later'
@@ -133,7 +134,7 @@ export class SnapshotGenerator {
    * is left. As in Apache Kafka, the log start moves first, so a snapshot at or before it always
    * exists.
    */
-  async #retire(): Promise<void> {
+  async #enforceRetention(): Promise<void> {
     const ids = this.#snapshots.list()
     while (ids.length > 1 && this.#retainedBytes(ids) > this.#options.retainedBytes) {
       const oldest = ids.shift() as SnapshotId

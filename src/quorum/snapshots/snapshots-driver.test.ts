@@ -51,8 +51,8 @@ function configured({ listener }: Node): string[] {
 
 const ALWAYS = { snapshotAfterBytes: 1 }
 
-describe('snapshots', () => {
-  it('are written after so many bytes of log, and the next start begins with the newest', async () => {
+describe('metadata snapshots', () => {
+  it('are written after the configured bytes of log, and a restart loads the newest', async () => {
     const node = await setup()
     const first = await node.start(node.log, { snapshotAfterBytes: 400 })
     await fill(node, first, ['a', 'b', 'c', 'd', 'e', 'f'])
@@ -81,7 +81,7 @@ describe('snapshots', () => {
     expect(second.quorum).toMatchObject({ epoch: 2, kraftVersion: 1 })
   })
 
-  it('are passed over when they are damaged, as long as an older one or the log has it all', async () => {
+  it('are skipped when they are damaged, if an older one or the log covers their records', async () => {
     const node = await setup()
     const first = await node.start(node.log, ALWAYS)
     await fill(node, first, ['a', 'b', 'c'])
@@ -96,7 +96,7 @@ describe('snapshots', () => {
     expect(configured(second)).toEqual(['a', 'b', 'c'])
   })
 
-  it('that are all damaged stop the start where the log has let go of its beginning', async () => {
+  it('that are all damaged fail the start if the start of the log is deleted', async () => {
     const node = await setup()
     const first = await node.start(node.log, { ...ALWAYS, retainedBytes: 0 })
     await fill(node, first, ['a', 'b'])
@@ -106,7 +106,7 @@ describe('snapshots', () => {
     expect(error instanceof QuorumError && error.code).toBe('DAMAGED')
   })
 
-  it('that end before the log begins are of no use', async () => {
+  it('that end before the log start fail the start with DAMAGED', async () => {
     const node = await setup()
     const first = await node.start(node.log, { ...ALWAYS })
     await fill(node, first, ['a', 'b', 'c'])
@@ -118,7 +118,7 @@ describe('snapshots', () => {
     expect(error instanceof QuorumError && error.code).toBe('DAMAGED')
   })
 
-  it('carry a log on that ends before them', async () => {
+  it('make a log that ends before them restart at their end offset', async () => {
     const node = await setup()
     const first = await node.start(node.log, ALWAYS)
     await fill(node, first, ['a', 'b'])
@@ -131,7 +131,7 @@ describe('snapshots', () => {
     expect(second.quorum).toMatchObject({ epoch: 2, nextOffset: offsetEnd + 1 })
   })
 
-  it('wait when the disk is full, and nothing else does', async () => {
+  it('are postponed when the disk is full, while commits continue', async () => {
     const node = await setup()
     const first = await node.start(node.log, { snapshotAfterBytes: 200 })
     node.machine.volume.inject({
@@ -146,7 +146,7 @@ describe('snapshots', () => {
     expect(marksOf(first.listener.records)).toHaveLength(6)
   })
 
-  it('wait also when there is no room for the segment that begins with them', async () => {
+  it('are postponed when there is no space to roll the segment', async () => {
     const node = await setup()
     const roll = node.log.roll.bind(node.log)
     node.log.roll = () => {
@@ -161,7 +161,7 @@ describe('snapshots', () => {
     expect(first.failures).toEqual([])
   })
 
-  it('wait a while after they are due, and are not written once the quorum is closed', async () => {
+  it('are written after a delay, and not at all once the quorum is closed', async () => {
     const node = await setup()
     const first = await node.start(node.log, { ...ALWAYS, snapshotDelayMs: 1000 })
     await node.run(first.quorum.propose([marked('a')]))
@@ -175,7 +175,7 @@ describe('snapshots', () => {
     expect(node.checkpoints()).toHaveLength(2)
   })
 
-  it('are written when the log has outgrown the newest, long before the limit', async () => {
+  it('are written when the log has outgrown the newest snapshot, long before the byte limit', async () => {
     const node = await setup()
     const first = await node.start(node.log, {})
     const padding = 30_000
@@ -190,7 +190,7 @@ describe('snapshots', () => {
     expect(counts.indexOf(3)).toBe(104)
   })
 
-  it('stop the node when they cannot be written for good', async () => {
+  it('stop the node when writing them fails with an I/O error', async () => {
     const node = await setup()
     const first = await node.start(node.log, ALWAYS)
     node.machine.volume.inject({

@@ -1,11 +1,11 @@
-/** The snapshots in the metadata log's directory: find the newest whole one, write, retire. */
+/** Finds, reads, writes and removes the snapshots in the metadata log's directory. */
 import { nextTurn } from '../../io/index.ts'
 import type { Clock, AwaitedDisk, Telemetry } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { encodeRecord, snapshotRecords } from '../../metadata/index.ts'
 import { QuorumError } from '../error.ts'
 import { replaceFile } from '../storage/files-driver.ts'
-import type { QuorumFacts } from '../storage/metadata-batch.ts'
+import type { ControlState } from '../storage/metadata-batch.ts'
 import {
   decodeSnapshot,
   encodeSnapshot,
@@ -73,7 +73,7 @@ export class Snapshots {
   }
 
   /** Writes a snapshot of `image`, yielding to the event loop between batches. Throws DiskError. */
-  async write(image: MetadataImage, facts: QuorumFacts): Promise<SnapshotId> {
+  async write(image: MetadataImage, controlState: ControlState): Promise<SnapshotId> {
     const { disk, clock, telemetry } = this.#deps
     const { offsetLast, epoch, timestampMs } = image.provenance
     const id = { offsetEnd: offsetLast + 1, epoch }
@@ -81,7 +81,7 @@ export class Snapshots {
       epoch,
       lastContainedLogTimestampMs: timestampMs,
       nowMs: clock.wallMs(),
-      facts,
+      controlState,
       values: framedRecords(image),
     })
     const pause = (): Promise<void> => nextTurn(clock)
@@ -103,8 +103,8 @@ export class Snapshots {
   read(id: SnapshotId, position: number, sizeBytes: number): Buffer {
     const file = this.#deps.disk.open(this.#path(id), 'read')
     try {
-      const piece = Buffer.allocUnsafe(sizeBytes)
-      return piece.subarray(0, file.read(piece, position))
+      const chunk = Buffer.allocUnsafe(sizeBytes)
+      return chunk.subarray(0, file.read(chunk, position))
     } finally {
       file.close()
     }
@@ -124,7 +124,7 @@ function* framedRecords(image: MetadataImage): Generator<Buffer> {
   for (const record of snapshotRecords(image)) yield encodeRecord(record, metadataVersion)
 }
 
-/** A snapshot file that must be whole. Throws QuorumError `DAMAGED`. */
+/** A snapshot file that must be valid. Throws QuorumError `DAMAGED`. */
 export function readSnapshotFile(disk: AwaitedDisk, path: string): Snapshot {
   const snapshot = decodeSnapshot(disk.readFile(path))
   if (typeof snapshot !== 'string') return snapshot

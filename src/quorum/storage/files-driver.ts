@@ -1,6 +1,4 @@
-/**
- * The small files beside the metadata log: replaced whole, durable before anybody relies on them.
- */
+/** The small files beside the metadata log. They are replaced atomically and fsynced before use. */
 import { DiskError } from '../../io/index.ts'
 import type { AwaitedDisk } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -11,7 +9,7 @@ import type { VoterSet } from '../core/voters.ts'
 
 /**
  * Replaces `dir/name` by `content` such that after a crash there is the old file or the new one,
- * whole. `content` is taken piece by piece, with `pause` awaited between two of them.
+ * whole. `content` is written chunk by chunk, with `pause` awaited between two of them.
  *
  * @throws DiskError
  */
@@ -31,9 +29,9 @@ export async function replaceFile(
   })
   let sizeBytes = 0
   try {
-    for (const piece of content) {
+    for (const chunk of content) {
       if (sizeBytes > 0) await pause()
-      sizeBytes += await file.writeLater([piece], sizeBytes)
+      sizeBytes += await file.writeLater([chunk], sizeBytes)
     }
     await file.sync()
   } catch (error) {

@@ -8,11 +8,15 @@ import type { CommittedBatch } from '../../metadata/index.ts'
 import { lastOffsetOf, offsetEndOf, wholeBatches } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { QuorumError } from '../error.ts'
-import { foldFacts, METADATA_BATCH_SIZE_MAX, readMetadataRecords } from './metadata-batch.ts'
+import {
+  applyControlBatch,
+  METADATA_BATCH_SIZE_MAX,
+  readMetadataRecords,
+} from './metadata-batch.ts'
 import type { EpochStart, LogShape } from '../core/log-shape.ts'
-import type { QuorumFacts } from './metadata-batch.ts'
+import type { ControlState } from './metadata-batch.ts'
 import type { SnapshotId } from '../snapshots/snapshot-file.ts'
-import type { FactsAt } from '../core/state.ts'
+import type { ControlStateAt } from '../core/state.ts'
 
 /** What the quorum uses of its log. */
 export type MetadataLog = Pick<
@@ -85,24 +89,25 @@ export async function readChunk(
 }
 
 /** Returns `first`, followed by each change that control batches make from `offset` on. */
-export async function readQuorumFacts(
+export async function readControlHistory(
   log: MetadataLog,
   offset: number,
-  first: QuorumFacts,
-): Promise<FactsAt[]> {
+  first: ControlState,
+): Promise<ControlStateAt[]> {
   const { logEnd } = log
-  const history: FactsAt[] = [{ offsetEnd: offset, facts: first }]
-  let facts = first
+  const controlHistory: ControlStateAt[] = [{ offsetEnd: offset, controlState: first }]
+  let controlState = first
   while (offset < logEnd) {
     const { buffer, offsetEnd } = await readChunk(log, offset, logEnd)
     for (const header of wholeBatches(buffer)) {
-      const after = foldFacts(facts, buffer, header)
-      if (after !== facts) history.push({ offsetEnd: offsetEndOf(header), facts: after })
-      facts = after
+      const after = applyControlBatch(controlState, buffer, header)
+      if (after !== controlState)
+        controlHistory.push({ offsetEnd: offsetEndOf(header), controlState: after })
+      controlState = after
     }
     offset = offsetEnd
   }
-  return history
+  return controlHistory
 }
 
 /**
@@ -122,12 +127,12 @@ export function shapeOf(log: MetadataLog, snapshots: readonly SnapshotId[]): Log
     offset = endOffset
   }
   const newest = snapshots.at(-1) ?? null
-  const told = snapshots.find(({ offsetEnd }) => offsetEnd === start)?.epoch
+  const snapshotEpoch = snapshots.find(({ offsetEnd }) => offsetEnd === start)?.epoch
   // Without a snapshot at the start, assume the first record's epoch. This is safe, because an
   // earlier record with that epoch can only come from the same leader.
-  const inFront = told ?? (start === 0 ? 0 : (epochs[0]?.epoch ?? newest?.epoch ?? 0))
+  const baseEpoch = snapshotEpoch ?? (start === 0 ? 0 : (epochs[0]?.epoch ?? newest?.epoch ?? 0))
   return {
-    base: { offsetEnd: start, epoch: inFront },
+    base: { offsetEnd: start, epoch: baseEpoch },
     epochs,
     end: logEnd,
     durableEnd: Math.min(durableEnd, logEnd),

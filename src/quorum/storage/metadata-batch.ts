@@ -1,7 +1,7 @@
 /**
  * Batches of the metadata log: data batches of framed metadata records, and control batches. A
- * batch has either, never both; keys are null, headers empty, all records bear the batch's time,
- * nothing is compressed (RecordsIterator in Apache Kafka's raft module).
+ * batch has either, never both; keys are null, headers empty, all records have the batch's
+ * timestamp, nothing is compressed (RecordsIterator in Apache Kafka's raft module).
  */
 import { decodeRecord } from '../../metadata/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
@@ -105,33 +105,43 @@ export function readMetadataRecords(buffer: Buffer, header: BatchHeader): Metada
   })
 }
 
-/** What log and snapshot say about the quorum itself. */
-export interface QuorumFacts {
+/** The state that control records in the log or a snapshot set: kraft.version and the voters. */
+export interface ControlState {
   readonly kraftVersion: number
   /** Null: no record of the voter set yet. */
   readonly voters: VoterSet | null
 }
 
-export const noFacts: QuorumFacts = { kraftVersion: 0, voters: null }
+export const noControlState: ControlState = { kraftVersion: 0, voters: null }
 
-/** `facts` after the batch; the same object when it says nothing new. */
-export function foldFacts(facts: QuorumFacts, buffer: Buffer, header: BatchHeader): QuorumFacts {
-  if (!isControl(header)) return facts
+/** Returns the state after the batch. Returns the same object if the batch changes nothing. */
+export function applyControlBatch(
+  controlState: ControlState,
+  buffer: Buffer,
+  header: BatchHeader,
+): ControlState {
+  if (!isControl(header)) return controlState
   for (const record of readRecords(buffer, header))
-    facts = foldFact(facts, readControlRecord(record))
-  return facts
+    controlState = applyControlRecord(controlState, readControlRecord(record))
+  return controlState
 }
 
-function foldFact(facts: QuorumFacts, { type, value }: ControlRecord): QuorumFacts {
+function applyControlRecord(
+  controlState: ControlState,
+  { type, value }: ControlRecord,
+): ControlState {
   try {
     if (type === controlTypes.kraftVersion) {
       const { kRaftVersion } = KRaftVersionRecord.decode(new Reader(value), 0)
-      return { ...facts, kraftVersion: kRaftVersion }
+      return { ...controlState, kraftVersion: kRaftVersion }
     }
     if (type === controlTypes.kraftVoters) {
-      return { ...facts, voters: votersFromRecord(VotersRecord.decode(new Reader(value), 0)) }
+      return {
+        ...controlState,
+        voters: votersFromRecord(VotersRecord.decode(new Reader(value), 0)),
+      }
     }
-    return facts
+    return controlState
   } catch (error) {
     if (!(error instanceof WireError)) throw error
     const message = `Cannot read a control record of type ${type}: ${error.message}`

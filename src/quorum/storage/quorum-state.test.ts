@@ -5,7 +5,7 @@ import { decodeQuorumState, encodeQuorumState } from './quorum-state.ts'
 const directoryId = 'QQQQQQQQQQQQQQQQQQQQQQ'
 const election = { epoch: 4, leaderId: 1, votedFor: { id: 1, directoryId } }
 
-describe('quorum-state', () => {
+describe('the quorum-state file', () => {
   it('has the fields of data version 1 with kraft.version 1', () => {
     expect(encodeQuorumState(election, 1, [1])).toBe(
       `{"leaderId":1,"leaderEpoch":4,"votedId":1,"votedDirectoryId":"${directoryId}","data_version":1}`,
@@ -19,7 +19,7 @@ describe('quorum-state', () => {
     )
   })
 
-  it('reads what it wrote', () => {
+  it('decodes to what was encoded', () => {
     expect(decodeQuorumState(encodeQuorumState(election, 1, [1]))).toEqual(election)
     expect(decodeQuorumState(encodeQuorumState(election, 0, [1]))).toEqual({
       ...election,
@@ -29,7 +29,7 @@ describe('quorum-state', () => {
     expect(decodeQuorumState(encodeQuorumState(nobody, 1, [1]))).toEqual(nobody)
   })
 
-  it('reads what Apache Kafka writes for a leader, line end or not', () => {
+  it('is read as Apache Kafka writes it for a leader, with a trailing newline', () => {
     const text =
       '{"leaderId":1,"leaderEpoch":1,"votedId":-1,"votedDirectoryId":"AAAAAAAAAAAAAAAAAAAAAA","data_version":1}\n'
     expect(decodeQuorumState(text)).toEqual({ epoch: 1, leaderId: 1, votedFor: null })
@@ -46,7 +46,7 @@ describe('quorum-state', () => {
     '{"leaderId":1,"leaderEpoch":1,"votedId":-1,"data_version":2}',
     '{"leaderId":-2,"leaderEpoch":1,"votedId":-1,"data_version":0}',
     '{"leaderId":1,"leaderEpoch":1,"votedId":4294967297,"data_version":0}',
-  ])('refuses %s', (text) => {
+  ])('is refused if its text is: %s', (text) => {
     expect(decodeQuorumState(text)).toBeNull()
   })
 })

@@ -11,7 +11,7 @@ import type { VoterSet } from '../core/voters.ts'
 import { decodeSnapshot, isBootstrap, parseSnapshotFileName } from '../snapshots/snapshot-file.ts'
 import type { FoundSnapshot } from '../snapshots/snapshots-driver.ts'
 import { committedBatch, METADATA_LOG_DIRECTORY } from './log-driver.ts'
-import { foldFacts, METADATA_BATCH_SIZE_MAX, noFacts } from './metadata-batch.ts'
+import { applyControlBatch, METADATA_BATCH_SIZE_MAX, noControlState } from './metadata-batch.ts'
 import { QUORUM_STATE_FILE } from './quorum-state.ts'
 
 const SEGMENT = /^\d{20}\.log$/
@@ -27,7 +27,7 @@ export interface MetadataFiles {
   readonly snapshotEnd: number
 }
 
-export function surveyMetadataLog(disk: Disk, logDir: string): MetadataFiles {
+export function inspectMetadataLog(disk: Disk, logDir: string): MetadataFiles {
   const dir = `${logDir}/${METADATA_LOG_DIRECTORY}`
   const names = namesIn(disk, dir)
   const snapshotEnd = Math.max(0, ...names.map((it) => parseSnapshotFileName(it)?.offsetEnd ?? 0))
@@ -44,15 +44,15 @@ export function surveyMetadataLog(disk: Disk, logDir: string): MetadataFiles {
 export function readStoredVoters(disk: Disk, logDir: string): VoterSet | null {
   const dir = `${logDir}/${METADATA_LOG_DIRECTORY}`
   const found = newestSnapshot(disk, dir)
-  let facts = found?.snapshot.facts ?? noFacts
-  for (const [buffer, header] of soundBatches(disk, dir, found?.id.offsetEnd ?? 0)) {
-    facts = foldFacts(facts, buffer, header)
+  let controlState = found?.snapshot.controlState ?? noControlState
+  for (const [buffer, header] of validBatches(disk, dir, found?.id.offsetEnd ?? 0)) {
+    controlState = applyControlBatch(controlState, buffer, header)
   }
-  return facts.voters
+  return controlState.voters
 }
 
 /**
- * The metadata after the last sound batch in the files. The last records may be uncommitted, and
+ * The metadata after the last valid batch in the files. The last records may be uncommitted, and
  * the cluster may have gone on since.
  *
  * @throws MetadataError, QuorumError `DAMAGED`
@@ -68,16 +68,16 @@ export function readStoredImage(disk: Disk, logDir: string): MetadataImage {
       timestampMs: found.snapshot.lastContainedLogTimestampMs,
     })
   }
-  const batches = soundBatches(disk, dir, loader.offsetLast + 1)
+  const batches = validBatches(disk, dir, loader.offsetLast + 1)
   loader.load(Array.from(batches, ([buffer, header]) => committedBatch(buffer, header)))
   return loader.image
 }
 
 /** False if {@link readStoredImage} stops before the end of the files, at damage or at a gap. */
-export function isStoredLogWhole(disk: Disk, logDir: string): boolean {
+export function isStoredLogIntact(disk: Disk, logDir: string): boolean {
   const dir = `${logDir}/${METADATA_LOG_DIRECTORY}`
   let readEnd = newestSnapshot(disk, dir)?.id.offsetEnd ?? 0
-  for (const [, header] of soundBatches(disk, dir, readEnd)) readEnd = offsetEndOf(header)
+  for (const [, header] of validBatches(disk, dir, readEnd)) readEnd = offsetEndOf(header)
   return namesIn(disk, dir)
     .filter((name) => SEGMENT.test(name))
     .every((name) => {
@@ -106,7 +106,7 @@ function newestSnapshot(disk: Disk, dir: string): FoundSnapshot | null {
 }
 
 /** The batches from `offset` on, up to the first that is damaged or does not follow. */
-function* soundBatches(disk: Disk, dir: string, offset: number): Generator<[Buffer, BatchHeader]> {
+function* validBatches(disk: Disk, dir: string, offset: number): Generator<[Buffer, BatchHeader]> {
   const segments = namesIn(disk, dir).filter((name) => SEGMENT.test(name))
   const first = segments.findLastIndex((name) => Number.parseInt(name, 10) <= offset)
   for (const name of segments.slice(Math.max(first, 0))) {
@@ -126,8 +126,8 @@ function* batchesIn(disk: Disk, path: string): Generator<[Buffer, BatchHeader]> 
   try {
     const sizeBytes = file.size()
     for (let position = 0; position < sizeBytes;) {
-      const piece = Buffer.allocUnsafe(Math.min(sizeBytes - position, METADATA_BATCH_SIZE_MAX))
-      const buffer = piece.subarray(0, file.read(piece, position))
+      const chunk = Buffer.allocUnsafe(Math.min(sizeBytes - position, METADATA_BATCH_SIZE_MAX))
+      const buffer = chunk.subarray(0, file.read(chunk, position))
       const before = position
       for (const header of wholeBatches(buffer)) {
         yield [buffer, header]

@@ -8,8 +8,8 @@ import { Lives } from '../../log/flush/processes.fixture.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import { encodeSnapshot, snapshotFileName } from '../snapshots/snapshot-file.ts'
 import { readElection, replaceFile, writeElection } from './files-driver.ts'
-import { noFacts } from './metadata-batch.ts'
-import { examine } from './open-driver.ts'
+import { noControlState } from './metadata-batch.ts'
+import { loadQuorumFiles } from './open-driver.ts'
 
 const OPTIONS = { isUnlisted: true, hasJournal: false, fileDeleteDelayMs: 60_000 }
 const SYNC_OF_NAMES = { operations: ['syncDirectory'], path: /metadata-0$/ } as const
@@ -35,7 +35,13 @@ async function eachSeed(
 
 /** Writes a snapshot of an epoch that the log does not have. */
 function putSnapshot({ machine }: Lives, log: PartitionLog, offsetEnd: number): Promise<unknown> {
-  const draft = { epoch: 2, lastContainedLogTimestampMs: 0, nowMs: 0, facts: noFacts, values: [] }
+  const draft = {
+    epoch: 2,
+    lastContainedLogTimestampMs: 0,
+    nowMs: 0,
+    controlState: noControlState,
+    values: [],
+  }
   const name = snapshotFileName({ offsetEnd, epoch: 2 })
   return replaceFile(ioOn(machine).disk, log.dir, name, encodeSnapshot(draft))
 }
@@ -61,11 +67,11 @@ async function interrupt(
 
 async function logEndAfterPowerCut(lives: Lives): Promise<number> {
   const log = await lives.reopenAfter('powerCut')
-  await lives.world.settle(examine(ioOn(lives.machine), log))
+  await lives.world.settle(loadQuorumFiles(ioOn(lives.machine), log))
   return log.logEnd
 }
 
-test.each([1, 3])('a power cut at sync %i of emptying the log leaves a start possible', (nth) =>
+test.each([1, 3])('the quorum can start after a power cut at fsync %i of emptying its log', (nth) =>
   eachSeed(seeds(10, 300, 600), async (lives, log) => {
     log.roll()
     await lives.commit(log, 1)
@@ -76,22 +82,22 @@ test.each([1, 3])('a power cut at sync %i of emptying the log leaves a start pos
   }),
 )
 
-test('a snapshot that a killed process renamed is durable before the log goes', () =>
+test('a snapshot that a killed process renamed is made durable before the log is emptied', () =>
   eachSeed(seeds(8, 80, 240), async (lives, first) => {
     await interrupt(lives, 'kill', () => putSnapshot(lives, first, 100))
     const log = await lives.reopenAfter('kill')
     const nth = 1 + (lives.world.seed % 4)
-    await interrupt(lives, 'powerCut', () => examine(ioOn(lives.machine), log), nth)
+    await interrupt(lives, 'powerCut', () => loadQuorumFiles(ioOn(lives.machine), log), nth)
     expect([3, 100]).toContain(await logEndAfterPowerCut(lives))
   }))
 
-test('a vote that a start has read survives a power cut', () =>
+test('a vote that the quorum has read at startup survives a power cut', () =>
   eachSeed(seeds(4, 20, 60), async (lives, first) => {
     const { machine, world } = lives
     const vote = { epoch: 2, leaderId: null, votedFor: { id: 2, directoryId: 'A'.repeat(22) } }
     await interrupt(lives, 'kill', () => writeElection(ioOn(machine).disk, first.dir, vote, 1, []))
     const log = await lives.reopenAfter('kill')
-    await world.settle(examine(ioOn(machine), log))
+    await world.settle(loadQuorumFiles(ioOn(machine), log))
     expect(readElection(ioOn(machine).disk, log.dir)).toEqual(vote)
     await lives.reopenAfter('powerCut')
     expect(readElection(ioOn(machine).disk, log.dir)).toEqual(vote)

@@ -1,8 +1,8 @@
 /**
  * Fetches the partitions that this node follows from one leader (ReplicaFetcherThread in Apache
  * Kafka); `Partition.fetchForFollower` answers there. Uses one connection, one request at a time,
- * and an incremental fetch session. A round looks only at the *unsettled* partitions: for all
- * others the leader's session already has what the follower would ask.
+ * and an incremental fetch session. A round looks only at the dirty partitions: for all others the
+ * leader's session already has the follower's current position.
  *
  * Partitions with `flush.before.ack` have a separate fetcher. It flushes before it fetches again,
  * because the next fetch tells the leader that the records are on disk. Other partitions do not
@@ -75,11 +75,11 @@ export class Fetcher implements FollowerListener {
   readonly #env: FetcherEnv
   readonly #followed = new Map<string, Followed>()
   /** Keys of partitions that have changed or gone since the last request, or are held back. */
-  readonly #unsettled = new Set<string>()
+  readonly #dirty = new Set<string>()
   readonly #session = new FetcherSession()
   #retryCount = 0
   #connection: NodeConnection | null = null
-  #isAsking = false
+  #isInFlight = false
   #isStopped = false
   #wakeUp: (() => void) | null = null
   #isWoken = false
@@ -118,7 +118,7 @@ export class Fetcher implements FollowerListener {
   }
 
   moved(follower: Follower): void {
-    this.#unsettled.add(keyOf(follower))
+    this.#dirty.add(keyOf(follower))
   }
 
   remove(follower: Follower): void {
@@ -150,7 +150,7 @@ export class Fetcher implements FollowerListener {
       const idleMs = this.#idleMs()
       if (idleMs > 0) return idleMs
       const connection = await this.#connected()
-      if (this.#session.isNew) for (const key of this.#followed.keys()) this.#unsettled.add(key)
+      if (this.#session.isNew) for (const key of this.#followed.keys()) this.#dirty.add(key)
       for (let unflushed; (unflushed = this.#unflushed()).length > 0;) {
         await Promise.all(unflushed.map((follower) => follower.flush()))
       }
@@ -158,11 +158,11 @@ export class Fetcher implements FollowerListener {
       // neither be in the request nor cancel it.
       const changes = this.#takeChanges()
       if (changes === null) return 0
-      await this.#ask(connection, this.#session.request(changes))
+      await this.#sendFetch(connection, this.#session.request(changes))
       this.#retryCount = 0
       return 0
     } catch (error) {
-      this.#lost(error)
+      this.#onConnectionError(error)
       if (this.#wasCancelled) return 0
       return retryDelayMs(this.#retryCount++, this.#env.settings().backoffMs)
     } finally {
@@ -176,9 +176,9 @@ export class Fetcher implements FollowerListener {
     const nowMs = this.#env.clock.monotonicMs()
     const isExceeded = this.#env.throttle.isExceeded(nowMs)
     let dueMs = Infinity
-    const unsettled = this.#unsettledFollowed()
-    if (unsettled.length < this.#followed.size) return 0
-    for (const { follower, notBeforeMs } of unsettled) {
+    const dirty = this.#dirtyFollowed()
+    if (dirty.length < this.#followed.size) return 0
+    for (const { follower, notBeforeMs } of dirty) {
       if (follower.isFailed) this.remove(follower)
       else if (follower.isReady) {
         const isThrottled = isExceeded && follower.isThrottled
@@ -191,9 +191,9 @@ export class Fetcher implements FollowerListener {
     return Math.max(0, dueMs - nowMs)
   }
 
-  #unsettledFollowed(): Followed[] {
+  #dirtyFollowed(): Followed[] {
     const found: Followed[] = []
-    for (const key of this.#unsettled) {
+    for (const key of this.#dirty) {
       const followed = this.#followed.get(key)
       if (followed !== undefined) found.push(followed)
     }
@@ -201,7 +201,7 @@ export class Fetcher implements FollowerListener {
   }
 
   #unflushed(): Follower[] {
-    return this.#unsettledFollowed()
+    return this.#dirtyFollowed()
       .map(({ follower }) => follower)
       .filter(({ needsFlush }) => needsFlush)
   }
@@ -215,7 +215,7 @@ export class Fetcher implements FollowerListener {
     const changes = new Map<string, FetchTarget | null>()
     const heldBack: string[] = []
     const throttled: string[] = []
-    for (const key of this.#unsettled) {
+    for (const key of this.#dirty) {
       const { follower, notBeforeMs = 0 } = this.#followed.get(key) ?? {}
       if (follower?.isFailed === true) this.remove(follower)
       const isThrottled = follower?.isReady === true && follower.isThrottled
@@ -227,9 +227,9 @@ export class Fetcher implements FollowerListener {
       else if (isThrottled) throttled.push(key)
     }
     if (heldBack.length === this.#followed.size) return null
-    this.#unsettled.clear()
-    // Time alone decides when these are fetched.
-    for (const key of [...heldBack, ...throttled]) this.#unsettled.add(key)
+    this.#dirty.clear()
+    // Backoff and throttling end without an event, so these partitions stay dirty.
+    for (const key of [...heldBack, ...throttled]) this.#dirty.add(key)
     return changes
   }
 
@@ -255,15 +255,15 @@ export class Fetcher implements FollowerListener {
   }
 
   /** Sends one request and applies the response. */
-  async #ask(connection: NodeConnection, request: SessionRequest): Promise<void> {
+  async #sendFetch(connection: NodeConnection, request: SessionRequest): Promise<void> {
     const { timeoutMs } = this.#env.settings()
-    this.#isAsking = true
+    this.#isInFlight = true
     try {
       const draft = this.#draft(request)
       const take = (answer: Fetched): void => this.#answered(answer, request)
       await connection.sendTaking(FetchRequest, FetchResponse, draft, take, { timeoutMs })
     } finally {
-      this.#isAsking = false
+      this.#isInFlight = false
       this.#cancelTimer?.cancel()
       this.#cancelTimer = null
     }
@@ -304,50 +304,50 @@ export class Fetcher implements FollowerListener {
   /** The connection reuses the response's buffer after this call. */
   #answered(answer: Fetched, { sessionEpoch }: SessionRequest): void {
     const { errorCode, sessionId } = answer
-    if (this.#session.answered(errorCode, sessionId)) this.#take(answer)
+    if (this.#session.answered(errorCode, sessionId)) this.#applyResponse(answer)
     else if (sessionEpoch === 0) {
       const message = `Broker ${this.leaderId} refused a fetch: ${errorName(errorCode)}`
       throw new RpcError('BAD_RESPONSE', message)
     }
   }
 
-  #take(answer: Fetched): void {
+  #applyResponse(answer: Fetched): void {
     for (const { topicId, partitions } of answer.responses) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
         const target = this.#session.targetOf(key)
         const followed = this.#followed.get(key)
         if (target !== undefined && followed !== undefined) {
-          this.#unsettled.add(key)
-          this.#takePartition(followed, target, partition)
+          this.#dirty.add(key)
+          this.#applyPartition(followed, target, partition)
         }
       }
     }
   }
 
-  #takePartition(followed: Followed, target: FetchTarget, answer: PartitionAnswer): void {
+  #applyPartition(followed: Followed, target: FetchTarget, answer: PartitionAnswer): void {
     const { follower } = followed
     if (follower.leaderEpoch !== target.currentLeaderEpoch) return
     if (follower.isThrottled) {
       this.#env.throttle.record(answer.records?.length ?? 0, this.#env.clock.monotonicMs())
     }
-    const verdict = follower.take(answer, target.fetchOffset)
+    const verdict = follower.applyResponse(answer, target.fetchOffset)
     switch (verdict) {
       case 'ok':
       case 'busy':
         followed.retryCount = 0
         return
       case 'later':
-        return this.#delay(followed)
+        return this.#backOff(followed)
       case 'outOfRange':
-        return this.#repair(followed)
+        return this.#handleOutOfRange(followed)
       case 'fenced':
       case 'failed':
         return this.remove(follower)
     }
   }
 
-  #delay(followed: Followed): void {
+  #backOff(followed: Followed): void {
     const { clock } = this.#env
     const { backoffMs, waitMsMax } = this.#env.settings()
     const delayMs = retryDelayMs(followed.retryCount++, backoffMs)
@@ -358,18 +358,18 @@ export class Fetcher implements FollowerListener {
   }
 
   /** Asks the leader for its log start and end, while the other partitions keep fetching. */
-  #repair(followed: Followed): void {
+  #handleOutOfRange(followed: Followed): void {
     const { follower } = followed
     const connection = this.#connection
     followed.notBeforeMs = Infinity
     const again = (): void => {
-      this.#delay(followed)
+      this.#backOff(followed)
       this.#onPartitionReady()
     }
     if (connection === null) return again()
     askLogEnds(connection, this.#env.nodeId, follower, this.#env.settings().timeoutMs).then(
       (ends) => {
-        if (ends !== null && follower.repair(ends) === 'failed') this.remove(follower)
+        if (ends !== null && follower.handleOutOfRange(ends) === 'failed') this.remove(follower)
         again()
       },
       (error: unknown) => {
@@ -379,7 +379,7 @@ export class Fetcher implements FollowerListener {
     )
   }
 
-  #lost(error: unknown): void {
+  #onConnectionError(error: unknown): void {
     if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
     this.#connection?.close()
     this.#connection = null
@@ -391,12 +391,13 @@ export class Fetcher implements FollowerListener {
 
   /** A partition has become ready: wakes the loop, or cancels the fetch in flight that lacks it. */
   #onPartitionReady(): void {
-    if (!this.#isAsking) return this.#wake()
+    if (!this.#isInFlight) return this.#wake()
     const delayMs = CANCEL_DELAY_MS + Math.floor(this.count * CANCEL_DELAY_MS_PER_PARTITION)
-    // A fetch that takes longer than its wait is at work, and would only have to begin again.
+    // A fetch that takes longer than its wait is transferring records, and cancelling it would only
+    // repeat that.
     if (delayMs >= this.#env.settings().waitMsMax) return
     this.#cancelTimer ??= this.#env.clock.after(delayMs, () => {
-      if (!this.#isAsking) return
+      if (!this.#isInFlight) return
       this.#wasCancelled = true
       this.#connection?.close()
     })

@@ -22,7 +22,7 @@ function target(partition: number, fetchOffset: number): FetchTarget {
   }
 }
 
-test('the leader reads what the fetcher wants, despite lost requests and evicted sessions', () => {
+test("the leader's fetch session has the follower's offsets, despite lost responses and evictions", () => {
   const rounds = fc.array(
     fc.record({
       wanted: fc.dictionary(fc.constantFrom('0', '1', '2', '3'), fc.nat(3)),
@@ -70,7 +70,7 @@ test('the leader reads what the fetcher wants, despite lost requests and evicted
   )
 })
 
-test('sends only what has changed, and asks for all when the leader does not know it', () => {
+test('a fetcher sends only changed partitions, and a full fetch after FETCH_SESSION_ID_NOT_FOUND', () => {
   const fetcher = new FetcherSession()
   const first = new Map([
     ['0', target(0, 1)],

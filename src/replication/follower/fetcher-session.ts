@@ -38,11 +38,11 @@ export class FetcherSession {
     const targets: FetchTarget[] = []
     const forgotten: FetchTarget[] = []
     for (const [key, target] of changes) {
-      const told = this.#known.get(key)
+      const lastSent = this.#known.get(key)
       if (target === null) {
-        if (told !== undefined) forgotten.push(told)
+        if (lastSent !== undefined) forgotten.push(lastSent)
         this.#known.delete(key)
-      } else if (told === undefined || !isSame(told, target)) {
+      } else if (lastSent === undefined || !isSame(lastSent, target)) {
         targets.push(target)
         this.#known.set(key, target)
       }

@@ -9,7 +9,7 @@ import type { Follower } from './follower.ts'
 
 export class Fetchers {
   readonly #env: FetcherEnv
-  readonly #byLane = new Map<string, Fetcher>()
+  readonly #byKey = new Map<string, Fetcher>()
   /** Fetchers that were told to stop and have not finished yet. */
   readonly #ending = new Set<Promise<void>>()
   #isClosed = false
@@ -19,16 +19,16 @@ export class Fetchers {
   }
 
   *followers(): Generator<Follower> {
-    for (const fetcher of this.#byLane.values()) yield* fetcher.followers()
+    for (const fetcher of this.#byKey.values()) yield* fetcher.followers()
   }
 
   add(follower: Follower): void {
     if (this.#isClosed) return
-    const lane = laneOf(follower)
-    let fetcher = this.#byLane.get(lane)
+    const key = keyOf(follower)
+    let fetcher = this.#byKey.get(key)
     if (fetcher === undefined) {
       fetcher = new Fetcher(follower.leaderId, this.#env)
-      this.#byLane.set(lane, fetcher)
+      this.#byKey.set(key, fetcher)
     }
     fetcher.add(follower)
   }
@@ -38,17 +38,17 @@ export class Fetchers {
    * that only changes its epoch keeps its fetcher.
    */
   prune(): void {
-    for (const [lane, fetcher] of this.#byLane) {
+    for (const [key, fetcher] of this.#byKey) {
       if (fetcher.count > 0) continue
-      this.#byLane.delete(lane)
+      this.#byKey.delete(key)
       this.#end(fetcher)
     }
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const fetcher of this.#byLane.values()) this.#end(fetcher)
-    this.#byLane.clear()
+    for (const fetcher of this.#byKey.values()) this.#end(fetcher)
+    this.#byKey.clear()
     await Promise.all(this.#ending)
   }
 
@@ -58,7 +58,7 @@ export class Fetchers {
   }
 }
 
-function laneOf({ leaderId, flushBeforeAck }: Follower): string {
+function keyOf({ leaderId, flushBeforeAck }: Follower): string {
   return `${leaderId}/${flushBeforeAck}`
 }
 

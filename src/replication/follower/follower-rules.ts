@@ -27,7 +27,7 @@ export function truncationOffset(
 }
 
 /** What the fetcher does with a partition after a fetch error. */
-export type FetchRemedy =
+export type FetchErrorAction =
   /** Retry soon. Usually one of the two nodes has stale metadata. */
   | 'later'
   /** The fetch offset is outside the leader's log. */
@@ -35,7 +35,7 @@ export type FetchRemedy =
   /** This node's leader epoch is stale. Stop fetching until new metadata arrives. */
   | 'fenced'
 
-export function remedyFor(errorCode: number): FetchRemedy {
+export function actionForError(errorCode: number): FetchErrorAction {
   switch (errorCode) {
     case errorCodes.OFFSET_OUT_OF_RANGE:
       return 'outOfRange'
@@ -51,15 +51,16 @@ export interface LogEnds {
   readonly logEnd: number
 }
 
-export type RangeRepair =
+export type OutOfRangeAction =
   | { readonly kind: 'truncateTo'; readonly offset: number }
   | { readonly kind: 'restartAt'; readonly offset: number }
   | { readonly kind: 'none' }
 
 /**
- * An empty log has no epoch that could show where it diverges. After an unclean election its start may
- * belong to another history, and would hide the leader's records below it once this replica leads. So
- * it takes the leader's start. It keeps its own if both end alike, because then it may be in sync.
+ * An empty log has no epoch that could show where it diverges. After an unclean election its start
+ * may come from a diverged log, and would hide the leader's records below it once this replica
+ * leads. So it takes the leader's start. It keeps its own if both end alike, because then it may be
+ * in sync.
  */
 export function startsTooLate(own: LogEnds, leader: LogEnds): boolean {
   const isEmpty = own.logStart === own.logEnd
@@ -71,7 +72,7 @@ export function startsTooLate(own: LogEnds, leader: LogEnds): boolean {
  * because of an unclean election. It can end before the leader's start if the follower was away for
  * longer than the retention time. See also {@link startsTooLate}.
  */
-export function repairFor(own: LogEnds, leader: LogEnds): RangeRepair {
+export function actionForOutOfRange(own: LogEnds, leader: LogEnds): OutOfRangeAction {
   if (startsTooLate(own, leader)) return { kind: 'restartAt', offset: leader.logStart }
   if (leader.logEnd < own.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
   if (leader.logStart > own.logEnd) return { kind: 'restartAt', offset: leader.logStart }

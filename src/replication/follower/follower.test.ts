@@ -64,7 +64,7 @@ function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0):
     logStartOffset: logStart,
     divergingEpoch: { epoch: -1, endOffset: -1 },
   }
-  return follower.take(answer, follower.replica.log.logEnd)
+  return follower.applyResponse(answer, follower.replica.log.logEnd)
 }
 
 function recordsFrom(offset: number): Buffer {
@@ -72,7 +72,7 @@ function recordsFrom(offset: number): Buffer {
   return Buffer.concat(wanted.map(({ buffer }) => buffer))
 }
 
-test('answers that are cut off inside their last batch bring the whole log, whatever the limit', async () => {
+test('a follower copies the whole log from responses that end in a partial batch, at any size limit', async () => {
   const sizes = batches.map(({ buffer }) => buffer.length)
   // In and around every boundary, from a limit that is smaller than any batch to one that holds
   // them all.
@@ -92,7 +92,7 @@ test('answers that are cut off inside their last batch bring the whole log, what
   }
 })
 
-test('an answer with nothing but a part of a batch changes nothing, and is asked for again later', async () => {
+test('a follower appends nothing from a response with only a partial batch, and retries later', async () => {
   const whole = batches[0]?.buffer as Buffer
   for (const logStart of [0, 1]) {
     const follower = await makeFollower()
@@ -105,7 +105,7 @@ test('an answer with nothing but a part of a batch changes nothing, and is asked
   }
 })
 
-test('a log that begins within a batch may come cut off, too', async () => {
+test('a follower whose log starts inside a batch accepts a response that ends in a partial batch', async () => {
   const follower = await makeFollower()
   const { log } = follower.replica
   await log.truncateFully(4)
@@ -116,13 +116,13 @@ test('a log that begins within a batch may come cut off, too', async () => {
   expect(log.logEnd).toBe(LOG_END)
 })
 
-test('a follower takes the offset gaps of a compacted log', async () => {
+test('a follower accepts the offset gaps of a compacted log', async () => {
   const follower = await makeFollower()
   for (const index of [1, 3]) expect(take(follower, batches[index]?.buffer as Buffer)).toBe('ok')
   expect(follower.replica.highWatermark).toBe(LOG_END)
 })
 
-test('an error that waiting does not cure is logged once, and the follower keeps asking', async () => {
+test('a follower logs a non-retriable fetch error once, and keeps retrying', async () => {
   const follower = await makeFollower()
   const log = vi.spyOn(io.telemetry, 'log')
   const { NOT_LEADER_OR_FOLLOWER: passing, OFFSET_MOVED_TO_TIERED_STORAGE: lasting } = errorCodes
@@ -137,7 +137,7 @@ test('an error that waiting does not cure is logged once, and the follower keeps
 test.each([
   ['a batch of a later epoch', 12],
   ['a damaged batch', 70],
-])('a log does not begin anew for a response with %s', async (_, position) => {
+])('an empty follower does not reset its log for a response with %s', async (_, position) => {
   const follower = await makeFollower()
   const { log } = follower.replica
   await log.truncateFully(7)
@@ -147,12 +147,12 @@ test.each([
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([7, 7, true])
 })
 
-test('a compacted log that loses committed records is copied anew', async () => {
+test('a follower that must truncate committed records of a compacted log fetches the whole log again', async () => {
   const follower = await makeFollower()
   take(follower, recordsFrom(3))
   const divergingEpoch = { epoch: 3, endOffset: 9 }
   const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
-  follower.take({ ...answer, divergingEpoch }, LOG_END)
+  follower.applyResponse({ ...answer, divergingEpoch }, LOG_END)
   await follower.busy
   expect(follower.position().fetchOffset).toBe(0)
 })
@@ -183,7 +183,7 @@ test.each([
   },
 )
 
-test('a copy that starts inside a batch and is complete at once survives a change of leader', async () => {
+test('a follower keeps a compacted log that one fetch has copied completely when the leader changes', async () => {
   const first = await makeFollower()
   const { replica } = first
   replica.log.configure({ ...replica.log.config, cleanupCompact: true })
@@ -197,8 +197,8 @@ test('a copy that starts inside a batch and is complete at once survives a chang
 })
 
 test.each([
-  ['has copied a gap starts again', [0, 2, 3], 0],
-  ['has copied no gap keeps the rest', [0, 1, 2, 3], 9],
+  ['has copied a compaction gap fetches the whole log again', [0, 2, 3], 0],
+  ['has copied no compaction gap keeps the earlier records', [0, 1, 2, 3], 9],
 ])(
   'a follower that loses committed records of its active segment and %s',
   async (_, indexes, fetchOffset) => {
@@ -209,7 +209,7 @@ test.each([
     vi.spyOn(log, 'replacingEnd', 'get').mockReturnValue(3)
     for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
     const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
-    follower.take({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
+    follower.applyResponse({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
     await follower.busy
     expect(follower.position().fetchOffset).toBe(fetchOffset)
   },

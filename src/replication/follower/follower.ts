@@ -10,8 +10,13 @@ import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
 import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
-import { remedyFor, repairFor, startsTooLate, truncationOffset } from './follower-rules.ts'
-import type { FetchRemedy, LogEnds } from './follower-rules.ts'
+import {
+  actionForError,
+  actionForOutOfRange,
+  startsTooLate,
+  truncationOffset,
+} from './follower-rules.ts'
+import type { FetchErrorAction, LogEnds } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
 
 /** Where a follower's next fetch starts. */
@@ -36,7 +41,7 @@ export interface FetchedPartition {
  * `ok`: go on. `busy`: go on when {@link Follower.isReady}. `failed`: the log cannot be used any
  * more.
  */
-export type FetchVerdict = 'ok' | 'busy' | 'failed' | FetchRemedy
+export type FetchVerdict = 'ok' | 'busy' | 'failed' | FetchErrorAction
 
 export interface FollowerOptions {
   readonly leaderId: number
@@ -51,7 +56,7 @@ export interface FollowerOptions {
 export interface FollowerListener {
   /** The follower has become ready after a truncation. */
   ready(follower: Follower): void
-  /** The follower's position has changed without a response, or it can no longer tell it. */
+  /** The follower's position has changed without a response, or its log has become unusable. */
   moved(follower: Follower): void
   /** The epoch is over. */
   remove(follower: Follower): void
@@ -68,7 +73,7 @@ export class Follower {
    * Followers that wait for their disk get a fetcher of their own, so that they delay no others.
    */
   readonly flushBeforeAck: boolean
-  /** The fetcher. It does not look at a follower unless the leader or the follower has news. */
+  /** The fetcher, which skips this follower until a response or this listener reports a change. */
   listener: FollowerListener | null = null
   /** From the last response; -1 before the first. */
   #leaderHighWatermark = -1
@@ -76,7 +81,7 @@ export class Follower {
   #busy: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
   readonly #onDiskFull: FollowerOptions['onDiskFull']
-  #isOver = false
+  #isStopped = false
   #isFailed = false
   #loggedErrorCode = 0
 
@@ -88,12 +93,12 @@ export class Follower {
     this.#telemetry = options.telemetry
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
-    this.#occupy(this.#prepare())
+    this.#pauseUntil(this.#prepare())
   }
 
   /** False while the log is being truncated, and after a failure. */
   get isReady(): boolean {
-    return this.#busy === null && !this.#isFailed && !this.#isOver
+    return this.#busy === null && !this.#isFailed && !this.#isStopped
   }
 
   /** How many committed records this replica lacks, as of the last response. Throws LogError. */
@@ -123,7 +128,7 @@ export class Follower {
 
   /** Ends the role. Responses that arrive later are ignored. */
   stop(): void {
-    this.#isOver = true
+    this.#isStopped = true
     this.listener?.remove(this)
     this.replica.failWaiters('leadershipLost')
   }
@@ -165,22 +170,23 @@ export class Follower {
   }
 
   /** Applies the response to a fetch from `fetchOffset`. Ignores a stale one (KAFKA-18991). */
-  take(answer: FetchedPartition, fetchOffset: number): FetchVerdict {
-    if (this.#isOver || this.#busy !== null) return 'ok'
+  applyResponse(answer: FetchedPartition, fetchOffset: number): FetchVerdict {
+    if (this.#isStopped || this.#busy !== null) return 'ok'
     if (answer.errorCode !== 0) return this.#refused(answer.errorCode)
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
-      // A replica that lacks committed records is not in sync, so it may give up its own start.
+      // A replica that lacks committed records is not in sync, so it may restart its log at the
+      // leader's log start.
       if (answer.highWatermark > fetchOffset) {
         const committed = { logStart: answer.logStartOffset, logEnd: answer.highWatermark }
         if (committed.logStart >= 0 && startsTooLate(this.replica.log, committed))
-          return this.repair(committed)
+          return this.handleOutOfRange(committed)
       }
       const { pause } = this.replica.log
       if (pause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
       // The log is about to change its log dir. Fetch these records again afterwards.
-      this.#occupy(pause)
+      this.#pauseUntil(pause)
       return 'busy'
     } catch (error) {
       // Nothing was appended. Later the full disk may have space again, or the pause may be over.
@@ -194,16 +200,16 @@ export class Follower {
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by moving the log end into the leader's range. */
-  repair(leader: LogEnds): FetchVerdict {
-    if (this.#isOver || this.#busy !== null) return 'ok'
+  handleOutOfRange(leader: LogEnds): FetchVerdict {
+    if (this.#isStopped || this.#busy !== null) return 'ok'
     const { log, name } = this.replica
     try {
       const { logStart, logEnd } = log
-      const repair = repairFor({ logStart, logEnd }, leader)
-      if (repair.kind === 'none') return 'ok'
-      const { kind, offset } = repair
+      const action = actionForOutOfRange({ logStart, logEnd }, leader)
+      if (action.kind === 'none') return 'ok'
+      const { kind, offset } = action
       const message = `${name} ${kind === 'truncateTo' ? 'is cut' : 'begins anew'} at offset ${offset}: its leader has ${leader.logStart} to ${leader.logEnd}, it had ${logStart} to ${logEnd}`
-      this.#cut(message, offset, () =>
+      this.#runTruncation(message, offset, () =>
         kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
       )
       return 'busy'
@@ -217,15 +223,15 @@ export class Follower {
    * Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to
    * tiered storage.
    */
-  #refused(errorCode: number): FetchRemedy {
-    const remedy = remedyFor(errorCode)
-    if (remedy === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
+  #refused(errorCode: number): FetchErrorAction {
+    const action = actionForError(errorCode)
+    if (action === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
       this.#loggedErrorCode = errorCode
       const fields = { partition: this.replica.name, leader: this.leaderId }
       const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} answers ${errorName(errorCode)}`
       this.#telemetry.log('warn', 'replica.fetch.error', message, fields)
     }
-    return remedy
+    return action
   }
 
   async #prepare(): Promise<void> {
@@ -250,8 +256,8 @@ export class Follower {
       if (problem !== null) return this.#refuseRecords(problem)
       const { logStart, logEnd } = log
       const isEmpty = logStart === logEnd
-      if (this.#beginsBefore(records)) {
-        return this.#beginWith(Buffer.from(records), highWatermark, logStartOffset)
+      if (this.#startsInsideFirstBatch(records)) {
+        return this.#restartWith(Buffer.from(records), highWatermark, logStartOffset)
       }
       let result: FollowerAppendResult
       try {
@@ -293,7 +299,7 @@ export class Follower {
   #deleteBefore(offset: number): Promise<unknown> {
     const { log, topic } = this.replica
     if (topic !== SHARE_STATE_TOPIC) return log.deleteRecordsBefore(offset)
-    return log.flush().then(() => (this.#isOver ? null : log.deleteRecordsBefore(offset)))
+    return log.flush().then(() => (this.#isStopped ? null : log.deleteRecordsBefore(offset)))
   }
 
   /** Call this after appending `records` at `offset`. See {@link LocalReplica.copiedReplacingEnd}. */
@@ -318,7 +324,7 @@ export class Follower {
    * True if our log is empty and starts inside the first fetched batch. Checks all batches, so
    * that we never truncate for a response that cannot be appended.
    */
-  #beginsBefore(records: Buffer): boolean {
+  #startsInsideFirstBatch(records: Buffer): boolean {
     const { logStart, logEnd } = this.replica.log
     if (logStart !== logEnd || verifyBatch(records, 0, records.length) !== null) return false
     const offset = readInt64(records, 0)
@@ -329,11 +335,11 @@ export class Follower {
    * Restarts the log at the first batch, because a batch cannot be split. Then moves the log start
    * to the leader's. `records` must be a copy: the fetcher reuses its buffer.
    */
-  #beginWith(records: Buffer, highWatermark: number, logStart: number): FetchVerdict {
+  #restartWith(records: Buffer, highWatermark: number, logStart: number): FetchVerdict {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
     const message = `${name} begins anew at offset ${offset}: the log of its leader begins within the batch there`
-    this.#cut(message, offset, async () => {
+    this.#runTruncation(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
       this.#noteGaps(records, offset, highWatermark)
@@ -364,18 +370,18 @@ export class Follower {
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
     const message = `${name} is cut at offset ${offset}: it ended at ${logEnd} (durable ${durableEnd}), its leader's epoch ${diverging.epoch} ends at ${diverging.endOffset}`
-    this.#cut(message, offset, () => this.#truncateTo(offset))
+    this.#runTruncation(message, offset, () => this.#truncateTo(offset))
     return 'busy'
   }
 
   #truncateTo(offset: number): Promise<void> {
     const { logStart, highWatermark } = this.replica.log
     if (Math.max(offset, logStart) >= highWatermark) return this.#dropFrom(offset)
-    return this.#keepAside(offset).then(() => this.#dropFrom(offset))
+    return this.#copyToStrayDir(offset).then(() => this.#dropFrom(offset))
   }
 
   /** The leader lacks committed records, so this may be their last copy. */
-  async #keepAside(offset: number): Promise<void> {
+  async #copyToStrayDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
     const fate = await copyToStrayDir(log, offset).then(
       (path) => `They are kept in ${path}`,
@@ -402,11 +408,11 @@ export class Follower {
     })
   }
 
-  #cut(message: string, offset: number, work: () => Promise<void>): void {
+  #runTruncation(message: string, offset: number, work: () => Promise<void>): void {
     const { replica } = this
     const { logEnd, sizeBytes } = replica.log
     const { highWatermark } = replica
-    this.#occupy(
+    this.#pauseUntil(
       work().then(() => {
         replica.resetHighWatermark()
         this.#telemetry.log(offset < highWatermark ? 'warn' : 'info', 'log.truncated', message, {
@@ -422,7 +428,7 @@ export class Follower {
     )
   }
 
-  #occupy(work: Promise<void>): void {
+  #pauseUntil(work: Promise<void>): void {
     this.#busy = work
       .catch((error: unknown) => this.#failed(error))
       .then(() => {
@@ -434,7 +440,7 @@ export class Follower {
   #failed(error: unknown): void {
     if (!(error instanceof LogError)) throw error
     // A flush that a truncation has cancelled is not a failure of the log.
-    if (error.code === 'TRUNCATED' || this.#isOver) return
+    if (error.code === 'TRUNCATED' || this.#isStopped) return
     if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
     this.#isFailed = true
     this.moved()

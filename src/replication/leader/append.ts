@@ -13,7 +13,7 @@ import { UnconfirmedSequenceGaps } from './lease.ts'
 
 /**
  * For this long after its election, a leader makes idempotent producers wait for the repair of a
- * damaged range. The wait is limited because it is possible that no live replica has a sound copy.
+ * damaged range. The wait is limited because it is possible that no live replica has a valid copy.
  */
 const REPAIR_WAIT_MS_MAX = 10_000
 
@@ -93,7 +93,9 @@ export function notEnoughReplicas({ replica, state }: Leader): AppendOutcome {
   return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
 }
 
-/** Takes what an append has thrown. A leader whose disk is full hands the partition over. */
+/**
+ * Turns an append's LogError into a response. A leader whose disk is full hands the partition over.
+ */
 export function storageFailure(leader: Leader, error: unknown): AppendOutcome {
   if (!(error instanceof LogError)) throw error
   if (isDiskFull(error)) leader.onDiskFull()
@@ -112,7 +114,7 @@ function awaitsRepair({ state, replica, env, startedMs }: Leader): boolean {
   )
 }
 
-/** A gap in sequence numbers is reported only by a leader that is sure to lead. */
+/** A gap in sequence numbers is reported only after the followers have confirmed this leader. */
 function refusedByLog(leader: Leader, producerId: number, refusal: LogRefusal): AppendOutcome {
   if (refusal.reason === 'outOfOrderSequence') {
     const { env, state, replica } = leader

@@ -23,10 +23,10 @@ export interface FollowerProgress extends FetchTimes {
   /** From the last fetch; -1 if that had none, null before the first fetch in this leader epoch. */
   brokerEpoch: number | null
   /** The leader's log end at the last fetch (lastFetchLeaderLogEndOffset in Apache Kafka). */
-  leaderEndThen: number
+  leaderEndAtLastFetch: number
   lastCaughtUpMs: number
   /** When it was first sent the records at `ackedEnd`; null if it has not been. */
-  owesSinceMs: number | null
+  unackedSinceMs: number | null
   /**
    * The times of the fetch session in which the partition is idle; else null. The follower is then
    * in the ISR and at the log end, and the times here are out of date until {@link creditIdleFetches}.
@@ -49,16 +49,20 @@ export interface FollowerFetch {
  * The state of a follower that has not fetched yet. An ISR member counts as caught up now, which
  * gives it `replica.lag.time.max.ms` to fetch.
  */
-export function unseenFollower(nodeId: number, isInSync: boolean, nowMs: number): FollowerProgress {
+export function initialProgress(
+  nodeId: number,
+  isInSync: boolean,
+  nowMs: number,
+): FollowerProgress {
   return {
     nodeId,
     ackedEnd: -1,
     logStart: -1,
     brokerEpoch: null,
     lastFetchMs: -Infinity,
-    leaderEndThen: -1,
+    leaderEndAtLastFetch: -1,
     lastCaughtUpMs: isInSync ? nowMs : -Infinity,
-    owesSinceMs: null,
+    unackedSinceMs: null,
     connection: null,
     lastReadMs: -Infinity,
     confirmedMs: -Infinity,
@@ -106,14 +110,14 @@ export function noteFetch(
   const { fetchOffset } = fetch
   if (fetchOffset >= leaderEnd) {
     follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, nowMs)
-  } else if (fetchOffset >= follower.leaderEndThen) {
+  } else if (fetchOffset >= follower.leaderEndAtLastFetch) {
     follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, follower.lastFetchMs)
   }
-  if (fetchOffset !== follower.ackedEnd) follower.owesSinceMs = null
+  if (fetchOffset !== follower.ackedEnd) follower.unackedSinceMs = null
   follower.ackedEnd = fetchOffset
   follower.logStart = fetch.logStart
   follower.brokerEpoch = fetch.brokerEpoch
-  follower.leaderEndThen = Math.max(leaderEnd, follower.leaderEndThen)
+  follower.leaderEndAtLastFetch = Math.max(leaderEnd, follower.leaderEndAtLastFetch)
   noteArrival(follower, fetch.connection, nowMs)
 }
 

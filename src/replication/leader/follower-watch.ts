@@ -9,7 +9,7 @@ import type { FollowerProgress } from './follower-progress.ts'
 import type { IsrProposal } from './isr.ts'
 import type { FollowerStates, LeaderState } from './leader-state.ts'
 import { hasControllerLease } from './lease.ts'
-import type { Lease, LeaseEnv } from './lease.ts'
+import type { LeaderLease, LeaseEnv } from './lease.ts'
 
 export interface WatchEnv extends LeaseEnv {
   readonly detector: FailureDetector
@@ -21,7 +21,7 @@ export interface WatchEnv extends LeaseEnv {
 interface WatchingLeader {
   readonly replica: LocalReplica
   readonly state: LeaderState
-  readonly lease: Lease
+  readonly lease: LeaderLease
   readonly env: WatchEnv
   readonly startedMs: number
   readonly hasResigned: boolean
@@ -56,8 +56,8 @@ export class FollowerWatch {
    * leads. That is a reason to refuse new records, but never to fail those in the log: they may yet
    * be committed, and their producer would send them again.
    *
-   * Once a producer has given up waiting, the doubt alone is enough. Its retry would only be stored
-   * once more, and keep it from the new leader for another timeout.
+   * Once a producer has given up waiting, an expired lease alone is enough. Its retry would only be
+   * stored once more, and keep it from the new leader for another timeout.
    */
   isLeaderCutOff(): boolean {
     const { env, lease, state, replica } = this.#leader
@@ -75,22 +75,24 @@ export class FollowerWatch {
     this.#isRunning =
       !leader.hasResigned &&
       replica.isUsable &&
-      (replica.highWatermark < replica.log.logEnd || lease.isAsked)
+      (replica.highWatermark < replica.log.logEnd || lease.hasPendingConfirmation)
     if (!this.#isRunning) return false
     const nowMs = env.clock.monotonicMs()
     const { ackEnd, logEnd } = replica.log
     if (ackEnd <= replica.highWatermark && ackEnd < logEnd) this.#silenceCountsFromMs = nowMs
-    leader.propose(state.withoutDead((it) => this.#statesOf(it), hasControllerLease(env), nowMs))
+    leader.propose(
+      state.maybeRemoveDead((it) => this.#statesOf(it), hasControllerLease(env), nowMs),
+    )
     leader.advanceHighWatermark()
     return true
   }
 
-  #statesOf({ nodeId, lastReadMs, owesSinceMs }: FollowerProgress): FollowerStates {
+  #statesOf({ nodeId, lastReadMs, unackedSinceMs }: FollowerProgress): FollowerStates {
     const { env } = this.#leader
     const stateSince = (heardMs: number) =>
       env.detector.stateOf(nodeId, Math.max(this.#silenceCountsFromMs, heardMs), 'unconfirmed')
     // Any fetch of a follower's node counts, because it may not have opened this partition yet.
     const fetchedMs = Math.max(lastReadMs, env.fetchedMs(nodeId))
-    return { fetching: stateSince(fetchedMs), storing: stateSince(owesSinceMs ?? fetchedMs) }
+    return { fetching: stateSince(fetchedMs), storing: stateSince(unackedSinceMs ?? fetchedMs) }
   }
 }

@@ -1,16 +1,17 @@
 /**
- * A follower that has all of a partition is *idle* in its fetch session (KIP-227). The session's
- * fetches then keep it in sync without naming the partition, and the leader does no work for it.
+ * A follower that has all records of a partition is idle in its fetch session (KIP-227). The
+ * session's fetches then keep it in sync without naming the partition, and the leader does no work
+ * for it.
  */
 import type { DataListener, DataSource } from '../requests/waiting.ts'
 import type { FetchTimes } from './follower-progress.ts'
 import type { Leader } from './leader.ts'
 
 /**
- * Makes the follower idle until the partition's next change, of which `session` hears. Returns null
- * if it has something to do or to prove.
+ * Makes the follower idle until the partition's next change, of which `session` is notified.
+ * Returns null if it cannot be idle: see `LeaderState.beginIdle`.
  *
- * @param times those of the session's fetches
+ * @param times the times of the session's fetches
  */
 export function idleFollower(
   leader: Leader,
@@ -24,7 +25,7 @@ export function idleFollower(
   return new IdleFollower(leader, nodeId, times, session)
 }
 
-/** Stands between a replica and a fetch session. Either side can end the idle time. */
+/** Forwards a replica's changes to a fetch session. Either side can end the idle state. */
 class IdleFollower implements DataListener, DataSource {
   readonly #leader: Leader
   readonly #nodeId: number

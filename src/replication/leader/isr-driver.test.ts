@@ -18,7 +18,7 @@ function received(request: AlterPartition): AlterPartition {
   return AlterPartitionRequest.decode(decoded.body, decoded.version)
 }
 
-test('the in-sync sets of any number of partitions change when a broker is gone', async () => {
+test('20,000 ISR changes reach the controller in requests that are small enough to decode', async () => {
   let changed = 0
   const allChanged = new Promise<void>((resolve) => {
     const isr = new IsrChanges({

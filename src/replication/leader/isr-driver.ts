@@ -5,7 +5,7 @@
 import { AssertionError, partitionKey, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'
-import type { IsrAnswer, IsrProposal } from './isr.ts'
+import type { IsrResponse, IsrProposal } from './isr.ts'
 import type { Leader } from './leader.ts'
 import type { AlteredPartition, AlterPartition } from '../messages.ts'
 
@@ -17,7 +17,7 @@ export interface IsrEnv {
   alterPartition(request: AlterPartition): Promise<AlteredPartition>
 }
 
-interface Asked {
+interface QueuedProposal {
   readonly leader: Leader
   readonly proposal: IsrProposal
 }
@@ -29,11 +29,11 @@ const BACKOFF_MS_MAX = 500
 export class IsrChanges {
   readonly #env: IsrEnv
   /** Unsent proposals, one per partition. A newer leader epoch's proposal replaces an older one. */
-  readonly #waiting = new Map<string, Asked>()
+  readonly #waiting = new Map<string, QueuedProposal>()
   #retryCount = 0
   /** Accepted and refused changes, for metrics. */
   readonly counts = { expands: 0, shrinks: 0, failed: 0 }
-  #isAsking = false
+  #isInFlight = false
   #isClosed = false
   #timer: Timer | null = null
   /** End of the backoff after a failed request. */
@@ -45,11 +45,11 @@ export class IsrChanges {
 
   propose(leader: Leader, proposal: IsrProposal): void {
     this.#waiting.set(keyOf(leader), { leader, proposal })
-    if (this.#isAsking || this.#timer !== null) return
+    if (this.#isInFlight || this.#timer !== null) return
     // The timer collects all proposals of this event loop turn, and waits for the backoff.
     const { clock } = this.#env
     this.#timer = clock.after(Math.max(0, this.#backoffUntilMs - clock.monotonicMs()), () => {
-      void this.#ask()
+      void this.#sendQueued()
     })
   }
 
@@ -58,33 +58,33 @@ export class IsrChanges {
     this.#timer?.cancel()
   }
 
-  async #ask(): Promise<void> {
+  async #sendQueued(): Promise<void> {
     this.#timer = null
-    this.#isAsking = true
+    this.#isInFlight = true
     const asked = new Map([...this.#waiting].slice(0, PARTITIONS_MAX))
     for (const key of asked.keys()) this.#waiting.delete(key)
     const isAnswered = !this.#isClosed && asked.size > 0 && (await this.#send(asked))
-    this.#isAsking = false
+    this.#isInFlight = false
     if (this.#isClosed) return
     const { clock } = this.#env
     if (isAnswered) this.#retryCount = 0
     const backoffMs = isAnswered ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX)
     this.#backoffUntilMs = clock.monotonicMs() + backoffMs
-    if (this.#waiting.size > 0) this.#timer = clock.after(backoffMs, () => void this.#ask())
+    if (this.#waiting.size > 0) this.#timer = clock.after(backoffMs, () => void this.#sendQueued())
   }
 
   /** Returns false if the caller should back off: the request or one of its proposals failed. */
-  async #send(asked: ReadonlyMap<string, Asked>): Promise<boolean> {
+  async #send(asked: ReadonlyMap<string, QueuedProposal>): Promise<boolean> {
     let response: AlteredPartition
     try {
       response = await this.#env.alterPartition(this.#request(asked))
     } catch (error) {
       if (error instanceof AssertionError) throw error
-      this.#again(asked, error instanceof Error ? error.message : String(error))
+      this.#requeueAll(asked, error instanceof Error ? error.message : String(error))
       return false
     }
     if (response.errorCode !== 0) {
-      this.#again(asked, errorName(response.errorCode))
+      this.#requeueAll(asked, errorName(response.errorCode))
       return false
     }
     const unanswered = new Map(asked)
@@ -95,16 +95,16 @@ export class IsrChanges {
         const one = unanswered.get(key)
         if (one === undefined) continue
         unanswered.delete(key)
-        const answer: IsrAnswer =
+        const answer: IsrResponse =
           partition.errorCode === 0 ? { ...partition, errorCode: 0 } : partition
         isDone = this.#answered(one, answer) && isDone
       }
     }
-    this.#again(unanswered, 'the answer does not name them')
+    this.#requeueAll(unanswered, 'the answer does not name them')
     return isDone && unanswered.size === 0
   }
 
-  #request(asked: ReadonlyMap<string, Asked>): AlterPartition {
+  #request(asked: ReadonlyMap<string, QueuedProposal>): AlterPartition {
     type Topic = AlterPartition['topics'][number]
     const topics = new Map<string, Topic>()
     const brokerEpoch = this.#env.brokerEpoch()
@@ -129,7 +129,7 @@ export class IsrChanges {
   }
 
   /** Returns false if the proposal was reverted or must be sent again. */
-  #answered({ leader, proposal }: Asked, answer: IsrAnswer): boolean {
+  #answered({ leader, proposal }: QueuedProposal, answer: IsrResponse): boolean {
     const { name } = leader.replica
     const verdict = leader.answered(proposal, answer)
     const fields = { partition: name, epoch: proposal.leaderEpoch, isr: proposal.isr.join(',') }
@@ -146,19 +146,19 @@ export class IsrChanges {
     this.counts.failed += 1
     const message = `Cannot change the in-sync replicas of ${name} to ${proposal.isr.join(', ')}: ${errorName(answer.errorCode)}`
     this.#env.telemetry.log('debug', 'isr.refused', message, fields)
-    if (verdict === 'retry') this.#waitAgain({ leader, proposal })
+    if (verdict === 'retry') this.#requeue({ leader, proposal })
     return verdict === 'waits'
   }
 
-  #again(asked: ReadonlyMap<string, Asked>, why: string): void {
+  #requeueAll(asked: ReadonlyMap<string, QueuedProposal>, why: string): void {
     if (asked.size === 0) return
-    for (const one of asked.values()) this.#waitAgain(one)
+    for (const one of asked.values()) this.#requeue(one)
     const message = `Cannot change in-sync replicas of ${asked.size} partitions: ${why}`
     this.#env.telemetry.log('debug', 'isr.failed', message, { partitions: asked.size })
   }
 
   /** Queues the proposal again, unless the leader has dropped or replaced it. */
-  #waitAgain(one: Asked): void {
+  #requeue(one: QueuedProposal): void {
     const { leader, proposal } = one
     const key = keyOf(leader)
     if (leader.state.isr.pending === proposal && !this.#waiting.has(key)) {

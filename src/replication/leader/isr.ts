@@ -21,9 +21,9 @@ export interface IsrProposal {
 }
 
 /** What the controller says to a proposal: the partition as it is now, or an error code. */
-export type IsrAnswer = Made | { readonly errorCode: Exclude<number, 0> }
+export type IsrResponse = IsrSuccess | { readonly errorCode: Exclude<number, 0> }
 
-interface Made {
+interface IsrSuccess {
   readonly errorCode: 0
   readonly leaderEpoch: number
   readonly partitionEpoch: number
@@ -38,7 +38,7 @@ interface Made {
  * - `retry`: send the proposal again.
  * - `ignored`: the response is stale.
  */
-export type IsrVerdict = 'committed' | 'reverted' | 'waits' | 'retry' | 'ignored'
+export type IsrOutcome = 'committed' | 'reverted' | 'waits' | 'retry' | 'ignored'
 
 const REVERTING: ReadonlySet<number> = new Set([
   errorCodes.OPERATION_NOT_ATTEMPTED,
@@ -91,7 +91,7 @@ export class Isr {
   }
 
   /** Applies the ISR from the metadata. Returns false if it is not newer than ours. */
-  take(isr: readonly number[], partitionEpoch: number): boolean {
+  applyAssignment(isr: readonly number[], partitionEpoch: number): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false
     this.#commit(isr, partitionEpoch)
     return true
@@ -107,10 +107,11 @@ export class Isr {
   /**
    * The controller has answered (Partition.handleAlterPartitionUpdate and -Error in Apache Kafka).
    */
-  answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
-    if (this.#pending !== proposal) return isMade(proposal, answer) ? 'committed' : 'ignored'
+  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
+    if (this.#pending !== proposal)
+      return confirmsProposal(proposal, answer) ? 'committed' : 'ignored'
     if (answer.errorCode === 0) {
-      const { leaderEpoch, partitionEpoch, isr } = answer as Made
+      const { leaderEpoch, partitionEpoch, isr } = answer as IsrSuccess
       // The response is stale. Wait for the metadata to show the result.
       if (leaderEpoch !== proposal.leaderEpoch || partitionEpoch < this.#partitionEpoch) {
         return 'waits'
@@ -118,7 +119,7 @@ export class Isr {
       this.#commit(isr, partitionEpoch)
       return 'committed'
     }
-    if (REVERTING.has(answer.errorCode) || isUnknownChange(proposal, answer)) {
+    if (REVERTING.has(answer.errorCode) || isHandoverUnsupported(proposal, answer)) {
       // Only these errors guarantee that the change has not been made and never will be.
       this.#pending = null
       return 'reverted'
@@ -134,14 +135,19 @@ export class Isr {
   }
 }
 
-/** True if the controller knows no handover: it is Apache Kafka's, or an older Highwater. */
-export function isUnknownChange({ kind }: IsrProposal, { errorCode }: IsrAnswer): boolean {
+/**
+ * True if the controller does not support handovers: it is Apache Kafka's, or an older Highwater.
+ */
+export function isHandoverUnsupported({ kind }: IsrProposal, { errorCode }: IsrResponse): boolean {
   return kind === 'handover' && errorCode === errorCodes.INVALID_REQUEST
 }
 
 /** True if the response confirms the proposal. Used when the metadata arrived first. */
-function isMade({ leaderEpoch, partitionEpoch }: IsrProposal, answer: IsrAnswer): boolean {
+function confirmsProposal(
+  { leaderEpoch, partitionEpoch }: IsrProposal,
+  answer: IsrResponse,
+): boolean {
   if (answer.errorCode !== 0) return false
-  const made = answer as Made
+  const made = answer as IsrSuccess
   return made.leaderEpoch === leaderEpoch && made.partitionEpoch === partitionEpoch + 1
 }

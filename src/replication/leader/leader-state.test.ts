@@ -4,7 +4,7 @@ import { byDepth } from '../../../test/harness/depth.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { IsrProposal } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
-import type { BrokerRegister, LeaderAssignment } from './leader-state.ts'
+import type { BrokerLookup, LeaderAssignment } from './leader-state.ts'
 
 const LAG_MS = 1_000
 const assignment: LeaderAssignment = {
@@ -13,7 +13,7 @@ const assignment: LeaderAssignment = {
   replicas: [1, 2, 3],
   isr: [1, 2, 3],
 }
-const allActive: BrokerRegister = {
+const allActive: BrokerLookup = {
   epochOf: (id) => 100 + id,
   isActive: () => true,
   isOnProbation: () => false,
@@ -36,7 +36,7 @@ function ends(logEnd: number, highWatermark = 0, ackedEnd = logEnd) {
   return { logEnd, ackedEnd, highWatermark }
 }
 
-describe('the assertions', () => {
+describe("the leader's assertions", () => {
   test('stop a commit that a member of the ISR, or a joining one, has not acknowledged', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(2, 8), 9, 0)
@@ -49,7 +49,7 @@ describe('the assertions', () => {
     expect(() => leaderOf({ isr: [1] }, 0, allActive, 2).checkCommit(1, 1)).toThrow('fewer')
   })
 
-  test('stop a proposal that adds a replica too early, or loses the leader', () => {
+  test('stop a proposal that adds a replica too early, or removes the leader', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(3, 5), 9, 0)
     const proposal = state.maybeExpandIsr(3, 5) as IsrProposal
@@ -58,7 +58,7 @@ describe('the assertions', () => {
     expect(() => state.checkProposal({ ...proposal, isr: [2] }, 5)).toThrow('Only a handover')
   })
 
-  test('tolerate an ISR from a controller that lacks the leader and names a stranger', () => {
+  test('tolerate an ISR from the controller that lacks the leader and has an unknown replica', () => {
     const state = leaderOf({ isr: [2, 9] })
     const proposal = state.maybeShrinkIsr(0, 0, LAG_MS) as IsrProposal
     expect(proposal.isr).toEqual([2])
@@ -66,8 +66,8 @@ describe('the assertions', () => {
   })
 })
 
-describe('the time up to which nobody else can have led', () => {
-  test('is when the leader answered the fetch before the last, of the slowest follower', () => {
+describe('the time until which the followers have confirmed their leader', () => {
+  test('is when the leader answered the last fetch but one of the slowest follower', () => {
     const state = leaderOf()
     for (const nodeId of [2, 3]) state.fetched(fetchOf(nodeId, 0), 0, 100)
     expect(state.undisputedMs).toBe(-Infinity)
@@ -79,7 +79,7 @@ describe('the time up to which nobody else can have led', () => {
     expect(state.undisputedMs).toBe(600)
   })
 
-  test('does not move with the first fetch on another connection, which may be as old', () => {
+  test('does not advance with the first fetch on a new connection, which may have been delayed', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(2, 0), 0, 100)
     const other = { ...fetchOf(2, 0), connection: {} }
@@ -92,7 +92,7 @@ describe('the time up to which nobody else can have led', () => {
 })
 
 describe('the high watermark', () => {
-  test('waits for all in sync', () => {
+  test('waits for all members of the ISR', () => {
     const state = leaderOf()
     expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(0)
     state.fetched(fetchOf(2, 8), 10, 0)
@@ -103,7 +103,7 @@ describe('the high watermark', () => {
     expect(state.highWatermark(ends(10, 0, 5), 0, LAG_MS)).toBe(5)
   })
 
-  test('passes who is out of sync and far behind, waits for who is about to join', () => {
+  test('ignores a lagging replica outside the ISR, but waits for one that is about to join', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(2, 10), 10, 5_000)
     expect(state.highWatermark(ends(10), 5_000, LAG_MS)).toBe(10)
@@ -114,7 +114,7 @@ describe('the high watermark', () => {
     expect(state.highWatermark(ends(10), 7_000, LAG_MS)).toBe(10)
   })
 
-  test('does not wait for one that is fenced, or of an earlier life', () => {
+  test('does not wait for a joining replica that is fenced or has another broker epoch', () => {
     for (const brokers of [{ ...allActive, isActive: (id: number) => id !== 3 }, allActive]) {
       const state = leaderOf({ isr: [1, 2] }, 0, brokers)
       state.fetched(fetchOf(2, 10), 10, 0)
@@ -123,7 +123,7 @@ describe('the high watermark', () => {
     }
   })
 
-  test('stands still with fewer in sync than min.insync.replicas, or than there are replicas', () => {
+  test('does not advance below min.insync.replicas, which is capped at the replica count', () => {
     const state = leaderOf({ isr: [1] }, 0, allActive, 2)
     expect(state.isUnderMinIsr).toBe(true)
     expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(0)
@@ -132,7 +132,7 @@ describe('the high watermark', () => {
     expect(alone.highWatermark(ends(10), 0, LAG_MS)).toBe(10)
   })
 
-  test('counts a member at once when it is proposed, and until its leaving is committed (KIP-497)', () => {
+  test('counts a replica from the proposal to add it until its removal is committed (KIP-497)', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(2, 10), 10, 0)
     state.fetched(fetchOf(3, 10), 10, 0)
@@ -154,8 +154,8 @@ describe('the high watermark', () => {
   })
 })
 
-describe('joining the in-sync set', () => {
-  test('needs the high watermark and the start of the epoch', () => {
+describe('a follower outside the ISR', () => {
+  test('joins when it has reached the high watermark and the start of the leader epoch', () => {
     const state = leaderOf({ isr: [1, 2] }, 10)
     state.fetched(fetchOf(3, 9), 20, 0)
     expect(state.maybeExpandIsr(3, 5)).toBeNull()
@@ -165,7 +165,7 @@ describe('joining the in-sync set', () => {
     expect(state.maybeExpandIsr(3, 12)).toMatchObject({ kind: 'expand', isr: [1, 2, 3] })
   })
 
-  test('needs a fetch in this epoch, and one of the broker that is registered now (KIP-903)', () => {
+  test('joins only after a fetch in this leader epoch with its current broker epoch (KIP-903)', () => {
     const state = leaderOf({ isr: [1, 2] })
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
     expect(state.fetched(fetchOf(3, 20, 50), 20, 0)).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
@@ -176,7 +176,7 @@ describe('joining the in-sync set', () => {
     expect(state.maybeExpandIsr(3, 0)).not.toBeNull()
   })
 
-  test('is not for brokers that are fenced or about to leave (KIP-841)', () => {
+  test('does not join while its broker is fenced or shutting down (KIP-841)', () => {
     const state = leaderOf({ isr: [1, 2] }, 0, {
       ...allActive,
       epochOf: () => 103,
@@ -186,7 +186,7 @@ describe('joining the in-sync set', () => {
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
   })
 
-  test('waits while another change is under way', () => {
+  test('does not join while another ISR change is pending', () => {
     const state = leaderOf({ isr: [1] })
     state.fetched(fetchOf(2, 20), 20, 0)
     state.fetched(fetchOf(3, 20), 20, 0)
@@ -195,25 +195,25 @@ describe('joining the in-sync set', () => {
     expect(state.maybeShrinkIsr(20, 90_000, LAG_MS)).toBeNull()
   })
 
-  test('a replica that left the assignment is not known, and is new when it comes back', () => {
+  test('loses its progress when it is removed from the replicas and added again', () => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(3, 20), 20, 0)
-    state.take({ ...assignment, replicas: [1, 2], isr: [1, 2], partitionEpoch: 11 }, 0)
+    state.applyAssignment({ ...assignment, replicas: [1, 2], isr: [1, 2], partitionEpoch: 11 }, 0)
     expect(state.fetched(fetchOf(3, 20), 20, 0)).toBe(errorCodes.UNKNOWN_LEADER_EPOCH)
-    state.take({ ...assignment, isr: [1, 2], partitionEpoch: 12 }, 0)
+    state.applyAssignment({ ...assignment, isr: [1, 2], partitionEpoch: 12 }, 0)
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
   })
 })
 
-describe('leaving the in-sync set', () => {
-  test('after having not caught up for too long', () => {
+describe('a follower in the ISR', () => {
+  test('is removed when it has not caught up for replica.lag.time.max.ms', () => {
     const state = leaderOf()
     expect(state.maybeShrinkIsr(10, LAG_MS, LAG_MS)).toBeNull()
     state.fetched(fetchOf(2, 10), 10, 900)
     expect(state.maybeShrinkIsr(20, 1_500, LAG_MS)).toMatchObject({ kind: 'shrink', isr: [1, 2] })
   })
 
-  test('not for one that is always a little behind a busy leader', () => {
+  test('stays if it is always slightly behind a busy leader', () => {
     const state = leaderOf({ isr: [1, 2], replicas: [1, 2] })
     for (let nowMs = 0, end = 0; nowMs < 10_000; nowMs += 100, end += 10) {
       // The follower always reaches the leader's log end as of its previous fetch.
@@ -222,7 +222,7 @@ describe('leaving the in-sync set', () => {
     }
   })
 
-  test('not for one that is at the end, however long ago it said so', () => {
+  test('stays while it is at the log end, however old its last fetch is', () => {
     const state = leaderOf({ isr: [1, 2], replicas: [1, 2] })
     state.fetched(fetchOf(2, 10), 10, 0)
     expect(state.maybeShrinkIsr(10, 90_000, LAG_MS)).toBeNull()
@@ -230,7 +230,7 @@ describe('leaving the in-sync set', () => {
   })
 })
 
-describe('the answer of the controller', () => {
+describe("the controller's response to an ISR proposal", () => {
   const proposed = (): { state: LeaderState; proposal: IsrProposal } => {
     const state = leaderOf({ isr: [1, 2] })
     state.fetched(fetchOf(3, 20), 20, 0)
@@ -247,18 +247,18 @@ describe('the answer of the controller', () => {
     [errorCodes.UNKNOWN_TOPIC_ID, 'waits', 'pending'],
     [errorCodes.NOT_CONTROLLER, 'retry', 'pending'],
     [errorCodes.REQUEST_TIMED_OUT, 'retry', 'pending'],
-  ])('%i: %s', (errorCode, verdict, pending) => {
+  ])('with error code %i has the outcome %s', (errorCode, verdict, pending) => {
     const { state, proposal } = proposed()
     expect(state.answered(proposal, { errorCode })).toBe(verdict)
     expect(state.isr.pending).toBe(pending === null ? null : proposal)
     expect(state.isr.isMaximalMember(3)).toBe(pending !== null)
-    state.take({ ...assignment, isr: [1, 2], partitionEpoch: 11 }, 0)
+    state.applyAssignment({ ...assignment, isr: [1, 2], partitionEpoch: 11 }, 0)
     expect(state.isr.pending).toBeNull()
   })
 
-  test('does not count when newer metadata came first, or when it is of another leadership', () => {
+  test('does not change the ISR after newer metadata, or if it is of another leader epoch', () => {
     const { state, proposal } = proposed()
-    state.take({ ...assignment, isr: [1], partitionEpoch: 12 }, 0)
+    state.applyAssignment({ ...assignment, isr: [1], partitionEpoch: 12 }, 0)
     const late = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
     // The change was made, but a newer one has replaced it.
     expect(state.answered(proposal, late)).toBe('committed')
@@ -270,24 +270,24 @@ describe('the answer of the controller', () => {
     expect(other.state.isr.committed).toEqual([1, 2])
   })
 
-  test('counts as made when the metadata has told it first', () => {
+  test('counts as committed if the metadata has already shown the change', () => {
     const { state, proposal } = proposed()
-    state.take({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
+    state.applyAssignment({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
     const answer = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
     expect(state.answered(proposal, answer)).toBe('committed')
     expect(state.answered(proposal, { errorCode: errorCodes.NOT_CONTROLLER })).toBe('ignored')
   })
 
-  test('is as good as the metadata that follows', () => {
+  test('commits the same ISR as the metadata that follows it', () => {
     const { state, proposal } = proposed()
     const answer = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
     expect(state.answered(proposal, answer)).toBe('committed')
-    state.take({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
+    state.applyAssignment({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
     expect(state.isr).toMatchObject({ committed: [1, 2, 3], partitionEpoch: 11 })
   })
 })
 
-test('the high watermark never passes a member of the maximal set, and never falls', () => {
+test('the high watermark never passes a member of the maximal ISR, and never falls', () => {
   type Event = { readonly node: number; readonly step: number; readonly kind: number }
   const events = fc.array(
     fc.record<Event>({

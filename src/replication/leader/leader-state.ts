@@ -10,10 +10,10 @@ import { assert, AssertionError } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
 import type { PeerState } from '../../liveness/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isCaughtUp, creditIdleFetches, noteFetch, unseenFollower } from './follower-progress.ts'
+import { isCaughtUp, creditIdleFetches, noteFetch, initialProgress } from './follower-progress.ts'
 import type { FetchTimes, FollowerFetch, FollowerProgress } from './follower-progress.ts'
-import { Isr, isUnknownChange } from './isr.ts'
-import type { IsrAnswer, IsrProposal, IsrVerdict } from './isr.ts'
+import { Isr, isHandoverUnsupported } from './isr.ts'
+import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
 
 /** What the cluster has decided about the partition. */
 export interface LeaderAssignment {
@@ -24,12 +24,14 @@ export interface LeaderAssignment {
 }
 
 /** Looks up brokers in the cluster metadata. */
-export interface BrokerRegister {
+export interface BrokerLookup {
   /** Epoch of the broker's registration; null: there is none. */
   epochOf(nodeId: number): number | null
   /** True if the broker is registered, not fenced and not shutting down. */
   isActive(nodeId: number): boolean
-  /** True if the broker has lately left an ISR, and has not been steady for long enough since. */
+  /**
+   * True if the broker has lately left an ISR, and has not fetched regularly for long enough since.
+   */
   isOnProbation(nodeId: number): boolean
 }
 
@@ -55,12 +57,12 @@ export class LeaderState {
   /** The log end when the epoch began. */
   readonly epochStart: number
   readonly isr: Isr
-  readonly #brokers: BrokerRegister
+  readonly #brokers: BrokerLookup
   #replicaCount: number
   #minInsyncReplicas: number
   #followers: FollowerProgress[] = []
-  /** See {@link askFollowers}. */
-  #askedMs = -Infinity
+  /** See {@link requestConfirmation}. */
+  #confirmationRequestedMs = -Infinity
   /** No handover is proposed before this time. */
   #handoverMs = -Infinity
 
@@ -69,7 +71,7 @@ export class LeaderState {
     assignment: LeaderAssignment,
     minInsyncReplicas: number,
     epochStart: number,
-    brokers: BrokerRegister,
+    brokers: BrokerLookup,
     nowMs: number,
   ) {
     this.nodeId = nodeId
@@ -102,21 +104,21 @@ export class LeaderState {
    * followed this leader then. Infinity if there is no such follower.
    */
   get undisputedMs(): number {
-    const rivals = this.followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
-    return Math.min(...rivals.map(({ confirmedMs }) => confirmedMs))
+    const electable = this.followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
+    return Math.min(...electable.map(({ confirmedMs }) => confirmedMs))
   }
 
   /**
-   * Notes that somebody waits for {@link undisputedMs} to reach `nowMs`. A follower that owes its
-   * part lags, as if it lacked a record.
+   * Records that a confirmation waits for {@link undisputedMs} to reach `nowMs`. A follower that
+   * has not confirmed yet counts as lagging, as if it lacked a record.
    */
-  askFollowers(nowMs: number): void {
-    this.#askedMs = nowMs
+  requestConfirmation(nowMs: number): void {
+    this.#confirmationRequestedMs = nowMs
   }
 
   /** True if the follower's fetch must be answered at once, because its next one is awaited. */
   awaitsNextFetch(nodeId: number): boolean {
-    return (this.#follower(nodeId)?.confirmedMs ?? Infinity) < this.#askedMs
+    return (this.#follower(nodeId)?.confirmedMs ?? Infinity) < this.#confirmationRequestedMs
   }
 
   /** `min.insync.replicas`, or the number of replicas if that is less. */
@@ -140,9 +142,9 @@ export class LeaderState {
     return this.isr.maximalCount >= this.minIsr
   }
 
-  /** Takes newer metadata of the same leader epoch. */
-  take(assignment: LeaderAssignment, nowMs: number): void {
-    if (!this.isr.take(assignment.isr, assignment.partitionEpoch)) return
+  /** Applies newer metadata of the same leader epoch. */
+  applyAssignment(assignment: LeaderAssignment, nowMs: number): void {
+    if (!this.isr.applyAssignment(assignment.isr, assignment.partitionEpoch)) return
     this.#replicaCount = assignment.replicas.length
     this.#setReplicas(assignment.replicas, nowMs)
   }
@@ -151,7 +153,7 @@ export class LeaderState {
     const known = new Map(this.#followers.map((follower) => [follower.nodeId, follower]))
     this.#followers = replicas
       .filter((id) => id !== this.nodeId)
-      .map((id) => known.get(id) ?? unseenFollower(id, this.isr.committed.includes(id), nowMs))
+      .map((id) => known.get(id) ?? initialProgress(id, this.isr.committed.includes(id), nowMs))
   }
 
   /**
@@ -174,8 +176,9 @@ export class LeaderState {
   }
 
   /**
-   * Lets the fetches of a session count for this partition without naming it, until {@link endIdle}.
-   * Returns false if the leader needs to see them: the follower has something to do or to prove.
+   * Lets the fetches of a session count for this partition without naming it, until
+   * {@link endIdle}. Returns false if the leader must process each fetch: the follower lacks
+   * records, is outside the ISR, has changed its connection, or has yet to confirm the leader.
    */
   beginIdle(nodeId: number, times: FetchTimes, logEnd: number): boolean {
     const follower = this.#follower(nodeId)
@@ -234,7 +237,7 @@ export class LeaderState {
     }
   }
 
-  /** Asserts that a proposal changes the ISR safely. The controller answers for the rest of it. */
+  /** Asserts that a proposal changes the ISR safely. The controller validates the rest. */
   checkProposal({ kind, isr }: IsrProposal, highWatermark: number): void {
     const { committed } = this.isr
     const keepsLeader = isr.includes(this.nodeId) || !committed.includes(this.nodeId)
@@ -276,14 +279,14 @@ export class LeaderState {
   sent(nodeId: number, logEnd: number, nowMs: number): void {
     const follower = this.#follower(nodeId)
     // A slow read may end after the follower has got the records by a newer request.
-    if (follower !== null && follower.ackedEnd < logEnd) follower.owesSinceMs ??= nowMs
+    if (follower !== null && follower.ackedEnd < logEnd) follower.unackedSinceMs ??= nowMs
   }
 
-  /** If this fetch of an ISR member acknowledges records: when it was sent them. Else null. */
-  owedSinceMs({ nodeId, fetchOffset }: FollowerFetch): number | null {
+  /** When the records that this fetch of an ISR member acknowledges were sent. Null if none. */
+  ackedRecordsSentMs({ nodeId, fetchOffset }: FollowerFetch): number | null {
     const follower = this.#follower(nodeId)
     if (follower === null || fetchOffset <= follower.ackedEnd) return null
-    return this.isr.committed.includes(nodeId) ? follower.owesSinceMs : null
+    return this.isr.committed.includes(nodeId) ? follower.unackedSinceMs : null
   }
 
   /**
@@ -294,7 +297,7 @@ export class LeaderState {
    * @param hasControllerLease if false, a proposal would wait, and take effect when the fault is
    *   over
    */
-  withoutDead(
+  maybeRemoveDead(
     statesOf: (follower: FollowerProgress) => FollowerStates,
     hasControllerLease: boolean,
     nowMs: number,
@@ -308,9 +311,10 @@ export class LeaderState {
       else if (states.storing !== 'alive') follower.lastCaughtUpMs = -Infinity
     }
     const dead = committed.filter((id) => members.get(id)?.storing === 'dead')
-    // Followers of a leader that is cut off fall silent one after the other. Wait for all of them.
-    const isOpen = committed.some((id) => members.get(id)?.storing === 'suspect')
-    if (dead.length === 0 || isOpen || !hasControllerLease) return null
+    // If the leader itself is cut off, its followers time out one after the other. So wait until
+    // none is merely suspected, to tell that case from a dead follower.
+    const hasSuspectMember = committed.some((id) => members.get(id)?.storing === 'suspect')
+    if (dead.length === 0 || hasSuspectMember || !hasControllerLease) return null
     const alive = committed.filter((id) => !dead.includes(id))
     if (alive.length >= dead.length) {
       return alive.length >= this.minIsr ? this.#propose('shrink', alive) : null
@@ -320,19 +324,19 @@ export class LeaderState {
     return mayLead ? this.#handOver(dead, nowMs) : null
   }
 
-  /** False once the controller has shown that it knows no handover. */
+  /** False once the controller has shown that it does not support handovers. */
   get canHandOver(): boolean {
     return this.#handoverMs < Infinity
   }
 
   /** Proposes that the other members of the ISR go on without this leader, if they are enough. */
-  withoutLeader(nowMs: number): IsrProposal | null {
+  maybeHandOver(nowMs: number): IsrProposal | null {
     const others = this.isr.committed.filter((id) => id !== this.nodeId)
     return this.#handOver(others, nowMs)
   }
 
-  answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
-    if (isUnknownChange(proposal, answer)) this.#handoverMs = Infinity
+  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
+    if (isHandoverUnsupported(proposal, answer)) this.#handoverMs = Infinity
     return this.isr.answered(proposal, answer)
   }
 

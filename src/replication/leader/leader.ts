@@ -16,16 +16,16 @@ import { bestReadReplica } from './follower-progress.ts'
 import type { FollowerFetch } from './follower-progress.ts'
 import { FollowerWatch } from './follower-watch.ts'
 import type { WatchEnv } from './follower-watch.ts'
-import type { IsrAnswer, IsrProposal, IsrVerdict } from './isr.ts'
+import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
-import type { BrokerRegister, LeaderAssignment } from './leader-state.ts'
-import { Lease } from './lease.ts'
+import type { BrokerLookup, LeaderAssignment } from './leader-state.ts'
+import { LeaderLease } from './lease.ts'
 import type { UnconfirmedSequenceGaps } from './lease.ts'
 
 /** What a leader needs of its node. */
 export interface LeaderEnv extends WatchEnv {
   readonly nodeId: number
-  readonly brokers: BrokerRegister
+  readonly brokers: BrokerLookup
   /** `replica.lag.time.max.ms` */
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
@@ -39,14 +39,14 @@ export interface LeaderEnv extends WatchEnv {
 export class Leader {
   readonly replica: LocalReplica
   readonly state: LeaderState
-  readonly lease: Lease
+  readonly lease: LeaderLease
   /** The high watermark when the epoch began. */
-  readonly inheritedEnd: number
+  readonly initialHighWatermark: number
   readonly env: LeaderEnv
   /** When the epoch began here, on the monotonic clock. */
   readonly startedMs: number
   readonly followerWatch: FollowerWatch
-  /** For `append.ts`. Allocated at the first gap. */
+  /** Sequence gaps that `append.ts` may not report yet. Allocated at the first gap. */
   sequenceGaps: UnconfirmedSequenceGaps | null = null
   #policy: TopicPolicy
   /** True while a write or flush is awaited, after which the high watermark is looked at again. */
@@ -64,7 +64,7 @@ export class Leader {
   ) {
     const { log } = replica
     this.replica = replica
-    this.inheritedEnd = replica.highWatermark
+    this.initialHighWatermark = replica.highWatermark
     this.env = env
     const startedMs = env.clock.monotonicMs()
     this.startedMs = startedMs
@@ -78,7 +78,7 @@ export class Leader {
       env.brokers,
       startedMs,
     )
-    this.lease = new Lease(this.state, env, () => this.#askFollowers())
+    this.lease = new LeaderLease(this.state, env, () => this.#wakeFollowers())
     this.advanceHighWatermark()
     if (replica.highWatermark >= this.state.epochStart) return
     this.#recovering = new Promise((resolve) => {
@@ -114,7 +114,7 @@ export class Leader {
    * that no record is committed under a mix of old and new.
    */
   reassign(assignment: LeaderAssignment, policy: TopicPolicy): void {
-    this.state.take(assignment, this.env.clock.monotonicMs())
+    this.state.applyAssignment(assignment, this.env.clock.monotonicMs())
     // DeleteRecords must stop waiting for replicas that were removed.
     this.replica.logStartWaiters.notify(0)
     this.#policy = policy
@@ -148,15 +148,16 @@ export class Leader {
    */
   fetched(fetch: FollowerFetch): number {
     const { state, replica } = this
-    // It is idle in another session, which must not go on with what this fetch has outdated.
+    // If the follower is idle in another fetch session, this fetch makes that session's state
+    // stale.
     if (state.isIdle(fetch.nodeId)) replica.markChanged()
     const { clock, detector, brokers } = this.env
-    const owedSinceMs = state.owedSinceMs(fetch)
+    const ackedRecordsSentMs = state.ackedRecordsSentMs(fetch)
     const errorCode = state.fetched(fetch, replica.log.logEnd, clock.monotonicMs())
     if (errorCode !== 0) return errorCode
-    if (owedSinceMs !== null) {
+    if (ackedRecordsSentMs !== null) {
       const process = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
-      detector.noteDelay(process, detector.silenceMs(owedSinceMs))
+      detector.noteDelay(process, detector.silenceMs(ackedRecordsSentMs))
     }
     replica.logStartWaiters.notify(0)
     this.propose(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
@@ -229,13 +230,14 @@ export class Leader {
     const { env, state } = this
     if (!env.detector.timing.watchesFollowers) return
     const nowMs = env.clock.monotonicMs()
-    if (state.canHandOver) return this.propose(state.withoutLeader(nowMs))
-    // Such a controller does not check that the followers are alive either.
+    if (state.canHandOver) return this.propose(state.maybeHandOver(nowMs))
+    // This controller supports no handover, so the leader declares its log dir offline instead. The
+    // controller does not check that the followers are alive then, so the leader does.
     if (state.undisputedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
   }
 
-  /** For the lease, which needs each follower's next fetch. */
-  #askFollowers(): void {
+  /** Answers the followers' waiting fetches, because a confirmation needs their next ones. */
+  #wakeFollowers(): void {
     this.followerWatch.start()
     this.replica.followerFetches.notify(Infinity)
   }
@@ -248,7 +250,7 @@ export class Leader {
   }
 
   /** Applies the controller's response to a proposal. */
-  answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
+  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
     // The high watermark must not move after the log dir has failed.
     if (this.#hasResigned || !this.replica.isUsable) return 'ignored'
     const verdict = this.state.answered(proposal, answer)
@@ -257,7 +259,7 @@ export class Leader {
     return verdict
   }
 
-  /** One wait for the log serves all appends that came before it. */
+  /** Starts a write or flush, unless one is running. It covers all appends that came before it. */
   #awaitAckEnd(): void {
     if (this.#awaitsAckEnd || this.#hasResigned) return
     this.#awaitsAckEnd = true

@@ -23,7 +23,7 @@ beforeEach(async () => {
   await cluster.start()
 })
 
-test('a leader that has a successor without knowing it tells nobody that records are gone', async () => {
+test('a leader that was replaced without knowing it never reports a sequence gap to a producer', async () => {
   expect(await send(1, 0)).toBe(0)
   cluster.metadataDelayMs.set(1, 60_000)
   cluster.controller.change(0, { leader: 2, isr: [2, 3] })
@@ -36,7 +36,7 @@ test('a leader that has a successor without knowing it tells nobody that records
   expect(await send(2, 2)).toBe(0)
 })
 
-test('a leader whom all follow says so once they have fetched again', async () => {
+test('a leader reports a sequence gap once all its followers have fetched again', async () => {
   expect(await send(1, 0)).toBe(0)
   expect(await send(1, 2)).toBe(NOT_SURE)
   await cluster.world.run({ forMs: ROUND_MS })
@@ -47,14 +47,14 @@ test('a leader whom all follow says so once they have fetched again', async () =
   expect(await send(1, 2)).toBe(0)
 })
 
-test('nobody has to be asked when nobody else can lead', async () => {
+test('a leader that is alone in the ISR reports a sequence gap at once', async () => {
   expect(await send(1, 0)).toBe(0)
   for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
   await cluster.world.run({ forMs: 2_000 })
   expect(await send(1, 2)).toBe(GAP)
 })
 
-test('of any number of producers a thousand are remembered', () => {
+test('a leader remembers unconfirmed sequence gaps of at most 1,000 producers', () => {
   const gaps = new UnconfirmedSequenceGaps()
   for (let id = 0; id <= 1_000; id++) expect(gaps.confirm(id, 10, 5)).toBe(false)
   expect(gaps.confirm(1_000, 30, 20)).toBe(true)

@@ -1,13 +1,14 @@
 /**
  * Tells whether this node still leads a partition. A leader that is cut off learns late that it was
- * replaced. Until then its records cannot be committed, but nothing stops it from answering with
- * what it has in memory. There are two defences:
+ * replaced. Until then its records cannot be committed, but nothing stops it from serving stale
+ * state from memory. There are two defences:
  *
- * - A *confirmation* is a proof. Only a member of the ISR can take over, so nobody had done that at
- *   a given time if all members fetched from this leader afterwards. It costs one round trip, and
- *   needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
- * - The *lease* is free, and limits how long a former leader goes on. The followers and the
- *   controller renew it. A leader whose lease has ended is *in doubt*.
+ * - A confirmation proves the leadership. Only a member of the ISR can take over, so nobody had
+ *   done that at a given time if all members fetched from this leader afterwards. It costs one
+ *   round trip, and needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
+ * - The lease costs no request, and limits how long a replaced leader keeps serving. The followers'
+ *   fetches and the controller's heartbeat responses renew it. A leader whose lease has expired is
+ *   "in doubt".
  */
 import type { Clock } from '../../io/index.ts'
 import type { LeaderState } from './leader-state.ts'
@@ -22,25 +23,25 @@ export interface LeaseEnv {
 
 /** True if the controller has lately said that this broker is unfenced. No leader is in doubt then. */
 export function hasControllerLease(env: LeaseEnv): boolean {
-  return env.unfencedMs() >= recentMs(env)
+  return env.unfencedMs() >= renewedSinceMs(env)
 }
 
-function recentMs(env: LeaseEnv): number {
+function renewedSinceMs(env: LeaseEnv): number {
   return env.clock.monotonicMs() - env.leaseMs
 }
 
-interface Question {
-  readonly askedMs: number
+interface PendingConfirmation {
+  readonly requestedMs: number
   readonly answer: (isConfirmed: boolean) => void
 }
 
 /** One instance per leader epoch. */
-export class Lease {
+export class LeaderLease {
   readonly #state: LeaderState
   readonly #env: LeaseEnv
   readonly #wakeFollowers: () => void
-  /** Oldest first. Allocated on demand, because most partitions are never asked. */
-  #questions: Set<Question> | null = null
+  /** Oldest first. Allocated on demand, because most partitions never need a confirmation. */
+  #pending: Set<PendingConfirmation> | null = null
   #isOver = false
 
   /** @param wakeFollowers answers the fetches of followers that wait for records */
@@ -56,12 +57,12 @@ export class Lease {
     const env = this.#env
     if (hasControllerLease(env)) return false
     // Below min.insync.replicas, replicas outside the ISR may be elected too (KIP-966).
-    return state.isUnderMinIsr || state.undisputedMs < recentMs(env)
+    return state.isUnderMinIsr || state.undisputedMs < renewedSinceMs(env)
   }
 
   /** True while a confirmation waits for the followers. */
-  get isAsked(): boolean {
-    return this.#questions !== null && this.#questions.size > 0
+  get hasPendingConfirmation(): boolean {
+    return this.#pending !== null && this.#pending.size > 0
   }
 
   /**
@@ -75,31 +76,31 @@ export class Lease {
     return new Promise((resolve) => {
       const answer = (isConfirmed: boolean): void => {
         timer.cancel()
-        this.#questions?.delete(question)
+        this.#pending?.delete(confirmation)
         resolve(isConfirmed)
       }
       const timer = clock.after(waitMsMax, () => answer(false))
-      const question = { askedMs: clock.monotonicMs(), answer }
-      this.#questions ??= new Set()
-      this.#questions.add(question)
-      this.#state.askFollowers(question.askedMs)
+      const confirmation = { requestedMs: clock.monotonicMs(), answer }
+      this.#pending ??= new Set()
+      this.#pending.add(confirmation)
+      this.#state.requestConfirmation(confirmation.requestedMs)
       this.#wakeFollowers()
     })
   }
 
   /** Call it after a follower's fetch, and after a change of the ISR. */
   update(): void {
-    if (this.#questions === null || this.#questions.size === 0) return
+    if (this.#pending === null || this.#pending.size === 0) return
     const { undisputedMs } = this.#state
-    for (const { askedMs, answer } of this.#questions) {
-      if (askedMs > undisputedMs) return
+    for (const { requestedMs, answer } of this.#pending) {
+      if (requestedMs > undisputedMs) return
       answer(true)
     }
   }
 
   end(): void {
     this.#isOver = true
-    for (const { answer } of this.#questions ?? []) answer(false)
+    for (const { answer } of this.#pending ?? []) answer(false)
   }
 }
 

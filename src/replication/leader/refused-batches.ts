@@ -50,7 +50,8 @@ export class RefusedBatches {
    * request uses.
    */
   remember(topic: string, index: number, batch: Batch, errorCode: number): void {
-    // The log does not wait for such a batch, and its producer has already been told of the gap.
+    // An out-of-order batch is not the one that the log expects next, and its producer already
+    // knows of the gap.
     if (errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) return
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
@@ -77,11 +78,12 @@ export class RefusedBatches {
     const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
     const followsRefused = keys.some((key) => this.#hasEarlier(key, header))
     // A log that checks the order gets the batch: another leader may have taken the refused one.
-    if (followsRefused && !checksOrder(partition, header)) return notYet(partition, header)
+    if (followsRefused && !checksOrder(partition, header))
+      return retriableRefusal(partition, header)
     const outcome = partition.append(batch, acks)
     if (outcome.ok) for (const key of keys) this.#forgetUpTo(key, header)
     const isGap = !outcome.ok && outcome.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
-    return isGap && followsRefused ? notYet(partition, header) : outcome
+    return isGap && followsRefused ? retriableRefusal(partition, header) : outcome
   }
 
   /** The log has this batch, and therefore all before it. Later ones still have to come again. */
@@ -117,7 +119,7 @@ function keyOf(topic: string, index: number, { producerId }: Batch): string {
 }
 
 /** All clients retry this error, and none concludes from it that its sequence numbers are wrong. */
-function notYet({ replica }: Partition, { producerId }: Batch): AppendOutcome {
+function retriableRefusal({ replica }: Partition, { producerId }: Batch): AppendOutcome {
   const message = `Cannot append to ${replica.name} yet: producer ${producerId} must first resend an earlier batch that was refused`
   return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
 }

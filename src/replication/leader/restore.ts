@@ -1,7 +1,7 @@
 /**
- * The leader's side of a restore. What a partition will hold follows from the archived point alone,
- * so each replica always has a prefix of the same bytes. That makes a step safe to repeat, at any
- * leader: it appends only what the log lacks.
+ * The leader's side of a restore. The final content of a partition depends only on the backup's
+ * restore point, so each replica always has a prefix of the same bytes. That makes a step safe to
+ * repeat, at any leader: it appends only what the log lacks.
  */
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -27,7 +27,7 @@ export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcom
     const why = `it ends at offset ${log.logEnd}, and these batches follow ${step.after}`
     return refuse(leader, errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER, why)
   }
-  if (step.ending !== null && !isSound(step.ending, step.batches)) {
+  if (step.ending !== null && !isValidEnding(step.ending, step.batches)) {
     return refuse(leader, errorCodes.INVALID_REQUEST, 'the last step is malformed')
   }
   const batches = step.ending === null ? step.batches : endingBatches(log, step.ending)
@@ -80,7 +80,7 @@ function epochProblem(batches: Buffer, latestEpoch: number, currentEpoch: number
   return null
 }
 
-function isSound({ start, end, timestampMs }: Ending, batches: Buffer): boolean {
+function isValidEnding({ start, end, timestampMs }: Ending, batches: Buffer): boolean {
   const isExact = [start, end, timestampMs].every((it) => it >= 0 && it < 2 ** 52)
   return isExact && start <= end && batches.length === 0
 }
@@ -111,7 +111,7 @@ function endingBatches(log: PartitionLog, ending: Ending): Buffer {
   const open = log.activeProducers().filter((it) => it.currentTxnStartOffset !== -1)
   let baseOffset = Math.max(log.logEnd, end)
   for (const producer of open.sort((a, b) => a.producerId - b.producerId)) {
-    // The lowest coordinator epoch fences no coordinator of today.
+    // The lowest coordinator epoch fences no current coordinator.
     const marker = {
       ...producer,
       commit: committing.includes(producer.producerId),

@@ -22,7 +22,7 @@ export function readForFollower(
     : noteSent(leader, followerId, outcome)
 }
 
-/** Apart from its caller, where a closure would cost every read an allocation. */
+/** A separate function, because a closure in the caller would cost every read an allocation. */
 async function noteSentLater(
   leader: Leader,
   followerId: number,
@@ -31,7 +31,7 @@ async function noteSentLater(
   return noteSent(leader, followerId, await reading)
 }
 
-/** The follower owes the acknowledgement of these records, and they count against the throttle. */
+/** Records that these records await the follower's acknowledgement, and charges the throttle. */
 function noteSent(leader: Leader, followerId: number, outcome: FetchOutcome): FetchOutcome {
   const { replica, state, env } = leader
   const sizeBytes = outcome.records.length

@@ -68,8 +68,8 @@ beforeEach(async () => {
   await pass(SETTLED_MS)
 })
 
-describe('of two batches that were sent before the repair and after it', () => {
-  test('the second one of a new producer waits for the first', async () => {
+describe('after a leader has refused a batch during a repair, the next batch of that producer', () => {
+  test('waits for the refused one, even if the log does not know the producer', async () => {
     await spoil(2)
     await startOthers()
     expect(send(0, 5)).toEqual({ error: HELD })
@@ -79,7 +79,7 @@ describe('of two batches that were sent before the repair and after it', () => {
     expect(send(1, 5)).toEqual({ offset: RECORDS + 1 })
   })
 
-  test('the second one waits for the first also where nobody could repair the log in time', async () => {
+  test('waits for the refused one, even if the wait for the repair has timed out', async () => {
     await spoil(RECORDS - 1)
     await pass(9_990)
     expect(send(RECORDS)).toEqual({ error: HELD })
@@ -90,7 +90,7 @@ describe('of two batches that were sent before the repair and after it', () => {
   })
 })
 
-test('a batch that is sent again waits for the repair also where a later one of its producer is known', async () => {
+test('a retried batch that damage hides waits for the repair, and is not appended twice', async () => {
   await spoil(RECORDS - 2)
   await startOthers()
   expect(send(RECORDS - 2)).toEqual({ error: HELD })
@@ -101,7 +101,7 @@ test('a batch that is sent again waits for the repair also where a later one of 
   expect(text.match(/value \d/gu)).toHaveLength(RECORDS)
 })
 
-test('every idempotent producer waits for the repair, and other producers do not', async () => {
+test('idempotent producers wait up to ten seconds for a repair, and other producers do not wait', async () => {
   await spoil(2)
   expect(send(RECORDS)).toEqual({ error: HELD })
   expect(send(-1, -1)).toEqual({ offset: RECORDS })
@@ -110,7 +110,7 @@ test('every idempotent producer waits for the repair, and other producers do not
 })
 
 describe('a refused batch', () => {
-  test('holds up later ones for ten seconds if it never comes again, and they keep their order', async () => {
+  test('blocks later batches for ten seconds if it is never retried, and they keep their order', async () => {
     refused.remember('t', 0, numbered(0, 5).header, HELD)
     await pass(9_999)
     expect(send(1, 5)).toEqual({ error: HELD })
@@ -120,7 +120,7 @@ describe('a refused batch', () => {
     expect(send(2, 5)).toEqual({ offset: RECORDS + 1 })
   })
 
-  test('holds up nothing once the log has it', () => {
+  test('blocks no later batch once it is in the log', () => {
     refused.remember('t', 0, numbered(RECORDS - 1).header, HELD)
     expect(send(RECORDS)).toEqual({ offset: RECORDS })
   })

@@ -71,7 +71,7 @@ class Bench {
 }
 
 describe('a damaged range', () => {
-  test('of a follower is repaired from its leader, on its disk, and told', async () => {
+  test('on a follower is repaired on disk from the leader, and the repair is logged', async () => {
     const bench = await new Bench().start()
     await bench.rot(2, 4)
     await bench.pass(1_000)
@@ -80,7 +80,7 @@ describe('a damaged range', () => {
     expect(bench.cluster.broker(2).partitions?.repairCounts).toMatchObject({ ranges: 1, failed: 0 })
   })
 
-  test('of a leader is repaired from a follower, which stays in sync', async () => {
+  test('on a leader is repaired from a follower, which stays in sync', async () => {
     const bench = await new Bench().start()
     await bench.rot(1, 0)
     await bench.pass(1_000)
@@ -89,7 +89,7 @@ describe('a damaged range', () => {
     expect(bench.cluster.controller.partition().isr).toEqual([1, 2, 3])
   })
 
-  test('is asked of the next one where the first has damage there too', async () => {
+  test('is fetched from the next replica if the first has the same damage', async () => {
     const bench = await new Bench().start()
     for (const id of [1, 2]) await bench.rot(id, 7)
     await bench.rot(3, 2)
@@ -97,7 +97,7 @@ describe('a damaged range', () => {
     await bench.expectWhole(1, 2, 3)
   })
 
-  test('is repaired in parts where no replica has all of it', async () => {
+  test('is repaired in parts if no replica has all of it', async () => {
     const bench = await new Bench().start()
     const { cluster } = bench
     // This damage stays unnoticed until a repair reads it.
@@ -111,7 +111,7 @@ describe('a damaged range', () => {
     expect(bench.told(2)).toEqual(['log.damaged 4', 'log.repaired 4 1', 'log.repaired 5 1'])
   })
 
-  test('waits for a replica that has it', async () => {
+  test('is repaired when a replica that has it comes back', async () => {
     const bench = await new Bench().start()
     const { cluster } = bench
     for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
@@ -125,7 +125,7 @@ describe('a damaged range', () => {
     expect(bench.told(1)).toEqual(['log.damaged 5', 'log.repaired 5 3'])
   })
 
-  test('below the log start is left alone: nobody sees it', async () => {
+  test('below the log start is neither repaired nor retried', async () => {
     const bench = await new Bench().start()
     const { world } = bench.cluster
     await bench.rot(1, 2)
@@ -138,7 +138,7 @@ describe('a damaged range', () => {
     expect(world.eventCount - before).toBeLessThan(5_000)
   })
 
-  test('that no replica has whole stays refused, alone, and is told once', async () => {
+  test('that all replicas share fails only its own reads, and is logged once', async () => {
     const bench = await new Bench().start()
     for (const id of [1, 2, 3]) await bench.rot(id, 5)
     await bench.pass(600_000)
@@ -151,7 +151,7 @@ describe('a damaged range', () => {
   })
 })
 
-test('the leader is asked first, then those in sync, then the rest; never oneself, nor who is dead', () => {
+test('a repair asks the leader, then the ISR, then the rest, but never itself or a dead broker', () => {
   const partition = { replicas: [5, 4, 3, 2, 1], isr: [1, 2, 3], leader: 2 }
   expect(repairSources(partition, 3, () => true)).toEqual([2, 1, 5, 4])
   expect(repairSources(partition, 2, (id) => id !== 1)).toEqual([3, 5, 4])

@@ -53,7 +53,7 @@ function randomLog(prng: Prng) {
   return { batches, aborted, committed: committed.sort((a, b) => a - b) }
 }
 
-it("makes the filters of kafkajs and of Java's kind show exactly the committed records", () => {
+it("the list of aborted transactions makes kafkajs and Java's filter show only committed records", () => {
   const prng = new Prng(firstSeed)
   for (let round = 0; round < byDepth(40, 200, 600); round++) {
     const { batches, aborted, committed } = randomLog(prng)
@@ -77,7 +77,7 @@ it("makes the filters of kafkajs and of Java's kind show exactly the committed r
   }
 })
 
-it('lists an abort marker without data, which @platformatic/kafka needs', () => {
+it('an abort marker without data gets an entry in the list, which @platformatic/kafka needs', () => {
   const records = Buffer.concat([marker(7, 10, true), marker(7, 11, false)])
   expect(arrangeAborted([], records)).toEqual([{ producerId: 7, firstOffset: 11 }])
 })

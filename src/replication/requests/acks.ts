@@ -13,29 +13,29 @@ export interface PendingAck {
   done(errorCode: number): void
 }
 
-type Settle = (ack: PendingAck, errorCode: number) => void
+type OnComplete = (ack: PendingAck, errorCode: number) => void
 
 class AckWaiter implements CommitWaiter {
   readonly offsetEnd: number
   isWaiting = true
   readonly ack: PendingAck
-  readonly #settle: Settle
+  readonly #onComplete: OnComplete
 
-  constructor(ack: PendingAck, settle: Settle) {
+  constructor(ack: PendingAck, onComplete: OnComplete) {
     this.offsetEnd = ack.offsetEnd
     this.ack = ack
-    this.#settle = settle
+    this.#onComplete = onComplete
   }
 
   done(outcome: CommitOutcome): void {
-    this.#settle(this.ack, errorOfOutcome(this.ack, outcome))
+    this.#onComplete(this.ack, errorOfOutcome(this.ack, outcome))
   }
 
   expire(): void {
     if (!this.isWaiting) return
-    // Otherwise the request would stay in memory for as long as the partition stands still.
+    // Otherwise the request would stay in memory for as long as the partition is stalled.
     waitersOf(this.ack).remove(this)
-    this.#settle(this.ack, errorCodes.REQUEST_TIMED_OUT)
+    this.#onComplete(this.ack, errorCodes.REQUEST_TIMED_OUT)
   }
 }
 
@@ -52,7 +52,7 @@ export class PendingAcks {
   #openCount = 0
   #timer: Timer | null = null
   #onSettled: (() => void) | null = null
-  readonly #settle: Settle = (ack, errorCode) => {
+  readonly #onComplete: OnComplete = (ack, errorCode) => {
     this.#openCount -= 1
     ack.done(errorCode)
     if (this.#openCount > 0) return
@@ -64,9 +64,9 @@ export class PendingAcks {
     return this.#openCount
   }
 
-  /** To be called in the same turn of the loop as the append. */
+  /** To be called in the same turn of the event loop as the append. */
   add(ack: PendingAck): void {
-    const waiter = new AckWaiter(ack, this.#settle)
+    const waiter = new AckWaiter(ack, this.#onComplete)
     waitersOf(ack).insert(waiter)
     // The first push would make room for 17 elements.
     if (this.#waiters.length === 0) this.#waiters = [waiter]

@@ -48,12 +48,12 @@ function partitionsOf(plan: FetchPlan): SessionPartitions {
 const quiet = { ...failedFetch(0), highWatermark: 5, logStart: 0 }
 
 describe('FetchSessions', () => {
-  test('a sessionless fetch is answered in full', () => {
+  test('a sessionless fetch gets a full response', () => {
     const plan = planOf(new FetchSessions(10).plan(request(0, -1, [target(0)]), 0, () => 7))
     expect(plan).toEqual({ sessionId: 0, partitions: null, isFull: true })
   })
 
-  test('an incremental fetch reads the due partitions of the session and tells only news', () => {
+  test("an incremental fetch reads the session's partitions and returns only those that changed", () => {
     const sessions = new FetchSessions(10)
     const first = planOf(sessions.plan(request(0, 0, [target(0), target(1)]), 0, () => 7))
     expect(first.sessionId).toBe(7)
@@ -97,7 +97,7 @@ describe('FetchSessions', () => {
     }
   })
 
-  test('an error is told once more when it has gone', () => {
+  test('a partition is in the response once more after its error has cleared', () => {
     const sessions = new FetchSessions(10)
     const plan = planOf(sessions.plan(request(0, 0, [target(0)]), 0, () => 7))
     partitionsOf(plan).mustTell(target(0), { ...quiet, errorCode: 3 })
@@ -125,7 +125,7 @@ describe('FetchSessions', () => {
     expect(sessions.count).toBe(0)
   })
 
-  test('a session that has no partitions left is over', () => {
+  test('a session is closed when it has no partitions left', () => {
     const sessions = new FetchSessions(10)
     sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
     const last = planOf(sessions.plan(request(7, 1, [], [0]), 0, () => 9))
@@ -159,7 +159,7 @@ describe('FetchSessions', () => {
     expect([1, 2, 3, 4, 5].filter(isKnown)).toEqual([2, 3, 4, 5])
   })
 
-  test('a full cache gives way only for what is stale', () => {
+  test('a full cache evicts only stale sessions for a consumer', () => {
     const sessions = new FetchSessions(1, 1000)
     sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
     expect(planOf(sessions.plan(request(0, 0, [target(0)]), 500, () => 8)).sessionId).toBe(0)
@@ -167,7 +167,7 @@ describe('FetchSessions', () => {
     expect(sessions.count).toBe(1)
   })
 
-  describe('with room for few partitions', () => {
+  describe('with a low limit on cached partitions', () => {
     const few = (partitionsMax: number): FetchSessions => new FetchSessions(10, 1000, partitionsMax)
     const targets = (count: number): FetchTarget[] =>
       Array.from({ length: count }, (_, i) => target(i))
@@ -180,7 +180,7 @@ describe('FetchSessions', () => {
       expect(planOf(sessions.plan(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
     })
 
-    test('a session that outgrows it is over', () => {
+    test('a session that grows beyond the limit is closed', () => {
       const sessions = few(5)
       sessions.plan(request(0, 0, targets(3)), 0, () => 7)
       expect(planOf(sessions.plan(request(7, 1, targets(5)), 0, () => 8)).sessionId).toBe(7)
@@ -191,7 +191,7 @@ describe('FetchSessions', () => {
       expect(planOf(sessions.plan(request(0, 0, targets(5)), 0, () => 9)).sessionId).toBe(9)
     })
 
-    test('what is forgotten or over makes room', () => {
+    test('forgotten partitions and closed sessions free their space', () => {
       const sessions = few(3)
       sessions.plan(request(0, 0, targets(3)), 0, () => 7)
       sessions.plan(request(7, 1, [], [0, 1]), 0, () => 7)
@@ -200,7 +200,7 @@ describe('FetchSessions', () => {
       expect(planOf(sessions.plan(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
     })
 
-    test('stale sessions give way where that is enough, and stay where it is not', () => {
+    test('stale sessions are evicted only if that frees enough space', () => {
       const sessions = few(4)
       for (const id of [7, 8]) sessions.plan(request(0, 0, targets(2)), 0, () => id)
       expect(planOf(sessions.plan(request(0, 0, targets(5)), 2000, () => 9)).sessionId).toBe(0)

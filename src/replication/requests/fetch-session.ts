@@ -36,7 +36,7 @@ export interface FetchPlan {
   readonly sessionId: number
   /** Null without a session: the request's own partitions are read. */
   readonly partitions: SessionPartitions | null
-  /** The response names every partition, not only those with news. */
+  /** The response names every partition, not only those that changed. */
   readonly isFull: boolean
 }
 
@@ -105,8 +105,8 @@ export class FetchSessions {
     const { targets, followerId } = request
     const isFollower = followerId !== null
     if (isFollower) this.#forgetReplaced(request)
-    const isWorthIt = targets.length > 0 && targets.every(mayExist)
-    if (!isWorthIt || !this.#makeRoom(1, targets.length, isFollower, nowMs)) return NO_SESSION
+    const isCacheable = targets.length > 0 && targets.every(mayExist)
+    if (!isCacheable || !this.#makeRoom(1, targets.length, isFollower, nowMs)) return NO_SESSION
     let id = randomId()
     while (id === 0 || this.#sessions.has(id)) id = randomId()
     const session: Session = {
@@ -126,7 +126,8 @@ export class FetchSessions {
 
   /**
    * A follower that has restarted, or has missed a session's first response, cannot close that
-   * session. It fetches each partition in only one session, so a shared partition gives it away.
+   * session. It fetches each partition in only one session, so an older session with one of the new
+   * session's partitions is obsolete.
    */
   #forgetReplaced({ followerId, principal, targets }: FetchSessionRequest): void {
     for (const session of this.#sessions.values()) {
@@ -158,7 +159,7 @@ export class FetchSessions {
   }
 
   /** Drops a session that cannot hold the request. The fetcher falls back to full requests. */
-  #dismiss(session: Session): number {
+  #evict(session: Session): number {
     this.#forget(session)
     return errorCodes.FETCH_SESSION_ID_NOT_FOUND
   }
@@ -181,13 +182,13 @@ export class FetchSessions {
     this.#sessions.set(session.id, session)
     const { partitions } = session
     const isFollower = session.followerId !== null
-    if (!request.targets.every(mayExist)) return this.#dismiss(session)
+    if (!request.targets.every(mayExist)) return this.#evict(session)
     const countBefore = partitions.count
     for (const target of request.targets) partitions.remember(target)
     for (const part of request.forgotten.filter(mayExist)) partitions.forget(part)
     const grown = partitions.count - countBefore
     this.#partitionCount += grown
-    if (grown > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#dismiss(session)
+    if (grown > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#evict(session)
     if (partitions.count > 0) return { sessionId: session.id, partitions, isFull: false }
     this.#forget(session)
     return NO_SESSION

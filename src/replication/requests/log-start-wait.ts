@@ -22,16 +22,16 @@ export function awaitLogStart(
       logStartWaiters.remove(listener)
       resolve(errorCode)
     }
-    const look = (): void => {
+    const check = (): void => {
       const errorCode = progress(partition, offset)
       if (errorCode !== null) finish(errorCode)
     }
     const timer = clock.after(timeoutMs, () => finish(errorCodes.REQUEST_TIMED_OUT))
-    const listener = { notify: look }
+    const listener = { notify: check }
     logStartWaiters.add(listener)
     // Wake the waiting fetches, so that the followers learn the new log start at once.
     followerFetches.notify(Infinity)
-    look()
+    check()
   })
 }
 

@@ -66,7 +66,7 @@ export function readReplica(
     const result = log.read(spec.offset, options)
     if (result instanceof Promise) {
       return result.then(
-        (late) => fetchedLate(replica, late, offsetEndMax, isConsumer),
+        (late) => fetchedAsync(replica, late, offsetEndMax, isConsumer),
         storageError,
       )
     }
@@ -121,7 +121,7 @@ export function storageError(error: unknown): FetchOutcome {
 }
 
 /** The log may have failed during the read, or lost committed records to an unclean election. */
-function fetchedLate(
+function fetchedAsync(
   replica: LocalReplica,
   result: ReadResult,
   offsetEndMax: number,

@@ -1,9 +1,10 @@
 /**
  * The partitions of one fetch session on the leader, and which of them a request has to read.
  *
- * A partition is *due* or *idle*. It becomes idle when the fetcher has heard all about it.
- * The session then listens to it, and no request looks at it until the replica changes
- * or the fetcher names it. So a request costs what has happened, however large its session is.
+ * A partition is either due, so that the next request reads it, or idle. It becomes idle when the
+ * fetcher has received all its records and offsets. The session then subscribes to the replica, and
+ * no request reads it until the replica changes or the fetcher names it again. So the cost of a
+ * request depends on the partitions that changed, not on the size of its session.
  */
 import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -33,7 +34,7 @@ export interface FetchTarget extends PartitionRef {
 export type Listen = (listener: DataListener) => DataSource | null
 
 /** One partition of a session. */
-class Cached implements DataListener {
+class CachedPartition implements DataListener {
   target: FetchTarget
   highWatermark = -1
   logStartOffset = -1
@@ -57,17 +58,17 @@ class Cached implements DataListener {
   }
 }
 
-type MarkDue = (cached: Cached, newBytes: number, stableBytes: number) => void
+type MarkDue = (cached: CachedPartition, newBytes: number, stableBytes: number) => void
 
 export class SessionPartitions {
   /** When the requests came. For a follower they count for every idle partition. */
   readonly fetchTimes = noFetchTimes()
-  /** A waiting request hears here of the bytes of all partitions that rested when it read. */
+  /** Notifies a waiting request of new bytes in the partitions that were idle when it read. */
   readonly waiters = new DataWaiters()
-  readonly #byKey = new Map<string, Cached>()
+  readonly #byKey = new Map<string, CachedPartition>()
   /** In the order in which they are read. */
-  readonly #due = new Set<Cached>()
-  #circumstances: readonly unknown[] = []
+  readonly #due = new Set<CachedPartition>()
+  #dependencies: readonly unknown[] = []
   #hasChanged = false
 
   get count(): number {
@@ -92,13 +93,13 @@ export class SessionPartitions {
     const key = keyOf(target)
     let cached = this.#byKey.get(key)
     if (cached === undefined) {
-      cached = new Cached(target, this.#markDue)
+      cached = new CachedPartition(target, this.#markDue)
       this.#byKey.set(key, cached)
     }
     // A fetcher that goes back or changes its leader epoch may have missed the last response.
     const { currentLeaderEpoch, fetchOffset } = cached.target
     if (target.currentLeaderEpoch !== currentLeaderEpoch || target.fetchOffset < fetchOffset) {
-      Object.assign(cached, NOT_TOLD)
+      Object.assign(cached, NOTHING_SENT)
     }
     cached.target = target
     this.#makeDue(cached)
@@ -113,7 +114,7 @@ export class SessionPartitions {
     this.#due.delete(cached)
   }
 
-  /** Also ends the wait of a request, which would no longer hear of records. */
+  /** Removes all partitions. Also wakes a waiting request, which no record could wake any more. */
   forgetAll(): void {
     for (const cached of this.#byKey.values()) cached.stopListening()
     this.#byKey.clear()
@@ -123,15 +124,16 @@ export class SessionPartitions {
   }
 
   /**
-   * Notes a request. Call it after its changes, so that it does not count for what it has forgotten.
+   * Records the arrival of a request. Call it after applying the request's changes, so that the
+   * fetch does not count for partitions that it has removed from the session.
    *
-   * @param circumstances all that an answer depends on besides the replica and the target, such as
-   *   the ACLs. If one of them is not the same as before, all partitions are due.
+   * @param dependencies everything that a response depends on besides the replica and the target,
+   *   such as the ACLs. If one of them has changed, all partitions become due.
    */
-  arrive(connection: object, nowMs: number, circumstances: readonly unknown[]): void {
-    if (circumstances.some((one, index) => one !== this.#circumstances[index])) {
+  arrive(connection: object, nowMs: number, dependencies: readonly unknown[]): void {
+    if (dependencies.some((one, index) => one !== this.#dependencies[index])) {
       for (const cached of this.#byKey.values()) this.#makeDue(cached)
-      this.#circumstances = circumstances
+      this.#dependencies = dependencies
     }
     noteArrival(this.fetchTimes, connection, nowMs)
   }
@@ -177,7 +179,9 @@ export class SessionPartitions {
     return isNew
   }
 
-  /** Call it when the fetcher has heard all about the partition. */
+  /**
+   * Makes the partition idle. Call it when the fetcher has received all its records and offsets.
+   */
   beginIdle(target: FetchTarget, listen: Listen): void {
     const cached = this.#byKey.get(keyOf(target))
     if (cached?.target !== target || cached.source !== null) return
@@ -188,18 +192,19 @@ export class SessionPartitions {
   readonly #markDue: MarkDue = (cached, newBytes, stableBytes) => {
     this.#hasChanged = true
     this.#due.add(cached)
-    // Its fetcher may be gone for good, and must not cost every later append a call.
+    // If no request waits, unsubscribe: the fetcher may be gone, and later appends must not keep
+    // paying for it.
     if (this.waiters.count === 0) cached.stopListening()
     else this.waiters.notify(newBytes, stableBytes)
   }
 
-  #makeDue(cached: Cached): void {
+  #makeDue(cached: CachedPartition): void {
     cached.stopListening()
     this.#due.add(cached)
   }
 }
 
-const NOT_TOLD = { highWatermark: -1, logStartOffset: -1 }
+const NOTHING_SENT = { highWatermark: -1, logStartOffset: -1 }
 
 function keyOf({ topic, topicId, partition }: PartitionRef): string {
   return topicId === ZERO_UUID ? partitionName(topic, partition) : partitionKey(topicId, partition)

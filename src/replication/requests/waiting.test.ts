@@ -21,7 +21,7 @@ function giveUp(list: CommitWaiters, offsetEnds: readonly number[]): void {
   for (const request of requests) list.remove(request)
 }
 
-test('a partition that stands still keeps no request that has given up', () => {
+test('a stalled partition keeps no reference to a request that has stopped waiting', () => {
   const list = new CommitWaiters()
   const outcomes: string[] = []
   list.add(2, (outcome) => outcomes.push(outcome))

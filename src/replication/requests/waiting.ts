@@ -1,4 +1,7 @@
-/** Requests parked on a partition until the log has moved far enough. Nothing here polls. */
+/**
+ * Requests that wait on a partition until its log has advanced far enough. They take the place of
+ * Apache Kafka's purgatories, and nothing here polls.
+ */
 import { countWhile } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 
@@ -12,8 +15,8 @@ export interface CommitWaiter {
 }
 
 /** The list is compacted only when it holds at least this many removed waiters. */
-const GONE_MIN = 64
-/** Shared by all lists to which nobody has added. It stays empty. */
+const REMOVED_MIN = 64
+/** Shared by all lists that have never had a waiter, to save memory. It stays empty. */
 const NO_WAITERS: CommitWaiter[] = []
 
 /**
@@ -22,10 +25,10 @@ const NO_WAITERS: CommitWaiter[] = []
  */
 export class CommitWaiters {
   #waiters = NO_WAITERS
-  #goneCount = 0
+  #removedCount = 0
 
   get count(): number {
-    return this.#waiters.length - this.#goneCount
+    return this.#waiters.length - this.#removedCount
   }
 
   /** The lowest offset that somebody waits for; Infinity if nobody waits. */
@@ -54,7 +57,10 @@ export class CommitWaiters {
     else this.#waiters.splice(at, 0, waiter)
   }
 
-  /** Cancels a waiter without calling it, and lets go of it: it may hold a whole request. */
+  /**
+   * Cancels a waiter without calling it, and drops the reference to it, because it may hold a whole
+   * request.
+   */
   remove(waiter: CommitWaiter): void {
     if (!waiter.isWaiting) return
     waiter.isWaiting = false
@@ -62,10 +68,10 @@ export class CommitWaiters {
     const firstAt = countWhile(this.#waiters, (other) => other.offsetEnd < offsetEnd)
     const at = this.#waiters.indexOf(waiter, firstAt)
     if (at >= 0) this.#waiters[at] = { offsetEnd, isWaiting: false, done: ignore }
-    this.#goneCount += 1
-    if (this.#goneCount < GONE_MIN || this.#goneCount * 2 < this.#waiters.length) return
+    this.#removedCount += 1
+    if (this.#removedCount < REMOVED_MIN || this.#removedCount * 2 < this.#waiters.length) return
     this.#waiters = this.#waiters.filter(({ isWaiting }) => isWaiting)
-    this.#goneCount = 0
+    this.#removedCount = 0
   }
 
   advance(end: number): void {
@@ -89,28 +95,31 @@ export class CommitWaiters {
       // This makes a later remove() do nothing.
       waiter.isWaiting = false
       if (isWaiting) waiter.done(outcome)
-      else this.#goneCount -= 1
+      else this.#removedCount -= 1
     }
   }
 }
 
 function ignore(): void {}
 
-/** An object, because closures would cost every idle partition hundreds of bytes. */
+/**
+ * A callback for new bytes. It is an object because closures would cost every idle partition
+ * hundreds of bytes.
+ */
 export interface DataListener {
   /** `stableBytes` is what has become visible to read_committed consumers. */
   notify(newBytes: number, stableBytes: number): void
 }
 
-/** What a listener listens to. */
+/** A subscription from which a {@link DataListener} can be removed. */
 export interface DataSource {
   remove(listener: DataListener): void
 }
 
 /**
  * Fetch requests that wait for bytes, possibly on many partitions at once, and fetch sessions in
- * which the partition is idle. A change without bytes is told as 0 bytes: it ends no wait, but the
- * sessions read the partition again.
+ * which the partition is idle. A change without bytes is reported as 0 bytes, which wakes no
+ * request, but the sessions read the partition again.
  */
 export class DataWaiters implements DataSource {
   /** Counts the calls of {@link notify}, so that a reader can tell that it has missed one. */
@@ -123,7 +132,7 @@ export class DataWaiters implements DataSource {
     return listeners instanceof Set ? listeners.size : Number(listeners !== null)
   }
 
-  /** Tells `listener` of the bytes that become visible, until it is removed. */
+  /** Notifies `listener` of the bytes that become visible, until it is removed. */
   add(listener: DataListener): this {
     const listeners = this.#listeners
     if (listeners === null) this.#listeners = listener
@@ -149,7 +158,7 @@ export class DataWaiters implements DataSource {
 /**
  * Waits until `minBytes` more have become visible across all lists, or `maxWaitMs` has passed. Reads nothing.
  *
- * @param onceGone registers a handler for the client's disconnect; returns a function to remove it
+ * @param onDisconnect registers a handler for the client's disconnect; returns a function to remove it
  * @returns false if the client has disconnected
  */
 export function awaitBytes(
@@ -157,7 +166,7 @@ export function awaitBytes(
   lists: readonly DataWaiters[],
   { minBytes, isReadCommitted }: { minBytes: number; isReadCommitted?: boolean },
   maxWaitMs: number,
-  onceGone: (handler: () => void) => () => void,
+  onDisconnect: (handler: () => void) => () => void,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     let bytes = 0
@@ -176,11 +185,11 @@ export function awaitBytes(
       },
     }
     for (const list of lists) list.add(listener)
-    stopWatching = onceGone(() => finish(false))
+    stopWatching = onDisconnect(() => finish(false))
   })
 }
 
-/** A leader takes no more acks=all records while so many abandoned ones wait for its followers. */
+/** A leader refuses acks=all records while more abandoned bytes than this are uncommitted. */
 const ABANDONED_BYTES_MAX = 32 * 1024 * 1024
 
 /**

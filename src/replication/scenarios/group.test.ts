@@ -9,8 +9,8 @@ import { Prng } from '../../base/index.ts'
 import { LeaderEpochs } from '../../log/epochs/leader-epochs.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { FollowerFetch } from '../leader/follower-progress.ts'
-import { repairFor, truncationOffset } from '../follower/follower-rules.ts'
-import type { IsrAnswer, IsrProposal } from '../leader/isr.ts'
+import { actionForOutOfRange, truncationOffset } from '../follower/follower-rules.ts'
+import type { IsrResponse, IsrProposal } from '../leader/isr.ts'
 import { LeaderState } from '../leader/leader-state.ts'
 import type { LeaderAssignment } from '../leader/leader-state.ts'
 
@@ -58,7 +58,7 @@ type Message =
       readonly to: number
       readonly life: number
       readonly proposal: IsrProposal
-      readonly answer: IsrAnswer
+      readonly answer: IsrResponse
     }
 
 interface Ask {
@@ -269,7 +269,7 @@ class Group {
       replica.cut(truncationOffset(answer, epochs.endOf(answer.epoch, log.length), log.length))
     } else if (answer.kind === 'range') {
       const own = { logStart: 0, logEnd: log.length }
-      const repair = repairFor(own, { logStart: 0, logEnd: answer.logEnd })
+      const repair = actionForOutOfRange(own, { logStart: 0, logEnd: answer.logEnd })
       if (repair.kind === 'truncateTo') replica.cut(repair.offset)
     }
   }
@@ -287,7 +287,7 @@ class Group {
   #alter({ from, life, ask }: Extract<Message, { kind: 'alter' }>): void {
     const { proposal, members } = ask
     const { leader, leaderEpoch, partitionEpoch, active } = this.#now
-    const answer = (answered: IsrAnswer): void =>
+    const answer = (answered: IsrResponse): void =>
       void this.#soup.push({ kind: 'altered', to: from, life, proposal, answer: answered })
     if (leader !== from || proposal.leaderEpoch < leaderEpoch) {
       return answer({ errorCode: errorCodes.FENCED_LEADER_EPOCH })
@@ -383,7 +383,7 @@ class Group {
       if (replica.leader !== null || isNewEpoch) replica.cut(replica.log.length)
       replica.leader = null
     } else if (replica.leader !== null && replica.leader.leaderEpoch === metadata.leaderEpoch) {
-      replica.leader.take(metadata, this.#nowMs)
+      replica.leader.applyAssignment(metadata, this.#nowMs)
       this.#advance(replica)
     } else this.#lead(replica, metadata)
   }
@@ -451,10 +451,10 @@ class Lost extends Error {}
 
 const SEEDS = seeds(60, 600, 5000)
 
-describe('what is committed stays', () => {
+describe('under random faults, committed records', () => {
   test.each([
-    ['in the page caches of processes that crash', { isFlushed: false, losesTail: false }],
-    ['on the disks of machines that lose power', { isFlushed: true, losesTail: false }],
+    ['survive process crashes without flush.before.ack', { isFlushed: false, losesTail: false }],
+    ['survive power cuts with flush.before.ack', { isFlushed: true, losesTail: false }],
   ])('%s', (_, rules) => {
     let committedCount = 0
     for (const seed of SEEDS) {
@@ -469,7 +469,7 @@ describe('what is committed stays', () => {
     expect(committedCount / SEEDS.length).toBeGreaterThan(5)
   })
 
-  test('but not in page caches of machines that lose power: the simulation can tell', () => {
+  test('can be lost in power cuts without flush.before.ack, and the model detects it', () => {
     const lose = (): void => {
       // The seeds are fixed, because the test needs what they reach.
       for (let seed = 1; seed <= 200; seed++) {

@@ -150,7 +150,7 @@ describe('a follower in whose session the partition is idle', () => {
     expect(cluster.controller.partition().isr).toEqual([1, 3])
   })
 
-  test('vouches for its leader only while it follows', async () => {
+  test('confirms its leader only while it still follows that leader', async () => {
     await startAndRest()
     await pass(5_000)
     const ageMs = (index: number) =>
@@ -164,7 +164,7 @@ describe('a follower in whose session the partition is idle', () => {
     expect([ageMs(0) > 4_000, ageMs(3) < 1_000]).toEqual([true, true])
   })
 
-  test('learns the high watermark that the other follower has moved', async () => {
+  test("learns a high watermark that another follower's fetch has advanced", async () => {
     await startAndRest()
     cluster.broker(2).process?.freeze()
     const produced = produce()
@@ -192,7 +192,7 @@ describe('a follower in whose session the partition is idle', () => {
     expect(cluster.broker(3).partition().highWatermark).toBe(1)
   })
 
-  test('and its leader tell each other of a log start that has moved by itself', async () => {
+  test("and its leader learn each other's log start when it moves without an append", async () => {
     await startAndRest()
     for (let i = 0; i < 3; i++) await produce()
     await pass(2_000)
@@ -204,14 +204,14 @@ describe('a follower in whose session the partition is idle', () => {
     expect(leaderOf().lowWatermark).toBe(2)
   })
 
-  test('comes back into the ISR from which the controller has taken it', async () => {
+  test('rejoins the ISR after the controller has removed it', async () => {
     await startAndRest(QUICK)
     cluster.controller.change(0, { isr: [1, 3] })
     await pass(1_200)
     expect(cluster.controller.partition().isr).toEqual([1, 3, 2])
   })
 
-  test('comes back after its probation, where no timeout is set', async () => {
+  test('rejoins the ISR after its probation, if replica.lag.time.max.ms is not set', async () => {
     await startAndRest()
     cluster.controller.change(0, { isr: [1, 3] })
     await pass(4_900)
@@ -220,7 +220,7 @@ describe('a follower in whose session the partition is idle', () => {
     expect(cluster.controller.partition().isr).toEqual([1, 3, 2])
   })
 
-  test('costs the leader nothing after it has gone', async () => {
+  test('leaves no listener on the leader after it has crashed', async () => {
     await startAndRest()
     for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
     await pass(2_000)
@@ -260,7 +260,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     expect(cluster.world.nowMs - startedMs).toBeLessThan(1_000)
   })
 
-  test('hears that its leader has come to doubt', async () => {
+  test("gets OFFSET_NOT_AVAILABLE when the leader's lease has expired", async () => {
     await startAndRest({ partitionCount: 1 })
     const consumer = new Consumer(true)
     await consumer.poll()
@@ -271,7 +271,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     expect(consumer.known.get(0)?.errorCode).toBe(errorCodes.OFFSET_NOT_AVAILABLE)
   })
 
-  test('hears of doubt although the controller vouched for the leader while the last fetch waited', async () => {
+  test('gets OFFSET_NOT_AVAILABLE even if the lease was briefly renewed during its last fetch', async () => {
     await startAndRest({ partitionCount: 1 })
     const consumer = new Consumer(true)
     const hasControllerLease = vi.spyOn(Partitions.prototype, 'hasControllerLease', 'get')
@@ -284,7 +284,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     expect(consumer.known.get(0)?.errorCode).toBe(errorCodes.OFFSET_NOT_AVAILABLE)
   })
 
-  test('does not wait on when its session is evicted, because no record could end that wait', async () => {
+  test('gets a response at once when its session is evicted during a wait', async () => {
     await startAndRest({ partitionCount: 1 })
     const consumer = new Consumer(true)
     // The followers' sessions have nothing to add.
@@ -298,7 +298,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     expect(world.nowMs - startedMs).toBeLessThan(1_100)
   })
 
-  test('has them all read again when the ACLs change, but not for any other metadata', async () => {
+  test('has all partitions read again when the ACLs change, but not for other metadata', async () => {
     await startAndRest({ partitionCount: 2 })
     const consumer = new Consumer(true)
     await consumer.poll()
@@ -322,7 +322,7 @@ describe('a consumer in whose session the partitions are idle', () => {
   })
 
   test.each(seeds(1, 3, 10))(
-    'knows all that one without a session knows, seed %i',
+    'sees the same offsets and errors as a consumer without a session, seed %i',
     async (seed) => {
       await startAndRest({ seed, partitionCount: 3 })
       const prng = cluster.world.prng('changes')

@@ -35,7 +35,7 @@ test('a new replica copies a log that begins within a batch', async () => {
 })
 
 test.each([2, 3])(
-  'a replica whose log found no room while it was loaded goes on when there is some, led by %i',
+  'a replica whose disk was full while its log loaded takes its role later, with leader %i',
   async (leader) => {
     const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
     const { world, controller } = cluster
@@ -67,7 +67,7 @@ test.each([2, 3])(
   },
 )
 
-test('a follower that dies when it is about to join does not hold up those who wait', async () => {
+test('a follower that dies while it joins the ISR does not block waiting producers', async () => {
   const [one, two] = (await start({ nodeCount: 2 })) as [TestBroker, TestBroker]
   const { world, controller } = cluster
   cluster.crash(two, false)
@@ -86,7 +86,7 @@ test('a follower that dies when it is about to join does not hold up those who w
   expect(world.nowMs - startMs).toBeLessThan(2_000)
 })
 
-test('a replica that was taken away while its broker was not there is served no more when that comes back, and kept', async () => {
+test('a replica that was reassigned while its broker was down is kept as a stray and not served', async () => {
   const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
   await cluster.world.settle(cluster.produce(one, 'a'))
   cluster.crash(three, false)
@@ -99,7 +99,7 @@ test('a replica that was taken away while its broker was not there is served no 
   expect(three.logs?.dirs[0]?.strays).toEqual(['t-0'])
 })
 
-test('a batch that is sent again after a flush has failed is acknowledged once it is on the disk', async () => {
+test('a batch that is retried after a failed flush is acknowledged once it is on disk', async () => {
   const [one] = (await start({ nodeCount: 1, log: { flushBeforeAck: true } })) as [TestBroker]
   const { world } = cluster
   await world.settle(Promise.resolve(one.open()))

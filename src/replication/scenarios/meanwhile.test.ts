@@ -60,7 +60,7 @@ test('a follower that loses its tail during its ISR expansion does not join with
   expect(three.partition().log.logEnd).toBeGreaterThanOrEqual(one.partition().highWatermark)
 })
 
-test('a replica that is taken away and comes back while its log is cut begins anew after that', async () => {
+test('a replica that is removed and added again during a truncation catches up with the others', async () => {
   const [one, two, three] = (await start()) as [TestBroker, TestBroker, TestBroker]
   const { controller, world } = cluster
   await world.settle(cluster.produce(one, 'a'))
@@ -84,7 +84,7 @@ test('a replica that is taken away and comes back while its log is cut begins an
   expect(one.partition().log.logEnd).toBe(three.partition().log.logEnd)
 })
 
-describe('a log dir fails', () => {
+describe('when a log dir fails', () => {
   let one: TestBroker
   let three: TestBroker
 
@@ -102,7 +102,7 @@ describe('a log dir fails', () => {
     expect(broker.logs?.dirs[0]?.failure).not.toBeNull()
   }
 
-  test('under a throttled follower, and its fetcher goes on', async () => {
+  test('under a throttled follower, its fetcher does not crash', async () => {
     const config = { resourceType: 2, resourceName: 't', value: '*' }
     const name = 'follower.replication.throttled.replicas'
     cluster.controller.commit(metadataRecord('config', { ...config, name }))
@@ -118,7 +118,7 @@ describe('a log dir fails', () => {
     await pass(2_000)
   })
 
-  test('under a leader, and requests that wait for followers get an error', async () => {
+  test('under a leader, requests that wait for followers get KAFKA_STORAGE_ERROR', async () => {
     cut(one, true)
     const startMs = cluster.world.nowMs
     const produced = cluster.produce(one, 'b')
@@ -128,7 +128,7 @@ describe('a log dir fails', () => {
   })
 })
 
-test('a log that is recovered off the loop is not hurried by those who only look', async () => {
+test('the periodic check does not force open a log that is being recovered in the background', async () => {
   const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
   const { world } = cluster
   for (let i = 0; i < 20; i++) await world.settle(cluster.produce(one, 'x'.repeat(10_000)))
@@ -143,7 +143,7 @@ test('a log that is recovered off the loop is not hurried by those who only look
   expect(three.logs?.get('t', 0)?.opened).toBeNull()
 })
 
-test('DeleteRecords is answered when a new leader would not show the records again', async () => {
+test('DeleteRecords is answered only when a new leader could not serve the records again', async () => {
   const [one] = (await start()) as [TestBroker]
   const { world, controller } = cluster
   for (const value of ['a', 'b', 'c']) await world.settle(cluster.produce(one, value))
@@ -179,7 +179,7 @@ describe('a DeleteRecords that waits for silent followers', () => {
 
   test.each([
     ['the leadership moves', { leader: 2, isr: [1, 2] }, errorCodes.NOT_LEADER_OR_FOLLOWER],
-    ['they are replicas no more', { replicas: [1], isr: [1] }, 0],
+    ['they are removed from the replicas', { replicas: [1], isr: [1] }, 0],
   ])('is answered at once when %s', async (_what, change, errorCode) => {
     cluster.controller.change(0, change)
     expect(await cluster.world.settle(waiting)).toBe(errorCode)
@@ -187,7 +187,7 @@ describe('a DeleteRecords that waits for silent followers', () => {
   })
 })
 
-test('a replica that has not seen the beginning of a log lets its producers go on when it leads', async () => {
+test('a new leader accepts a producer whose earlier batches were deleted before it copied the log', async () => {
   const [one, , three] = (await start({ log: { retentionMs: -1 } })) as [
     TestBroker,
     TestBroker,
@@ -211,7 +211,7 @@ test('a replica that has not seen the beginning of a log lets its producers go o
   expect(send(three, 3)).toMatchObject({ ok: true, baseOffset: 3 })
 })
 
-test('what becomes visible in steps is told in steps', async () => {
+test('waiting consumers are notified of the new bytes at each advance of the high watermark', async () => {
   const [one] = (await start({ properties: { 'replica.fetch.max.bytes': '100' } })) as [TestBroker]
   await pass(100)
   const told: number[] = []

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { TestCluster } from '../cluster.fixture.ts'
 
-test('a follower that falls silent again waits twice as long before it is back in sync', async () => {
+test('a follower that falls silent a second time waits twice as long before it rejoins the ISR', async () => {
   const cluster = new TestCluster({ seed: 1, minInsyncReplicas: 2 })
   await cluster.start()
   const { world, controller } = cluster

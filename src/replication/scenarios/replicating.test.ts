@@ -29,8 +29,8 @@ async function expectSameLogs(cluster: TestCluster, index = 0): Promise<void> {
   }
 }
 
-describe('three brokers and a partition', () => {
-  test('acks=all answers when all in sync have the record', async () => {
+describe('with three replicas', () => {
+  test('acks=all is answered when all members of the ISR have the record', async () => {
     const cluster = await started()
     const [one, two, three] = cluster.brokers as [TestBroker, TestBroker, TestBroker]
     const produced = cluster.produce(one, 'a')
@@ -43,7 +43,7 @@ describe('three brokers and a partition', () => {
     await expectSameLogs(cluster)
   })
 
-  test('large answers, whose memory is used again and again, arrive unharmed', async () => {
+  test('large fetch responses are replicated intact although their buffers are reused', async () => {
     const cluster = await started({ log: { segmentBytes: 1_000_000 } })
     const { world } = cluster
     for (let round = 0; round < 10; round++) {
@@ -56,13 +56,13 @@ describe('three brokers and a partition', () => {
     await expectSameLogs(cluster)
   })
 
-  test('with flush.before.ack it is on three disks', async () => {
+  test('and flush.before.ack, an acknowledged record is on three disks', async () => {
     const cluster = await started({ log: { flushBeforeAck: true } })
     expect(await cluster.world.settle(cluster.produce(cluster.broker(1), 'a'))).toBe(0)
     for (const broker of cluster.brokers) expect(broker.partition().log.durableEnd).toBe(1)
   })
 
-  test('a new leader has all that was acknowledged, and the old one follows it', async () => {
+  test('a new leader has all acknowledged records, and the old leader follows it', async () => {
     const cluster = await started({ minInsyncReplicas: 2 })
     const { world } = cluster
     for (const value of ['a', 'b', 'c']) {
@@ -99,7 +99,7 @@ describe('three brokers and a partition', () => {
     expect(cluster.broker(1).partition().log.logEnd).toBe(2)
   })
 
-  test('a follower that hears nothing leaves the in-sync set, and comes back', async () => {
+  test('a follower that is cut off leaves the ISR, and rejoins when the network heals', async () => {
     const cluster = await started({ properties: { 'replica.lag.time.max.ms': '2000' } })
     const { world } = cluster
     await world.run({ forMs: 1_000 })
@@ -114,7 +114,7 @@ describe('three brokers and a partition', () => {
     expect(cluster.controller.partition().isr).toEqual([1, 2, 3])
   })
 
-  test('with too few in sync, a Produce is refused before the append, or gets an error after it', async () => {
+  test('below min.insync.replicas, a Produce is refused, or times out if already appended', async () => {
     const cluster = await started({
       minInsyncReplicas: 2,
       properties: { 'replica.lag.time.max.ms': '2000' },

@@ -124,7 +124,7 @@ const RACKS = {
 }
 
 describe('fetching from the nearest replica (KIP-392)', () => {
-  test('the leader names an in-sync follower in the rack; that one serves up to its high watermark', async () => {
+  test('the leader names an in-sync follower in the rack, which serves up to its high watermark', async () => {
     const bench = await new Bench({ racks: ['a', 'b', 'c'], properties: RACKS }).start()
     await bench.produce(3)
     await bench.cluster.world.run({ forMs: 1_000 })
@@ -152,8 +152,8 @@ describe('fetching from the nearest replica (KIP-392)', () => {
   })
 })
 
-describe('a broker that is not a replica, or not the leader', () => {
-  test('a broker that is no replica is told to wait for newer metadata', async () => {
+describe("a follower's Fetch", () => {
+  test('gets a retriable error if its sender is no replica, or its receiver is not the leader', async () => {
     const bench = await new Bench().start()
     expect((await bench.fetch(1, { replicaId: 7 })).errorCode).toBe(errorCodes.UNKNOWN_LEADER_EPOCH)
     expect(await bench.fetch(2, { replicaId: 3 })).toMatchObject({
@@ -163,7 +163,7 @@ describe('a broker that is not a replica, or not the leader', () => {
   })
 })
 
-test('a consumer that lags does not wait for bytes that its own limit keeps back', async () => {
+test('a lagging consumer does not wait for minBytes when its size limit has ended the read', async () => {
   const bench = await new Bench().start()
   await bench.produce(50)
   const startMs = bench.cluster.world.nowMs
@@ -197,13 +197,13 @@ describe('a single replica after kill -9, while a slow disk flushes what it has 
   test.each([
     [-1, 3],
     [2, 2],
-  ])('deletes all that DeleteRecords with offset %i means', async (offset, lowWatermark) => {
+  ])('moves the log start as DeleteRecords with offset %i asks', async (offset, lowWatermark) => {
     const deleted = await (await restarted()).deleteRecords(1, offset)
     expect(deleted).toMatchObject({ errorCode: 0, lowWatermark })
   })
 })
 
-test('a follower that is out of sync serves its records, but leaves the end to the leader', async () => {
+test('an out-of-sync follower serves its records, but sends a consumer at its end to the leader', async () => {
   const bench = await new Bench().start()
   const { world, controller, brokers } = bench.cluster
   await bench.produce(1)
@@ -238,7 +238,7 @@ describe('a new leader whose high watermark has not reached the start of its epo
     return bench
   }
 
-  test('serves the records below it, and does not call it the end', async () => {
+  test('serves committed records, and answers a fetch at its end with a retriable error', async () => {
     const bench = await failOver()
     const { world } = bench.cluster
     expect((await bench.fetch(2, { offset: 1 })).records?.length).toBeGreaterThan(0)
@@ -251,14 +251,14 @@ describe('a new leader whose high watermark has not reached the start of its epo
     expect(old.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
   })
 
-  test('sends no consumer to a follower, which knows no more', async () => {
+  test('does not redirect a consumer to a follower', async () => {
     const bench = await failOver({ racks: ['a', 'b', 'c'], nodeCount: 3, properties: RACKS })
     const { leader } = bench.cluster.broker(2).partition()
     leader?.fetched({ nodeId: 3, brokerEpoch: -1, fetchOffset: 2, logStart: 0, connection: {} })
     expect((await bench.fetch(2, { rackId: 'c', offset: 2 })).preferredReadReplica).toBe(-1)
   })
 
-  test('deletes records below it, and asks for a retry of any other deletion', async () => {
+  test('deletes records below the high watermark, and answers other deletions with a retriable error', async () => {
     const bench = await failOver()
     for (const offset of [-1, 3]) {
       const { errorCode } = (await bench.deleteRecords(2, offset)) ?? {}
@@ -270,7 +270,7 @@ describe('a new leader whose high watermark has not reached the start of its epo
     expect(log.logStart).toBe(1)
   })
 
-  test('holds a request for a moment, which is usually enough', async () => {
+  test('delays ListOffsets briefly, and answers it when the follower has fetched', async () => {
     const bench = await failOver()
     const { world } = bench.cluster
     const { leader } = bench.cluster.broker(2).partition()
@@ -300,8 +300,8 @@ describe('a new leader whose high watermark has not reached the start of its epo
   })
 })
 
-describe('replicas come and go', () => {
-  test('a replica that is taken away is deleted; one that comes anew copies all', async () => {
+describe('as replicas are added, removed and restarted', () => {
+  test('a removed replica is deleted, and copies the whole log when it is added again', async () => {
     const bench = await new Bench().start()
     const { world, controller } = bench.cluster
     await bench.produce(3)
@@ -315,7 +315,7 @@ describe('replicas come and go', () => {
     expect(controller.partition().isr).toEqual([1, 2, 3])
   })
 
-  test('a follower that was away for longer than the leader keeps records begins anew', async () => {
+  test("a follower that was down for longer than the retention restarts at the leader's log start", async () => {
     const bench = await new Bench({ log: { segmentBytes: 200 } }).start()
     const { world, brokers } = bench.cluster
     await bench.produce(2)
@@ -330,7 +330,7 @@ describe('replicas come and go', () => {
     expect(bench.cluster.controller.partition().isr).toEqual([1, 2, 3])
   })
 
-  test('the start of the log follows the leader', async () => {
+  test("the followers adopt the leader's log start", async () => {
     const bench = await new Bench().start()
     const { world, brokers } = bench.cluster
     await bench.produce(5)
@@ -339,7 +339,7 @@ describe('replicas come and go', () => {
     for (const broker of brokers) expect(broker.partition().log.logStart).toBe(3)
   })
 
-  test('an unclean leader wins: what it lacks is cut from the others', async () => {
+  test('the followers of an uncleanly elected leader truncate the records that it lacks', async () => {
     const bench = await new Bench().start()
     const { world, controller, brokers } = bench.cluster
     await bench.produce(2)
@@ -360,8 +360,8 @@ describe('replicas come and go', () => {
   })
 })
 
-describe('fetchers', () => {
-  test('a partition that is new to a fetcher does not wait for the fetch that is parked at the leader', async () => {
+describe('a replica fetcher', () => {
+  test('fetches a new partition without waiting for the fetch that is parked at the leader', async () => {
     const bench = await new Bench({ partitionCount: 4 }).start()
     const { world, controller } = bench.cluster
     await world.run({ forMs: 2_000 })
@@ -373,7 +373,7 @@ describe('fetchers', () => {
     expect(world.nowMs - begunMs).toBeLessThan(60)
   })
 
-  test('nor does one whose leader has not heard yet that it leads', async () => {
+  test('retries a new partition promptly if its leader learns late that it leads', async () => {
     const bench = await new Bench({ partitionCount: 4 }).start()
     const { world, controller, brokers } = bench.cluster
     await world.run({ forMs: 2_000 })
@@ -386,7 +386,7 @@ describe('fetchers', () => {
     expect(world.nowMs - begunMs).toBeLessThan(120)
   })
 
-  test('a follower whose connection is slow to open tries another, and stays in sync', async () => {
+  test('opens another connection if the first is slow, so its follower stays in sync', async () => {
     const bench = await new Bench({ partitionCount: 4 }).start()
     const { world, controller } = bench.cluster
     await world.run({ forMs: 2_000 })
@@ -402,7 +402,7 @@ describe('fetchers', () => {
     expect(world.network.links.size).toBe(linkCount)
   })
 
-  test('a port that refuses is tried again and again, ever more slowly', async () => {
+  test("backs off while the leader's port refuses connections", async () => {
     const bench = await new Bench({
       nodeCount: 2,
       properties: { 'replica.fetch.backoff.ms': '1000' },
@@ -415,7 +415,7 @@ describe('fetchers', () => {
     expect(world.eventCount - before).toBeLessThan(2_000)
   })
 
-  test('a follower out of sync is held to the throttle, on either side', async () => {
+  test("outside the ISR catches up under the leader's or the follower's throttle", async () => {
     for (const side of ['leader', 'follower']) {
       const key = `${side}.replication.throttled`
       const bench = await new Bench({ properties: { [`${key}.rate`]: '1000' } }).start()

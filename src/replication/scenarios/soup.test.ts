@@ -188,8 +188,8 @@ const SEEDS = seeds(1, 6, 60)
 describe.each([
   { isFlushed: false, hasPowerCuts: false },
   { isFlushed: true, hasPowerCuts: true },
-])('flush before ack: $isFlushed, power cuts: $hasPowerCuts', (kind) => {
-  test('what was acknowledged stays, and much was acknowledged', async () => {
+])('under random faults (flush.before.ack: $isFlushed, power cuts: $hasPowerCuts)', (kind) => {
+  test('no acknowledged record is lost or repeated, and many are acknowledged', async () => {
     let ackedCount = 0
     for (const seed of SEEDS) {
       const history = new History({ seed, ...kind })

@@ -41,7 +41,7 @@ export class Handovers {
     return false
   }
 
-  /** Prepares the next step. */
+  /** Queues the next step: adds the successor to the ISR or, if it is in it, removes the others. */
   propose(partition: Partition, image: PartitionImage, successor: number): void {
     const { cluster } = this.#env.image()
     const isr = image.isr.includes(successor) ? [successor] : [...image.isr, successor]
@@ -86,7 +86,7 @@ export class Handovers {
     if (errorCode === errorCodes.INELIGIBLE_REPLICA) this.#pending.delete(partition)
     const isLeaving = this.#pending.get(partition)?.newIsr.includes(this.#env.nodeId) === false
     if (errorCode !== errorCodes.INVALID_REQUEST || !isLeaving) return
-    // Apache Kafka's controller takes no ISR without the leader.
+    // Apache Kafka's controller refuses an ISR without the leader.
     this.#pending.delete(partition)
     this.#withdraw(partition)
   }

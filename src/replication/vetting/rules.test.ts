@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { betterCopy } from './rules.ts'
-import type { Comparison, Copy } from './rules.ts'
+import { betterPeerLog } from './rules.ts'
+import type { Comparison, PeerLog } from './rules.ts'
 
 const OWN = { lastEpoch: 3, logStart: 10, logEnd: 20, highWatermark: 15 }
 const LONGER = { logEnd: 25 }
@@ -8,7 +8,7 @@ const LONGER = { logEnd: 25 }
 const FORKED = { lastEpoch: 4, logEnd: 18, sharedEnd: 17 }
 const EMPTY = { lastEpoch: -1, highWatermark: 0 }
 
-test.each<[string, number | null, Array<Partial<Copy>>, Partial<Comparison>?]>([
+test.each<[string, number | null, Array<Partial<PeerLog>>, Partial<Comparison>?]>([
   ['an equal log', null, [{}]],
   ['a shorter log', null, [{ logEnd: 19, sharedEnd: 19 }]],
   ['a longer log of an older epoch', null, [{ lastEpoch: 2, logEnd: 99 }]],
@@ -16,17 +16,35 @@ test.each<[string, number | null, Array<Partial<Copy>>, Partial<Comparison>?]>([
   ['the later of two longer logs', 2, [{ lastEpoch: 4, logEnd: 21 }, LONGER]],
   ['an equal log that has deleted more', 2, [{ logStart: 12 }]],
   ['a longer log that has missed a deletion', null, [{ ...LONGER, logStart: 0 }]],
-  ['the same, if records are missing', 2, [{ ...LONGER, logStart: 0 }], { knownEnd: 21 }],
+  [
+    'a longer log that has missed a deletion, if records are missing',
+    2,
+    [{ ...LONGER, logStart: 0 }],
+    { knownEnd: 21 },
+  ],
   ['a fork that is committed', 2, [{ ...FORKED, highWatermark: 18 }]],
   ['a fork from a tail that two replicas may have committed', null, [FORKED]],
   ['a fork that all the others have', 2, [FORKED, FORKED]],
-  ['the same, if one replica commits alone', null, [FORKED, FORKED], { minIsr: 1 }],
+  [
+    'a fork that all the others have, if one replica commits alone',
+    null,
+    [FORKED, FORKED],
+    { minIsr: 1 },
+  ],
   ['a fork by the last leader', 2, [FORKED], { electedEpoch: 6 }],
   ['a fork from a committed tail', null, [FORKED, FORKED], { own: { ...OWN, highWatermark: 18 } }],
   ['an empty log', null, [{ ...EMPTY, logStart: 0, logEnd: 0 }]],
   ['an empty log that has deleted all of this one', 2, [{ ...EMPTY, logStart: 30, logEnd: 30 }]],
-])('%s: the better copy is on %s', (_name, expected, changes, rest = {}) => {
-  const copies = changes.map((change, i) => ({ ...OWN, sharedEnd: 20, nodeId: i + 2, ...change }))
-  const usual = { own: OWN, copies, knownEnd: 0, electedEpoch: 9, replicaCount: 3, minIsr: 2 }
-  expect(betterCopy({ ...usual, ...rest })?.nodeId ?? null).toBe(expected)
-})
+])(
+  'an elected replica that finds %s hands over to broker %s',
+  (_name, expected, changes, rest = {}) => {
+    const peerLogs = changes.map((change, i) => ({
+      ...OWN,
+      sharedEnd: 20,
+      nodeId: i + 2,
+      ...change,
+    }))
+    const usual = { own: OWN, peerLogs, knownEnd: 0, electedEpoch: 9, replicaCount: 3, minIsr: 2 }
+    expect(betterPeerLog({ ...usual, ...rest })?.nodeId ?? null).toBe(expected)
+  },
+)

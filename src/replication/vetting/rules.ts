@@ -11,12 +11,14 @@ export interface LogSummary {
   readonly lastEpoch: number
   readonly logStart: number
   readonly logEnd: number
-  /** As far as the replica knows. After a crash it is a few seconds old. */
+  /**
+   * The replica's own high watermark. After a crash it comes from a checkpoint a few seconds old.
+   */
   readonly highWatermark: number
 }
 
-/** The log of another replica. */
-export interface Copy extends LogSummary {
+/** A summary of another replica's log, and how it relates to this replica's. */
+export interface PeerLog extends LogSummary {
   readonly nodeId: number
   /** From this offset on, at the latest, the two logs differ or one of them has ended. */
   readonly sharedEnd: number
@@ -24,8 +26,8 @@ export interface Copy extends LogSummary {
 
 export interface Comparison {
   readonly own: LogSummary
-  /** Of the replicas that have answered. */
-  readonly copies: readonly Copy[]
+  /** The logs of the replicas that have answered. */
+  readonly peerLogs: readonly PeerLog[]
   /** The partition is known to have had records up to here. */
   readonly knownEnd: number
   /** The leader epoch in which this process was first elected. */
@@ -34,32 +36,33 @@ export interface Comparison {
   readonly minIsr: number
 }
 
-/** The copy that should lead in place of the replica's own log, or null. */
-export function betterCopy(comparison: Comparison): Copy | null {
-  const better = comparison.copies.filter((copy) => isBetter(copy, comparison))
+/** Returns the other replica's log that should lead instead of this replica's, or null. */
+export function betterPeerLog(comparison: Comparison): PeerLog | null {
+  const better = comparison.peerLogs.filter((peer) => isBetter(peer, comparison))
   return better.toSorted((a, b) => compareLogs(b, a))[0] ?? null
 }
 
-function isBetter(copy: Copy, comparison: Comparison): boolean {
-  const { own, copies, knownEnd, electedEpoch, replicaCount, minIsr } = comparison
-  if (compareLogs(copy, own) <= 0) return false
-  // An empty copy wins only if it has deleted all that this log has.
-  if (copy.lastEpoch < 0) return true
-  if (copy.highWatermark > copy.sharedEnd) return true
-  if (own.highWatermark > copy.sharedEnd) return false
-  // A restart costs one epoch without a leader. So nobody has led since the copy's last record.
-  if (electedEpoch - copy.lastEpoch <= 2) return true
-  // A copy that was away while records were deleted would bring them back.
-  if (copy.sharedEnd >= own.logEnd) return copy.logStart >= own.logStart || own.logEnd < knownEnd
+function isBetter(peer: PeerLog, comparison: Comparison): boolean {
+  const { own, peerLogs, knownEnd, electedEpoch, replicaCount, minIsr } = comparison
+  if (compareLogs(peer, own) <= 0) return false
+  // An empty log wins only if its log start is past all records of this one.
+  if (peer.lastEpoch < 0) return true
+  if (peer.highWatermark > peer.sharedEnd) return true
+  if (own.highWatermark > peer.sharedEnd) return false
+  // A restart uses up one epoch without a leader. So with at most two epochs in between, nobody has
+  // led since the peer's last record.
+  if (electedEpoch - peer.lastEpoch <= 2) return true
+  // A peer that was down while records were deleted would bring them back.
+  if (peer.sharedEnd >= own.logEnd) return peer.logStart >= own.logStart || own.logEnd < knownEnd
   // The later epoch alone proves nothing: a still later leader may have committed this log's tail
   // without writing a record (figure 8 of the Raft paper). That takes `minIsr` replicas.
-  const dissenters = copies.filter(
+  const diverged = peerLogs.filter(
     ({ lastEpoch, sharedEnd }) => lastEpoch > own.lastEpoch && sharedEnd < own.logEnd,
   )
-  return replicaCount - dissenters.length < minIsr
+  return replicaCount - diverged.length < minIsr
 }
 
-/** Positive if `a` has the later history. Of two logs that end alike, that one has deleted more. */
+/** Positive if `a` is more recent: by last epoch, then by log end, then by log start. */
 function compareLogs(a: LogSummary, b: LogSummary): number {
   const byEpoch = a.lastEpoch < 0 || b.lastEpoch < 0 ? 0 : a.lastEpoch - b.lastEpoch
   return byEpoch || a.logEnd - b.logEnd || a.logStart - b.logStart

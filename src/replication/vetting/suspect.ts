@@ -1,56 +1,62 @@
 /** A replica that may have lost records, and what it has learnt since its election. No I/O. */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
-import type { Answer } from './questions.ts'
-import { betterCopy } from './rules.ts'
-import type { Copy, LogSummary } from './rules.ts'
+import type { ProbeResult } from './questions.ts'
+import { betterPeerLog } from './rules.ts'
+import type { PeerLog, LogSummary } from './rules.ts'
 
 /** The longest wait for a replica that says that it is recovering its log. */
 const OPENING_MS_MAX = 60_000
-/** After this long a withdrawn replica tries again, if a silent one is not fenced. */
+/** A withdrawn replica retries after this long, if a broker that did not answer is unfenced. */
 const RETRY_MS = 30_000
 
 export type Verdict =
   | { readonly kind: 'lead' }
   | { readonly kind: 'ask' }
-  | { readonly kind: 'handOver'; readonly to: Copy }
-  /** Records are missing, and the `awaited` replicas may have them. If none, it only needs a new epoch. */
+  | { readonly kind: 'handOver'; readonly to: PeerLog }
+  /**
+   * Records are missing, and the `awaited` replicas may have them. If the list is empty, the
+   * replica withdraws only to be elected again in a new leader epoch.
+   */
   | { readonly kind: 'withdraw'; readonly awaited: readonly number[] }
 
-export interface Situation {
+export interface VettingInput {
   readonly image: PartitionImage
   readonly cluster: ClusterImage
   readonly own: LogSummary
   readonly minInsyncReplicas: number
-  /** The topic prefers a leader to its records: `unclean.leader.election.enable`. */
-  readonly mayLose: boolean
+  /** `unclean.leader.election.enable`: the topic accepts a loss of records to get a leader. */
+  readonly allowsUncleanElection: boolean
   /** The replica may lead in the epoch in which it wrote what it has lost. */
   readonly mayHaveOldEpoch: boolean
   readonly nowMs: number
-  /** Since when the other brokers have had a controller to register with. */
+  /** When this node found a controller. The other brokers have been able to register since then. */
   readonly sinceMs: number
   /** How long a replica that has no evidence of a loss waits for another one. */
-  readonly patienceMs: number
+  readonly responseTimeoutMs: number
 }
 
-interface Heard {
-  readonly answer: Answer
+interface ReceivedResult {
+  readonly answer: ProbeResult
   /** A broker that has restarted since may have another log. */
   readonly brokerEpoch: number
 }
 
 export class Suspect {
   readonly #nodeId: number
-  /** The partition has had records up to here. Infinity: more than this log has. */
+  /**
+   * An offset that the partition is known to have reached. Infinity if it is only known to have had
+   * more records than this log has.
+   */
   knownEnd = 0
-  /** Records may be missing without a trace. */
-  isUnproven = false
+  /** Records may be missing although no checkpoint shows it, as after a power cut. */
+  mayHaveSilentLoss = false
   /** The leader epoch of the running election; -1 before the first. */
   leaderEpoch = -1
   #firstEpoch = -1
   #electedMs = 0
-  /** Somebody has forced this election, and so accepted a loss. */
+  /** An operator or the topic's configuration has forced an unclean election, accepting a loss. */
   #isForced = false
-  readonly #heard = new Map<number, Heard>()
+  readonly #results = new Map<number, ReceivedResult>()
   /** While it is withdrawn: the replicas that it waits for, with their {@link activeEpoch} then. */
   #awaited: ReadonlyMap<number, number> | null = null
   #retryMs = 0
@@ -59,7 +65,7 @@ export class Suspect {
     this.#nodeId = nodeId
   }
 
-  /** It has told the controller not to elect it. */
+  /** True while the replica has told the controller not to elect it. */
   get isWithdrawn(): boolean {
     return this.#awaited !== null
   }
@@ -67,62 +73,63 @@ export class Suspect {
   /** The controller has elected this replica. Answers from earlier epochs are void. */
   elected({ leaderEpoch, leaderRecovering }: PartitionImage, nowMs: number): void {
     // After a crash of all eligible replicas, the election of the last leader is unclean too.
-    this.#isForced = leaderRecovering && (!this.isUnproven || this.isWithdrawn)
+    this.#isForced = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
     if (this.#firstEpoch < 0) this.#firstEpoch = leaderEpoch
     this.leaderEpoch = leaderEpoch
     this.#electedMs = nowMs
-    this.#heard.clear()
+    this.#results.clear()
     this.#awaited = null
   }
 
-  hear(nodeId: number, brokerEpoch: number, answer: Answer): void {
-    this.#heard.set(nodeId, { answer, brokerEpoch })
+  recordResult(nodeId: number, brokerEpoch: number, answer: ProbeResult): void {
+    this.#results.set(nodeId, { answer, brokerEpoch })
     if (typeof answer !== 'string') this.knownEnd = Math.max(this.knownEnd, answer.highWatermark)
   }
 
   /** The other replicas that have not said what they hold. An unregistered broker never will. */
-  unheard({ replicas }: PartitionImage, cluster: ClusterImage): number[] {
+  unanswered({ replicas }: PartitionImage, cluster: ClusterImage): number[] {
     const others = replicas.filter((id) => id !== this.#nodeId && cluster.broker(id) !== undefined)
-    return others.filter((id) => this.#copyOf(id, cluster) === null)
+    return others.filter((id) => this.#peerLogOf(id, cluster) === null)
   }
 
-  judge(situation: Situation): Verdict {
-    const { image, cluster, own, minInsyncReplicas, mayLose } = situation
-    const better = betterCopy({
+  judge(input: VettingInput): Verdict {
+    const { image, cluster, own, minInsyncReplicas, allowsUncleanElection } = input
+    const better = betterPeerLog({
       own,
-      copies: image.replicas.flatMap((id) => this.#copyOf(id, cluster) ?? []),
+      peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
       knownEnd: this.knownEnd,
       electedEpoch: this.#firstEpoch,
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, image.replicas.length),
     })
-    const unheard = this.unheard(image, cluster)
-    if (unheard.some((id) => situation.nowMs < this.#deadlineMs(id, situation))) {
+    const unanswered = this.unanswered(image, cluster)
+    if (unanswered.some((id) => input.nowMs < this.#deadlineMs(id, input))) {
       return { kind: 'ask' }
     }
     const isShort = (better ?? own).logEnd < this.knownEnd
-    if (isShort && unheard.length > 0 && !mayLose && !this.#isForced) {
-      return { kind: 'withdraw', awaited: unheard }
+    if (isShort && unanswered.length > 0 && !allowsUncleanElection && !this.#isForced) {
+      return { kind: 'withdraw', awaited: unanswered }
     }
-    // Clients, groups and the backup know new records from lost ones only by a new leader epoch.
-    if (isShort && situation.mayHaveOldEpoch && this.leaderEpoch === this.#firstEpoch) {
+    // Clients, groups and the backup can tell new records from lost ones at the same offsets only
+    // if the leader epoch differs.
+    if (isShort && input.mayHaveOldEpoch && this.leaderEpoch === this.#firstEpoch) {
       return { kind: 'withdraw', awaited: [] }
     }
     return better === null ? { kind: 'lead' } : { kind: 'handOver', to: better }
   }
 
-  /** @param cluster null if any life in the awaited brokers is news */
+  /**
+   * Records that the replica must not be elected until one of the `awaited` brokers is back.
+   *
+   * @param cluster null if an awaited broker that is already active counts as being back
+   */
   withdraw(awaited: readonly number[], cluster: ClusterImage | null, nowMs: number): void {
     this.#awaited = new Map(awaited.map((id) => [id, cluster ? activeEpoch(cluster, id) : -1]))
     this.#retryMs = nowMs + RETRY_MS
   }
 
-  /** True if another election may end otherwise than the one from which it withdrew. */
-  isWorthAnotherElection(
-    { replicas }: PartitionImage,
-    cluster: ClusterImage,
-    nowMs: number,
-  ): boolean {
+  /** True if another election may have a different result than the one from which it withdrew. */
+  shouldRetryElection({ replicas }: PartitionImage, cluster: ClusterImage, nowMs: number): boolean {
     if (this.#awaited?.size === 0) return true
     return [...(this.#awaited ?? [])].some(([id, epochThen]) => {
       if (!replicas.includes(id) || cluster.broker(id) === undefined) return true
@@ -136,19 +143,19 @@ export class Suspect {
   }
 
   /** Until when this replica waits for the answer of another. */
-  #deadlineMs(nodeId: number, { cluster, sinceMs, patienceMs }: Situation): number {
+  #deadlineMs(nodeId: number, { cluster, sinceMs, responseTimeoutMs }: VettingInput): number {
     if (cluster.isActive(nodeId)) {
-      const isOpening = this.#heard.get(nodeId)?.answer === 'opening'
-      return this.#electedMs + (isOpening ? OPENING_MS_MAX : patienceMs)
+      const isOpening = this.#results.get(nodeId)?.answer === 'opening'
+      return this.#electedMs + (isOpening ? OPENING_MS_MAX : responseTimeoutMs)
     }
     if (this.#isForced) return -Infinity
     // A fenced broker that has registered after this one may be about to serve.
     const isNewer = (cluster.broker(nodeId)?.epoch ?? -1) > activeEpoch(cluster, this.#nodeId)
-    return (isNewer ? this.#electedMs : sinceMs) + patienceMs
+    return (isNewer ? this.#electedMs : sinceMs) + responseTimeoutMs
   }
 
-  #copyOf(nodeId: number, cluster: ClusterImage): Copy | null {
-    const heard = this.#heard.get(nodeId)
+  #peerLogOf(nodeId: number, cluster: ClusterImage): PeerLog | null {
+    const heard = this.#results.get(nodeId)
     if (heard?.brokerEpoch !== activeEpoch(cluster, nodeId)) return null
     return typeof heard.answer === 'string' ? null : { ...heard.answer, nodeId }
   }

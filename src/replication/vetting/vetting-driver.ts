@@ -14,8 +14,8 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Partition } from '../partition.ts'
 import { Handovers } from './handovers-driver.ts'
 import type { HandoverEnv } from './handovers-driver.ts'
-import { askAll } from './questions.ts'
-import type { Question } from './questions.ts'
+import { probeAll } from './questions.ts'
+import type { ProbeTarget } from './questions.ts'
 import { activeEpoch, Suspect } from './suspect.ts'
 import type { Verdict } from './suspect.ts'
 
@@ -25,13 +25,13 @@ interface VettingEnv extends HandoverEnv {
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
-/** Whoever keeps the partitions. */
+/** What vetting needs from `Partitions`. */
 interface PartitionOwner {
   /** The open partition, in the role that the newest metadata gives it. */
   current(topicId: Uuid, index: number): Partition | undefined
-  /** Gives the partition its role again. */
+  /** Assigns the partition's role again, from the newest metadata. */
   refresh(topicId: Uuid, index: number): void
-  /** The replica's missing records are given up. */
+  /** Accepts the loss of the replica's missing records, and removes the marker of that loss. */
   forgetLoss(partition: Partition): void
   /** Tells the controller not to elect the replica. */
   withdraw(partition: Partition): void
@@ -40,39 +40,39 @@ interface PartitionOwner {
 }
 
 /** A suspect, and the partition of which it is a replica. */
-interface Case {
+interface SuspectEntry {
   readonly topicId: Uuid
   readonly index: number
   readonly suspect: Suspect
-  /** The last line in the node's log, which is not repeated. */
-  told: string
+  /** The last message that was logged for this replica, so that it is not logged twice. */
+  lastMessage: string
 }
 
-interface Elected extends Question {
-  readonly case: Case
+interface Elected extends ProbeTarget {
+  readonly entry: SuspectEntry
   readonly topic: TopicImage
   readonly image: PartitionImage
 }
 
-/** The pause between two rounds doubles from the first to the second. */
-const PAUSE_MS = [5, 250] as const
+/** The initial and the maximum backoff between two rounds. It doubles with each round. */
+const BACKOFF_MS = [5, 250] as const
 /** Keeps the requests of a round small. */
 const PARTITIONS_MAX = 2_000
 
-const WAY_OUT =
+const OPERATOR_HINT =
   "To go on with the longest log that is here, run 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
 
 export class Vetting {
   readonly #env: VettingEnv
   readonly #owner: PartitionOwner
   readonly #handovers: Handovers
-  readonly #cases = new Map<string, Case>()
+  readonly #entries = new Map<string, SuspectEntry>()
   readonly #connections = new Map<number, NodeConnection>()
-  /** Until {@link start}: any log may have lost records without a trace. */
-  #isAllUnproven = false
-  #isStopProven = false
+  /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
+  #isEveryLogSuspect = false
+  #wasCleanShutdown = false
   #sinceMs: number
-  #pauseMs: number = PAUSE_MS[0]
+  #backoffMs: number = BACKOFF_MS[0]
   #timer: Timer | null = null
   #round: Promise<void> | null = null
   #isClosed = false
@@ -86,13 +86,13 @@ export class Vetting {
 
   /** True if a replica that can be elected has yet to be vetted. */
   get hasSuspects(): boolean {
-    return this.#isAllUnproven || this.#cases.size > 0
+    return this.#isEveryLogSuspect || this.#entries.size > 0
   }
 
-  /** See `Partitions.recall`. */
-  recall(isStopProven: boolean): void {
-    this.#isStopProven = isStopProven
-    this.#isAllUnproven = !isStopProven
+  /** See `Partitions.setPreviousShutdown`. */
+  setPreviousShutdown(wasCleanShutdown: boolean): void {
+    this.#wasCleanShutdown = wasCleanShutdown
+    this.#isEveryLogSuspect = !wasCleanShutdown
     this.#sinceMs = this.#env.clock.monotonicMs()
   }
 
@@ -105,43 +105,45 @@ export class Vetting {
         const { index, replicas, isr, elr, lastKnownElr } = image
         if (replicas.length < 2 || ![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
         const isHere = logs.get(topic.name, index) !== null
-        if (!this.#isAllUnproven && isHere && isDirectoryOnline(cluster, image, nodeId)) continue
-        const { suspect } = this.#open(topic.id, index)
-        suspect.isUnproven = true
+        if (!this.#isEveryLogSuspect && isHere && isDirectoryOnline(cluster, image, nodeId))
+          continue
+        const { suspect } = this.#entryOf(topic.id, index)
+        suspect.mayHaveSilentLoss = true
         const isShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
         if (!isShort && (isHere || isDirectoryOnline(cluster, image, nodeId))) continue
         suspect.knownEnd = logs.get(topic.name, index)?.markedLostEnd || Infinity
-        suspect.withdraw(suspect.unheard(image, cluster), null, clock.monotonicMs())
+        suspect.withdraw(suspect.unanswered(image, cluster), null, clock.monotonicMs())
       }
     }
-    this.#isAllUnproven = false
-    this.#goOn()
+    this.#isEveryLogSuspect = false
+    this.#scheduleRound()
   }
 
   /** Call it when a replica's metadata has changed. */
-  see(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
-    const suspect = this.#cases.size === 0 ? undefined : this.#suspect(topicId, index)
+  onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
+    const suspect = this.#entries.size === 0 ? undefined : this.#suspect(topicId, index)
     if (suspect === undefined) return
-    if (leader < 0 || leader === this.#env.nodeId) return this.#goOn()
+    if (leader < 0 || leader === this.#env.nodeId) return this.#scheduleRound()
     suspect.endWithdrawal()
-    // Only a leader that has checked its log takes it back. A forced election ends all waiting.
+    // A replica outside the ISR and the ELR can return only by catching up with a leader, which
+    // checks its log. An unclean election accepts the loss. Neither case needs vetting.
     const isOut = ![...isr, ...elr].includes(this.#env.nodeId)
     if (isOut || leaderRecovering) this.forget(topicId, index)
   }
 
   /** The replica is no suspect any more: it has caught up with a leader, or is gone. */
   forget(topicId: Uuid, index: number): void {
-    if (this.#cases.size > 0) this.#cases.delete(partitionKey(topicId, index))
+    if (this.#entries.size > 0) this.#entries.delete(partitionKey(topicId, index))
   }
 
   /** True if the controller must not hear that the replica's log dir is online. */
   isWithdrawn(topicId: Uuid, index: number): boolean {
-    return this.#cases.size > 0 && this.#suspect(topicId, index)?.isWithdrawn === true
+    return this.#entries.size > 0 && this.#suspect(topicId, index)?.isWithdrawn === true
   }
 
   /**
-   * False if the elected replica has to be vetted first. The keeper gets a `refresh` when it has
-   * passed. Throws LogError.
+   * False if the elected replica has to be vetted first. The owner's `refresh` is called when the
+   * replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topicId, index, replica, log, leader, policy } = partition
@@ -149,29 +151,30 @@ export class Vetting {
     const isSuspect =
       log.logEnd < replica.knownEnd ||
       image.leaderRecovering ||
-      (this.#cases.size > 0 && this.#suspect(topicId, index) !== undefined)
+      (this.#entries.size > 0 && this.#suspect(topicId, index) !== undefined)
     if (!isSuspect) {
-      // The only replica has nobody to compare with, so it passes whatever an unclean stop has taken.
+      // A single replica has nobody to compare with, so it leads whatever it has lost in an unclean
+      // shutdown.
       const isFirstRole = partition.leaderEpoch < 0
-      if (isFirstRole && image.replicas.length === 1 && !this.#isStopProven)
+      if (isFirstRole && image.replicas.length === 1 && !this.#wasCleanShutdown)
         partition.vettedEpoch = image.leaderEpoch
       return true
     }
-    const found = this.#open(topicId, index)
-    found.suspect.knownEnd = Math.max(found.suspect.knownEnd, replica.knownEnd)
-    // A restore sends again what a new leader lacks.
+    const entry = this.#entryOf(topicId, index)
+    entry.suspect.knownEnd = Math.max(entry.suspect.knownEnd, replica.knownEnd)
+    // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
     const needsNothing = image.replicas.length === 1 && !this.#mayHaveOldEpoch(image)
     if (needsNothing || policy.isRestoring === true) {
-      this.#pass(found, partition, image.leaderEpoch)
+      this.#allowToLead(entry, partition, image.leaderEpoch)
       return true
     }
-    if (found.suspect.leaderEpoch !== image.leaderEpoch) {
-      found.suspect.elected(image, this.#env.clock.monotonicMs())
-      this.#pauseMs = PAUSE_MS[0]
+    if (entry.suspect.leaderEpoch !== image.leaderEpoch) {
+      entry.suspect.elected(image, this.#env.clock.monotonicMs())
+      this.#backoffMs = BACKOFF_MS[0]
       this.#timer?.cancel()
       this.#timer = null
     }
-    this.#goOn()
+    this.#scheduleRound()
     return false
   }
 
@@ -183,47 +186,47 @@ export class Vetting {
 
   /** The only broker of a cluster keeps its leader epochs through a clean restart. */
   #mayHaveOldEpoch({ replicas, leaderRecovering }: PartitionImage): boolean {
-    return this.#isStopProven && replicas.length === 1 && !leaderRecovering
+    return this.#wasCleanShutdown && replicas.length === 1 && !leaderRecovering
   }
 
   #suspect(topicId: Uuid, index: number): Suspect | undefined {
-    return this.#cases.get(partitionKey(topicId, index))?.suspect
+    return this.#entries.get(partitionKey(topicId, index))?.suspect
   }
 
-  #open(topicId: Uuid, index: number): Case {
+  #entryOf(topicId: Uuid, index: number): SuspectEntry {
     const key = partitionKey(topicId, index)
     const suspect = new Suspect(this.#env.nodeId)
-    const found = this.#cases.get(key) ?? { topicId, index, suspect, told: '' }
-    this.#cases.set(key, found)
-    return found
+    const entry = this.#entries.get(key) ?? { topicId, index, suspect, lastMessage: '' }
+    this.#entries.set(key, entry)
+    return entry
   }
 
-  #goOn(): void {
+  #scheduleRound(): void {
     if (this.#isClosed || this.#round !== null || this.#timer !== null) return
     const { topics } = this.#env.image()
-    const needsRound = ({ topicId, index }: Case): boolean =>
+    const needsRound = ({ topicId, index }: SuspectEntry): boolean =>
       [-1, this.#env.nodeId].includes(topics.partition(topicId, index)?.leader ?? NaN)
-    if (![...this.#cases.values()].some(needsRound)) return this.#disconnect()
-    this.#timer = this.#env.clock.after(this.#pauseMs, () => {
+    if (![...this.#entries.values()].some(needsRound)) return this.#disconnect()
+    this.#timer = this.#env.clock.after(this.#backoffMs, () => {
       this.#timer = null
-      this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS[1])
+      this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS[1])
       this.#round = this.#runRound().then(() => {
         this.#round = null
-        this.#goOn()
+        this.#scheduleRound()
       })
     })
   }
 
   async #runRound(): Promise<void> {
-    const elected = this.#survey()
+    const elected = this.#collectElected()
     if (elected.length === 0) return this.#disconnect()
     const { cluster } = this.#env.image()
-    const questions = elected.flatMap((one) =>
-      one.case.suspect.unheard(one.image, cluster).map((nodeId) => ({ nodeId, one })),
+    const probes = elected.flatMap((one) =>
+      one.entry.suspect.unanswered(one.image, cluster).map((nodeId) => ({ nodeId, one })),
     )
     await Promise.all(
       Array.from(
-        Map.groupBy(questions, ({ nodeId }) => nodeId),
+        Map.groupBy(probes, ({ nodeId }) => nodeId),
         ([nodeId, asked]) =>
           this.#ask(
             nodeId,
@@ -232,30 +235,33 @@ export class Vetting {
       ),
     )
     // The metadata may have changed meanwhile.
-    const still = elected.flatMap((one) => this.#electedOf(one.case) ?? [])
+    const still = elected.flatMap((one) => this.#electedOf(one.entry) ?? [])
     for (const one of still) if (!this.#handovers.isPending(one.partition)) this.#decide(one)
     await this.#handovers.send(still.map(({ partition }) => partition))
   }
 
-  /** Returns the suspects that are elected, and offers those that should be. */
-  #survey(): Elected[] {
+  /**
+   * Returns the suspects that the controller has elected. Also offers a withdrawn replica for
+   * election again, if its partition has no leader and an election may now succeed.
+   */
+  #collectElected(): Elected[] {
     const elected: Elected[] = []
     const { topics } = this.#env.image()
-    for (const found of this.#cases.values()) {
-      const topic = topics.byId(found.topicId)
-      const image = topic?.partitions[found.index]
+    for (const entry of this.#entries.values()) {
+      const topic = topics.byId(entry.topicId)
+      const image = topic?.partitions[entry.index]
       if (topic === undefined || image === undefined) continue
-      if (image.leader < 0 && this.#shouldEndWithdrawal(found.suspect, topic, image)) {
-        found.suspect.endWithdrawal()
+      if (image.leader < 0 && this.#shouldEndWithdrawal(entry.suspect, topic, image)) {
+        entry.suspect.endWithdrawal()
         this.#owner.offer(topic, image)
       }
-      const one = elected.length < PARTITIONS_MAX ? this.#electedOf(found) : null
+      const one = elected.length < PARTITIONS_MAX ? this.#electedOf(entry) : null
       if (one !== null) elected.push(one)
     }
     return elected
   }
 
-  /** For a partition without a leader. */
+  /** True if the suspect should ask to be elected again. The partition has no leader. */
   #shouldEndWithdrawal(suspect: Suspect, topic: TopicImage, image: PartitionImage): boolean {
     const { nodeId, logs, clock } = this.#env
     const { cluster } = this.#env.image()
@@ -265,7 +271,7 @@ export class Vetting {
       // Apache Kafka's controller elects a replica only when it hears of its log dir a second time.
       if (!suspect.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
       return (
-        uncleanLeaderElection || suspect.isWorthAnotherElection(image, cluster, clock.monotonicMs())
+        uncleanLeaderElection || suspect.shouldRetryElection(image, cluster, clock.monotonicMs())
       )
     }
     // The log is gone. If each committed record has a second copy, and all the other copies are
@@ -276,9 +282,11 @@ export class Vetting {
     return minInsyncReplicas > 1 && !mayBeOffline && image.replicas.every(isUsable)
   }
 
-  /** Null unless the suspect is elected, and its log is open and at rest. */
-  #electedOf(found: Case): Elected | null {
-    const { topicId, index, suspect } = found
+  /**
+   * Null unless the suspect is elected, and its log is open and has no role or truncation running.
+   */
+  #electedOf(entry: SuspectEntry): Elected | null {
+    const { topicId, index, suspect } = entry
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image?.leader !== this.#env.nodeId) return null
@@ -291,19 +299,19 @@ export class Vetting {
     const { logStart, logEnd, highWatermark } = log
     const lastEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
     const own = { lastEpoch, logStart, logEnd, highWatermark }
-    return { case: found, topic, image, partition, leaderEpoch, own }
+    return { entry, topic, image, partition, leaderEpoch, own }
   }
 
-  async #ask(nodeId: number, questions: readonly Elected[]): Promise<void> {
+  async #ask(nodeId: number, probes: readonly Elected[]): Promise<void> {
     const brokerEpoch = activeEpoch(this.#env.image().cluster, nodeId)
     if (brokerEpoch < 0) return
     try {
       const connection = this.#connections.get(nodeId) ?? (await this.#env.connectTo(nodeId))
       this.#connections.set(nodeId, connection)
       if (this.#isClosed) return this.#disconnect()
-      for (const [{ case: found, leaderEpoch }, answer] of await askAll(connection, questions)) {
-        if (found.suspect.leaderEpoch === leaderEpoch)
-          found.suspect.hear(nodeId, brokerEpoch, answer)
+      for (const [{ entry, leaderEpoch }, answer] of await probeAll(connection, probes)) {
+        if (entry.suspect.leaderEpoch === leaderEpoch)
+          entry.suspect.recordResult(nodeId, brokerEpoch, answer)
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
@@ -313,40 +321,45 @@ export class Vetting {
   }
 
   #decide(elected: Elected): void {
-    const { case: found, topic, image, partition, own } = elected
+    const { entry, topic, image, partition, own } = elected
     const { cluster } = this.#env.image()
     const nowMs = this.#env.clock.monotonicMs()
-    const { uncleanLeaderElection: mayLose, minInsyncReplicas } = this.#settingsOf(topic)
-    const verdict = found.suspect.judge({
+    const { uncleanLeaderElection: allowsUncleanElection, minInsyncReplicas } =
+      this.#settingsOf(topic)
+    const verdict = entry.suspect.judge({
       image,
       cluster,
       own,
       minInsyncReplicas,
-      mayLose,
+      allowsUncleanElection,
       mayHaveOldEpoch: this.#mayHaveOldEpoch(image),
       nowMs,
       sinceMs: this.#sinceMs,
-      patienceMs: this.#env.settings().get('broker.session.timeout.ms'),
+      responseTimeoutMs: this.#env.settings().get('broker.session.timeout.ms'),
     })
     this.#report(elected, verdict)
     switch (verdict.kind) {
       case 'ask':
         return
       case 'handOver':
-        this.#pauseMs = Math.min(this.#pauseMs, 8 * PAUSE_MS[0])
+        this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
         return this.#handovers.propose(partition, image, verdict.to.nodeId)
       case 'withdraw':
-        found.suspect.withdraw(verdict.awaited, cluster, nowMs)
+        entry.suspect.withdraw(verdict.awaited, cluster, nowMs)
         return this.#owner.withdraw(partition)
       case 'lead':
-        this.#pass(found, partition, image.leaderEpoch)
-        return this.#owner.refresh(found.topicId, found.index)
+        this.#allowToLead(entry, partition, image.leaderEpoch)
+        return this.#owner.refresh(entry.topicId, entry.index)
     }
   }
 
-  #pass({ topicId, index, suspect }: Case, partition: Partition, leaderEpoch: number): void {
+  #allowToLead(
+    { topicId, index, suspect }: SuspectEntry,
+    partition: Partition,
+    leaderEpoch: number,
+  ): void {
     const { replica, log } = partition
-    // A log that is gone may always have been empty.
+    // If the log is gone and its end is unknown, it may have been empty, so no loss is reported.
     const isCertain = suspect.knownEnd < Infinity || log.logEnd > 0
     if (isCertain && log.logEnd < suspect.knownEnd)
       this.#reportLoss(replica.name, log.logEnd, suspect)
@@ -355,25 +368,25 @@ export class Vetting {
     this.forget(topicId, index)
   }
 
-  #report({ case: found, topic, own }: Elected, verdict: Verdict): void {
+  #report({ entry, topic, own }: Elected, verdict: Verdict): void {
     if (verdict.kind !== 'handOver' && verdict.kind !== 'withdraw') return
     if (verdict.kind === 'withdraw' && verdict.awaited.length === 0) return
-    const name = partitionName(topic.name, found.index)
+    const name = partitionName(topic.name, entry.index)
     const why =
       verdict.kind === 'handOver'
         ? `broker ${verdict.to.nodeId} has the offsets from ${verdict.to.logStart} up to ${verdict.to.logEnd}, and takes over`
-        : `${hadReached(found.suspect)}. The partition waits for broker ${verdict.awaited.join(' or ')}, which may have the rest. ${WAY_OUT}`
+        : `${hadReached(entry.suspect)}. The partition waits for broker ${verdict.awaited.join(' or ')}, which may have the rest. ${OPERATOR_HINT}`
     const message = `This node does not lead ${name}: its log ends at offset ${own.logEnd}, but ${why}`
-    if (message === found.told) return
-    found.told = message
+    if (message === entry.lastMessage) return
+    entry.lastMessage = message
     const fields = { partition: name, logEnd: own.logEnd }
     const { telemetry } = this.#env
     if (verdict.kind === 'withdraw')
       return telemetry.log('error', 'partition.waiting', message, fields)
     telemetry.log('warn', 'partition.yielded', message, fields)
     const { logEnd } = verdict.to
-    const { knownEnd } = found.suspect
-    if (logEnd < knownEnd && knownEnd < Infinity) this.#reportLoss(name, logEnd, found.suspect)
+    const { knownEnd } = entry.suspect
+    if (logEnd < knownEnd && knownEnd < Infinity) this.#reportLoss(name, logEnd, entry.suspect)
   }
 
   #reportLoss(partition: string, logEnd: number, suspect: Suspect): void {

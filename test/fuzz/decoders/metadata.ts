@@ -112,7 +112,7 @@ const snapshot: Target = {
           epoch: 3,
           lastContainedLogTimestampMs: NOW_MS,
           nowMs: NOW_MS,
-          facts: { kraftVersion, voters: kraftVersion === 0 ? null : [VOTER] },
+          controlState: { kraftVersion, voters: kraftVersion === 0 ? null : [VOTER] },
           values,
         }),
       ]),
@@ -130,7 +130,10 @@ const snapshot: Target = {
         epoch: 3,
         lastContainedLogTimestampMs: found.lastContainedLogTimestampMs,
         nowMs: NOW_MS,
-        facts: { ...found.facts, kraftVersion: Math.max(found.facts.kraftVersion, 0) },
+        controlState: {
+          ...found.controlState,
+          kraftVersion: Math.max(found.controlState.kraftVersion, 0),
+        },
         values: records.map((value) =>
           encodeRecordAs(value, recordSchemas[value.type].versions[1]),
         ),

@@ -1,9 +1,9 @@
-/** Collects the new state and the effects during one call of `step`. */
+/** The context of one call of `step`: it collects the new state and the effects. */
 import type { Moment, QuorumEffect, QuorumState, Reply, Role, RoleName } from './state.ts'
 
 export type RoleOf<Name extends RoleName> = Extract<Role, { name: Name }>
 
-export class Turn {
+export class StepContext {
   state: QuorumState
   readonly effects: QuorumEffect[] = []
   readonly nowMs: number

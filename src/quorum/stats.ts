@@ -1,10 +1,10 @@
-/** What metrics tell of a replica of the metadata log. */
+/** The values behind the metrics of a replica of the metadata log. */
 import type { ConnectionTraffic } from '../rpc/index.ts'
 import type { QuorumState, RoleName } from './core/state.ts'
 import { replicaName } from './core/transitions.ts'
 import { isVoter } from './core/voters.ts'
 
-export interface QuorumFigures {
+export interface QuorumStats {
   /** As in Apache Kafka, a follower that is no voter is an observer. */
   readonly role: RoleName | 'observer'
   readonly votedId: number | null
@@ -32,7 +32,9 @@ export class RecordCounts {
     this.#uncommitted.push({ offsetEnd, atMs })
   }
 
-  /** Call it after each step. What a lost leadership leaves uncommitted has no time of commit. */
+  /**
+   * Call it after each step. Batches that are uncommitted when the leadership ends are not counted.
+   */
   follow({ role, highWatermark }: QuorumState, nowMs: number): void {
     const waiting = this.#uncommitted
     if (role.name !== 'leader') waiting.length = 0
@@ -44,10 +46,10 @@ export class RecordCounts {
   }
 }
 
-export function figuresOf(
+export function statsOf(
   { role, voters, self, votedFor, highWatermark, log }: QuorumState,
-  totals: Pick<QuorumFigures, 'records' | 'traffic'>,
-): QuorumFigures {
+  totals: Pick<QuorumStats, 'records' | 'traffic'>,
+): QuorumStats {
   const voterLags = new Map<number, number>()
   if (role.name === 'leader') {
     for (const voter of voters) {
