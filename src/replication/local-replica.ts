@@ -62,8 +62,6 @@ export class LocalReplica {
    * replaced the missing ones lie below it. 0 if it has copied none since the node started.
    */
   copiedReplacingEnd = 0
-  /** How far the log had reached before it lost records. 0 once they are back, or given up. */
-  knownEnd = 0
   /** Uncommitted appends whose producers have stopped waiting. Null until there is one. */
   abandoned: AbandonedAppends | null = null
   #highWatermark: number

@@ -502,7 +502,6 @@ export class Partitions {
     const traffic = this.#traffic.get(topicId) ?? new TopicTraffic()
     this.#traffic.set(topicId, traffic)
     const partition = new Partition(log, topicId, policy, traffic)
-    partition.replica.knownEnd = this.#options.logs.get(log.topic, image.index)?.lostEnd ?? 0
     this.#assign(partition, image, policy)
     const partitions = this.#byTopic.get(topicId) ?? new Map<number, Partition>()
     this.#byTopic.set(topicId, partitions.set(image.index, partition))
@@ -539,10 +538,9 @@ export class Partitions {
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
     this.#fullDisk.onDiskFull(topicId, index)
 
-  #forgetLoss(replica: LocalReplica): void {
-    if (replica.knownEnd === 0) return
-    replica.knownEnd = 0
-    this.#options.logs.get(replica.log.topic, replica.index)?.forgetLoss()
+  #forgetLoss({ topic, index }: LocalReplica): void {
+    const stored = this.#options.logs.get(topic, index)
+    if (stored !== null && stored.lostEnd > 0) stored.forgetLoss()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

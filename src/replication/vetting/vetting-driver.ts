@@ -146,10 +146,11 @@ export class Vetting {
    * replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
-    const { topicId, index, replica, log, leader, policy } = partition
+    const { topic, topicId, index, log, leader, policy } = partition
     if (leader !== null || partition.vettedEpoch === image.leaderEpoch) return true
+    const lostEnd = this.#env.logs.get(topic, index)?.lostEnd ?? 0
     const isSuspect =
-      log.logEnd < replica.knownEnd ||
+      log.logEnd < lostEnd ||
       image.leaderRecovering ||
       (this.#entries.size > 0 && this.#suspect(topicId, index) !== undefined)
     if (!isSuspect) {
@@ -161,7 +162,7 @@ export class Vetting {
       return true
     }
     const entry = this.#entryOf(topicId, index)
-    entry.suspect.knownEnd = Math.max(entry.suspect.knownEnd, replica.knownEnd)
+    entry.suspect.knownEnd = Math.max(entry.suspect.knownEnd, lostEnd)
     // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
     const needsNothing = image.replicas.length === 1 && !this.#mayHaveOldEpoch(image)
     if (needsNothing || policy.isRestoring === true) {
