@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { controllerRequests } from '../../controller/index.ts'
 import { errorName } from '../../protocol/index.ts'
 import type { AlterConfigsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
@@ -9,19 +10,21 @@ import { alterConfigs, incrementalAlterConfigs } from './alter-configs.ts'
 const [TOPIC, BROKER] = [2, 4]
 
 describe.each([
-  ['AlterConfigs', alterConfigs],
-  ['IncrementalAlterConfigs', incrementalAlterConfigs],
-])('%s on a broker', (_name, handler) => {
-  it('is passed on, but for the configuration of other brokers', async () => {
-    const ask = (
-      _what: unknown,
-      { resources }: { resources: ReadonlyArray<{ resourceType: number; resourceName: string }> },
-    ) =>
-      Promise.resolve({
-        responses: resources.map(({ resourceType, resourceName }) => {
-          return { errorCode: 0, errorMessage: null, resourceType, resourceName }
+  ['AlterConfigs', alterConfigs, controllerRequests.alterConfigs],
+  ['IncrementalAlterConfigs', incrementalAlterConfigs, controllerRequests.incrementalAlterConfigs],
+])('%s on a broker', (_name, handler, controllerRequest) => {
+  it('forwards changes to the controller, and refuses those for other brokers', async () => {
+    const ask = vi.fn(
+      (
+        _what: unknown,
+        { resources }: { resources: ReadonlyArray<{ resourceType: number; resourceName: string }> },
+      ) =>
+        Promise.resolve({
+          responses: resources.map(({ resourceType, resourceName }) => {
+            return { errorCode: 0, errorMessage: null, resourceType, resourceName }
+          }),
         }),
-      })
+    )
     const services = {
       nodeId: 1,
       controller: { ask },
@@ -33,13 +36,18 @@ describe.each([
       [BROKER, '2'],
       [BROKER, 'x'],
     ]
+    const configs = [{ name: 'compression.type', value: 'gzip', configOperation: 0 }]
     const resources = names.map(([resourceType, resourceName]) => {
-      return { resourceType, resourceName, configs: [] }
+      return { resourceType, resourceName, configs }
     })
     const request = { resources, validateOnly: false }
     const { responses } = (await handler.handle(services, request, {} as RequestContext)) as Draft<
       typeof AlterConfigsResponse
     >
+    expect(ask).toHaveBeenCalledOnce()
+    const [what, forwarded] = ask.mock.calls[0] ?? []
+    expect(what).toBe(controllerRequest)
+    expect(forwarded).toEqual({ resources: resources.slice(0, 3), validateOnly: false })
     const codes = responses.map(({ resourceType, resourceName, errorCode }) => {
       return [`${resourceType}:${resourceName}`, errorName(errorCode)]
     })
