@@ -32,7 +32,7 @@ type Response = Awaited<ReturnType<ConfigChange<Resource>['ask']>>
 const SARAMA = 'sarama'
 
 /** Whether the client can be told in a successful response that a key has no effect. */
-export function takesNotes(
+export function acceptsWarnings(
   { apiVersion, clientId }: RequestContext,
   flexibleSince: number,
 ): boolean {
@@ -62,7 +62,10 @@ export async function changeConfigs<R extends Resource>(
   return { responses: inRequestOrder(request.resources, [...refused, ...noted]) }
 }
 
-/** The broker writes the note, because the controller may be Apache Kafka's. */
+/**
+ * Returns a warning about keys that will have no effect, or null. The broker writes it, because the
+ * controller may be Apache Kafka's.
+ */
 function noteOn<R extends Resource>(
   services: NodeServices,
   resource: R,
@@ -74,7 +77,7 @@ function noteOn<R extends Resource>(
   const current = services.image().configs.of(resourceType, resourceName)
   const changes = change.changesOf(resource, current)
   if ('code' in changes) return null
-  // A removal deserves a note only if it names a mistyped key, so that the real one stays set.
+  // Warn about a deletion only if its key is mistyped, because the intended key then stays set.
   const isMistyped = (key: string): boolean => !current.has(key) && !definitionOf(resourceType, key)
   const values = [...changes]
     .filter(([key, text]) => text !== null || isMistyped(key))

@@ -1,7 +1,7 @@
 /**
- * A broker's part in a change of its `cordoned.log.dirs` (KIP-1066). It checks the paths, which the
- * controller does not know. Unlike Apache Kafka it also holds the answer back until the controller
- * has heard of the change, so that a topic which is created after the answer obeys it.
+ * What a broker does when its `cordoned.log.dirs` is altered (KIP-1066). It validates the paths,
+ * which the controller does not know. Unlike Apache Kafka, it also delays the response until the
+ * controller knows of the cordon, so that a topic created after the response respects it.
  */
 import { errorFields } from '../controller/index.ts'
 import { sleep } from '../io/index.ts'
@@ -15,10 +15,10 @@ interface Named {
   readonly resourceName: string
 }
 
-const LOOK_INTERVAL_MS = 10
+const POLL_INTERVAL_MS = 10
 const WAIT_MS_MAX = 10_000
 
-/** The same change, with the check before it and the wait after it. */
+/** Wraps `change`: validates the paths before it, and waits for the controller after it. */
 export function withCordon<R extends Named>(
   services: NodeServices,
   change: ConfigChange<R>,
@@ -51,7 +51,7 @@ export function withCordon<R extends Named>(
 
     const { responses } = await change.ask(resources, validateOnly)
     const isStored = !validateOnly && responses.find(isOwn)?.errorCode === errorCodes.NONE
-    if (!isStored || (await becomesKnown(services, cordon, value))) return { responses }
+    if (!isStored || (await waitForController(services, cordon, value))) return { responses }
     const message = `${CORDONED_LOG_DIRS} is stored, but the controller has not confirmed it yet`
     const late = refusal(errorCodes.REQUEST_TIMED_OUT, message)
     return { responses: responses.map((response) => (isOwn(response) ? late : response)) }
@@ -64,7 +64,7 @@ function problemOf(cordon: Cordon, value: string): string | null {
   return problem && `Cannot set ${CORDONED_LOG_DIRS}: ${problem}`
 }
 
-async function becomesKnown(
+async function waitForController(
   services: NodeServices,
   cordon: Cordon,
   value: string | null,
@@ -75,6 +75,6 @@ async function becomesKnown(
     const applied = services.image().configs.ofBroker(services.nodeId).get(CORDONED_LOG_DIRS)
     if ((applied ?? null) === value && cordon.isKnownToController) return true
     if (clock.monotonicMs() >= endMs) return false
-    await sleep(clock, LOOK_INTERVAL_MS)
+    await sleep(clock, POLL_INTERVAL_MS)
   }
 }

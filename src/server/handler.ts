@@ -12,7 +12,7 @@ import type { Throttle } from './quotas/throttle.ts'
 import type { RefusedWrites } from './refusals/refused-writes.ts'
 import type { Rights, TopicGates } from './rights.ts'
 
-/** Where a request came from. */
+/** The connection on which a request arrived, as handlers see it. */
 export interface Origin {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
@@ -25,7 +25,7 @@ export interface Origin {
   readonly memory: ResponseMemory
   /** The delays that quotas impose on the connection. Null until a required login is done. */
   readonly throttle: Throttle | null
-  /** Where to report a request that is refused because of its client's age. */
+  /** Logs requests that are rejected because the client is too old or too new. */
   readonly unsupported: UnsupportedLog
   /** The dispatcher reports refused writes there. A handler does so only if it sends no response. */
   readonly refusedWrites: RefusedWrites
@@ -39,41 +39,43 @@ export interface RequestContext extends Origin, TopicGates {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string
-  /** The most bytes that a quota lets a Fetch read. 0: answer it without partitions. */
+  /**
+   * The most bytes that the client's quota lets a Fetch read. At 0, the response has no partitions.
+   */
   readonly quotaBytesMax?: number
-  /** Where there are quotas: counts time that the request has used on another thread. */
+  /** Charges time spent on a worker thread to the client's quota. Absent if no quota applies. */
   readonly chargeTime?: (spentMs: number) => void
 }
 
 export interface HandlerTraits<Services, Request> {
   /**
-   * Nothing refers to the request's bytes once it is answered: the memory of its frame may be used
-   * again.
+   * True if the handler keeps no reference to the request's bytes after it has responded, so that
+   * the frame's buffer can return to the pool.
    */
   readonly keepsNoBytes?: boolean
   /**
-   * Estimates how many elements the answer will have: see `answer-sizes.ts`. A long answer is built
-   * only once it has a lease on that much memory. Without this, an answer counts as long as its
-   * request. An append has only the lease of its frame.
+   * Estimates how many elements the response will have: see `response-sizes.ts`. The dispatcher
+   * reserves that much memory before it lets the handler build a large response. By default it
+   * assumes as many elements as the request has. An append reserves memory only for its frame.
    */
-  readonly answerElements?: (services: Services, request: Request, apiVersion: number) => number
+  readonly responseElements?: (services: Services, request: Request, apiVersion: number) => number
   /**
-   * For how long the client lets the request wait, where it can choose that freely. A client that
-   * keeps memory from others in this way is cut.
+   * How long the request may wait, for APIs in which the client chooses that time. The listener
+   * disconnects a client whose long poll holds memory that others are waiting for.
    */
   readonly pollMs?: (request: Request) => number
   /**
-   * Equal requests for a long answer may share one. Serving the request twice must have no more
-   * effect than serving it once, and the answer must not depend on the client id or the connection.
+   * True if identical concurrent requests may share one large response. The request must be
+   * idempotent, and the response must not depend on the client id or the connection.
    */
-  readonly sharesAnswers?: boolean
+  readonly sharesResponses?: boolean
 }
 
 /**
  * Answers one request; returns null if no response is due (acks=0). Report a refusal as an error
  * code in the response. Throw only if no response is possible: that closes the connection.
  */
-type Answer<Services, Request, Response> = (
+type HandleFunction<Services, Request, Response> = (
   services: Services,
   request: Request,
   context: RequestContext,
@@ -82,9 +84,9 @@ type Answer<Services, Request, Response> = (
 export type Handled<Response> = Response | null | Promise<Response | null>
 
 interface HandlerSpec<Services, Request, Response> extends HandlerTraits<Services, Request> {
-  /** Who may ask for what. `rights.ts` has the kinds of rules. */
+  /** The API's authorization rule. `rights.ts` has the kinds of rules. */
   readonly rights: Rights<Request, Response>
-  readonly handle: Answer<Services, Request, Response>
+  readonly handle: HandleFunction<Services, Request, Response>
 }
 
 /**
@@ -97,15 +99,15 @@ export interface Handler<in Services extends NodeServices = Broker> extends Hand
   unknown
 > {
   readonly api: Api
-  /** Checks the caller's rights first. */
-  readonly handle: Answer<Services, unknown, unknown>
+  /** Authorizes the request, and then handles it. */
+  readonly handle: HandleFunction<Services, unknown, unknown>
 }
 
 export function defineHandler<Request, Response, Services extends NodeServices = Broker>(
   api: Api<Request, Response>,
   { rights, handle, ...traits }: HandlerSpec<Services, NoInfer<Request>, NoInfer<Response>>,
 ): Handler<Services> {
-  const guarded: Answer<Services, Request, Response> = (services, request, context) => {
+  const guarded: HandleFunction<Services, Request, Response> = (services, request, context) => {
     const { authorizer } = services
     if (!authorizer) return handle(services, request, context)
     const { session, apiVersion, clientId } = context

@@ -40,7 +40,7 @@ test('a request that came before the node served closes its connection when it c
     const port = endpoint.ports.get('L') ?? 0
     const client = await io.network.connect({ host: '127.0.0.1', port, timeoutMs: 60_000 })
     const closed = new Promise((resolve) => client.onClose(resolve))
-    // A long request, so that its lease shows when it has arrived.
+    // A long request, so that its reservation shows when it has arrived.
     const header = { correlationId: 1, clientId: 'x'.repeat(2_000) }
     client.write(encodeRequest(ListOffsetsRequest, 7, header, { replicaId: -1, topics: [] }))
     await expect.poll(() => server.admission.budget.usedBytes).toBeGreaterThan(0)
@@ -52,7 +52,7 @@ test('a request that came before the node served closes its connection when it c
   }
 })
 
-test('memory for requests: what is configured; else no more than the process can spare', () => {
+test('the memory budget is the configured size, or else at most a share of the memory of the process', () => {
   const budgetOf = (configured: string | null, memoryBytesMax?: number): number => {
     const file = new Map(configured === null ? [] : [['queued.max.request.bytes', configured]])
     const io = { ...nodeIo(), ...(memoryBytesMax !== undefined && { memoryBytesMax }) }

@@ -16,14 +16,18 @@ import type { ListenerAddress, NodeServices } from './services.ts'
 
 /** Listeners that serve the same APIs to the same kind of client. */
 export interface Endpoint<Services extends NodeServices = NodeServices> {
-  /** Is called for each connection. What it returns sees the requests before the dispatcher does. */
+  /**
+   * Creates a middleware for each connection, which sees its requests before the dispatcher does.
+   */
   readonly front?: (next: Dispatch) => Dispatch
   readonly listeners: readonly ListenerAddress[]
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
   /** Only for listeners on which the quotas of bytes and request time apply. */
   readonly quotas?: QuotaLedger
-  /** A controller's listeners carry votes and heartbeats, which wait for no client. */
+  /**
+   * True for controller listeners. Their votes and heartbeats never queue behind client requests.
+   */
   readonly isOfController?: boolean
 }
 
@@ -32,10 +36,16 @@ export interface OpenEndpoint {
   readonly ports: ReadonlyMap<string, number>
   /** Names of the listeners to which only this machine can connect. */
   readonly local: ReadonlySet<string>
-  /** Starts no more requests that bring records. Resolves when those under way are answered. */
+  /**
+   * Stops starting requests that append records. Resolves when those in flight have their
+   * responses.
+   */
   holdAppends(): Promise<void>
   resumeAppends(): void
-  /** A broker first answers the requests that have started. A controller hurries to resign. */
+  /**
+   * A broker first drains its in-flight requests. A controller does not, so that it can resign
+   * quickly.
+   */
   close(): Promise<void>
 }
 
@@ -83,7 +93,7 @@ function limitsOf(
     },
     connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
     idleMsMax: node.settings.connectionsIdleMsMax,
-    atRate: (host) => rates.admit(address.name, host),
+    checkRate: (host) => rates.admit(address.name, host),
     get hasPeers() {
       return isInterBroker && node.image().cluster.brokers.size > 1
     },

@@ -16,7 +16,7 @@ interface NodeEndpoint {
 }
 
 /** True for the errors whose response should name the current leader (KIP-951). */
-export function asksForLeader(errorCode: number): boolean {
+export function needsLeaderHint(errorCode: number): boolean {
   return (
     errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER || errorCode === errorCodes.FENCED_LEADER_EPOCH
   )

@@ -51,16 +51,16 @@ export async function alterWithLoggers(
   { session }: RequestContext,
   alterRest: (rest: Request) => Response | Promise<Response>,
 ): Promise<Response> {
-  const loggers = request.resources.filter(isOfLoggers)
+  const loggers = request.resources.filter(isLoggerResource)
   if (loggers.length === 0) return alterRest(request)
   const isRepeated = loggers.filter((it) => it.resourceName === String(services.nodeId)).length > 1
   const own = loggers.map((resource) => {
     const { resourceType, resourceName, configs } = resource
-    const refusal = refusalOf(resource, services.nodeId, isRepeated)
+    const refusal = validateResource(resource, services.nodeId, isRepeated)
     if (refusal === null && !request.validateOnly) apply(services, configs, session.principal)
     return { resourceType, resourceName, ...errorFields(refusal ?? ACCEPTED) }
   })
-  const resources = request.resources.filter((resource) => !isOfLoggers(resource))
+  const resources = request.resources.filter((resource) => !isLoggerResource(resource))
   const rest = resources.length === 0 ? [] : (await alterRest({ ...request, resources })).responses
   return { responses: inRequestOrder(request.resources, [...own, ...rest]) }
 }
@@ -69,11 +69,11 @@ function levelsOf({ telemetry }: Io): LogLevels {
   return present(telemetry.levels, "A node's telemetry has levels")
 }
 
-export function isOfLoggers({ resourceType }: Pick<Resource, 'resourceType'>): boolean {
+export function isLoggerResource({ resourceType }: Pick<Resource, 'resourceType'>): boolean {
   return resourceType === configResourceTypes.BROKER_LOGGER
 }
 
-function refusalOf(
+function validateResource(
   { resourceName, configs }: Resource,
   nodeId: number,
   isRepeated: boolean,
@@ -86,13 +86,13 @@ function refusalOf(
     return invalidRequest('A logger is named more than once')
   }
   for (const change of configs) {
-    const refusal = refusalOfChange(change)
+    const refusal = validateChange(change)
     if (refusal !== null) return refusal
   }
   return null
 }
 
-function refusalOfChange({ name, configOperation, value }: Change): Refusal | null {
+function validateChange({ name, configOperation, value }: Change): Refusal | null {
   if (configOperation !== SET && configOperation !== DELETE) {
     return invalidRequest('Cannot append to a log level or subtract from it: set or delete it')
   }
@@ -114,15 +114,17 @@ function apply({ io }: NodeServices, changes: readonly Change[], principal: stri
     configOperation === SET ? `${name} to ${value}` : `${name} to that of ${ROOT_LOGGER}`,
   )
   const message = `${JSON.stringify(principal)} sets the log level of ${texts.join(', ')}`
-  const tell = (): void => io.telemetry.log('warn', 'config.log_levels', message, { principal })
-  // The line must also explain why a log falls silent, so the old levels count as well as the new.
-  const isToldBefore = logLevels.writes('warn', 'config')
-  if (isToldBefore) tell()
+  const logChange = (): void =>
+    io.telemetry.log('warn', 'config.log_levels', message, { principal })
+  // Log the change if either the old or the new level allows it, so that the log shows why it went
+  // quiet.
+  const isLoggedBefore = logLevels.writes('warn', 'config')
+  if (isLoggedBefore) logChange()
   for (const { name, configOperation, value } of changes) {
     if (configOperation === SET) logLevels.set(name, value as Threshold)
     else logLevels.unset(name)
   }
-  if (!isToldBefore) tell()
+  if (!isLoggedBefore) logChange()
 }
 
 function invalidRequest(message: string): Refusal {

@@ -5,8 +5,8 @@ export interface ProducerIdBlock {
 }
 
 /**
- * Gives out producer ids, each once in the life of the cluster: blocks come from the controller,
- * which logs them before it answers, so a crash only skips ids.
+ * Allocates producer ids, each only once in the life of the cluster. The ids come in blocks from
+ * the controller, which commits each block before it responds, so a crash can only skip ids.
  */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock | null>
@@ -19,7 +19,7 @@ export class ProducerIds {
     this.#allocate = allocate
   }
 
-  /** A fresh id, or null when none can be had now: the client may try again. */
+  /** Returns an unused id, or null if no block is available now. The client may then retry. */
   async next(): Promise<number | null> {
     while (this.#next >= this.#end) {
       this.#refill ??= this.#fetchBlock()

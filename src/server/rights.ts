@@ -19,22 +19,24 @@ import type { Access, Operation } from '../security/acls/index.ts'
 
 /** Set by the API's rule. Absent on a node without an authorizer. */
 export interface TopicGates {
-  /** For doing to a topic what the API does. Ask it before revealing whether the topic exists. */
+  /**
+   * Authorizes the API's operation on a topic. Call it before revealing whether the topic exists.
+   */
   readonly useGate?: TopicGate
-  /** For creating a missing topic. */
+  /** Authorizes the automatic creation of a missing topic. */
   readonly createGate?: TopicGate
 }
 
-/** What a rule knows besides the request. */
-export interface Asking {
+/** What an authorization rule may use besides the request. */
+export interface AuthorizationContext {
   readonly access: Access
   readonly apiVersion: number
   readonly clientId: string
   readonly image: () => MetadataImage
 }
 
-/** What a rule knows, and the two ways in which it can answer. */
-export interface Guard<Request, Response> extends Asking {
+/** The context of a rule, plus its two possible outcomes: serve the request, or refuse it. */
+export interface Guard<Request, Response> extends AuthorizationContext {
   /** Runs the handler. If that may answer with null or in stages, return the result unread. */
   readonly serve: (request: Request, gates?: TopicGates) => Response | Promise<Response>
   /** The API's refusal, with the standard message of the code. */
@@ -69,13 +71,16 @@ export function onCluster<Request, Response>(operation: Operation): Rights<Reque
 
 /** For a handler that passes `context.useGate` to `findPartition`. */
 export function gated<Request, Response>(
-  gateOf: (asking: Asking, request: NoInfer<Request>) => TopicGate,
+  gateOf: (asking: AuthorizationContext, request: NoInfer<Request>) => TopicGate,
 ): Rights<Request, Response> {
   return (request, guard) => guard.serve(request, { useGate: gateOf(guard, request) })
 }
 
-/** Decides once per topic, not per partition, and again after the ACLs have changed. */
-export function topicGate({ access, image }: Asking, operation: Operation): TopicGate {
+/** Caches the authorizer's decision for each topic, until the ACLs change. */
+export function topicGate(
+  { access, image }: AuthorizationContext,
+  operation: Operation,
+): TopicGate {
   const decided = new Map<string, number>()
   let decidedBy: AclsImage | null = null
   return (name) => {
@@ -141,7 +146,7 @@ export function split<Item, Refused>(
  * The archiver of a backup needs no ACLs on topics: whoever has CLUSTER_ACTION can read them all as
  * a follower. Under any other client id the topics' ACLs apply, as in Kafka.
  */
-export function isArchiver({ clientId, access }: Asking): boolean {
+export function isArchiver({ clientId, access }: AuthorizationContext): boolean {
   return ARCHIVER_CLIENT_ID.test(clientId) && access.has('CLUSTER_ACTION', 'CLUSTER')
 }
 
@@ -169,14 +174,18 @@ export interface NamedTopic {
 
 /** Undefined for an unknown id. */
 export function topicName(
-  { image }: Asking,
+  { image }: AuthorizationContext,
   { name, topicId = ZERO_UUID }: NamedTopic,
 ): string | undefined {
   return topicId === ZERO_UUID ? (name ?? '') : image().topics.byId(topicId)?.name
 }
 
 /** Refuses an unknown id too, because the topic might appear before the handler looks it up. */
-export function checkTopic(asking: Asking, operation: Operation, topic: NamedTopic): number {
+export function checkTopic(
+  asking: AuthorizationContext,
+  operation: Operation,
+  topic: NamedTopic,
+): number {
   const name = topicName(asking, topic)
   return name === undefined
     ? errorCodes.UNKNOWN_TOPIC_ID

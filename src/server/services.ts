@@ -77,7 +77,7 @@ export interface NodeServices {
   readonly settings: ServerSettings
   /** The newest committed metadata. Take it once per request. */
   image(): MetadataImage
-  /** Null if everybody may do everything. */
+  /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null
   readonly quotas: QuotaLedger
   readonly controller: ClusterController
@@ -115,7 +115,7 @@ export interface Broker extends NodeServices {
   readonly voters: QuorumAdmin
   readonly logs: LogManager
   readonly readCache: ReadCache
-  /** Decompresses and walks produced batches on other threads. */
+  /** Worker threads that decompress and scan produced batches. */
   readonly surveyPool: JobPool | null
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions

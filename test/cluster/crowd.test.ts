@@ -6,8 +6,8 @@ import { sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
 import type { Api } from '../../src/protocol/index.ts'
 import { ResponseMemory } from '../../src/server/admission/response-memory.ts'
 import {
-  ANSWER_ELEMENT_BYTES,
-  FREE_ANSWER_ELEMENTS,
+  RESPONSE_ELEMENT_BYTES,
+  FREE_RESPONSE_ELEMENTS,
 } from '../../src/server/admission/response-memory.ts'
 import { handlers } from '../../src/server/handlers/index.ts'
 import { Crowd, crowdApis } from '../harness/crowd/crowd.ts'
@@ -73,9 +73,9 @@ test(
         const building = watchBuilding(api, world.node(1).process.io.clock)
         const { first } = await crowd.ask(api, CLIENTS, CLIENTS)
         const elementCount = elementsIn(first)
-        if (elementCount <= TOLERANCE * FREE_ANSWER_ELEMENTS) continue
+        if (elementCount <= TOLERANCE * FREE_RESPONSE_ELEMENTS) continue
         long.push(api.name)
-        const leastBytes = (elementCount * ANSWER_ELEMENT_BYTES) / TOLERANCE
+        const leastBytes = (elementCount * RESPONSE_ELEMENT_BYTES) / TOLERANCE
         expect
           .soft(reserveList.mock.lastCall?.[0] ?? 0, api.name)
           .toBeGreaterThanOrEqual(leastBytes)

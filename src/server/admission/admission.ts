@@ -3,11 +3,11 @@ import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
 import type { PoolName } from './memory-budget.ts'
-import { ReadAheadPermits } from './read-ahead.ts'
-import { SharedAnswers } from './shared-answers.ts'
+import { BulkReadPermits } from './bulk-reads.ts'
+import { SharedResponses } from './shared-responses.ts'
 
-/** What is kept for equal requests beside the budget, as a share of it. */
-const SHARED_ANSWERS_SHARE = 1 / 16
+/** The memory for shared responses on top of the budget, as a fraction of it. */
+const SHARED_RESPONSES_SHARE = 1 / 16
 
 /**
  * - `cluster`: connections to a controller's listener, with votes and heartbeats
@@ -31,16 +31,16 @@ export type Caller = 'client' | 'node' | 'follower'
 export class Admission {
   readonly budget: MemoryBudget
   readonly saturation: Saturation
-  readonly readAhead: ReadAheadPermits
-  readonly sharedAnswers: SharedAnswers
+  readonly bulkReads: BulkReadPermits
+  readonly sharedResponses: SharedResponses
   /** Each class has its own time in every turn of the event loop, so none queues behind another. */
   readonly turns: Readonly<Record<TrafficClass, Turns>>
 
   constructor(clock: Clock, memoryBytesMax: number) {
     this.budget = new MemoryBudget(memoryBytesMax)
     this.saturation = new Saturation(clock, this.budget)
-    this.readAhead = new ReadAheadPermits(this.budget)
-    this.sharedAnswers = new SharedAnswers(memoryBytesMax * SHARED_ANSWERS_SHARE)
+    this.bulkReads = new BulkReadPermits(this.budget)
+    this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_SHARE)
     const turns = (): Turns => new Turns(clock, 'requests')
     const tailing = new Turns(clock, 'tailing')
     this.turns = {
@@ -59,10 +59,10 @@ const WINDOW_SECONDS = 60
 /** The event loop, room for new connections, or a pool of memory. */
 export type Resource = 'cpu' | 'connections' | `memory-${PoolName}`
 
-/** Says what a node has been short of in the last minute. */
+/** Tracks which resources were saturated in the last minute. */
 class Saturation {
   readonly #clock: Clock
-  /** The last seconds in which somebody lacked each resource, oldest first. */
+  /** For each resource, the latest seconds in which it was saturated, oldest first. */
   readonly #seconds: ReadonlyMap<Resource, number[]>
 
   constructor(clock: Clock, budget: MemoryBudget) {
@@ -72,13 +72,13 @@ class Saturation {
   }
 
   /** A request waits for the resource now, or a connection is refused for lack of it. */
-  note(resource: Resource): void {
+  record(resource: Resource): void {
     const seconds = this.#seconds.get(resource) as number[]
     const second = this.#second
     if (seconds.at(-1) !== second && seconds.push(second) > WINDOW_SECONDS) seconds.shift()
   }
 
-  /** For each resource, the part of the last minute's seconds in which somebody lacked it. */
+  /** For each resource, the fraction of the last 60 seconds in which it was saturated. */
   ratios(): Array<{ resource: Resource; ratio: number }> {
     const first = this.#second - WINDOW_SECONDS + 1
     return Array.from(this.#seconds, ([resource, seconds]) => ({

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { MemoryBudget } from './memory-budget.ts'
-import type { Lease } from './memory-budget.ts'
+import type { Reservation } from './memory-budget.ts'
 
 const BUDGET_BYTES = 3_200
 const SIZE_BYTES_MAX = 2_500
@@ -17,20 +17,22 @@ const step = fc.oneof(
   fc.record({ release: fc.nat() }),
 )
 
-test('the budget holds but for one large lease, each pool grants in order, and all get their turn', () => {
+test('the budget holds but for one large reservation, each pool grants in order, and all get their turn', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
       const budget = new MemoryBudget(BUDGET_BYTES)
-      const leases: Lease[] = []
+      const reservations: Reservation[] = []
       const check = (): void => {
         const large = budget.pool('large').usedBytes
         expect(budget.usedBytes - (large <= SIZE_BYTES_MAX ? large : 0)).toBeLessThanOrEqual(
           BUDGET_BYTES,
         )
-        expect(budget.usedBytes).toBe(leases.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
+        expect(budget.usedBytes).toBe(
+          reservations.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+        )
         for (const pool of budget.pools) {
-          const waits = leases
-            .filter((lease) => lease.pool === pool)
+          const waits = reservations
+            .filter((reservation) => reservation.pool === pool)
             .map(({ isWaiting }) => isWaiting)
           expect(waits[0] ?? false).toBe(false)
           expect(waits.join()).not.toContain('true,false')
@@ -38,8 +40,8 @@ test('the budget holds but for one large lease, each pool grants in order, and a
       }
       for (const one of steps) {
         if ('pool' in one)
-          leases.push(budget.pool(one.pool, one.sizeBytes).take(one.sizeBytes, () => {}))
-        else leases.splice(one.release % (leases.length || 1), 1)[0]?.release()
+          reservations.push(budget.pool(one.pool, one.sizeBytes).take(one.sizeBytes, () => {}))
+        else reservations.splice(one.release % (reservations.length || 1), 1)[0]?.release()
         check()
       }
     }),
@@ -51,10 +53,10 @@ test('a pool has its share although another has borrowed all, and borrows what t
   const budget = new MemoryBudget(BUDGET_BYTES)
   const greedy = budget.pool('produce').take(400 + 1_600, () => {})
   const granted: number[] = []
-  const leases = [200, 200, 200].map((size, index) =>
+  const reservations = [200, 200, 200].map((size, index) =>
     budget.pool('fetch').take(size, () => granted.push(index)),
   )
-  expect(leases.map(({ isWaiting }) => isWaiting)).toEqual([false, false, true])
+  expect(reservations.map(({ isWaiting }) => isWaiting)).toEqual([false, false, true])
   greedy.resize(400 + 1_400)
   expect([granted, budget.usedBytes]).toEqual([[2], 2_400])
 })

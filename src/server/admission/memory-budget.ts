@@ -1,13 +1,15 @@
 /**
- * Bounds the memory of all requests and responses of a node. Work takes a {@link Lease} before it
- * allocates, and for all that it needs at once, so nobody holds a part while waiting for the rest.
+ * Bounds the memory of all requests and responses of a node. A request takes a {@link Reservation}
+ * before it allocates. It reserves all that it needs at once, so that it never holds one part while
+ * it waits for the rest.
  *
- * Each kind of work has a pool, so that it never waits behind another kind. A pool is sure of its
- * share of the budget. The other half of the budget is lent to whichever pool asks first.
+ * Each kind of work has its own pool, so that it never queues behind another kind. Half of the
+ * budget is divided into a guaranteed share for each pool. The pools borrow the other half, first
+ * come, first served.
  */
 import { assert } from '../../base/index.ts'
 
-/** The part of the budget that each pool is sure of. */
+/** The fraction of the budget that is guaranteed to each pool. */
 const SHARES = {
   /** Produce requests, until they are answered. */
   produce: 1 / 8,
@@ -17,7 +19,10 @@ const SHARES = {
   large: 1 / 16,
   /** Other requests of clients, until they are answered. */
   requests: 1 / 16,
-  /** Answers that list many partitions, groups or the like, from before they are built until they are sent. */
+  /**
+   * Responses that list many partitions, groups or the like, from before they are built until they
+   * are sent.
+   */
   lists: 1 / 32,
   /** Other long responses without records, until they are sent. */
   responses: 1 / 32,
@@ -57,21 +62,21 @@ export class MemoryBudget {
 }
 
 /** The half of the budget that the pools borrow from. */
-interface Common {
+interface SharedPool {
   /** Negative if a pool has taken more than there was. */
   freeBytes: number
   readonly pools: readonly MemoryPool[]
 }
 
-/** Grants leases in the order in which they were asked for. */
+/** Grants reservations in FIFO order. */
 export class MemoryPool {
   readonly name: PoolName
   readonly #shareBytes: number
-  readonly #common: Common
-  readonly #waiting = new Map<Lease, { sizeBytes: number; onGranted: () => void }>()
+  readonly #common: SharedPool
+  readonly #waiting = new Map<Reservation, { sizeBytes: number; onGranted: () => void }>()
   #usedBytes = 0
 
-  constructor(name: PoolName, shareBytes: number, common: Common) {
+  constructor(name: PoolName, shareBytes: number, common: SharedPool) {
     this.name = name
     this.#shareBytes = shareBytes
     this.#common = common
@@ -85,7 +90,7 @@ export class MemoryPool {
     return this.#waiting.size > 0
   }
 
-  /** What a lease can get without waiting. Negative if the pool is overdrawn. */
+  /** What a reservation can get without waiting. Negative if the pool is overdrawn. */
   get freeBytes(): number {
     if (this.hasWaiters) return Math.min(0, this.#roomBytes)
     return this.#roomBytes
@@ -96,33 +101,33 @@ export class MemoryPool {
     return !this.hasWaiters && this.#usedBytes + sizeBytes <= this.#shareBytes
   }
 
-  /** A lease of no bytes, for an owner that will {@link Lease.resize} it. */
-  open(): Lease {
-    return new Lease(this)
+  /** A reservation of no bytes, for an owner that will {@link Reservation.resize} it. */
+  open(): Reservation {
+    return new Reservation(this)
   }
 
   /**
-   * Asks for `sizeBytes`. If the lease must wait, `onGranted` is called later, inside the call that
-   * frees the memory. So it must only schedule work.
+   * Asks for `sizeBytes`. If the reservation must wait, `onGranted` is called later, inside the
+   * call that frees the memory. So it must only schedule work.
    */
-  take(sizeBytes: number, onGranted: () => void): Lease {
-    const lease = this.open()
-    if (!this.hasWaiters && this.#fits(sizeBytes)) lease.resize(sizeBytes)
-    else this.#waiting.set(lease, { sizeBytes, onGranted })
-    return lease
+  take(sizeBytes: number, onGranted: () => void): Reservation {
+    const reservation = this.open()
+    if (!this.hasWaiters && this.#fits(sizeBytes)) reservation.resize(sizeBytes)
+    else this.#waiting.set(reservation, { sizeBytes, onGranted })
+    return reservation
   }
 
-  /** For {@link Lease}. */
-  isWaiting(lease: Lease): boolean {
-    return this.#waiting.has(lease)
+  /** For {@link Reservation}. */
+  isWaiting(reservation: Reservation): boolean {
+    return this.#waiting.has(reservation)
   }
 
-  /** For {@link Lease}: ends its wait. */
-  cancel(lease: Lease): void {
-    if (this.#waiting.delete(lease)) this.#grant()
+  /** For {@link Reservation}: ends its wait. */
+  cancel(reservation: Reservation): void {
+    if (this.#waiting.delete(reservation)) this.#grant()
   }
 
-  /** For {@link Lease}: counts bytes, or takes them off again when negative. */
+  /** For {@link Reservation}: counts bytes, or takes them off again when negative. */
   add(sizeBytes: number): void {
     const borrowedBefore = this.#borrowedBytes
     this.#usedBytes += sizeBytes
@@ -150,17 +155,17 @@ export class MemoryPool {
 
   #grant(): void {
     if (!this.hasWaiters) return
-    for (const [lease, { sizeBytes, onGranted }] of this.#waiting) {
+    for (const [reservation, { sizeBytes, onGranted }] of this.#waiting) {
       if (!this.#fits(sizeBytes)) return
-      this.#waiting.delete(lease)
-      lease.resize(sizeBytes)
+      this.#waiting.delete(reservation)
+      reservation.resize(sizeBytes)
       onGranted()
     }
   }
 }
 
 /** Bytes of a pool that one request or response holds, or waits for. */
-export class Lease {
+export class Reservation {
   readonly pool: MemoryPool
   #sizeBytes = 0
 
@@ -168,7 +173,7 @@ export class Lease {
     this.pool = pool
   }
 
-  /** 0 while the lease waits. */
+  /** 0 while the reservation waits. */
   get sizeBytes(): number {
     return this.#sizeBytes
   }
@@ -177,7 +182,7 @@ export class Lease {
     return this.pool.isWaiting(this)
   }
 
-  /** The bytes that it keeps from others who wait for its pool. */
+  /** The reserved bytes if other reservations are waiting for the same pool, otherwise 0. */
   get contendedBytes(): number {
     return this.pool.hasWaiters ? this.#sizeBytes : 0
   }
@@ -189,7 +194,7 @@ export class Lease {
     if (grownBytes !== 0) this.pool.add(grownBytes)
   }
 
-  /** Gives the memory back, or ends the wait for it. May be called again. */
+  /** Releases the memory, or cancels the wait for it. Idempotent. */
   release(): void {
     this.pool.cancel(this)
     this.resize(0)

@@ -1,7 +1,7 @@
 /**
- * Connections beyond the limit of a listener that brokers share with clients. Nobody knows who has
- * opened a connection before its first request. So a few more are accepted, and each is closed
- * unless a node speaks on it.
+ * Connections beyond the limit of a listener that brokers share with clients. The listener cannot
+ * tell a broker from a client before the first request. So it accepts a few extra connections, and
+ * closes each one that turns out to be a client's.
  */
 import { WireError } from '../../wire/index.ts'
 import type { Caller } from './admission.ts'
@@ -29,7 +29,9 @@ export class OverflowConnections {
     return this.#overflow.size
   }
 
-  /** The oldest one makes room, so that silent connections cannot keep a follower out. */
+  /**
+   * Evicts the oldest connection if the set is full, so that idle ones cannot lock a follower out.
+   */
   add(connection: OverflowConnection): void {
     const [oldest] = this.#overflow
     if (this.#overflow.size >= OVERFLOW_CONNECTIONS_MAX) oldest?.destroy()
@@ -37,8 +39,8 @@ export class OverflowConnections {
   }
 
   /**
-   * A follower stays for good. Throws {@link TooManyConnections} if an overflow connection turns
-   * out to be a client's.
+   * Turns a follower's connection into a regular one. Throws {@link TooManyConnections} if an
+   * overflow connection turns out to be a client's.
    */
   identify(connection: OverflowConnection, caller: Caller): void {
     if (!this.#overflow.has(connection) || connection.isLoggingIn) return

@@ -1,14 +1,17 @@
 /** Decides, frame by frame, when a connection gets the memory for its next request. */
 import { isAppend } from '../quotas/throttle.ts'
-import type { Lease, MemoryBudget, MemoryPool, PoolName } from './memory-budget.ts'
+import type { Reservation, MemoryBudget, MemoryPool, PoolName } from './memory-budget.ts'
 
-/** A request that takes no more needs no lease, so heartbeats and commits never wait behind records. */
+/**
+ * A request up to this size needs no reservation, so heartbeats and offset commits never queue
+ * behind records.
+ */
 export const FREE_REQUEST_BYTES = 16 * 1024
 /** Approximate memory used by one decoded element of a request. */
 export const ELEMENT_BYTES = 200
 /** The bytes of one partition in a Fetch, which is the usual element of a long request. */
 const ENCODED_ELEMENT_BYTES = 16
-/** What the decoder's limit of 50,000 elements comes to. */
+/** The memory of a request at the decoder's limit of 50,000 elements. */
 const DECODED_BYTES_MAX = 10_000_000
 
 /** The request that a connection will start next. Its frame may still be arriving. */
@@ -16,7 +19,7 @@ export interface NextRequest {
   readonly apiKey: number
   readonly sizeBytes: number
   readonly isOfNode: boolean
-  /** No earlier request of the connection is unanswered. */
+  /** The connection has no other request in flight. */
   readonly isAlone: boolean
 }
 
@@ -24,9 +27,12 @@ export class RequestMemory {
   readonly #budget: MemoryBudget
   readonly #onGranted: () => void
   /** For the next request. */
-  #lease: Lease | null = null
-  /** A place in line while unsent responses have overdrawn their pool. */
-  #responsesWait: Lease | null = null
+  #reservation: Reservation | null = null
+  /**
+   * An empty reservation that waits in the `responses` pool while unsent responses have overdrawn
+   * it.
+   */
+  #responsesWait: Reservation | null = null
 
   /** @param onGranted called when it is time to ask {@link admits} again */
   constructor(budget: MemoryBudget, onGranted: () => void) {
@@ -36,12 +42,15 @@ export class RequestMemory {
 
   /** The pool for which the next request waits. */
   get awaitedPool(): PoolName | null {
-    return [this.#lease, this.#responsesWait].find((lease) => lease?.isWaiting)?.pool.name ?? null
+    return (
+      [this.#reservation, this.#responsesWait].find((reservation) => reservation?.isWaiting)?.pool
+        .name ?? null
+    )
   }
 
-  /** See {@link Lease.contendedBytes}. */
+  /** See {@link Reservation.contendedBytes}. */
   get contendedBytes(): number {
-    return this.#lease?.contendedBytes ?? 0
+    return this.#reservation?.contendedBytes ?? 0
   }
 
   /**
@@ -51,32 +60,35 @@ export class RequestMemory {
   admits(next: NextRequest): boolean {
     const { apiKey, sizeBytes, isOfNode, isAlone } = next
     const isProduce = isAppend(apiKey)
-    if (!isOfNode && !isProduce && !this.#mayAnswer()) return false
-    if (this.#lease !== null) return !this.#lease.isWaiting
+    if (!isOfNode && !isProduce && !this.#hasRoomForResponses()) return false
+    if (this.#reservation !== null) return !this.#reservation.isWaiting
     const costBytes = isProduce || isOfNode ? sizeBytes : sizeBytes + decodedBytesOf(sizeBytes)
     const overlaps = isProduce && !isAlone
     if (costBytes <= FREE_REQUEST_BYTES && !overlaps) return true
     const pool = this.#poolOf(next)
-    // Under load each producer has one request under way, as in Kafka. More would only queue up.
+    // Under load each producer has one request in flight, as in Kafka. More would only queue up.
     if (overlaps && !pool.canSpare(costBytes)) return false
-    this.#lease = pool.take(costBytes, this.#onGranted)
-    return !this.#lease.isWaiting
+    this.#reservation = pool.take(costBytes, this.#onGranted)
+    return !this.#reservation.isWaiting
   }
 
-  /** The admitted request starts. Returns its lease, if it has one, which the caller must release. */
-  start(): Lease | null {
-    const lease = this.#lease
-    this.#lease = null
-    if (lease?.pool.name !== 'nodes') return lease
+  /**
+   * The admitted request starts. Returns its reservation, if it has one, which the caller must
+   * release.
+   */
+  start(): Reservation | null {
+    const reservation = this.#reservation
+    this.#reservation = null
+    if (reservation?.pool.name !== 'nodes') return reservation
     // A node's request may wait for long, and must not keep the next vote out.
-    lease.release()
+    reservation.release()
     return null
   }
 
   close(): void {
-    this.#lease?.release()
+    this.#reservation?.release()
     this.#responsesWait?.release()
-    this.#lease = this.#responsesWait = null
+    this.#reservation = this.#responsesWait = null
   }
 
   #poolOf({ apiKey, sizeBytes, isOfNode }: NextRequest): MemoryPool {
@@ -84,8 +96,10 @@ export class RequestMemory {
     return this.#budget.pool(isAppend(apiKey) ? 'produce' : 'requests', sizeBytes)
   }
 
-  /** Any request may have a long response, so none starts while those have no room. */
-  #mayAnswer(): boolean {
+  /**
+   * Any request may have a large response, so none starts while the `responses` pool is overdrawn.
+   */
+  #hasRoomForResponses(): boolean {
     if (this.#responsesWait?.isWaiting === true) return false
     const pool = this.#budget.pool('responses')
     this.#responsesWait = pool.freeBytes < 0 ? pool.take(0, this.#onGranted) : null

@@ -12,7 +12,7 @@ test('cached records count in the budget, and give way to a response that waits'
   expect([cache.resize(0), response.isWaiting]).toEqual([true, false])
 })
 
-test('a list keeps its lease while it is built, also for a client that has left, but no place in line', async () => {
+test('a list keeps its reservation while it is built, also for a client that has left, but no place in line', async () => {
   const budget = new MemoryBudget(1_600)
   const open = () => new ResponseMemory({ budget, buffers: new BufferPool(0), isNode: false })
   const [building, waiting] = [open(), open()]

@@ -1,14 +1,17 @@
 import { POOLED_BYTES_MIN } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { CacheMemory } from '../../log/index.ts'
-import type { Lease, MemoryBudget, PoolName } from './memory-budget.ts'
+import type { Reservation, MemoryBudget, PoolName } from './memory-budget.ts'
 
-/** A response of this size needs no lease: the kernel usually takes it at once. */
+/** A response of this size needs no reservation: the kernel usually takes it at once. */
 export const FREE_RESPONSE_BYTES = 64 * 1024
-/** Approximate memory used by one element of an answer while that is built and encoded. */
-export const ANSWER_ELEMENT_BYTES = 400
-/** An answer with at most this many elements needs no lease, so it never waits behind long ones. */
-export const FREE_ANSWER_ELEMENTS = 250
+/** Approximate memory used by one element of a response while that is built and encoded. */
+export const RESPONSE_ELEMENT_BYTES = 400
+/**
+ * A response with at most this many elements needs no reservation, so it never waits behind long
+ * ones.
+ */
+export const FREE_RESPONSE_ELEMENTS = 250
 /** One response takes at most this part of the free memory, so that the next ones find some. */
 const FREE_SHARE = 1 / 4
 
@@ -16,27 +19,33 @@ const FREE_SHARE = 1 / 4
 export interface ResponseOwner {
   readonly budget: MemoryBudget
   readonly buffers: BufferPool
-  /** Answers to nodes are neither counted nor cut short: they free memory, or keep the cluster alive. */
+  /**
+   * Responses to nodes are neither counted nor limited, because they free memory or keep the
+   * cluster alive.
+   */
   readonly isNode: boolean
 }
 
 /** The memory of one response, from the first read until the kernel has taken the last byte. */
 export class ResponseMemory {
-  /** The client has asked for a long wait, and the request keeps its lease meanwhile. */
+  /** The client has asked for a long wait, and the request keeps its reservation meanwhile. */
   isLongPoll = false
-  /** What the request's batches have come to, on whichever thread. */
+  /** The decompressed size of the request's batches, whichever thread decompressed them. */
   decompressedBytes = 0
   readonly #owner: ResponseOwner
   /** Null until it has records: most responses have none. */
   #buffers: Buffer[] | null = null
   #frame: Buffer | null = null
   /** For the records beyond {@link FREE_RESPONSE_BYTES}. */
-  #records: Lease | null = null
+  #records: Reservation | null = null
   /** For the rest of a long response. */
-  #encoded: Lease | null = null
+  #encoded: Reservation | null = null
   /** For a long list: first its estimated size, then its encoded one. */
-  #list: Lease | null = null
-  /** A handler goes on when its client has left, so its lease outlasts the connection. */
+  #list: Reservation | null = null
+  /**
+   * A handler keeps running after its client disconnects, so its reservation outlives the
+   * connection.
+   */
   #isBuilding = false
   #heldBytes = 0
   #endWait: (() => void) | null = null
@@ -48,8 +57,8 @@ export class ResponseMemory {
 
   /** The pool for which {@link reserveBatch} or {@link reserveList} waits. */
   get awaitedPool(): PoolName | null {
-    const lease = this.#list ?? this.#records
-    return lease?.isWaiting === true ? lease.pool.name : null
+    const reservation = this.#list ?? this.#records
+    return reservation?.isWaiting === true ? reservation.pool.name : null
   }
 
   get isForNode(): boolean {
@@ -61,7 +70,7 @@ export class ResponseMemory {
     return this.#isClosed
   }
 
-  /** See {@link Lease.contendedBytes}. */
+  /** See {@link Reservation.contendedBytes}. */
   get contendedBytes(): number {
     return (
       (this.#records?.contendedBytes ?? 0) + ((this.#list ?? this.#encoded)?.contendedBytes ?? 0)
@@ -95,9 +104,11 @@ export class ResponseMemory {
     if (this.#owner.isNode) return Infinity
     const neededBytes = this.#heldBytes + wantedBytes - FREE_RESPONSE_BYTES
     if (neededBytes > (this.#records?.sizeBytes ?? 0) && !this.#isClosed) {
-      const lease = (this.#records ??= this.#owner.budget.pool('fetch').open())
-      const fairBytes = Math.floor((lease.sizeBytes + lease.pool.freeBytes) * FREE_SHARE)
-      lease.resize(Math.max(lease.sizeBytes, Math.min(neededBytes, fairBytes)))
+      const reservation = (this.#records ??= this.#owner.budget.pool('fetch').open())
+      const fairBytes = Math.floor(
+        (reservation.sizeBytes + reservation.pool.freeBytes) * FREE_SHARE,
+      )
+      reservation.resize(Math.max(reservation.sizeBytes, Math.min(neededBytes, fairBytes)))
     }
     return Math.max(0, FREE_RESPONSE_BYTES + (this.#records?.sizeBytes ?? 0) - this.#heldBytes)
   }
@@ -124,7 +135,9 @@ export class ResponseMemory {
     if (!this.#isClosed) this.#records?.resize(Math.max(0, this.#heldBytes - FREE_RESPONSE_BYTES))
   }
 
-  /** Also reuses the request's frame after the response is sent. The frame has its own lease. */
+  /**
+   * Also reuses the request's frame after the response is sent. The frame has its own reservation.
+   */
   holdFrame(frame: Buffer): void {
     if (frame.length >= POOLED_BYTES_MIN) this.#frame = frame
   }
@@ -169,16 +182,16 @@ const BUDGET_SHARE = 1 / 16
 const CACHE_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * The memory of the read cache: a lease on the `fetch` pool. It never waits, and does
+ * The memory of the read cache: a reservation on the `fetch` pool. It never waits, and does
  * not grow while a response waits.
  */
 export function cacheMemoryOf(budget: MemoryBudget): CacheMemory {
-  const lease = budget.pool('fetch').open()
+  const reservation = budget.pool('fetch').open()
   return {
     sizeBytesMax: Math.min(CACHE_BYTES_MAX, budget.sizeBytesMax * BUDGET_SHARE),
     resize(sizeBytes) {
-      if (sizeBytes - lease.sizeBytes > Math.max(0, lease.pool.freeBytes)) return false
-      lease.resize(sizeBytes)
+      if (sizeBytes - reservation.sizeBytes > Math.max(0, reservation.pool.freeBytes)) return false
+      reservation.resize(sizeBytes)
       return true
     },
   }

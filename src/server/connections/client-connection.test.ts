@@ -176,7 +176,7 @@ describe('ClientConnection', () => {
     expect(connection.written).toEqual(['re:p1', 're:p2', 're:x'])
   })
 
-  test('lets Produce requests prepare side by side, and append in order before any other request starts', async () => {
+  test('lets Produce requests prepare concurrently, and append in order before any other request starts', async () => {
     const { connection, started, slots, answer } = serve()
     connection.data(frames('p-1', 'p-none', 'p-2', 'x'))
     expect(started).toEqual(['p-1', 'p-none', 'p-2'])
@@ -197,7 +197,7 @@ describe('ClientConnection', () => {
     expect(slots.get('p-2')?.isFirst).toBe(true)
   })
 
-  test('uses the memory of a frame again when its answer has left, not before', async () => {
+  test('reuses the buffer of a frame only after its response is sent', async () => {
     const buffers = new BufferPool(1024 * 1024)
     const { connection, answer } = serve(undefined, { buffers })
     const [kept, released] = ['k'.repeat(20_000), 'p'.repeat(20_000)]
@@ -211,7 +211,7 @@ describe('ClientConnection', () => {
     expect(buffers.heldBytes).toBe(32 * 1024)
   })
 
-  test('starts nothing new while the client does not read its answers', () => {
+  test('starts nothing new while the client does not read its responses', () => {
     const { connection, started } = serve()
     connection.data(frames('long', 'now'))
     settle()
@@ -249,7 +249,7 @@ describe('ClientConnection', () => {
     expect(connection.isDestroyed).toBe(true)
   })
 
-  test('serves what came whole before bytes that are no frame', async () => {
+  test('serves the complete requests that precede a malformed frame', async () => {
     const { connection, problems, started, answer } = serve()
     connection.data(Buffer.concat([frames('a', 'b'), Buffer.from('ffffffff', 'hex')]))
     expect(started).toEqual(['a'])
@@ -260,7 +260,7 @@ describe('ClientConnection', () => {
     expect(connection.isDestroyed).toBe(true)
   })
 
-  test('lets answers go out before it closes', () => {
+  test('sends pending responses before it closes', () => {
     const { connection, problems, closed } = serve()
     connection.bufferedBytes = 100
     connection.data(frames('now', '!'))
@@ -271,7 +271,7 @@ describe('ClientConnection', () => {
     expect(closed()).toBe(1)
   })
 
-  test('tells who waits for it that the client is gone, once', () => {
+  test('calls each disconnect callback once when the client disconnects', () => {
     const { connection, client } = serve()
     const calls: string[] = []
     client.onceClosed(() => calls.push('told'))
@@ -283,7 +283,7 @@ describe('ClientConnection', () => {
     expect(calls).toEqual(['told', 'late'])
   })
 
-  test('lets others have a turn after some milliseconds of requests', () => {
+  test('yields to the event loop after some milliseconds of requests', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const [first, second] = [serve(admission), serve(admission)]
     first.connection.data(frames('slow', 'slow', 'slow', 'now'))
@@ -368,7 +368,7 @@ describe('ClientConnection, when memory is short', () => {
     expect(budget.usedBytes).toBe(0)
   })
 
-  test('lets a few pipelining producers read far ahead, until they have caught up', () => {
+  test('lets a few pipelining producers read in bulk, until they have caught up', () => {
     // A budget of this size has one permit.
     const admission = new Admission(clock, 10_000_000)
     const [first, second] = [serve(admission).connection, serve(admission).connection]

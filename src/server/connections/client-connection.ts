@@ -1,10 +1,11 @@
 /**
- * One client: frames in, responses out, in the order of the requests.
+ * One client connection: receives request frames, and sends the responses in request order.
  *
- * Like Kafka, a connection has one request under way at a time, so a client never sees the effect
- * of a later request before that of an earlier one. Produce requests are the exception: they append
- * in order (`slot.ts`) and wait for replication or the disk side by side, so that a pipelining
- * producer shares one flush among its requests.
+ * As in Kafka, a connection has one request in flight at a time, so a client never sees the effect
+ * of a later request before that of an earlier one. Produce, RestoreAppend and WriteShareGroupState
+ * are the exceptions: the next request need not wait for their response (`slot.ts`). They wait for
+ * replication or the disk concurrently, so that the requests of a pipelining producer share one
+ * flush.
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
@@ -12,7 +13,7 @@ import type { Connection, Turns } from '../../io/index.ts'
 import { JoinGroupRequest, SyncGroupRequest } from '../../protocol/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
-import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
+import type { Authenticator, SaslConnection } from '../sasl/authenticator.ts'
 import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
 import type { Caller, Resource, TrafficClass } from '../admission/admission.ts'
 import { ResponseMemory, FREE_RESPONSE_BYTES } from '../admission/response-memory.ts'
@@ -24,14 +25,14 @@ import type { StreamOptions } from './request-stream.ts'
 import { Slot } from './slot.ts'
 
 /** How many requests of one connection may be in flight at once. */
-const OVERLAPPING_MAX = 64
+const IN_FLIGHT_MAX = 64
 /** Enough for a heartbeat, a short record, or a commit of twenty offsets. */
 const LIGHT_FRAME_BYTES = 512
 /** A short frame can hold megabytes of compressed records. This much takes less than a millisecond. */
 const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
-/** Stands in for a problem when the authenticator ends the connection. */
+/** The close reason when the authenticator ends the connection. */
 const FINISHED = new WireError('The login has failed or expired')
-/** The same when the node stops. */
+/** The close reason when the node shuts down. */
 const STOPPED = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
@@ -49,7 +50,7 @@ export interface ClientConnectionOptions extends StreamOptions {
   /** Who the client is before any SASL exchange. */
   readonly session: Session
   /** Only on SASL listeners. */
-  readonly authenticate?: ((connection: Guarded) => Authenticator) | null | undefined
+  readonly authenticate?: ((connection: SaslConnection) => Authenticator) | null | undefined
   /** The connection came in on a controller's listener. */
   readonly isToController: boolean
   readonly newStart: (client: ClientConnection) => StartRequest
@@ -70,16 +71,16 @@ export class ClientConnection implements ResponseOwner {
   readonly #startRequest: StartRequest
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
-  /** Requests under way, oldest first. */
+  /** Requests in flight, oldest first. */
   readonly #slots: Slot[] = []
   /**
-   * Not a Set: the tables that one outgrows keep their entries, and with them whole requests, until
-   * the next full garbage collection.
+   * An array, because a Set that grows leaves its old hash tables behind. They keep their entries,
+   * and with them whole requests, alive until the next full garbage collection.
    */
   readonly #closeHandlers: Array<() => void> = []
   /** Why the connection will close, once the earlier requests are answered. */
   #problem: FrameProblem | Error | null = null
-  /** The responses of which the kernel has not taken all, oldest first. */
+  /** The responses that are not yet completely written to the socket, oldest first. */
   readonly #unsent: ResponseMemory[] = []
   #unsentBytes = 0
   #writtenBytes = 0
@@ -90,9 +91,9 @@ export class ClientConnection implements ResponseOwner {
   #wasFetch = false
   #lastFrameBytes = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
-  #isOver = false
+  #isEnded = false
   #isClosed = false
-  #hasClientLeft = false
+  #hasDisconnected = false
   #awaitsTurn = false
   #holdsAppends = false
 
@@ -110,7 +111,7 @@ export class ClientConnection implements ResponseOwner {
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => {
       // A request that waits for its turn still runs, because with acks=0 a client need not stay.
-      if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasClientLeft = true
+      if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasDisconnected = true
       else this.#onClose()
     })
   }
@@ -141,12 +142,12 @@ export class ClientConnection implements ResponseOwner {
     return this.#options.isToController || this.#isFollower
   }
 
-  /** The turns of the connection's class. */
+  /** The event loop scheduler of the connection's traffic class. */
   get turns(): Turns {
     return this.#options.admission.turns[this.#trafficClass]
   }
 
-  /** What the connection waits for because others have it. */
+  /** The saturated resource for which the connection is waiting, if any. */
   get awaitedResource(): Resource | null {
     const pool = this.#memory.awaitedPool ?? this.#slots.at(-1)?.memory.awaitedPool ?? null
     if (pool !== null) return `memory-${pool}`
@@ -154,8 +155,8 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /**
-   * The memory that others wait for, and that stays in use for as long as this client likes: until
-   * it sends the rest of a frame, reads a response, or its long poll ends.
+   * The contended memory that only this client can release: by sending the rest of a frame, by
+   * reading a response, or by ending its long poll.
    */
   get withheldBytes(): number {
     const isClientsTurn =
@@ -164,12 +165,15 @@ export class ClientConnection implements ResponseOwner {
     const isPolling = last?.memory.isLongPoll === true && last.memory.awaitedPool === null
     return (
       (isClientsTurn ? this.#memory.contendedBytes : 0) +
-      (isPolling ? (last.lease?.contendedBytes ?? 0) : 0) +
+      (isPolling ? (last.reservation?.contendedBytes ?? 0) : 0) +
       this.#unsent.reduce((sum, { contendedBytes }) => sum + contendedBytes, 0)
     )
   }
 
-  /** Notes who has sent the request that starts. Its class lasts until the next one is decoded. */
+  /**
+   * Records who sent the current request. That decides the traffic class until the next request is
+   * decoded.
+   */
   identify(caller: Caller): void {
     this.#isFollower = caller === 'follower'
   }
@@ -179,7 +183,7 @@ export class ClientConnection implements ResponseOwner {
    * removes the handler.
    */
   onceClosed(handler: () => void): () => void {
-    if (this.#isOver) handler()
+    if (this.#isEnded) handler()
     else this.#closeHandlers.push(handler)
     return () => {
       const index = this.#closeHandlers.indexOf(handler)
@@ -194,10 +198,10 @@ export class ClientConnection implements ResponseOwner {
 
   /** Starts no more requests, and closes after the pending responses. */
   finish(): void {
-    this.#closeAfterAnswers(FINISHED)
+    this.#closeAfterResponses(FINISHED)
   }
 
-  /** True while a request that brings records is unanswered. */
+  /** True while a request that appends records is unanswered. */
   get isAppending(): boolean {
     return this.#slots.some(({ apiKey }) => isAppend(apiKey))
   }
@@ -207,7 +211,7 @@ export class ClientConnection implements ResponseOwner {
     return this.#slots.length > 0
   }
 
-  /** While this is set, requests that bring records do not start, nor do those behind them. */
+  /** While this is set, requests that append records do not start, nor do those behind them. */
   holdAppends(isHeld: boolean): void {
     this.#holdsAppends = isHeld
     this.#pump()
@@ -217,7 +221,7 @@ export class ClientConnection implements ResponseOwner {
   stop(): void {
     const last = this.#slots.at(-1)
     if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, STOPPED)
-    this.#closeAfterAnswers(this.#problem ?? STOPPED)
+    this.#closeAfterResponses(this.#problem ?? STOPPED)
     this.#pump()
   }
 
@@ -228,21 +232,21 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#isOver || this.#problem !== null) return
+    if (this.#isEnded || this.#problem !== null) return
     this.lastActiveMs = this.#options.clock.monotonicMs()
     this.#problem = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
     this.#pump()
-    if (!this.#isOver) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
+    if (!this.#isEnded) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #pump(): void {
     const { frames } = this.stream
-    while (!this.#isOver && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
+    while (!this.#isEnded && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
       this.#start(frames.shift() as Buffer)
     }
-    if (this.#isOver) return
-    if (this.#hasClientLeft && (frames.length === 0 || this.#isBackedUp)) return this.#onClose()
+    if (this.#isEnded) return
+    if (this.#hasDisconnected && (frames.length === 0 || this.#isBackedUp)) return this.#onClose()
     if (this.#problem !== null && frames.length === 0 && this.#slots.length === 0) {
       return this.#close(this.#problem)
     }
@@ -265,8 +269,9 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #mayOverlap(last: Slot, apiKey: number): boolean {
-    if (this.#slots.length >= OVERLAPPING_MAX) return false
-    // Appends wait for their place themselves. The bare token of a login can only look like one.
+    if (this.#slots.length >= IN_FLIGHT_MAX) return false
+    // Appends enforce their own order (`slot.ts`). During a login, a raw SASL token may happen to
+    // look like an append.
     return last.hasTakenEffect || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
   }
 
@@ -277,7 +282,8 @@ export class ClientConnection implements ResponseOwner {
   #mayReceive(): boolean {
     const { frames, reader, isGrowing } = this.stream
     if (frames.length > 0) {
-      // To pause and resume costs system calls, and most clients send no more before their answer.
+      // Pausing and resuming cost system calls, and most clients send nothing more until they have
+      // the response.
       const isLone = frames.length === 1 && !reader.isInsideFrame
       return this.#awaitsTurn && isLone && (frames[0] as Buffer).length <= FREE_REQUEST_BYTES
     }
@@ -327,23 +333,23 @@ export class ClientConnection implements ResponseOwner {
       exchange = response ? { response } : this.#startRequest(frame, slot)
     } catch (error) {
       slot.drop()
-      return this.#closeAfterAnswers(asProblem(error))
+      return this.#closeAfterResponses(asProblem(error))
     }
     const { response, decodedBytes = 0 } = exchange
     this.#wasHeavy = isHeavy
     this.#slots.push(slot)
-    if (!(response instanceof Promise)) return this.#answer(slot, response)
-    slot.lease?.resize(frame.length + decodedBytes)
+    if (!(response instanceof Promise)) return this.#sendResponse(slot, response)
+    slot.reservation?.resize(frame.length + decodedBytes)
     response.then(
       (late) => {
-        this.#answer(slot, late)
+        this.#sendResponse(slot, late)
         this.#pump() // Requests that had to wait for this one may start.
       },
       (error: unknown) => this.#fail(slot, error),
     )
   }
 
-  #closeAfterAnswers(problem: FrameProblem | Error): void {
+  #closeAfterResponses(problem: FrameProblem | Error): void {
     this.stream.frames.length = 0
     this.#problem = problem
   }
@@ -353,20 +359,20 @@ export class ClientConnection implements ResponseOwner {
     const index = this.#slots.indexOf(slot)
     if (index === -1) return
     for (const dropped of this.#slots.splice(index)) dropped.drop()
-    this.#closeAfterAnswers(asProblem(error))
+    this.#closeAfterResponses(asProblem(error))
     this.#pump()
   }
 
   /** Sends the response, and those behind it, once all earlier ones are sent. */
-  #answer(answered: Slot, response: readonly Buffer[] | null): void {
+  #sendResponse(answered: Slot, response: readonly Buffer[] | null): void {
     answered.tookEffect()
-    if (this.#isOver) return
+    if (this.#isEnded) return
     answered.response = response
     this.#wasHeavy ||= answered.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
     answered.memory.countEncoded(response === null ? 0 : sizeOf(response))
     for (let slot = this.#slots[0]; slot?.response !== undefined; slot = this.#slots[0]) {
       this.#slots.shift()
-      slot.lease?.release()
+      slot.reservation?.release()
       if (slot.response === null) slot.memory.drop()
       else this.#write(slot.response, slot.memory)
     }
@@ -390,7 +396,7 @@ export class ClientConnection implements ResponseOwner {
 
   /** Ends the connection; what is written already still goes out. */
   #close(problem: FrameProblem | Error): void {
-    if (this.#isOver) return
+    if (this.#isEnded) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
     if (problem !== STOPPED) {
       if (this.isLoggingIn && !isBug) this.#authenticator?.report(problem.message)
@@ -404,8 +410,8 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #end(): void {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#isEnded) return
+    this.#isEnded = true
     this.stream.frames.length = 0
     this.throttle.close()
     this.#memory.close()
@@ -423,7 +429,7 @@ export class ClientConnection implements ResponseOwner {
   }
 }
 
-/** These requests wait for other clients, for as long as their sender likes. */
+/** These requests wait for other clients, with a timeout that the sender chooses. */
 function isLongPoll(apiKey: number): boolean {
   return isFetch(apiKey) || apiKey === JoinGroupRequest.key || apiKey === SyncGroupRequest.key
 }

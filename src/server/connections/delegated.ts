@@ -36,24 +36,24 @@ export interface DelegationOptions {
 /** Serves one connection. Closes it if the client names a user and may not. */
 export function withDelegation(next: Dispatch, options: DelegationOptions): Dispatch {
   const { authorizer, routes, secret } = options
-  // Without an authorizer any client passes for a node, and could spend another user's quota.
-  const isBelieved = authorizer !== null || secret !== undefined
+  // Without an authorizer any client can pose as a node, and could use up another user's quota.
+  const isTrusted = authorizer !== null || secret !== undefined
   /** Is set once, so the connection never gets the node's rights back. */
   let user: Pick<Session, 'principal' | 'clientHost'> | null = null
   return {
     start(frame, origin) {
       if (user !== null) {
-        const session: Session = isBelieved
+        const session: Session = isTrusted
           ? { ...origin.session, ...user, proof: 'envelope' }
           : origin.session
         return next.start(frame, { ...origin, session, routes })
       }
-      const naming = namingIn(frame)
+      const naming = decodeActAsUser(frame)
       if (naming === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
         const response = refusePrefixedFrame(frame)
         return response === null ? next.start(frame, origin) : { response }
       }
-      if (naming === null || !mayVouch(origin.session, naming.user, options)) {
+      if (naming === null || !mayImpersonate(origin.session, naming.user, options)) {
         throw new WireError('Cannot serve a request for another user: only nodes may send one')
       }
       user = { principal: naming.user.principal, clientHost: naming.user.clientHost }
@@ -62,8 +62,11 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
   }
 }
 
-/** Naming a user gives that user's rights, so only somebody who has all rights may do it. */
-function mayVouch(
+/**
+ * Impersonating a user grants that user's permissions, so only a caller with all permissions may do
+ * it.
+ */
+function mayImpersonate(
   { listenerName, principal }: Session,
   named: NamedUser,
   { authorizer, interBrokerName, secret }: DelegationOptions,
@@ -73,7 +76,7 @@ function mayVouch(
 }
 
 /** The user whom a request names, and the response that accepts it. Null for any other request. */
-function namingIn(frame: Buffer): { user: NamedUser; accepted: Buffer[] } | null {
+function decodeActAsUser(frame: Buffer): { user: NamedUser; accepted: Buffer[] } | null {
   const older = actAsUserInSasl
   const isOlder = isRequest(frame, older.carrier)
   const request = isOlder || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null

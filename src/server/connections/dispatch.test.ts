@@ -3,7 +3,7 @@ import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../../protocol/index.ts'
 import { Admission } from '../admission/admission.ts'
-import { noLease } from '../answer-sizes.ts'
+import { noReservation } from '../response-sizes.ts'
 import { everybody } from '../rights.ts'
 import { Dispatcher } from './dispatch.ts'
 import { defineHandler } from '../handler.ts'
@@ -45,7 +45,7 @@ function frame(partitions: number, name: string): Buffer {
 function dispatch(partitions: number, topic = 't') {
   const log: string[] = []
   const handler = defineHandler(ListOffsetsApi, {
-    answerElements: noLease,
+    responseElements: noReservation,
     rights: everybody,
     handle() {
       log.push('handled')

@@ -13,30 +13,36 @@ import type { Refusal, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
 import type { Exchange } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
-import { refusalAtDoor } from '../door.ts'
+import { validateRequest } from '../validate-request.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { QuotaLedger } from '../../security/quotas/index.ts'
 import type { Admission, Caller } from '../admission/admission.ts'
 import { callerOf } from '../admission/caller.ts'
 import { ELEMENT_BYTES } from '../admission/request-memory.ts'
-import { ANSWER_ELEMENT_BYTES, FREE_ANSWER_ELEMENTS } from '../admission/response-memory.ts'
-import { questionOf, withCorrelationId } from '../admission/shared-answers.ts'
-import type { BuiltAnswer } from '../admission/shared-answers.ts'
+import { RESPONSE_ELEMENT_BYTES, FREE_RESPONSE_ELEMENTS } from '../admission/response-memory.ts'
+import { requestKeyOf, withCorrelationId } from '../admission/shared-responses.ts'
+import type { BuiltResponse } from '../admission/shared-responses.ts'
 import { Meter } from '../quotas/meter.ts'
 import { isAppend } from '../quotas/throttle.ts'
 import type { NodeServices } from '../services.ts'
 
 /** Shorter frames have few elements, so they are decoded in one step. */
 const LONG_FRAME_BYTES = 16 * 1024
-/** So is a long frame with at most this many elements, such as a producer's few large batches. */
+/**
+ * A long frame is also decoded in one step if it has at most this many elements, such as a
+ * producer's few large batches.
+ */
 const FEW_ELEMENTS = 200
 /**
  * With this many elements, decoding, handling and encoding each take milliseconds. Each then runs
  * in its own event loop turns.
  */
 const LARGE_ELEMENTS = 4_000
-/** If a request that may wait less than this takes long, that is the node's fault. */
+/**
+ * A request that may wait at least this long is a long poll. A shorter one that takes long is the
+ * node's fault, and does not count against the client.
+ */
 const LONG_POLL_MS = 5_000
 
 /** Starts the request in a frame; throws {@link WireError}. */
@@ -44,7 +50,7 @@ export interface Dispatch {
   start(frame: Buffer, origin: Origin): Exchange
 }
 
-/** What is the same for all requests of a dispatcher. */
+/** The dependencies that all requests of a dispatcher share. */
 interface Shared<Services> {
   readonly services: Services
   readonly metrics: RequestMetrics
@@ -69,7 +75,7 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
 
   /**
    * Starts one request. Throws {@link WireError} when the bytes are bad or the API is not served:
-   * there is no answer that the client could read, so its connection is closed, as Kafka does.
+   * there is no response that the client could read, so its connection is closed, as Kafka does.
    */
   start(frame: Buffer, origin: Origin): Exchange {
     const request = decodeRequest(frame)
@@ -93,7 +99,7 @@ class Call<Services extends NodeServices> {
   readonly #startedMs: number
   readonly #meter: Meter | null
   #pace: Pace
-  /** The request or its answer has {@link LARGE_ELEMENTS}. */
+  /** The request or its response has {@link LARGE_ELEMENTS}. */
   #isLarge = false
   #decoded: unknown
   #caller: Caller = 'client'
@@ -133,18 +139,21 @@ class Call<Services extends NodeServices> {
     return this.#pace.inTurn(() => this.#respond(decoded, reader))
   }
 
-  #respond(decoded: unknown, reader: Reader): Answer {
-    const leaseBytes = this.#accept(decoded, reader)
-    if (leaseBytes > 0) return this.#answerWithLease(leaseBytes, reader)
+  #respond(decoded: unknown, reader: Reader): EncodedResponse {
+    const reservationBytes = this.#accept(decoded, reader)
+    if (reservationBytes > 0) return this.#respondWithReservation(reservationBytes, reader)
     const handled = this.#handle(reader)
-    if (!this.#isLarge) return this.#answerOnceReady(handled)
-    return Promise.resolve(handled).then((draft) => this.#pace.inTurn(() => this.#answer(draft)))
+    if (!this.#isLarge) return this.#completeWhenReady(handled)
+    return Promise.resolve(handled).then((draft) => this.#pace.inTurn(() => this.#complete(draft)))
   }
 
-  /** Notes the decoded request and its caller. Returns the size of the lease that its answer needs, or 0. */
+  /**
+   * Stores the decoded request and identifies its caller. Returns the bytes to reserve for its
+   * response, or 0.
+   */
   #accept(decoded: unknown, reader: Reader): number {
     const { services } = this.#shared
-    const { answerElements, pollMs } = this.#handler
+    const { responseElements, pollMs } = this.#handler
     const context = this.#context
     this.#decoded = decoded
     this.#caller = callerOf(services, this.#request.api.key, decoded, context)
@@ -152,19 +161,25 @@ class Call<Services extends NodeServices> {
     if (isAppend(this.#request.api.key)) return 0
     if (pollMs !== undefined && pollMs(decoded) >= LONG_POLL_MS) context.memory.isLongPoll = true
     const elementCount =
-      answerElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
-    if (elementCount <= FREE_ANSWER_ELEMENTS) return 0
+      responseElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
+    if (elementCount <= FREE_RESPONSE_ELEMENTS) return 0
     this.#isLarge ||= elementCount >= LARGE_ELEMENTS
-    // A node must not wait: it may ask for a client that holds a lease over there.
+    // Another node must not wait here: it may be forwarding for a client that holds a reservation
+    // on that node, which could deadlock.
     if (this.#caller !== 'client' || context.memory.isForNode) return 0
-    return elementCount * ANSWER_ELEMENT_BYTES
+    return elementCount * RESPONSE_ELEMENT_BYTES
   }
 
-  /** Waits for the memory of a long answer, and keeps it at least until the answer is encoded. */
-  async #answerWithLease(sizeBytes: number, reader: Reader): Promise<readonly Buffer[] | null> {
-    const { sharedAnswers } = this.#shared.admission
+  /**
+   * Waits for the memory of a long response, and keeps it at least until the response is encoded.
+   */
+  async #respondWithReservation(
+    sizeBytes: number,
+    reader: Reader,
+  ): Promise<readonly Buffer[] | null> {
+    const { sharedResponses } = this.#shared.admission
     const { memory } = this.#context
-    const arrival = sharedAnswers.arrive()
+    const arrival = sharedResponses.arrive()
     const answer = () => (memory.isClosed ? null : this.#buildOrShare(arrival, sizeBytes, reader))
     try {
       const granted = memory.reserveList(sizeBytes)
@@ -173,37 +188,41 @@ class Call<Services extends NodeServices> {
       this.#joinHeavyClients()
       return await this.#pace.inTurn(answer)
     } finally {
-      sharedAnswers.leave()
+      sharedResponses.leave()
       memory.endBuilding()
     }
   }
 
-  /** Takes the answer of an equal request, if there is one that is new enough. */
+  /** Reuses the response to an identical request if it is recent enough, or else builds one. */
   async #buildOrShare(
     arrival: number,
     sizeBytes: number,
     reader: Reader,
   ): Promise<readonly Buffer[]> {
     const { services, admission } = this.#shared
-    const { sharedAnswers } = admission
-    const build = (): Promise<BuiltAnswer> => this.#build(reader)
+    const { sharedResponses } = admission
+    const build = (): Promise<BuiltResponse> => this.#build(reader)
     // Quotas charge each request for its own work, and put its own delay into its response.
-    if (this.#handler.sharesAnswers !== true || this.#meter !== null) return (await build()).frame
+    if (this.#handler.sharesResponses !== true || this.#meter !== null) return (await build()).frame
     const { session } = this.#context
-    const question = questionOf(
+    const requestKey = requestKeyOf(
       this.#request,
       this.#bodyPosition,
       session,
       Boolean(services.authorizer),
     )
-    const equal = sharedAnswers.find(arrival, question)
-    if (equal === undefined) return (await sharedAnswers.build(question, sizeBytes, build)).frame
+    const equal = sharedResponses.find(arrival, requestKey)
+    if (equal === undefined)
+      return (await sharedResponses.build(requestKey, sizeBytes, build)).frame
     const { draft, frame } = await equal
-    this.#conclude(draft)
+    this.#recordCompletion(draft)
     return withCorrelationId(frame, this.#request.header.correlationId)
   }
 
-  /** A short request looks light, but one with a long answer must not delay those that are. */
+  /**
+   * Moves the request to the `heavy` traffic class. It is small, but building its large response
+   * must not delay light clients.
+   */
   #joinHeavyClients(): void {
     const turns = this.#shared.admission.turns.heavy
     if (this.#meter !== null) this.#meter.time.turns = turns
@@ -211,10 +230,10 @@ class Call<Services extends NodeServices> {
     this.#pace = new Pace(this.#meter?.time ?? turns)
   }
 
-  async #build(reader: Reader): Promise<BuiltAnswer> {
+  async #build(reader: Reader): Promise<BuiltResponse> {
     const response = await this.#handle(reader)
-    const finish = async (): Promise<BuiltAnswer> => {
-      const draft = this.#conclude(response)
+    const finish = async (): Promise<BuiltResponse> => {
+      const draft = this.#recordCompletion(response)
       return { draft, frame: await this.#encode(draft) }
     }
     return this.#isLarge ? this.#pace.inTurn(finish) : finish()
@@ -228,23 +247,23 @@ class Call<Services extends NodeServices> {
   }
 
   #serve(reader: Reader, context: RequestContext): Handled {
-    const refusal = refusalAtDoor(this.#request.api, this.#decoded, reader)
+    const refusal = validateRequest(this.#request.api, this.#decoded, reader)
     return refusal ?? this.#handler.handle(this.#shared.services, this.#decoded, context)
   }
 
-  #answerOnceReady(handled: unknown): Answer {
+  #completeWhenReady(handled: unknown): EncodedResponse {
     return handled instanceof Promise
-      ? handled.then((late) => this.#answer(late))
-      : this.#answer(handled)
+      ? handled.then((late) => this.#complete(late))
+      : this.#complete(handled)
   }
 
-  #answer(handled: unknown): Answer {
-    const draft = this.#conclude(handled)
+  #complete(handled: unknown): EncodedResponse {
+    const draft = this.#recordCompletion(handled)
     return draft === null ? null : this.#encode(draft)
   }
 
   /** Counts the request in quotas and metrics. Returns the response with its throttle time. */
-  #conclude(handled: unknown): unknown {
+  #recordCompletion(handled: unknown): unknown {
     const { services, metrics } = this.#shared
     const { api, version, body } = this.#request
     const response = this.#meter === null ? handled : this.#meter.finish(handled)
@@ -315,7 +334,7 @@ function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): Body {
 }
 
 type Handled = ReturnType<Handler<never>['handle']>
-type Answer = Exchange['response']
+type EncodedResponse = Exchange['response']
 
 /**
  * Handles an undecodable request by closing the connection, except for ApiVersions. A newer client

@@ -1,9 +1,10 @@
 /**
- * Closes a producer's connection in place of the answer REQUEST_TIMED_OUT, if another node may lead
- * by now. After that error librdkafka sends the records to the same node again, where they wait behind
- * its earlier requests. After a disconnect, every client asks the other nodes who leads.
+ * Closes a producer's connection instead of returning REQUEST_TIMED_OUT, if another node may have
+ * become the leader. After that error librdkafka resends the records to the same node, where they
+ * queue behind its earlier requests. After a disconnect, every client refreshes its metadata from
+ * the other nodes.
  *
- * Either way the client does not know whether its records were stored, and sends them again.
+ * Either way the client does not know whether its records were stored, and retries.
  */
 export class LeaderInDoubt extends Error {
   constructor() {

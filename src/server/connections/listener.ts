@@ -35,16 +35,22 @@ const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
 /** We do not read while a quota holds a request, so we cannot see whether its client has left. */
 const HELD_MS_MAX = 600_000
 const SWEEP_MS = 1_000
-/** A client that keeps memory from others is cut if it transfers less than this in so many sweeps. */
+/**
+ * A client that holds contended memory is disconnected if it transfers fewer than `PROGRESS_BYTES`
+ * in `STALL_SWEEPS_MAX` sweeps.
+ */
 const PROGRESS_BYTES = 16 * 1024
 const STALL_SWEEPS_MAX = 10
-/** How long a stopping node waits for its disk and its followers, to answer what it has started. */
-const ANSWER_MS_MAX = 5_000
-/** How long it then waits for its clients to read the answers and close their side. */
+/**
+ * How long a node that shuts down waits for its disk and its followers to complete in-flight
+ * requests.
+ */
+const DRAIN_TIMEOUT_MS = 5_000
+/** How long it then waits for its clients to read the responses and close their side. */
 const LINGER_MS_MAX = 1_000
 const STOP_POLL_MS = 2
 
-/** A client has kept memory from others since it had transferred `movedBytes`. */
+/** A client has held contended memory since its count of transferred bytes was `movedBytes`. */
 interface Stall {
   readonly movedBytes: number
   /** Counted in sweeps, so that a pause of this node is not held against the client. */
@@ -57,7 +63,7 @@ export interface ListenerLimits {
   connectionsPerHostMax(host: string): number
   readonly idleMsMax: number
   /** Counts a new connection against the rate limits. Null: it is served at once. */
-  atRate(host: string): RateVerdict | null
+  checkRate(host: string): RateVerdict | null
   /** True if other brokers connect here, and must get in when the listener is full. */
   readonly hasPeers: boolean
 }
@@ -83,7 +89,7 @@ export class Listener {
   /** Null without TLS. */
   readonly handshakes: TlsHandshakes | null
   readonly #options: ListenerOptions
-  /** With the stall of each, if it has one. */
+  /** The open connections, each with its current stall or null. */
   readonly #clients = new Map<ClientConnection, Stall | null>()
   readonly #overflow = new OverflowConnections()
   readonly #countByHost = new Map<string, number>()
@@ -137,18 +143,22 @@ export class Listener {
     const { handshakes } = this
     this.#network = await (handshakes === null
       ? io.network.listen({ host, port }, (connection) => {
-          if (this.#admit(connection)) this.#atRate(connection, () => this.#serve(connection, null))
+          if (this.#admit(connection))
+            this.#applyRateLimit(connection, () => this.#serve(connection, null))
         })
       : tlsOf(io.network).listen({ host, port }, (peer) => {
-          if (this.#admit(peer)) this.#atRate(peer, () => handshakes.add(peer))
+          if (this.#admit(peer)) this.#applyRateLimit(peer, () => handshakes.add(peer))
         }))
     this.#scheduleSweep()
   }
 
-  /** Starts no more requests that bring records. Resolves when those under way are answered. */
+  /**
+   * Stops starting requests that append records. Resolves when those in flight have their
+   * responses.
+   */
   async holdAppends(): Promise<void> {
     this.#setHoldsAppends(true)
-    await this.#waitWhile((client) => client.isAppending, ANSWER_MS_MAX)
+    await this.#waitWhile((client) => client.isAppending, DRAIN_TIMEOUT_MS)
   }
 
   resumeAppends(): void {
@@ -163,7 +173,7 @@ export class Listener {
   /**
    * Stops accepting and closes all connections.
    *
-   * @param drains if true, clients first get the answers to the requests that have started
+   * @param drains if true, clients first get the responses to the requests that have started
    */
   async close(drains: boolean): Promise<void> {
     this.#sweep?.cancel()
@@ -179,7 +189,7 @@ export class Listener {
   async #drain(): Promise<void> {
     const { clock } = this.#options.io
     for (const client of this.#clients.keys()) client.stop()
-    await this.#waitWhile((client) => client.isBusy, ANSWER_MS_MAX)
+    await this.#waitWhile((client) => client.isBusy, DRAIN_TIMEOUT_MS)
     await this.#waitWhile(
       ({ lastActiveMs }) => clock.monotonicMs() - lastActiveMs < LINGER_MS_MAX,
       LINGER_MS_MAX,
@@ -229,7 +239,7 @@ export class Listener {
   }
 
   #refuse(host: string, limit: string): void {
-    this.#options.admission.saturation.note('connections')
+    this.#options.admission.saturation.record('connections')
     this.#logRefusal(host, limit)
   }
 
@@ -239,9 +249,9 @@ export class Listener {
   }
 
   /** Calls `serve` when the rate limits allow it, unless they close the connection. */
-  #atRate(peer: Connection | TlsPeer, serve: () => void): void {
+  #applyRateLimit(peer: Connection | TlsPeer, serve: () => void): void {
     const host = peer.remoteHost
-    const verdict = this.#options.limits.atRate(host)
+    const verdict = this.#options.limits.checkRate(host)
     if (verdict === null) return serve()
     this.#waiting.add(peer, verdict, serve)
     if (verdict.refusedBy === null) return
@@ -321,9 +331,9 @@ export class Listener {
       const now = clock.monotonicMs()
       for (const [client, stallBefore] of this.#clients) {
         const { awaitedResource } = client
-        if (awaitedResource !== null) this.#options.admission.saturation.note(awaitedResource)
+        if (awaitedResource !== null) this.#options.admission.saturation.record(awaitedResource)
         const stall = stallOf(client, stallBefore)
-        const reason = this.#overdue(client, now, stall)
+        const reason = this.#evictionReason(client, now, stall)
         if (reason !== null) this.#evict(client, reason)
         else if (stall !== stallBefore) this.#clients.set(client, stall)
       }
@@ -333,7 +343,7 @@ export class Listener {
   }
 
   /** Returns why the connection must close (empty if it is just idle), or null to keep it. */
-  #overdue(client: ClientConnection, now: number, stall: Stall | null): string | null {
+  #evictionReason(client: ClientConnection, now: number, stall: Stall | null): string | null {
     const { limits } = this.#options
     const { frameStartedMs, reader } = client.stream
     if (frameStartedMs !== null) {

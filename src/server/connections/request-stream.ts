@@ -1,13 +1,19 @@
-/** The receiving side of a client's connection: its frames, and how fast the socket may bring more. */
+/**
+ * The receiving side of a client's connection: splits the bytes into frames, and applies
+ * backpressure to the socket.
+ */
 import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection } from '../../io/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Admission } from '../admission/admission.ts'
-import { READ_AHEAD_BYTES } from '../admission/read-ahead.ts'
+import { BULK_READ_BYTES } from '../admission/bulk-reads.ts'
 import { FREE_REQUEST_BYTES } from '../admission/request-memory.ts'
 
-/** Reading ahead into a longer frame would save few calls, and cost a second copy of its start. */
+/**
+ * A bulk read into a longer frame would save few system calls, and would copy the frame's start
+ * twice.
+ */
 const SHORT_FRAME_BYTES = 64 * 1024
 /** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
 const LOGIN_SPARE_BYTES = 32 * 1024
@@ -31,9 +37,12 @@ export class RequestStream {
   #isPaused = false
   #pausedMs = 0
   #readBytesMax = FREE_REQUEST_BYTES
-  /** For reading ahead. It is kept until nothing that was read ahead waits any more. */
+  /**
+   * The permit for bulk reads. The stream keeps it until none of the requests that were read with
+   * it is waiting.
+   */
   #hasPermit = false
-  #readsAhead = false
+  #readsInBulk = false
 
   constructor(options: StreamOptions) {
     this.#options = options
@@ -49,7 +58,7 @@ export class RequestStream {
     return this.reader.isInsideFrame && !this.#isPaused ? this.#frameStartedMs : null
   }
 
-  /** True while a frame is arriving that has used up what it gets without a lease. */
+  /** True while an incomplete frame has reached the size beyond which it needs a reservation. */
   get isGrowing(): boolean {
     return this.reader.isInsideFrame && this.reader.frameBytes >= FREE_REQUEST_BYTES
   }
@@ -73,15 +82,16 @@ export class RequestStream {
   /** Call it after each read, when the requests that could start have started. */
   limitNextRead(lastBytes: number, isLoggingIn: boolean): void {
     const { frameLength, frameBytes } = this.reader
-    const permits = this.#options.admission.readAhead
+    const permits = this.#options.admission.bulkReads
     // A full read has probably left more behind.
     const isPipelining = lastBytes >= this.#readBytesMax && frameLength <= SHORT_FRAME_BYTES
     const isUseful = isPipelining && !isLoggingIn && !this.#isPaused && permits.areUseful
-    this.#readsAhead = isUseful && (this.#hasPermit ||= permits.take())
-    if (!this.#readsAhead && !this.#isPaused) this.releasePermit()
-    // The rest of a large frame is read only once it has a lease. What follows it has none yet.
+    this.#readsInBulk = isUseful && (this.#hasPermit ||= permits.tryAcquire())
+    if (!this.#readsInBulk && !this.#isPaused) this.releasePermit()
+    // The rest of a large frame is read only once it has a reservation. What follows it has none
+    // yet.
     const restBytes = this.isGrowing ? frameLength - frameBytes : 0
-    this.#readBytesMax = this.#readsAhead ? READ_AHEAD_BYTES : restBytes + FREE_REQUEST_BYTES
+    this.#readBytesMax = this.#readsInBulk ? BULK_READ_BYTES : restBytes + FREE_REQUEST_BYTES
     this.#options.connection.limitReads?.(this.#readBytesMax)
   }
 
@@ -95,12 +105,12 @@ export class RequestStream {
     }
     // Time spent paused does not count against the client's deadline for the frame.
     this.#frameStartedMs += clock.monotonicMs() - this.#pausedMs
-    if (!this.#readsAhead) this.releasePermit()
+    if (!this.#readsInBulk) this.releasePermit()
     connection.resume()
   }
 
   releasePermit(): void {
-    if (this.#hasPermit) this.#options.admission.readAhead.give()
+    if (this.#hasPermit) this.#options.admission.bulkReads.release()
     this.#hasPermit = false
   }
 }

@@ -1,13 +1,14 @@
-import type { Lease } from '../admission/memory-budget.ts'
+import type { Reservation } from '../admission/memory-budget.ts'
 import type { ResponseMemory } from '../admission/response-memory.ts'
 
 /**
  * The order in which the requests of one connection take effect. Most handlers ignore it: they run
  * when all earlier requests have taken effect, and the next request waits for their response.
  *
- * Requests that bring records overlap. Their handler may prepare at once, but must append only when
- * it {@link isFirst}, and then calls {@link tookEffect}. So it waits for the disk and the followers
- * side by side with the next ones.
+ * Produce and RestoreAppend requests are pipelined. Their handler may prepare at once, but must
+ * append only when it {@link isFirst}, and then calls {@link tookEffect}. It then waits for the disk
+ * and the followers concurrently with the next requests. WriteShareGroupState also calls
+ * {@link tookEffect} before it responds.
  */
 export interface RequestOrder {
   /** All earlier requests have taken effect. */
@@ -22,7 +23,7 @@ export interface RequestOrder {
 export class Slot implements RequestOrder {
   readonly apiKey: number
   /** For the frame and the decoded request. */
-  readonly lease: Lease | null
+  readonly reservation: Reservation | null
   readonly memory: ResponseMemory
   /** Undefined until the request is answered; null if no response is due. */
   response: readonly Buffer[] | null | undefined
@@ -32,15 +33,20 @@ export class Slot implements RequestOrder {
   #next: Slot | null = null
   #onFirst: (() => void) | null = null
 
-  constructor(apiKey: number, lease: Lease | null, memory: ResponseMemory, previous?: Slot) {
+  constructor(
+    apiKey: number,
+    reservation: Reservation | null,
+    memory: ResponseMemory,
+    previous?: Slot,
+  ) {
     this.apiKey = apiKey
-    this.lease = lease
+    this.reservation = reservation
     this.memory = memory
     this.isFirst = previous?.hasTakenEffect ?? true
     if (previous?.hasTakenEffect === false) previous.#next = this
   }
 
-  /** True if this request and all before it have. */
+  /** True if this request and all earlier ones have taken effect. */
   get hasTakenEffect(): boolean {
     return this.isFirst && this.#isDone
   }
@@ -56,7 +62,7 @@ export class Slot implements RequestOrder {
 
   /** Frees the memory of a request whose response will not be written. */
   drop(): void {
-    this.lease?.release()
+    this.reservation?.release()
     this.memory.close()
   }
 

@@ -19,7 +19,7 @@ interface Header {
   readonly clientId: string | null
 }
 
-/** A request with a sound header, to which no answer exists that its client could read. */
+/** A request with a valid header, for which no response exists that its client could decode. */
 export class UnsupportedRequest extends WireError {
   readonly header: Header
 

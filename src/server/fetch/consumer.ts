@@ -42,12 +42,12 @@ export const consumer: Reader = {
   },
 
   isDue: (partition, seenEnd) => partition.highWatermark > seenEnd,
-  isSettled,
+  isUpToDate,
   waitMs: ({ request }) => request.maxWaitMs,
 
-  answered(fetch, read, { traffic, replica }) {
+  onResponse(fetch, read, { traffic, replica }) {
     const session = fetch.plan.partitions
-    if (session !== null && isSettled(fetch, read)) {
+    if (session !== null && isUpToDate(fetch, read)) {
       session.beginIdle(read.target, (listener) => replica.consumerFetches.add(listener))
     }
     const sizeBytes = read.outcome.records.length
@@ -57,8 +57,11 @@ export const consumer: Reader = {
   },
 }
 
-/** Without the controller's lease the leader may come to doubt at any moment, and has to say so. */
-function isSettled(fetch: Fetch, { isQuiet, target, outcome }: Read): boolean {
+/**
+ * Without the controller's lease, leadership may become uncertain at any moment, and the next read
+ * has to report that.
+ */
+function isUpToDate(fetch: Fetch, { isQuiet, target, outcome }: Read): boolean {
   return isQuiet && isAtEnd(fetch, target, outcome) && fetch.broker.partitions.hasControllerLease
 }
 
@@ -71,7 +74,8 @@ function followed({ broker, context }: Fetch, target: FetchTarget): FoundPartiti
 
 function preferredReplica(fetch: Fetch, partition: Partition, target: FetchTarget): number {
   const { broker, request } = fetch
-  // Followers take their high watermark from the leader, and would call it the end.
+  // Followers copy the recovering leader's high watermark, and would report it as the end of the
+  // partition.
   if (request.rackId === '' || partition.isRecovering) return -1
   if (!RACK_AWARE.test(broker.brokerSettings().get('replica.selector.class') ?? '')) return -1
   const { cluster } = broker.image()
@@ -80,8 +84,9 @@ function preferredReplica(fetch: Fetch, partition: Partition, target: FetchTarge
 }
 
 /**
- * Any replica may serve its committed records. But consumers stop when they hear that there are
- * no more, and jump after OFFSET_OUT_OF_RANGE, so only a replica that knows may say either.
+ * Any replica may serve its committed records. But a consumer may stop when it reaches the end of a
+ * partition, and resets its offset after OFFSET_OUT_OF_RANGE. So a replica may report either only
+ * if it is sure of it.
  */
 function checkEnd(
   fetch: Fetch,
@@ -99,7 +104,8 @@ function checkEnd(
   const foundIf = (knows: boolean) => (knows ? found : failedFetch(NOT_LEADER_OR_FOLLOWER))
   if (leader === null) {
     const isr = broker.image().topics.byId(from.topicId)?.partitions[from.index]?.isr ?? []
-    // A consumer that names no epoch may take a follower for the leader, and believe it.
+    // A consumer that sends no leader epoch may mistake this follower for the leader, and trust its
+    // offsets.
     return foundIf(isr.includes(broker.nodeId) && (isEnd || target.currentLeaderEpoch !== -1))
   }
   if (target.fetchOffset < from.log.logStart) return found

@@ -1,6 +1,7 @@
 /**
- * The course of a Fetch. It reads its partitions in order. If they have too little, it waits, and
- * then reads those again that have changed. Usually only that wait makes a promise.
+ * Runs a Fetch: reads its partitions in order, waits if they have fewer than `minBytes` (as a
+ * delayed fetch does in Kafka's purgatory), and then rereads those that have changed. Usually only
+ * that wait allocates a promise.
  */
 import { Pace } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -12,13 +13,16 @@ import type { Response } from './response.ts'
 import { Read } from './state.ts'
 import type { Fetch } from './state.ts'
 
-type Answer = Response | Promise<Response>
+type FetchResult = Response | Promise<Response>
 
-/** A read without records takes about as long as a look at the clock, so this many share one. */
+/**
+ * An empty read costs about as much as reading the clock, so the time slice is checked only once
+ * for this many.
+ */
 const EMPTY_READS_PER_STEP = 16
 
 /** Reads the partitions from the index `first` on, and then responds or waits. */
-export function readFrom(fetch: Fetch, first: number): Answer {
+export function readFrom(fetch: Fetch, first: number): FetchResult {
   const { reads, reader, pace } = fetch
   for (let index = first, emptyCount = 0; index < reads.length; index++) {
     const read = reads[index] as Read
@@ -33,17 +37,24 @@ export function readFrom(fetch: Fetch, first: number): Answer {
         ? found.then((opened) => reader.read(fetch, read, opened))
         : reader.read(fetch, read, found)
     if (outcome instanceof Promise) {
-      return outcome.then((late) => take(fetch, index, late) ?? readFrom(fetch, index + 1))
+      return outcome.then((late) => storeOutcome(fetch, index, late) ?? readFrom(fetch, index + 1))
     }
-    const retry = take(fetch, index, outcome)
+    const retry = storeOutcome(fetch, index, outcome)
     if (retry !== null) return retry
     emptyCount = outcome.records.length > 0 ? 0 : emptyCount + 1
   }
   return fetch.hasWaited ? responseOf(fetch) : respondOrWait(fetch)
 }
 
-/** Returns null, unless the first batch lacks memory. Then waits for that, and reads it again. */
-function take(fetch: Fetch, index: number, outcome: FetchOutcome): Promise<Response> | null {
+/**
+ * Stores the outcome of a read and returns null. If the first batch did not fit in memory, waits
+ * for the memory instead and resumes reading at this partition.
+ */
+function storeOutcome(
+  fetch: Fetch,
+  index: number,
+  outcome: FetchOutcome,
+): Promise<Response> | null {
   const { memory } = fetch.context
   const read = fetch.reads[index] as Read
   if (outcome.neededBytes !== undefined) {
@@ -56,7 +67,7 @@ function take(fetch: Fetch, index: number, outcome: FetchOutcome): Promise<Respo
   return null
 }
 
-function respondOrWait(fetch: Fetch): Answer {
+function respondOrWait(fetch: Fetch): FetchResult {
   const { broker, request, context, reads, reader, readBytes } = fetch
   if (reads.some(({ recovery }) => recovery !== null)) {
     // Wait for all new leaders together, so that their flushes overlap.
@@ -64,7 +75,7 @@ function respondOrWait(fetch: Fetch): Answer {
     dropRecords(fetch)
     return Promise.all(recoveries).then(() => readAgain(fetch))
   }
-  if (!gainsByWaiting(fetch)) return responseOf(fetch)
+  if (!shouldWait(fetch)) return responseOf(fetch)
   const session = fetch.plan.partitions
   const lists: DataWaiters[] = session === null ? [] : [session.waiters]
   // Records may have arrived during the disk reads, before we listened for them.
@@ -82,8 +93,11 @@ function respondOrWait(fetch: Fetch): Answer {
   return woken.then((isWanted) => (isWanted ? readInTurn(fetch) : abandon(fetch)))
 }
 
-/** One append wakes all who wait. They take turns, so that the next append need not wait for all. */
-function readInTurn(fetch: Fetch): Answer {
+/**
+ * One append wakes all waiting fetches. They are spread over turns of the event loop, so that the
+ * next append need not wait for all of them.
+ */
+function readInTurn(fetch: Fetch): FetchResult {
   const { turns } = fetch.context
   if (turns.mayGoOn()) return readAgain(fetch)
   // Read inside the callback, so that the time counts before the next one is called.
@@ -91,8 +105,11 @@ function readInTurn(fetch: Fetch): Answer {
   return new Promise((resolve) => turns.wait(() => resolve(read())))
 }
 
-/** False if there are enough records, no more would fit, or the sender must hear something now. */
-function gainsByWaiting({ request, plan, reads, readBytes }: Fetch): boolean {
+/**
+ * False if there are enough records, no more would fit, or an error, a diverging epoch or a
+ * preferred replica must be returned at once.
+ */
+function shouldWait({ request, plan, reads, readBytes }: Fetch): boolean {
   if (request.maxWaitMs <= 0 || readBytes >= request.minBytes) return false
   let isReadable = (plan.partitions?.idleCount ?? 0) > 0
   for (const { outcome, preferredReplica, lacksRoom } of reads) {
@@ -111,14 +128,17 @@ function gainsByWaiting({ request, plan, reads, readBytes }: Fetch): boolean {
   return isReadable
 }
 
-/** They are read again later, because a request may wait for weeks. */
+/**
+ * Frees the records read so far, because a request may wait for weeks. They are read again after
+ * the wait.
+ */
 function dropRecords(fetch: Fetch): void {
-  if (fetch.readBytes > 0) forget(fetch, ({ outcome }) => outcome.records.length > 0)
+  if (fetch.readBytes > 0) resetReads(fetch, ({ outcome }) => outcome.records.length > 0)
   fetch.readBytes = 0
   fetch.context.memory.drop()
 }
 
-function readAgain(fetch: Fetch): Answer {
+function readAgain(fetch: Fetch): FetchResult {
   const { broker, context, reader } = fetch
   const session = fetch.plan.partitions
   // Newer metadata may have other leaders or ACLs.
@@ -126,13 +146,13 @@ function readAgain(fetch: Fetch): Answer {
   fetch.image = broker.image()
   fetch.pace = new Pace(context.turns)
   session?.readAgain(context.session, broker.io.clock.monotonicMs())
-  if (session === null) forget(fetch, (read) => isNewImage || !reader.isSettled(fetch, read))
+  if (session === null) resetReads(fetch, (read) => isNewImage || !reader.isUpToDate(fetch, read))
   else fetch.reads = session.takeDue().map((target) => new Read(target))
   return readFrom(fetch, 0)
 }
 
-/** Makes these partitions unread. */
-function forget(fetch: Fetch, isOutdated: (read: Read) => boolean): void {
+/** Discards the outdated reads, so that their partitions are read again. */
+function resetReads(fetch: Fetch, isOutdated: (read: Read) => boolean): void {
   fetch.reads = fetch.reads.map((read) => (isOutdated(read) ? new Read(read.target) : read))
 }
 

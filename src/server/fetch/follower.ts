@@ -12,7 +12,8 @@ export function followerOf({ nodeId, brokerEpoch }: FetchingReplica): Reader {
   return {
     find({ broker, context: { apiVersion, useGate } }, target) {
       const led = findLeader(broker, topicRefOf(target, apiVersion), target.partition, useGate)
-      // A follower asks again. If it waited here, acks=all would wait on all its other partitions.
+      // A follower retries. If it waited here, acks=all writes to all its other partitions would
+      // wait too.
       return led instanceof Promise ? errorCodes.NOT_LEADER_OR_FOLLOWER : led
     },
     read(fetch, read, led) {
@@ -31,8 +32,8 @@ export function followerOf({ nodeId, brokerEpoch }: FetchingReplica): Reader {
     isDue: ({ log, leader }, seenEnd) =>
       log.logEnd > seenEnd || leader?.state.awaitsNextFetch(nodeId) === true,
     // Each read tells the leader that the follower is still caught up.
-    isSettled: () => false,
-    answered({ plan: { partitions: session } }, { isQuiet, target }, { leader }) {
+    isUpToDate: () => false,
+    onResponse({ plan: { partitions: session } }, { isQuiet, target }, { leader }) {
       if (session === null || !isQuiet || leader === null) return
       session.beginIdle(target, (one) => idleFollower(leader, nodeId, session.fetchTimes, one))
     },

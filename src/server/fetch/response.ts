@@ -3,20 +3,20 @@ import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { asksForLeader, LeaderHints } from '../leader-hints.ts'
+import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
 import { topicRefOf } from './request.ts'
 import type { Fetch } from './state.ts'
 
 export type Response = Draft<typeof FetchResponse>
-type PartitionAnswer = Response['responses'][number]['partitions'][number]
-type TopicAnswer = { topic: string; topicId: string; partitions: PartitionAnswer[] }
+type PartitionResponse = Response['responses'][number]['partitions'][number]
+type TopicResponse = { topic: string; topicId: string; partitions: PartitionResponse[] }
 
 export function responseOf(fetch: Fetch): Response {
   const { broker, context, reads, reader } = fetch
   const { apiVersion } = context
   const { sessionId, partitions: session, isFull } = fetch.plan
-  const responses: TopicAnswer[] = []
-  const byTopic = new Map<string, TopicAnswer>()
+  const responses: TopicResponse[] = []
+  const byTopic = new Map<string, TopicResponse>()
   let hints: LeaderHints | null = null
   for (const read of reads) {
     const { target, partition, outcome, preferredReplica } = read
@@ -25,7 +25,7 @@ export function responseOf(fetch: Fetch): Response {
       partition.traffic.fetches += 1
       // As in Kafka, a wrong offset or epoch and a failed log dir are expected, and no failures.
       if (outcome.errorCode === errorCodes.CORRUPT_MESSAGE) partition.traffic.failedFetches += 1
-      reader.answered(fetch, read, partition)
+      reader.onResponse(fetch, read, partition)
     }
     if (!isNew && !isFull) continue
     const key = target.topicId === ZERO_UUID ? target.topic : target.topicId
@@ -36,7 +36,7 @@ export function responseOf(fetch: Fetch): Response {
       responses.push(answer)
     }
     let currentLeader
-    if (asksForLeader(outcome.errorCode)) {
+    if (needsLeaderHint(outcome.errorCode)) {
       hints ??= new LeaderHints(broker, context.session.listenerName)
       currentLeader = hints.leaderOf(topicRefOf(target, apiVersion), target.partition)
     }

@@ -21,21 +21,21 @@ export interface Fetch {
   reads: Read[]
   readBytes: number
   hasWaited: boolean
-  /** All partitions share one time limit for proofs that this node leads. Monotonic. */
+  /** The deadline, on the monotonic clock, for confirming leadership. All partitions share it. */
   confirmEndMs: number | null
 }
 
 /** What differs between a consumer, a follower, and a broker that vets its log. */
 export interface Reader {
   find(fetch: Fetch, target: FetchTarget): FoundPartition | Promise<FoundPartition>
-  /** Fills in all of `read` but its outcome, and returns that. Usually it makes no promise. */
+  /** Sets every field of `read` except its outcome, which it returns. Usually synchronous. */
   read(fetch: Fetch, read: Read, found: FoundPartition): FetchOutcome | Promise<FetchOutcome>
   /** True if the request must not begin to wait, because of what has happened since the read. */
   isDue(partition: Partition, seenEnd: number): boolean
-  /** True if the sender knows all about the partition, so that it need not be read again. */
-  isSettled(fetch: Fetch, read: Read): boolean
+  /** True if the sender has the partition's current state, so that it need not be read again. */
+  isUpToDate(fetch: Fetch, read: Read): boolean
   /** Called for each read that is part of the response. May make it idle in the session. */
-  answered(fetch: Fetch, read: Read, partition: Partition): void
+  onResponse(fetch: Fetch, read: Read, partition: Partition): void
   /** How long the request waits for records. */
   waitMs(fetch: Fetch): number
 }
@@ -54,7 +54,9 @@ export class Read {
   seenEnd = -1
   /** The follower that the consumer should read from; -1 for this broker. */
   preferredReplica = -1
-  /** Set if a new leader was left unread. Read again when it has resolved. */
+  /**
+   * Set if the read was skipped because a new leader is still recovering. Retry when it resolves.
+   */
   recovery: Promise<void> | null = null
   /** It had records, and got less memory for them than it wanted. */
   lacksRoom = false

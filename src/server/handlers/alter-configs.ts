@@ -6,13 +6,13 @@ import { AlterConfigsApi, IncrementalAlterConfigsApi } from '../../protocol/inde
 import type { AlterConfigsResponse } from '../../protocol/index.ts'
 import type { Operation } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { changeConfigs, takesNotes } from '../config-changes.ts'
+import { changeConfigs, acceptsWarnings } from '../config-changes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
-import { alterWithLoggers, isOfLoggers } from '../loggers.ts'
+import { alterWithLoggers, isLoggerResource } from '../loggers.ts'
 import { inRequestOrder } from '../resource-order.ts'
 import { serveAllowed } from '../rights.ts'
-import type { Asking, Rights } from '../rights.ts'
+import type { AuthorizationContext, Rights } from '../rights.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 import { checkResource } from './describe-configs.ts'
 
@@ -39,7 +39,7 @@ export const alterConfigs = defineHandler(AlterConfigsApi, {
   rights: altering({ removesOthers: true }),
   handle: (services: NodeServices, request, context) =>
     changeConfigs(services, request, {
-      addsNotes: takesNotes(context, ALTER_FLEXIBLE_SINCE),
+      addsNotes: acceptsWarnings(context, ALTER_FLEXIBLE_SINCE),
       changesOf: ({ resourceType, configs }, current) =>
         replaceConfigs(resourceType, current, configs),
       ask: (resources, validateOnly) =>
@@ -57,7 +57,7 @@ export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi,
   handle: (services: NodeServices, request, context) =>
     alterWithLoggers(services, request, context, (rest) =>
       changeConfigs(services, rest, {
-        addsNotes: takesNotes(context, INCREMENTAL_FLEXIBLE_SINCE),
+        addsNotes: acceptsWarnings(context, INCREMENTAL_FLEXIBLE_SINCE),
         changesOf: ({ resourceType, configs }, current) =>
           editConfigs(resourceType, current, configs),
         ask: (resources, validateOnly) =>
@@ -104,7 +104,7 @@ function altering<Request extends Change>({
       return (
         checkResource(
           guard.access,
-          isOfLoggers(resource) ? forLoggers : 'ALTER_CONFIGS',
+          isLoggerResource(resource) ? forLoggers : 'ALTER_CONFIGS',
           resource,
         ) ||
         checkLogins(guard, resource, removesOthers) ||
@@ -121,7 +121,7 @@ function altering<Request extends Change>({
  * brokers ignore a new JAAS entry.
  */
 function checkLogins(
-  { access, image }: Asking,
+  { access, image }: AuthorizationContext,
   { resourceType, resourceName, configs }: ChangedResource,
   removesOthers: boolean,
 ): number {
@@ -137,7 +137,7 @@ function checkLogins(
  * ALTER_CONFIGS on the group. To repeat the name that the group has already takes no more.
  */
 function checkDeadLetterTopic(
-  { access, image }: Asking,
+  { access, image }: AuthorizationContext,
   { resourceType, resourceName, configs }: ChangedResource,
 ): number {
   if (resourceType !== configResourceTypes.GROUP) return 0

@@ -1,6 +1,6 @@
 /**
- * AlterReplicaLogDirs (34): moves replicas between the log dirs of this broker (KIP-113). The answer
- * says that a move has begun; DescribeLogDirs shows how far it is.
+ * AlterReplicaLogDirs (34): moves replicas between the log dirs of this broker (KIP-113). The
+ * response says that a move has begun; DescribeLogDirs shows how far it is.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -15,7 +15,7 @@ import { placeReplica } from './describe-log-dirs.ts'
 /** Each one takes a few syncs, and may have to open its log. */
 const REQUESTS_AT_ONCE = 8
 
-interface Wish extends TopicPartition {
+interface RequestedMove extends TopicPartition {
   readonly path: string
 }
 
@@ -23,7 +23,7 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
   rights: onCluster('ALTER'),
   async handle(broker, { dirs }, { turns }) {
     // As in Apache Kafka, the last log dir that names a partition counts.
-    const wishes = new Map<string, Wish>()
+    const wishes = new Map<string, RequestedMove>()
     const pace = new Pace(turns)
     for (const { path, topics } of dirs) {
       for (const { name: topic, partitions } of topics) {
@@ -54,7 +54,7 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
 })
 
 /** The checks come in the order of `ReplicaManager.alterReplicaLogDirs` in Apache Kafka. */
-async function alter(broker: Broker, wish: Wish): Promise<number> {
+async function alter(broker: Broker, wish: RequestedMove): Promise<number> {
   const { logs, nodeId } = broker
   const { topic: name, partition: index, path } = wish
   if (!canMove(wish)) return errorCodes.INVALID_TOPIC_EXCEPTION

@@ -5,7 +5,7 @@ import {
   ConsumerGroupHeartbeatApi,
   errorCodes,
 } from '../../protocol/index.ts'
-import { describedGroups, noLease } from '../answer-sizes.ts'
+import { describedGroups, noReservation } from '../response-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
@@ -14,14 +14,15 @@ import { readGroup, serveAllowed, topicGate } from '../rights.ts'
 export const consumerGroupHandlers: readonly Handler[] = [
   // A member joins, stays, learns its partitions, or leaves.
   defineHandler(ConsumerGroupHeartbeatApi, {
-    answerElements: noLease,
+    responseElements: noReservation,
     rights(request, { access, serve, refuse }) {
       let errorCode = readGroup(access, request)
       for (const name of request.subscribedTopicNames ?? []) {
         errorCode ||= access.check('DESCRIBE', 'TOPIC', name)
       }
       if (errorCode !== 0) return refuse(request, errorCode)
-      // A regular expression passes over the other topics. That is no denial for the audit log.
+      // A regex subscription skips unauthorized topics. The audit log does not record that as a
+      // denial.
       const useGate = (name: string): number =>
         access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
       return serve(request, { useGate })
@@ -42,10 +43,10 @@ export const consumerGroupHandlers: readonly Handler[] = [
     },
   }),
 
-  // Epochs, members, and what each member has and shall have.
+  // Describes epochs and members, with their current and target assignments.
   defineHandler(ConsumerGroupDescribeApi, {
-    sharesAnswers: true,
-    answerElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
+    sharesResponses: true,
+    responseElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
     async rights(request, guard) {
       const { access, refuse } = guard
       const { groups } = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>
@@ -70,7 +71,7 @@ export const consumerGroupHandlers: readonly Handler[] = [
       }
     },
     handle(broker, request, context) {
-      // Each group once: an answer may be a thousand times as large as the question.
+      // Deduplicate the groups: the response may be a thousand times as large as the request.
       const groupIds = [...new Set(request.groupIds)]
       return broker.groups.ask(
         groupRequests.consumerGroupDescribe,

@@ -5,7 +5,7 @@
 import { controllerRequests, isReassigning } from '../../controller/index.ts'
 import type { ControllerRequest } from '../../controller/index.ts'
 import { BrokerHeartbeatApi, BrokerRegistrationApi } from '../../protocol/index.ts'
-import { countPartitions, sumOf } from '../answer-sizes.ts'
+import { countPartitions, sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, HandlerTraits } from '../handler.ts'
 import { askWithinQuota } from '../quotas/mutations.ts'
@@ -29,12 +29,12 @@ export function decided<Request, Response>(
 /** Requests of administrators. Brokers accept these too, and forward them. */
 export const clusterAdminHandlers: readonly Handler<NodeServices>[] = [
   decided(controllerRequests.listPartitionReassignments, onCluster('DESCRIBE'), {
-    sharesAnswers: true,
-    answerElements: (services) => countPartitions(services.image(), isReassigning),
+    sharesResponses: true,
+    responseElements: (services) => countPartitions(services.image(), isReassigning),
   }),
   decided(controllerRequests.alterPartitionReassignments, onCluster('ALTER')),
   decided(controllerRequests.electLeaders, onCluster('ALTER'), {
-    answerElements: (services, { topicPartitions }) =>
+    responseElements: (services, { topicPartitions }) =>
       topicPartitions === null
         ? countPartitions(services.image(), ({ leader, replicas }) => leader !== replicas[0])
         : sumOf(topicPartitions, ({ partitions }) => partitions.length),
@@ -44,7 +44,7 @@ export const clusterAdminHandlers: readonly Handler<NodeServices>[] = [
   decided(controllerRequests.unregisterController, onCluster('ALTER')),
   decided(controllerRequests.createAcls, onCluster('ALTER')),
   decided(controllerRequests.deleteAcls, onCluster('ALTER'), {
-    answerElements: (services, { filters }) => filters.length + services.image().acls.byId.size,
+    responseElements: (services, { filters }) => filters.length + services.image().acls.byId.size,
   }),
   decided(controllerRequests.alterUserScramCredentials, onCluster('ALTER')),
   decided(controllerRequests.alterClientQuotas, onCluster('ALTER_CONFIGS')),

@@ -18,7 +18,7 @@ import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 
 type Request = Decoded<typeof DeleteRecordsRequest>
-type Answer = Draft<typeof DeleteRecordsResponse>['topics'][number]['partitions'][number]
+type PartitionResponse = Draft<typeof DeleteRecordsResponse>['topics'][number]['partitions'][number]
 
 const HIGH_WATERMARK = -1
 
@@ -28,7 +28,7 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
     const { clock } = broker.io
     const endMs = clock.monotonicMs() + request.timeoutMs
     const pace = new Pace(turns)
-    const topics: Array<{ name: string; partitions: Moved[] }> = []
+    const topics: Array<{ name: string; partitions: LocalDeletion[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
       const partitions = await pace.map([...offsets], ([partitionIndex, offset]) =>
         deleteUpTo(broker, name, partitionIndex, offset, useGate),
@@ -50,17 +50,17 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
 })
 
 /** The result of the local deletion. Followers may still have the records. */
-interface Moved {
-  readonly answer: Answer
+interface LocalDeletion {
+  readonly answer: PartitionResponse
   /** Null: there is nothing to wait for. */
   readonly partition: Partition | null
 }
 
 async function awaitFollowers(
-  { answer, partition }: Moved,
+  { answer, partition }: LocalDeletion,
   clock: Clock,
   endMs: number,
-): Promise<Answer> {
+): Promise<PartitionResponse> {
   if (partition === null) return answer
   const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
   const errorCode = await awaitLogStart(partition, answer.lowWatermark ?? 0, clock, timeoutMs)
@@ -87,8 +87,8 @@ async function deleteUpTo(
   partitionIndex: number,
   offset: number,
   gate: TopicGate | undefined,
-): Promise<Moved> {
-  const refuse = (errorCode: number): Moved => ({
+): Promise<LocalDeletion> {
+  const refuse = (errorCode: number): LocalDeletion => ({
     answer: { partitionIndex, lowWatermark: -1, errorCode },
     partition: null,
   })
@@ -103,7 +103,7 @@ async function deleteUpTo(
   const target = offset === HIGH_WATERMARK ? found.highWatermark : offset
   if (target < 0 || target > found.highWatermark) return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
   return moveLogStart(found, target).then(
-    (lowWatermark): Moved => ({
+    (lowWatermark): LocalDeletion => ({
       answer: { partitionIndex, lowWatermark, errorCode: 0 },
       partition: found,
     }),

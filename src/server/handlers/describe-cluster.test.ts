@@ -55,7 +55,7 @@ function ask(
 }
 
 describe('DescribeCluster', () => {
-  it('tells of the brokers, on a broker', () => {
+  it('lists the brokers when it is sent to a broker', () => {
     const answer = ask(describeCluster, BROKERS)
     expect(answer).toMatchObject({ errorCode: 0, controllerId: 1, clusterId: 'cluster' })
     expect(answer.brokers.map(({ host }) => host)).toEqual(['b1'])
@@ -66,7 +66,7 @@ describe('DescribeCluster', () => {
     ])
   })
 
-  it('tells of the controllers, on a controller, and who leads if its address is known', () => {
+  it('lists the controllers when it is sent to a controller, and names the active one if its address is known', () => {
     const answer = ask(describeControllers, CONTROLLERS)
     expect(answer.brokers.map(({ brokerId, host }) => [brokerId, host])).toEqual([
       [1, 'c1'],
@@ -76,7 +76,7 @@ describe('DescribeCluster', () => {
     expect(ask(describeControllers, CONTROLLERS, { leaderId: 2 }).controllerId).toBe(-1)
   })
 
-  it('refuses to tell of the others', () => {
+  it('returns an error for the endpoint type of the other role', () => {
     const codeOf = (...args: Parameters<typeof ask>) => errorName(ask(...args).errorCode)
     expect(codeOf(describeCluster, CONTROLLERS)).toBe('MISMATCHED_ENDPOINT_TYPE')
     expect(codeOf(describeControllers, BROKERS)).toBe('MISMATCHED_ENDPOINT_TYPE')

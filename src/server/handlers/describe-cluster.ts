@@ -12,7 +12,7 @@ import type { RequestContext } from '../handler.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 
 type Request = Decoded<typeof DescribeClusterRequest>
-type Answer = Draft<typeof DescribeClusterResponse>
+type Response = Draft<typeof DescribeClusterResponse>
 
 const BROKERS = 1
 const CONTROLLERS = 2
@@ -70,7 +70,7 @@ function refusal(
   { endpointType }: Request,
   { apiVersion }: RequestContext,
   served: number,
-): Answer | null {
+): Response | null {
   if (endpointType === served) return null
   const isKnown = endpointType === BROKERS || endpointType === CONTROLLERS
   const code = isKnown ? errorCodes.MISMATCHED_ENDPOINT_TYPE : errorCodes.UNSUPPORTED_ENDPOINT_TYPE
@@ -86,9 +86,9 @@ function refusal(
 function answer(
   { clusterId }: NodeServices,
   { endpointType, includeClusterAuthorizedOperations }: Request,
-  nodes: Answer['brokers'],
+  nodes: Response['brokers'],
   leader: number,
-): Answer {
+): Response {
   return {
     errorCode: errorCodes.NONE,
     endpointType,

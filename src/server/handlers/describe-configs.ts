@@ -16,7 +16,7 @@ import { DescribeConfigsApi, errorCodes, errorMessage } from '../../protocol/ind
 import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
 import type { Access, Operation } from '../../security/acls/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { sumOf, TOPIC_CONFIG_ELEMENTS } from '../answer-sizes.ts'
+import { sumOf, TOPIC_CONFIG_ELEMENTS } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { describeLoggers } from '../loggers.ts'
 import { resourceKeyOf } from '../resource-order.ts'
@@ -30,8 +30,8 @@ type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 const BROKER_CONFIG_ELEMENTS = 500
 
 export const describeConfigs = defineHandler(DescribeConfigsApi, {
-  sharesAnswers: true,
-  answerElements: (_services: NodeServices, { resources }) => sumOf(resources, elementsOf),
+  sharesResponses: true,
+  responseElements: (_services: NodeServices, { resources }) => sumOf(resources, elementsOf),
   rights: (request, guard) =>
     serveAllowed(request, guard, ['resources', 'results'], (resource) =>
       checkResource(guard.access, 'DESCRIBE_CONFIGS', resource),

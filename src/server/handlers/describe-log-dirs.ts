@@ -7,35 +7,36 @@ import { directoryIds } from '../../metadata/index.ts'
 import { DescribeLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { sumOf } from '../answer-sizes.ts'
+import { sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { onCluster } from '../rights.ts'
 import type { Broker } from '../services.ts'
 
-type DirAnswer = Draft<typeof DescribeLogDirsResponse>['results'][number]
-type PartitionAnswer = DirAnswer['topics'][number]['partitions'][number]
+type DirResponse = Draft<typeof DescribeLogDirsResponse>['results'][number]
+type PartitionResponse = DirResponse['topics'][number]['partitions'][number]
 
 export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
-  sharesAnswers: true,
-  answerElements: (broker, { topics }) =>
+  sharesResponses: true,
+  responseElements: (broker, { topics }) =>
     topics === null
       ? broker.image().topics.partitionCount
       : sumOf(topics, ({ partitions }) => partitions.length),
   rights: onCluster('DESCRIBE'),
   async handle(broker, { topics }) {
-    const asked: Asked =
+    const asked: RequestedPartitions =
       topics === null ? null : new Map(topics.map((t) => [t.topic, new Set(t.partitions)]))
     const unused = await placeAll(broker, asked)
     const isAsked = ({ topic, partition }: TopicPartition): boolean =>
       asked === null || asked.get(topic)?.has(partition) === true
-    // All lists in one turn, so that a replica which ends its move meanwhile is in one of them.
+    // Take all lists synchronously, so that a replica that is just finishing its move is in one of
+    // them.
     const copies = [
       ...broker.logs.list(),
       ...broker.logs.moves.futures(),
       ...unused.filter(({ topic, partition }) => broker.logs.get(topic, partition) === null),
     ].filter(isAsked)
     const byDir = Map.groupBy(copies, ({ logDir }) => logDir)
-    const results: DirAnswer[] = []
+    const results: DirResponse[] = []
     for (const dir of broker.logs.dirs) {
       if (!dir.holdsPartitions) continue
       results.push(
@@ -51,7 +52,7 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
 })
 
 /** The requested partitions by topic; null means all. */
-type Asked = ReadonlyMap<string, ReadonlySet<number>> | null
+type RequestedPartitions = ReadonlyMap<string, ReadonlySet<number>> | null
 
 /** A replica that nobody has used, and the log dir in which its log will be. */
 interface Unused extends TopicPartition {
@@ -65,7 +66,7 @@ interface Unused extends TopicPartition {
  * A listing of all replicas must not wake thousands of idle partitions, though. If there is only one
  * log dir to choose from, they are returned instead, to be reported as empty.
  */
-async function placeAll(broker: Broker, asked: Asked): Promise<Unused[]> {
+async function placeAll(broker: Broker, asked: RequestedPartitions): Promise<Unused[]> {
   const dirs = broker.logs.dirs.filter(({ holdsPartitions }) => holdsPartitions)
   const logDir = asked === null && dirs.length === 1 ? dirs[0]?.path : undefined
   const unused: Unused[] = []
@@ -118,17 +119,17 @@ async function describe(
   broker: Broker,
   dir: LogDirStatus,
   logs: ReadonlyMap<string, (StoredLog | FutureLog | Unused)[]>,
-): Promise<DirAnswer> {
-  const topics: Array<DirAnswer['topics'][number]> = []
+): Promise<DirResponse> {
+  const topics: Array<DirResponse['topics'][number]> = []
   for (const [name, partitions] of logs) {
-    const answers: PartitionAnswer[] = []
+    const answers: PartitionResponse[] = []
     for (const log of partitions) {
       if ('offsetLag' in log) {
-        answers.push(futureAnswer(log))
+        answers.push(futureLogResponse(log))
         continue
       }
       const sizeBytes = 'open' in log ? await sizeOf(log) : 0
-      if (sizeBytes !== null) answers.push(partitionAnswer(log.partition, sizeBytes))
+      if (sizeBytes !== null) answers.push(partitionResponse(log.partition, sizeBytes))
     }
     if (answers.length > 0) topics.push({ name, partitions: answers })
   }
@@ -140,7 +141,7 @@ async function describe(
     logDir: dir.path,
     topics,
     isCordoned: dir.isCordoned,
-    ...roomOf(broker, dir),
+    ...diskSpaceOf(broker, dir),
   }
 }
 
@@ -154,16 +155,19 @@ async function sizeOf(log: StoredLog): Promise<number | null> {
   }
 }
 
-function partitionAnswer(partitionIndex: number, partitionSize: number): PartitionAnswer {
+function partitionResponse(partitionIndex: number, partitionSize: number): PartitionResponse {
   // The lag is how far the log ends below its own high watermark, which it never does.
   return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
 }
 
-function futureAnswer({ partition, sizeBytes, offsetLag }: FutureLog): PartitionAnswer {
+function futureLogResponse({ partition, sizeBytes, offsetLag }: FutureLog): PartitionResponse {
   return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: true }
 }
 
-function roomOf(broker: Broker, dir: LogDirStatus): { totalBytes: number; usableBytes: number } {
+function diskSpaceOf(
+  broker: Broker,
+  dir: LogDirStatus,
+): { totalBytes: number; usableBytes: number } {
   try {
     const { totalBytes, freeBytes } = broker.io.disk.space(dir.path)
     return { totalBytes, usableBytes: freeBytes }

@@ -8,25 +8,25 @@ import type { FoundPartition } from '../../leading/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeProducersResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { sumOf } from '../answer-sizes.ts'
+import { sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { gated, topicGate } from '../rights.ts'
 import { NamedPartitions } from '../topic-names.ts'
 
-type TopicAnswer = Draft<typeof DescribeProducersResponse>['topics'][number]
-type Answer = TopicAnswer['partitions'][number]
+type TopicResponse = Draft<typeof DescribeProducersResponse>['topics'][number]
+type PartitionResponse = TopicResponse['partitions'][number]
 
 /** A partition with the usual few producers. */
 const PARTITION_ELEMENTS = 4
 
 export const describeProducers = defineHandler(DescribeProducersApi, {
-  sharesAnswers: true,
-  answerElements: (_broker, { topics }) =>
+  sharesResponses: true,
+  responseElements: (_broker, { topics }) =>
     sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
   rights: gated((asking) => topicGate(asking, 'READ')),
   async handle(broker, request, { turns, useGate }) {
     const pace = new Pace(turns)
-    const topics: TopicAnswer[] = []
+    const topics: TopicResponse[] = []
     const named = new NamedPartitions()
     for (const { name, partitionIndexes } of request.topics) {
       const partitions = await pace.map(partitionIndexes, (index) => {
@@ -35,8 +35,8 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
         // Tools ask about all topics that DescribeTopicPartitions shows, also those under restore.
         const found = findLeader(broker, { name }, index, useGate)
         return found instanceof Promise
-          ? found.then((late) => answerFor(late, index))
-          : answerFor(found, index)
+          ? found.then((late) => describePartition(late, index))
+          : describePartition(found, index)
       })
       topics.push({ name, partitions })
     }
@@ -44,7 +44,7 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
   },
 })
 
-function refusal(partitionIndex: number, errorCode: number): Answer {
+function refusal(partitionIndex: number, errorCode: number): PartitionResponse {
   return {
     partitionIndex,
     errorCode,
@@ -53,7 +53,7 @@ function refusal(partitionIndex: number, errorCode: number): Answer {
   }
 }
 
-function answerFor(found: FoundPartition, partitionIndex: number): Answer {
+function describePartition(found: FoundPartition, partitionIndex: number): PartitionResponse {
   if (typeof found === 'number') return refusal(partitionIndex, found)
   if (found.isInDoubt) return refusal(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
   const activeProducers = found.log

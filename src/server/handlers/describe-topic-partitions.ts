@@ -9,7 +9,7 @@ import type {
   DescribeTopicPartitionsResponse,
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { sumOf } from '../answer-sizes.ts'
+import { sumOf } from '../response-sizes.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
@@ -18,11 +18,11 @@ import { describeGate, withOperations } from './metadata.ts'
 
 type Request = Decoded<typeof DescribeTopicPartitionsRequest>
 type Response = Draft<typeof DescribeTopicPartitionsResponse>
-type TopicAnswer = Response['topics'][number]
+type TopicResponse = Response['topics'][number]
 
 export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi, {
-  sharesAnswers: true,
-  answerElements(broker, { topics: asked, responsePartitionLimit }) {
+  sharesResponses: true,
+  responseElements(broker, { topics: asked, responsePartitionLimit }) {
     const { topics } = broker.image()
     const partitionCount =
       asked.length === 0
@@ -46,7 +46,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
     if (refusal !== 0) return DescribeTopicPartitionsApi.refuse(request, refusal)
     const { describedPartitionsMax } = broker.settings
     let left = Math.min(describedPartitionsMax, Math.max(1, request.responsePartitionLimit))
-    const topics: TopicAnswer[] = []
+    const topics: TopicResponse[] = []
     for (const name of namesOf(image, request)) {
       const denial = useGate?.(name) ?? 0
       if (denial !== 0) {
@@ -62,7 +62,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
         continue
       }
       const to = Math.min(topic.partitions.length, from + left)
-      topics.push(topicAnswer(image, topic, from, to))
+      topics.push(topicResponse(image, topic, from, to))
       left -= Math.max(0, to - from)
       if (to < topic.partitions.length)
         return { topics, nextCursor: { topicName: name, partitionIndex: to } }
@@ -94,7 +94,7 @@ function cursorError({ topics, cursor }: Request): number {
   return isAsked && cursor.partitionIndex >= 0 ? 0 : errorCodes.INVALID_REQUEST
 }
 
-function refusedTopic(name: string, errorCode: number): TopicAnswer {
+function refusedTopic(name: string, errorCode: number): TopicResponse {
   return {
     errorCode,
     name,
@@ -104,12 +104,12 @@ function refusedTopic(name: string, errorCode: number): TopicAnswer {
   }
 }
 
-function topicAnswer(
+function topicResponse(
   image: MetadataImage,
   topic: TopicImage,
   from: number,
   to: number,
-): TopicAnswer {
+): TopicResponse {
   return {
     errorCode: 0,
     name: topic.name,

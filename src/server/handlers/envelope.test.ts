@@ -72,7 +72,7 @@ async function send(
 }
 
 describe('an envelope', () => {
-  it('is opened: the request runs for its client, and the whole answer goes back', async () => {
+  it('runs the inner request as its client, and returns the whole response', async () => {
     const { asked, error, data } = await send({})
     expect(error).toBe('NONE')
     expect(asked).toEqual([
@@ -90,7 +90,7 @@ describe('an envelope', () => {
     expect(topics[0]).toMatchObject({ name: 'a', errorCode: 36 })
   })
 
-  it('tells the address of a client with IPv6', async () => {
+  it("carries a client's IPv6 address", async () => {
     const clientHostAddress = Buffer.from('20010db8000000000000000000000001', 'hex')
     const { asked } = await send({ clientHostAddress })
     expect(asked).toMatchObject([{ clientHost: '2001:db8:0:0:0:0:0:1' }])
@@ -124,7 +124,7 @@ describe('an envelope', () => {
   })
 })
 
-it('whose answer cannot be written is answered all the same: the connection is shared', async () => {
+it('an envelope gets a response even if the inner response cannot be encoded, because the connection is shared', async () => {
   const { error, data } = await send({}, 1, 'x'.repeat(40_000))
   expect([error, data]).toEqual(['UNKNOWN_SERVER_ERROR', null])
 })

@@ -1,7 +1,7 @@
 /**
  * Envelope (58): a request that a broker passes on for a client, with the client's principal
- * (KIP-590). The answer holds the whole answer to the inner request, or an error of the envelope
- * itself.
+ * (KIP-590). The response holds the whole response to the inner request, or an error of the
+ * envelope itself.
  */
 import {
   decodePrincipal,
@@ -14,7 +14,7 @@ import type { EnvelopeRequest, RequestFrame } from '../../protocol/index.ts'
 import { addressText } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded } from '../../wire/index.ts'
-import { refusalAtDoor } from '../door.ts'
+import { validateRequest } from '../validate-request.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 import { saysNotController } from '../not-controller.ts'
@@ -82,7 +82,7 @@ async function answer(
     if (error instanceof WireError) return errorCodes.UNSUPPORTED_VERSION
     throw error
   }
-  const handled = refusalAtDoor(api, decoded, body) ?? handler.handle(services, decoded, context)
+  const handled = validateRequest(api, decoded, body) ?? handler.handle(services, decoded, context)
   const response = await handled
   // Brokers try again only when the envelope itself has this error. They would show an inner one to
   // the client.

@@ -24,7 +24,7 @@ let budget: MemoryBudget
 let pool: BufferPool
 /** The byte limit of each read, in order. */
 let allowed: number[]
-/** Ends the reads that are under way; null: reading takes no time. */
+/** Ends the reads that are in flight; null: reading takes no time. */
 let disk: Array<() => void> | null
 let wake: (newBytes: number) => void
 
@@ -137,7 +137,7 @@ describe('the memory of a Fetch', () => {
     expect(budget.usedBytes).toBe((200 - 64) * KIB)
   })
 
-  test('is given back when the client goes, and no records are answered', async () => {
+  test('is released when the client disconnects, and no records are returned', async () => {
     const { sizes, leave } = send(1, 1e6)
     leave()
     expect([await sizes(), allowed.length, budget.usedBytes]).toEqual([[], 1, 0])
@@ -153,7 +153,7 @@ describe('the memory of a Fetch', () => {
     expect(budget.usedBytes).toBe(2 * (200 - 64) * KIB)
   })
 
-  test('is waited for if the first batch has no room, and the answer then waits for no more', async () => {
+  test('is waited for if the first batch has no room, and the response then waits for no more', async () => {
     const others = budget.pool('fetch').take(4_000 * KIB, () => {})
     const { sizes } = send(2, 1e6)
     await readOnce()
@@ -162,7 +162,7 @@ describe('the memory of a Fetch', () => {
     expect(await sizes()).toEqual([100, 0])
   })
 
-  test('is not waited for by a client that has gone', async () => {
+  test('is not waited for after the client has disconnected', async () => {
     budget.pool('fetch').take(4_000 * KIB, () => {})
     const { sizes, leave } = send(1, 0)
     await readOnce()
@@ -170,13 +170,13 @@ describe('the memory of a Fetch', () => {
     expect([await sizes(), budget.pool('fetch').hasWaiters]).toEqual([[], false])
   })
 
-  test('of a follower is never short', async () => {
+  test('is not limited for a follower', async () => {
     budget.pool('fetch').take(4_000 * KIB, () => {})
     expect(await send(2, 1, true).sizes()).toEqual([200, 200])
     expect(budget.usedBytes).toBe(4_000 * KIB)
   })
 
-  test('grows no more once the client has gone', async () => {
+  test('stops growing once the client has disconnected', async () => {
     disk = []
     const { leave } = send(5)
     leave()

@@ -5,7 +5,7 @@
 import { Pace } from '../../io/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
 import { isQuestion } from '../../replication/index.ts'
-import { noLease } from '../answer-sizes.ts'
+import { noReservation } from '../response-sizes.ts'
 import { consumer } from '../fetch/consumer.ts'
 import { readFrom } from '../fetch/fetching.ts'
 import { followerOf } from '../fetch/follower.ts'
@@ -21,7 +21,7 @@ const AS_CONSUMER = { replicaId: -1, replicaState: { replicaId: -1, replicaEpoch
 
 export const fetch = defineHandler(FetchApi, {
   pollMs: ({ maxWaitMs }) => maxWaitMs,
-  answerElements: noLease,
+  responseElements: noReservation,
   rights(request, guard) {
     const { access, apiVersion, serve } = guard
     if (fetchingReplica(request, apiVersion) === null) {
@@ -97,7 +97,7 @@ function isVetting({ topics, sessionEpoch }: Request): boolean {
   return asksOnly && sessionEpoch === -1
 }
 
-/** What can change the answer for a partition although neither it nor its target has changed. */
+/** What can change the response for a partition although neither it nor its target has changed. */
 function circumstancesOf(
   broker: Broker,
   request: Request,

@@ -24,7 +24,7 @@ const SHARE_KEY_WANTED = `Key type ${SHARE} needs version ${SHARE_SINCE}, and a 
 const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorApi, {
-  sharesAnswers: true,
+  sharesResponses: true,
   rights(request, guard) {
     const check = (key: string): number => checkKey(guard.access, request.keyType, key)
     if (guard.apiVersion >= BATCHED_SINCE) {

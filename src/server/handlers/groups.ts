@@ -9,7 +9,7 @@ import {
   ListGroupsApi,
   SyncGroupApi,
 } from '../../protocol/index.ts'
-import { allGroups, describedGroups, noLease } from '../answer-sizes.ts'
+import { allGroups, describedGroups, noReservation } from '../response-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
@@ -19,22 +19,22 @@ export const groupHandlers: readonly Handler[] = [
   // A member joins; answered when the rebalance has gathered the members.
   defineHandler(JoinGroupApi, {
     pollMs: () => Infinity,
-    answerElements: noLease,
+    responseElements: noReservation,
     rights: needs(readGroup),
     handle: (broker, request, context) =>
       broker.groups.ask(groupRequests.joinGroup, request, context),
   }),
 
-  // The leader hands in the assignment, everybody gets their part.
+  // The group leader sends the assignment, and each member receives its part.
   defineHandler(SyncGroupApi, {
     pollMs: () => Infinity,
-    answerElements: noLease,
+    responseElements: noReservation,
     rights: needs(readGroup),
     handle: (broker, request, context) =>
       broker.groups.ask(groupRequests.syncGroup, request, context),
   }),
 
-  // A member is alive, and hears of rebalances.
+  // A member keeps its session alive, and learns whether the group is rebalancing.
   defineHandler(HeartbeatApi, {
     rights: needs(readGroup),
     handle: (broker, request, context) =>
@@ -50,8 +50,8 @@ export const groupHandlers: readonly Handler[] = [
 
   // State and members of groups.
   defineHandler(DescribeGroupsApi, {
-    sharesAnswers: true,
-    answerElements: (broker, { groups }) => describedGroups(broker, groups),
+    sharesResponses: true,
+    responseElements: (broker, { groups }) => describedGroups(broker, groups),
     async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(request, guard, ['groups', 'groups'], (groupId) =>
@@ -66,8 +66,7 @@ export const groupHandlers: readonly Handler[] = [
       return { groups }
     },
     handle(broker, request, context) {
-      // Each group once, however often it was named: an answer may be a thousand times as large as
-      // the question.
+      // Deduplicate the groups: the response may be a thousand times as large as the request.
       const groups = [...new Set(request.groups)]
       return broker.groups.ask(groupRequests.describeGroups, { ...request, groups }, context)
     },
@@ -75,8 +74,8 @@ export const groupHandlers: readonly Handler[] = [
 
   // The groups that this broker coordinates.
   defineHandler(ListGroupsApi, {
-    sharesAnswers: true,
-    answerElements: allGroups,
+    sharesResponses: true,
+    responseElements: allGroups,
     async rights(request, { access, serve }) {
       const response = await serve(request)
       if (access.has('DESCRIBE', 'CLUSTER')) return response

@@ -13,8 +13,8 @@ import type { Broker } from '../services.ts'
 type Listed = Draft<typeof ListConfigResourcesResponse>['configResources'][number]
 
 export const listConfigResources = defineHandler(ListConfigResourcesApi, {
-  sharesAnswers: true,
-  answerElements: (broker) => broker.image().topics.size,
+  sharesResponses: true,
+  responseElements: (broker) => broker.image().topics.size,
   rights: onCluster('DESCRIBE_CONFIGS'),
   handle(broker, request, { apiVersion }) {
     const { resourceTypes } = request

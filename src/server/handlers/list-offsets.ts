@@ -17,8 +17,8 @@ import type { Broker } from '../services.ts'
 import { NamedPartitions } from '../topic-names.ts'
 
 type Request = Decoded<typeof ListOffsetsRequest>
-type Asked = Request['topics'][number]['partitions'][number]
-type Answer = Draft<typeof ListOffsetsResponse>['topics'][number]['partitions'][number]
+type PartitionRequest = Request['topics'][number]['partitions'][number]
+type PartitionResponse = Draft<typeof ListOffsetsResponse>['topics'][number]['partitions'][number]
 
 const LATEST = -1
 const EARLIEST = -2
@@ -46,12 +46,12 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
 ])
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
-  sharesAnswers: true,
+  sharesResponses: true,
   rights: gated((asking) => (isArchiver(asking) ? () => 0 : topicGate(asking, 'DESCRIBE'))),
-  handle: answerAll,
+  handle: listAll,
 })
 
-async function answerAll(
+async function listAll(
   broker: Broker,
   request: Request,
   context: RequestContext,
@@ -65,20 +65,20 @@ async function answerAll(
       // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
       if (!named.add(name, partitionIndex))
         return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
-      return answerFor(broker, request, context, name, asked)
+      return listPartition(broker, request, context, name, asked)
     })
     topics.push({ name, partitions: answers })
   }
   return { topics }
 }
 
-function answerFor(
+function listPartition(
   broker: Broker,
   request: Request,
   context: RequestContext,
   name: string,
-  asked: Asked,
-): Answer | Promise<Answer> {
+  asked: PartitionRequest,
+): PartitionResponse | Promise<PartitionResponse> {
   const { partitionIndex, timestamp } = asked
   const { apiVersion, useGate } = context
   if (timestamp < 0 && apiVersion < (SPECIAL_SINCE.get(timestamp) ?? Infinity)) {
@@ -89,8 +89,8 @@ function answerFor(
   const find = view === 'replica' ? findLeader : findForClient
   const found = find(broker, { name }, partitionIndex, useGate)
   return found instanceof Promise
-    ? found.then((late) => answerFrom(late, view, apiVersion, asked))
-    : answerFrom(found, view, apiVersion, asked)
+    ? found.then((late) => lookUpOffset(late, view, apiVersion, asked))
+    : lookUpOffset(found, view, apiVersion, asked)
 }
 
 function needsHighWatermark(view: View, timestamp: number): boolean {
@@ -99,12 +99,12 @@ function needsHighWatermark(view: View, timestamp: number): boolean {
   return view !== 'replica' && !isAboutStart
 }
 
-function answerFrom(
+function lookUpOffset(
   found: FoundPartition,
   view: View,
   apiVersion: number,
-  asked: Asked,
-): Answer | Promise<Answer> {
+  asked: PartitionRequest,
+): PartitionResponse | Promise<PartitionResponse> {
   const { partitionIndex, timestamp } = asked
   if (typeof found === 'number') return { partitionIndex, errorCode: found }
   const fenced = found.checkEpoch(asked.currentLeaderEpoch)
@@ -114,7 +114,7 @@ function answerFrom(
     const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
     return { partitionIndex, errorCode }
   }
-  const failed = (error: unknown): Answer => {
+  const failed = (error: unknown): PartitionResponse => {
     if (!(error instanceof LogError)) throw error
     return { partitionIndex, errorCode: errorCodes.KAFKA_STORAGE_ERROR }
   }
@@ -125,7 +125,7 @@ function answerFrom(
     return failed(error)
   }
   return search(found, timestamp, view).then(
-    (result): Answer => ({ partitionIndex, errorCode: 0, ...result }),
+    (result): PartitionResponse => ({ partitionIndex, errorCode: 0, ...result }),
     failed,
   )
 }

@@ -81,14 +81,14 @@ describe('Metadata', () => {
     ])
   })
 
-  it('sends nobody to a leader that has just been lost, although the metadata still has it', async () => {
+  it('does not name a leader whose connection has just broken, although the metadata still lists it', async () => {
     expect(await leaders([2])).toEqual([
       { errorCode: 0, leaderId: 1 },
       { errorCode: errorCodes.LEADER_NOT_AVAILABLE, leaderId: -1 },
     ])
   })
 
-  it('lists a broker that was fenced for a moment more', async () => {
+  it('still lists a broker for a moment after it was fenced', async () => {
     const listed = async (left: readonly number[]): Promise<unknown> => {
       const { brokers } = await ask({ left, image: fenced })
       return brokers.map(({ nodeId }) => nodeId)

@@ -17,26 +17,26 @@ import {
   TOPIC_OPERATIONS,
   withClusterOperations,
 } from '../authorized-operations.ts'
-import { sumOf } from '../answer-sizes.ts'
-import { untilKnown } from '../created-topics.ts'
+import { sumOf } from '../response-sizes.ts'
+import { waitForTopicMetadata } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
 import { ensureTopicWithinQuota } from '../quotas/mutations.ts'
 import { createTopic, topicGate } from '../rights.ts'
-import type { Asking, NamedTopic } from '../rights.ts'
+import type { AuthorizationContext, NamedTopic } from '../rights.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 
 type Request = Decoded<typeof MetadataRequest>
-type TopicAnswer = Draft<typeof MetadataResponse>['topics'][number]
+type TopicResponse = Draft<typeof MetadataResponse>['topics'][number]
 
 /** Versions 10 and 11 have a field for topic ids, but clients may not use it yet. */
 const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataApi, {
-  sharesAnswers: true,
-  answerElements,
+  sharesResponses: true,
+  responseElements,
   async rights(request, guard) {
     const { access, serve } = guard
     const response = await serve(request, {
@@ -56,7 +56,7 @@ export const metadata = defineHandler(MetadataApi, {
     }
     if (failures.size > 0) {
       const created = [...failures.keys()].filter((name) => failures.get(name) === 0)
-      await untilKnown(broker, created)
+      await waitForTopicMetadata(broker, created)
     }
     const image = broker.image()
     const listed = [...image.cluster.brokers.values()]
@@ -85,7 +85,7 @@ export const metadata = defineHandler(MetadataApi, {
   },
 })
 
-function answerElements(broker: Broker, { topics: asked }: Request, apiVersion: number): number {
+function responseElements(broker: Broker, { topics: asked }: Request, apiVersion: number): number {
   const { topics } = broker.image()
   const all = topics.size + topics.partitionCount
   if (asked === null || (apiVersion === 0 && asked.length === 0)) return all
@@ -97,7 +97,7 @@ function answerElements(broker: Broker, { topics: asked }: Request, apiVersion: 
 }
 
 /** Adds each topic's authorized operations if the client asked for them. */
-function authorized(request: Request, topics: readonly TopicAnswer[]): readonly TopicAnswer[] {
+function authorized(request: Request, topics: readonly TopicResponse[]): readonly TopicResponse[] {
   if (!request.includeTopicAuthorizedOperations) return topics
   return topics.map((topic) => ({ ...topic, topicAuthorizedOperations: TOPIC_OPERATIONS }))
 }
@@ -123,17 +123,17 @@ function topicsOf(
   { topics: asked }: Request,
   { apiVersion, useGate = () => 0 }: RequestContext,
   failures: ReadonlyMap<string, number>,
-): TopicAnswer[] {
+): TopicResponse[] {
   const image = broker.image()
   const isAll = asked === null || (apiVersion === 0 && asked.length === 0)
   if (isAll) {
     const visible = [...image.topics].filter(
       ({ name }) => !isRestoring(image.configs.ofTopic(name)) && useGate(name) === 0,
     )
-    return visible.map((topic) => topicAnswer(broker, image, topic))
+    return visible.map((topic) => topicResponse(broker, image, topic))
   }
   // Each topic once, however often it was named, as in Kafka.
-  const answers = new Map<string, TopicAnswer>()
+  const answers = new Map<string, TopicResponse>()
   for (const { name, topicId } of asked) {
     const byId = topicId !== ZERO_UUID
     const key = byId ? topicId : `/${name}`
@@ -142,7 +142,7 @@ function topicsOf(
     const knownName = byId ? topic?.name : (name ?? '')
     const refusal = knownName === undefined ? 0 : useGate(knownName)
     if (refusal !== 0) answers.set(key, unknownTopic(refusal, byId ? null : name, topicId))
-    else if (topic !== undefined) answers.set(key, topicAnswer(broker, image, topic))
+    else if (topic !== undefined) answers.set(key, topicResponse(broker, image, topic))
     else if (byId) answers.set(key, unknownTopic(errorCodes.UNKNOWN_TOPIC_ID, null, topicId))
     else {
       const errorCode = errorOfUnknown(name ?? '', failures)
@@ -154,18 +154,19 @@ function topicsOf(
 
 function errorOfUnknown(name: string, failures: ReadonlyMap<string, number>): number {
   const failure = failures.get(name)
-  // After 0 the topic exists, but this node lags. Clients ask again after that error.
+  // Error code 0 means that the topic was created, but this node's metadata lags. Clients retry
+  // after LEADER_NOT_AVAILABLE.
   if (failure !== undefined) return failure || errorCodes.LEADER_NOT_AVAILABLE
   return topicNameProblem(name) === null
     ? errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     : errorCodes.INVALID_TOPIC_EXCEPTION
 }
 
-function unknownTopic(errorCode: number, name: string | null, topicId: string): TopicAnswer {
+function unknownTopic(errorCode: number, name: string | null, topicId: string): TopicResponse {
   return { errorCode, name, topicId, isInternal: false, partitions: [] }
 }
 
-function topicAnswer(broker: Broker, image: MetadataImage, topic: TopicImage): TopicAnswer {
+function topicResponse(broker: Broker, image: MetadataImage, topic: TopicImage): TopicResponse {
   // Clients must not see such a topic: a group would assign its partitions before their offsets are
   // back. DescribeTopicPartitions shows it to admin tools.
   if (isRestoring(image.configs.ofTopic(topic.name))) {
@@ -176,15 +177,15 @@ function topicAnswer(broker: Broker, image: MetadataImage, topic: TopicImage): T
     name: topic.name,
     topicId: topic.id,
     isInternal: isInternalTopic(topic.name),
-    partitions: topic.partitions.map((partition) => partitionAnswer(broker, image, partition)),
+    partitions: topic.partitions.map((partition) => partitionResponse(broker, image, partition)),
   }
 }
 
-function partitionAnswer(
+function partitionResponse(
   broker: Broker,
   image: MetadataImage,
   partition: PartitionImage,
-): TopicAnswer['partitions'][number] {
+): TopicResponse['partitions'][number] {
   const { index, leader, leaderEpoch, replicas, isr } = partition
   const hasLeader = leader >= 0 && image.cluster.isAlive(leader) && !broker.isLost(leader)
   return {
@@ -199,7 +200,7 @@ function partitionAnswer(
 }
 
 /** A request that names no topics asks for all. Filtering that list is not audited. */
-export function describeGate(asking: Asking, named: readonly unknown[]): TopicGate {
+export function describeGate(asking: AuthorizationContext, named: readonly unknown[]): TopicGate {
   if (named.length > 0) return topicGate(asking, 'DESCRIBE')
   return (name) =>
     asking.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED

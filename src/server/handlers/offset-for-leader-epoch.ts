@@ -15,11 +15,15 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
 import { gated, topicGate } from '../rights.ts'
 
-type Asked = Decoded<typeof OffsetForLeaderEpochRequest>['topics'][number]['partitions'][number]
-type Answer = Draft<typeof OffsetForLeaderEpochResponse>['topics'][number]['partitions'][number]
+type PartitionRequest = Decoded<
+  typeof OffsetForLeaderEpochRequest
+>['topics'][number]['partitions'][number]
+type PartitionResponse = Draft<
+  typeof OffsetForLeaderEpochResponse
+>['topics'][number]['partitions'][number]
 
 export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
-  sharesAnswers: true,
+  sharesResponses: true,
   rights: gated((asking) =>
     asking.access.has('CLUSTER_ACTION', 'CLUSTER') ? () => 0 : topicGate(asking, 'DESCRIBE'),
   ),
@@ -29,7 +33,7 @@ export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
     for (const { topic, partitions } of request.topics) {
       const answers = await pace.map(partitions, (asked) =>
         withPartition(broker, { name: topic }, asked.partition, useGate, (found) =>
-          answerFor(found, asked),
+          lookUpEpochEnd(found, asked),
         ),
       )
       topics.push({ topic, partitions: answers })
@@ -38,10 +42,10 @@ export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
   },
 })
 
-function answerFor(
+function lookUpEpochEnd(
   found: FoundPartition,
-  { partition, currentLeaderEpoch, leaderEpoch }: Asked,
-): Answer {
+  { partition, currentLeaderEpoch, leaderEpoch }: PartitionRequest,
+): PartitionResponse {
   const errorCode = typeof found === 'number' ? found : found.checkEpoch(currentLeaderEpoch)
   if (typeof found === 'number' || errorCode !== 0) return { partition, errorCode }
   try {

@@ -12,7 +12,7 @@ import {
 } from '../../protocol/index.ts'
 import type { OffsetFetchResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { committedOffsets, sumOf } from '../answer-sizes.ts'
+import { committedOffsets, sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import {
@@ -23,14 +23,14 @@ import {
   topicName,
   writeTransaction,
 } from '../rights.ts'
-import type { Asking, NamedTopic } from '../rights.ts'
+import type { AuthorizationContext, NamedTopic } from '../rights.ts'
 import { abortableSince } from '../old-clients.ts'
 
 interface Partitioned extends NamedTopic {
   readonly partitions: readonly { readonly partitionIndex: number }[]
 }
 
-type GroupAnswers = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
+type GroupResponses = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
 
 /** How many groups are answered before the request may yield. */
 const GROUPS_AT_ONCE = 500
@@ -44,7 +44,7 @@ const ADDS_PARTITION_SINCE = 5
 const LOADING_SINCE = 2
 
 export const offsetHandlers: readonly Handler[] = [
-  // Stores how far a group has read; acknowledged when the record is committed.
+  // Commits a group's offsets. Responds once their record is committed.
   defineHandler(OffsetCommitApi, {
     rights(request, guard) {
       const errorCode = readGroup(guard.access, request)
@@ -104,10 +104,10 @@ export const offsetHandlers: readonly Handler[] = [
     },
   }),
 
-  // How far groups have read.
+  // Returns the committed offsets of groups.
   defineHandler(OffsetFetchApi, {
-    sharesAnswers: true,
-    answerElements(broker, request, apiVersion) {
+    sharesResponses: true,
+    responseElements(broker, request, apiVersion) {
       const groups = apiVersion >= MANY_GROUPS_SINCE ? request.groups : [request]
       const whole = groups.filter(({ topics }) => topics === null).map(({ groupId }) => groupId)
       const named = sumOf<(typeof groups)[number]>(groups, ({ topics }) =>
@@ -144,7 +144,7 @@ export const offsetHandlers: readonly Handler[] = [
         return broker.groups.ask(groupRequests.offsetFetch, { ...request, groups }, context)
       }
       const pace = new Pace(context.turns)
-      const answers: GroupAnswers[number][] = []
+      const answers: GroupResponses[number][] = []
       for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE) {
         while (!pace.mayGoOn()) await pace.rest()
         const some = { ...request, groups: groups.slice(from, from + GROUPS_AT_ONCE) }
@@ -191,7 +191,7 @@ function errorOf(errorCode: number, apiVersion: number): number {
 
 /** Refuses the hidden topics if the caller named them, and otherwise leaves them out. */
 function visibleOffsets<Topic extends Partitioned>(
-  asking: Asking,
+  asking: AuthorizationContext,
   topics: readonly Topic[],
   areNamed: boolean,
 ): Topic[] {

@@ -6,7 +6,7 @@
  * order. `RefusedBatches.appendInOrder` leads through `Partition.append` to
  * `replication/leader/append.ts`, and the request waits in `replication/requests/acks.ts`.
  *
- * acks=0 gets no answer. acks=1 waits for the leader's write, and with `flush.before.ack` for its
+ * acks=0 gets no response. acks=1 waits for the leader's write, and with `flush.before.ack` for its
  * flush. acks=all waits for the high watermark.
  */
 import { Pace } from '../../io/index.ts'
@@ -28,7 +28,7 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { LeaderInDoubt } from '../connections/leader-in-doubt.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handled, RequestContext } from '../handler.ts'
-import { asksForLeader, LeaderHints } from '../leader-hints.ts'
+import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
 import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
 import { startSurveys } from '../surveys/surveyor.ts'
@@ -61,7 +61,7 @@ interface TopicResult {
 
 /** An append whose result may still turn into an error. */
 interface UnackedAppend extends PendingAck {
-  readonly producing: Producing
+  readonly producing: ProduceCall
   readonly topic: TopicData
   readonly data: PartitionData
   readonly result: PartitionResult
@@ -69,7 +69,10 @@ interface UnackedAppend extends PendingAck {
 
 const NO_RECORD_ERRORS: PartitionResult['recordErrors'] = []
 
-/** By a topic's own rules: one copy, in which each request sets the fields that depend on it. */
+/**
+ * One mutable copy of each topic's rules. Each request sets its own fields in it, which saves an
+ * allocation.
+ */
 const reusedRules = new WeakMap<
   object,
   { -readonly [Key in keyof ProduceRules]: ProduceRules[Key] }
@@ -118,14 +121,14 @@ export const produce = defineHandler(ProduceApi, {
       useGate: errorCode === 0 ? topicGate(guard, 'WRITE') : () => errorCode,
     })
   },
-  handle: (broker, request, context) => new Producing(broker, request, context).start(),
+  handle: (broker, request, context) => new ProduceCall(broker, request, context).start(),
 })
 
 /**
- * One request under way: its partitions are appended in order, over several turns of the loop if
+ * One request in flight: its partitions are appended in order, over several turns of the loop if
  * they are costly to check.
  */
-class Producing {
+class ProduceCall {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
@@ -157,7 +160,10 @@ class Producing {
     return this.#append()
   }
 
-  /** Waits for the threads, then for the earlier requests, and then for the loop's time. */
+  /**
+   * Waits for the worker threads, then for the connection's earlier requests, and then for a time
+   * slice of the event loop.
+   */
   async #appendInOrder(surveying: Promise<Surveys> | null): Promise<Response | null> {
     const { order, turns, chargeTime } = this.#context
     if (surveying !== null) this.#surveys = await surveying
@@ -171,11 +177,11 @@ class Producing {
   #append(): Handled<Response> {
     const { transactionalId, topicData } = this.#request
     if (transactionalId === null)
-      return this.#appendRest()?.then(() => this.#answer()) ?? this.#answer()
+      return this.#appendRest()?.then(() => this.#respond()) ?? this.#respond()
     return verifyProduce(this.#broker, transactionalId, topicData, this.#context, async (check) => {
       this.#checkTransaction = check
       await this.#appendRest()
-    }).then(() => this.#answer())
+    }).then(() => this.#respond())
   }
 
   /** Appends the partitions that have no result yet. Returns a promise if it must wait on the way. */
@@ -188,12 +194,12 @@ class Producing {
       const ref = this.#refOf(topic)
       const image = findTopic(this.#broker, ref)
       while (results.length < topic.partitionData.length) {
-        if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return this.#goOnLater(null)
+        if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return this.#resumeLater(null)
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
           ? findWritable(this.#broker, ref, data.index, this.#context.useGate, image)
           : errorCodes.INVALID_REQUIRED_ACKS
-        if (found instanceof Promise) return this.#goOnLater(found)
+        if (found instanceof Promise) return this.#resumeLater(found)
         results.push(this.#resultOf(topic, data, found))
       }
     }
@@ -201,7 +207,7 @@ class Producing {
   }
 
   /** @param opening the next partition, whose log is being opened or moved. Null: the time is up. */
-  async #goOnLater(opening: Promise<FoundPartition> | null): Promise<void> {
+  async #resumeLater(opening: Promise<FoundPartition> | null): Promise<void> {
     const found = await (opening ?? this.#pace.rest())
     if (found !== undefined) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
@@ -214,12 +220,15 @@ class Producing {
     if (!this.#isAbandoned) await this.#appendRest()
   }
 
-  /** A client that has left may have sent these records again, and later ones, on a new connection. */
+  /**
+   * A client that has disconnected may have resent these records, and later ones, on a new
+   * connection.
+   */
   get #isAbandoned(): boolean {
     return this.#context.memory.isClosed && this.#request.acks !== 0
   }
 
-  #answer(): Handled<Response> {
+  #respond(): Handled<Response> {
     const context = this.#context
     const pending = this.#pending
     if (this.#request.acks === 0) throwOnError(this.#request, this.#responses, context)
@@ -242,7 +251,7 @@ class Producing {
     for (const { name, topicId, partitionResponses } of responses) {
       const ref = this.#refOf({ name, topicId })
       for (const result of partitionResponses) {
-        if (asksForLeader(result.errorCode))
+        if (needsLeaderHint(result.errorCode))
           result.currentLeader = hints.leaderOf(ref, result.index)
       }
     }
@@ -253,7 +262,7 @@ class Producing {
     return this.#context.apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name }
   }
 
-  /** Valid until the next call of any request. */
+  /** Returns a shared object, which the next call overwrites, even from another request. */
   #rulesOf({ produceRules }: Partition): ProduceRules {
     let rules = reusedRules.get(produceRules)
     if (rules === undefined) {
@@ -265,7 +274,7 @@ class Producing {
   }
 
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
-    if (asksForLeader(errorCode)) this.#needsLeaderHints = true
+    if (needsLeaderHint(errorCode)) this.#needsLeaderHints = true
     result.errorCode = errorCode
     result.errorMessage = message ?? errorMessage(errorCode)
     result.baseOffset = result.logAppendTimeMs = -1

@@ -33,16 +33,16 @@ export const restoreAppend = defineHandler(RestoreAppendApi, {
     return guard.serve(request, { useGate: topicGate(guard, 'WRITE') })
   },
   async handle(broker, request, context) {
-    const restoring = new Restoring(broker, request, context)
+    const restoring = new RestoreCall(broker, request, context)
     if (!context.order.isFirst) await context.order.whenFirst()
     await restoring.append()
     context.order.tookEffect()
-    return restoring.answer()
+    return restoring.respond()
   },
 })
 
-/** One request under way. */
-class Restoring {
+/** One request in flight. */
+class RestoreCall {
   readonly #broker: Broker
   readonly #request: Request
   readonly #context: RequestContext
@@ -69,12 +69,12 @@ class Restoring {
     }
   }
 
-  async answer(): Promise<Draft<typeof RestoreAppendResponse>> {
+  async respond(): Promise<Draft<typeof RestoreAppendResponse>> {
     const stopWatching = this.#context.onceGone(() => this.#pending.giveUp())
     await this.#pending.settled(this.#broker.io.clock, this.#request.timeoutMs)
     stopWatching()
     const moves = this.#newStarts.map(async ({ partition, start, result }) => {
-      if (result.errorCode === 0) settle(result, await this.#moveLogStart(partition, start))
+      if (result.errorCode === 0) setError(result, await this.#moveLogStart(partition, start))
     })
     await Promise.all(moves)
     return { errorCode: errorCodes.NONE, partitions: this.#results }
@@ -84,14 +84,14 @@ class Restoring {
     const { partitionIndex, ending } = step
     const result = { partitionIndex, errorCode: 0, errorMessage: null, logEnd: -1 }
     this.#results.push(result)
-    if (typeof partition === 'number') return settle(result, partition)
-    if (!partition.isUsable) return settle(result, errorCodes.KAFKA_STORAGE_ERROR)
+    if (typeof partition === 'number') return setError(result, partition)
+    if (!partition.isUsable) return setError(result, errorCodes.KAFKA_STORAGE_ERROR)
     const appended = partition.restore(step)
-    if (!appended.ok) return settle(result, appended.errorCode, appended.message)
+    if (!appended.ok) return setError(result, appended.errorCode, appended.message)
     const { offsetEnd } = appended
     result.logEnd = offsetEnd
     if (!appended.isAcked) {
-      this.#pending.add({ partition, acks: -1, offsetEnd, done: (code) => settle(result, code) })
+      this.#pending.add({ partition, acks: -1, offsetEnd, done: (code) => setError(result, code) })
     }
     if (ending !== null && ending.start > 0) {
       this.#newStarts.push({ partition, start: ending.start, result })
@@ -112,6 +112,6 @@ class Restoring {
   }
 }
 
-function settle(result: Result, errorCode: number, errorMessage: string | null = null): void {
+function setError(result: Result, errorCode: number, errorMessage: string | null = null): void {
   if (errorCode !== 0) Object.assign(result, { errorCode, errorMessage, logEnd: -1 })
 }

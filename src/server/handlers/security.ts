@@ -33,8 +33,8 @@ type Result = Draft<typeof DescribeUserScramCredentialsResponse>['results'][numb
 
 /** The ACLs that match a filter, grouped by resource pattern (KIP-140). */
 export const describeAcls = defineHandler(DescribeAclsApi, {
-  sharesAnswers: true,
-  answerElements: (services: NodeServices) => services.image().acls.byId.size,
+  sharesResponses: true,
+  responseElements: (services: NodeServices) => services.image().acls.byId.size,
   rights: onCluster('DESCRIBE'),
   async handle(services: NodeServices, filter, { turns }) {
     if (services.authorizer === null) {
@@ -60,9 +60,9 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
 
 /** The quotas whose entities match a filter (KIP-546). */
 export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
-  sharesAnswers: true,
+  sharesResponses: true,
   // An entry has a list for its entity, and one for its values.
-  answerElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
+  responseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
   rights: onCluster('DESCRIBE_CONFIGS'),
   handle(broker, filter) {
     const problem = filterProblem(filter)
@@ -81,8 +81,8 @@ export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
 
 /** The mechanisms and iteration counts of users (KIP-554). */
 export const describeUserScramCredentials = defineHandler(DescribeUserScramCredentialsApi, {
-  sharesAnswers: true,
-  answerElements: (broker, { users }) => 2 * (users?.length || broker.image().scram.byKey.size),
+  sharesResponses: true,
+  responseElements: (broker, { users }) => 2 * (users?.length || broker.image().scram.byKey.size),
   rights: onCluster('DESCRIBE'),
   handle(broker, { users }) {
     const { scram } = broker.image()

@@ -6,10 +6,10 @@ import type { ShareAnswer } from '../../leading/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
 import { ShareAcknowledgeApi, ShareFetchApi } from '../../protocol/index.ts'
 import { LoadSharePartitionsApi } from '../../protocol/own/index.ts'
-import { noLease } from '../answer-sizes.ts'
+import { noReservation } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
-import { asksForLeader, LeaderHints } from '../leader-hints.ts'
+import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
 import { onCluster, readGroup, topicGate } from '../rights.ts'
 import type { Guard } from '../rights.ts'
 import type { Broker } from '../services.ts'
@@ -20,7 +20,7 @@ const UNKNOWN_LEADER = { leaderId: -1, leaderEpoch: -1 }
 
 const shareFetch = defineHandler(ShareFetchApi, {
   pollMs: ({ maxWaitMs }) => maxWaitMs,
-  answerElements: noLease,
+  responseElements: noReservation,
   rights: readGroupAndTopics,
   async handle(broker, request, context) {
     const answers = await broker.shares.fetch(request, context)
@@ -47,7 +47,7 @@ const loadSharePartitions = defineHandler(LoadSharePartitionsApi, {
 })
 
 const shareAcknowledge = defineHandler(ShareAcknowledgeApi, {
-  answerElements: noLease,
+  responseElements: noReservation,
   rights: readGroupAndTopics,
   async handle(broker, request, context) {
     const answers = await broker.shares.acknowledge(request, context)
@@ -88,7 +88,7 @@ function responseOf<Fields extends object>(
   const hints = new LeaderHints(broker, session.listenerName)
   const partitionOf = (answer: ShareAnswer) => {
     const { index, refused, unacknowledged } = answer
-    const isMoved = [refused, unacknowledged].some((one) => one && asksForLeader(one.errorCode))
+    const isMoved = [refused, unacknowledged].some((one) => one && needsLeaderHint(one.errorCode))
     const currentLeader = (isMoved ? hints.leaderOf(answer, index) : undefined) ?? UNKNOWN_LEADER
     return { partitionIndex: index, currentLeader, ...fieldsOf(answer) }
   }

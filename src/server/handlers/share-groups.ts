@@ -10,7 +10,7 @@ import {
   ShareGroupDescribeApi,
   ShareGroupHeartbeatApi,
 } from '../../protocol/index.ts'
-import { describedGroups, noLease, shareOffsets, sumOf } from '../answer-sizes.ts'
+import { describedGroups, noReservation, shareOffsets, sumOf } from '../response-sizes.ts'
 import { operationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
@@ -27,7 +27,7 @@ const DENIED = {
 
 export const shareGroupHandlers: readonly Handler[] = [
   defineHandler(ShareGroupHeartbeatApi, {
-    answerElements: noLease,
+    responseElements: noReservation,
     rights: needs((access, request) => {
       const names = request.subscribedTopicNames ?? []
       const isDenied = (name: string): boolean => access.check('DESCRIBE', 'TOPIC', name) !== 0
@@ -39,8 +39,8 @@ export const shareGroupHandlers: readonly Handler[] = [
 
   // A group that is assigned a topic which the caller may not see is refused as a whole.
   defineHandler(ShareGroupDescribeApi, {
-    sharesAnswers: true,
-    answerElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
+    sharesResponses: true,
+    responseElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
     async rights(request, guard) {
       const { access, refuse } = guard
       const response = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>
@@ -63,8 +63,8 @@ export const shareGroupHandlers: readonly Handler[] = [
 
   // Topics that the caller may not see are refused if it names them, and else left out.
   defineHandler(DescribeShareGroupOffsetsApi, {
-    sharesAnswers: true,
-    answerElements(broker, { groups }) {
+    sharesResponses: true,
+    responseElements(broker, { groups }) {
       const whole = groups.filter(({ topics }) => topics === null).map(({ groupId }) => groupId)
       const named = sumOf(groups, ({ topics }) =>
         sumOf(topics ?? [], ({ partitions }) => partitions.length),

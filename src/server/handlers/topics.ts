@@ -4,12 +4,12 @@ import { errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { CreateTopicsResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import { TOPIC_CONFIG_ELEMENTS } from '../answer-sizes.ts'
+import { TOPIC_CONFIG_ELEMENTS } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { askWithinQuota } from '../quotas/mutations.ts'
 import { createTopic, serveAllowed, topicName } from '../rights.ts'
-import type { Asking, NamedTopic } from '../rights.ts'
+import type { AuthorizationContext, NamedTopic } from '../rights.ts'
 import type { NodeServices } from '../services.ts'
 import { decided } from './controller-requests.ts'
 
@@ -19,7 +19,7 @@ const REFUSED = errorCodes.TOPIC_AUTHORIZATION_FAILED
 
 export const topicHandlers: readonly Handler<NodeServices>[] = [
   defineHandler(controllerRequests.createTopics, {
-    answerElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
+    responseElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
     async rights(request, guard) {
       const { access } = guard
       const response = await serveAllowed(request, guard, ['topics', 'topics'], ({ name }) =>
@@ -103,7 +103,7 @@ function visiblePart(access: Access, created: Created): Created {
 }
 
 /** Only a caller who may describe a name learns that no such topic exists. */
-function checkDelete(asking: Asking, topic: NamedTopic): number {
+function checkDelete(asking: AuthorizationContext, topic: NamedTopic): number {
   const { access, image } = asking
   const name = topicName(asking, topic)
   if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID
@@ -115,7 +115,10 @@ function checkDelete(asking: Asking, topic: NamedTopic): number {
 }
 
 /** Names a topic that was given by id, if the caller may describe it. */
-function withVisibleName<Topic extends NamedTopic>(asking: Asking, topic: Topic): Topic {
+function withVisibleName<Topic extends NamedTopic>(
+  asking: AuthorizationContext,
+  topic: Topic,
+): Topic {
   const name = topicName(asking, topic)
   const isVisible = name !== undefined && asking.access.has('DESCRIBE', 'TOPIC', name)
   return isVisible ? { ...topic, name } : topic

@@ -4,7 +4,7 @@ import type { Re2Pattern } from '../../base/index.ts'
 import { STATES, transactionRequests } from '../../coordinators/transactions/index.ts'
 import { Pace } from '../../io/index.ts'
 import { DescribeTransactionsApi, errorCodes, ListTransactionsApi } from '../../protocol/index.ts'
-import { allTransactions } from '../answer-sizes.ts'
+import { allTransactions } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { serveAllowed } from '../rights.ts'
@@ -19,8 +19,8 @@ const TRANSACTION_ELEMENTS = 4
 export const transactionAdminHandlers: readonly Handler[] = [
   // The state and the partitions of transactions (KIP-664).
   defineHandler(DescribeTransactionsApi, {
-    sharesAnswers: true,
-    answerElements: (_broker, { transactionalIds }) =>
+    sharesResponses: true,
+    responseElements: (_broker, { transactionalIds }) =>
       transactionalIds.length * TRANSACTION_ELEMENTS,
     async rights(request, guard) {
       const { access } = guard
@@ -64,8 +64,8 @@ export const transactionAdminHandlers: readonly Handler[] = [
 
   // The transactional ids that this node coordinates (KIP-664, 994, 1152).
   defineHandler(ListTransactionsApi, {
-    sharesAnswers: true,
-    answerElements: allTransactions,
+    sharesResponses: true,
+    responseElements: allTransactions,
     async rights(request, { access, serve }) {
       const response = await serve(request)
       const transactionStates = response.transactionStates.filter(({ transactionalId }) =>

@@ -14,7 +14,7 @@ import {
 import type { AddPartitionsToTxnRequest } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Decoded } from '../../wire/index.ts'
-import { untilKnown } from '../created-topics.ts'
+import { waitForTopicMetadata } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { needs, readGroup, writeTransaction } from '../rights.ts'
@@ -22,7 +22,7 @@ import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 import { abortableSince, fencedSince } from '../old-clients.ts'
 
-type Asked = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
+type TransactionRequest = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 
 /** From this version on, AddPartitionsToTxn comes from brokers. */
 const BATCHED_SINCE = 4
@@ -178,7 +178,7 @@ function refuseProducer(access: Access, request: Decoded<typeof AddPartitionsToT
   }
 }
 
-async function add(broker: Broker, asked: Asked, apiVersion: number) {
+async function add(broker: Broker, asked: TransactionRequest, apiVersion: number) {
   const errors = await broker.transactions.ask(transactionRequests.addPartitionsToTxn, {
     ...asked,
     partitions: asked.topics.flatMap(({ name, partitions }) => partitionsOf(name, partitions)),
@@ -206,5 +206,5 @@ async function add(broker: Broker, asked: Asked, apiVersion: number) {
 async function ensureOffsetsTopic(broker: Broker): Promise<void> {
   if (broker.image().topics.byName(OFFSETS_TOPIC) !== undefined) return
   if ((await broker.controller.ensureTopic(OFFSETS_TOPIC)) === 0)
-    await untilKnown(broker, [OFFSETS_TOPIC])
+    await waitForTopicMetadata(broker, [OFFSETS_TOPIC])
 }

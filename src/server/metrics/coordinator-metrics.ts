@@ -3,7 +3,7 @@ import { groupCensus } from '../../coordinators/groups/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
 import { single } from './collecting.ts'
-import { Survey } from './readings.ts'
+import { CachedScan } from './readings.ts'
 
 /** The states that each kind has. They have samples even while no group is in them. */
 const STATES = {
@@ -25,19 +25,19 @@ export function registerCoordinatorMetrics(broker: Broker): void {
 
 function registerGroups(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const survey = new Survey(
+  const scan = new CachedScan(
     broker.io.clock,
     () => tallyOf(broker),
     (tally) =>
       sumOf([...tally.values()].flatMap((counts) => [...counts.values()])) > FEW_GROUPS_MAX,
   )
   function* byKind(): Samples {
-    for (const [protocol, counts] of yield* survey.result()) {
+    for (const [protocol, counts] of yield* scan.result()) {
       yield { labels: { protocol }, value: sumOf([...counts.values()]) }
     }
   }
   function* byState(kind: keyof typeof STATES): Samples {
-    const tally = yield* survey.result()
+    const tally = yield* scan.result()
     for (const [state, value] of tally.get(kind) ?? []) yield { labels: { state }, value }
   }
   metrics.register({

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { FetchResponse, FindCoordinatorResponse } from '../../protocol/index.ts'
 import { ErrorCounts } from './error-counts.ts'
 
-test('counts the code of the response and of each partition', () => {
+test('ErrorCounts counts the error code of the response and of each partition', () => {
   const counts = new ErrorCounts(FetchResponse.shape)
   const partitions = [0, 6, 6, -1].map((errorCode) => ({ errorCode }))
   counts.add({ responses: [{ partitions }, { partitions: [] }] }, 12)
@@ -10,7 +10,7 @@ test('counts the code of the response and of each partition', () => {
   expect(Object.fromEntries(counts.entries())).toEqual({ 0: 2, 6: 2, 70: 1, '-1': 1 })
 })
 
-test('counts only what the version sends, although a draft serves all versions', () => {
+test('ErrorCounts counts only the error codes that the response version encodes', () => {
   const counts = new ErrorCounts(FindCoordinatorResponse.shape)
   const draft = { errorCode: 15, coordinators: [{ errorCode: 16 }] }
   counts.add(draft, 3)

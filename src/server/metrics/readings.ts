@@ -58,14 +58,14 @@ export class SlowReading<T> {
   }
 }
 
-/** How long the result of a long walk serves. */
-export const SURVEY_INTERVAL_MS = 60_000
+/** How long the result of a long scan is cached. */
+export const FULL_SCAN_INTERVAL_MS = 60_000
 
 /**
- * The result of a walk over things of which clients can make any number. A short walk is made for
- * each caller, and a long one once a minute, however many scrapes and metrics ask.
+ * Caches the result of a scan over items of which clients can create any number. A short scan runs
+ * for each caller, and a long one once a minute, however many scrapes and metrics ask.
  */
-export class Survey<T> {
+export class CachedScan<T> {
   readonly #clock: Clock
   readonly #walk: () => Generator<null, T>
   readonly #wasLong: (result: T) => boolean
@@ -82,7 +82,7 @@ export class Survey<T> {
     if (this.#kept !== null && this.#clock.monotonicMs() < this.#kept.endMs)
       return this.#kept.result
     const result = yield* this.#walk()
-    const endMs = this.#clock.monotonicMs() + SURVEY_INTERVAL_MS
+    const endMs = this.#clock.monotonicMs() + FULL_SCAN_INTERVAL_MS
     this.#kept = this.#wasLong(result) ? { result, endMs } : null
     return result
   }

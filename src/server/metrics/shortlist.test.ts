@@ -27,7 +27,7 @@ function setUp(ranks: Map<string, number>) {
   return { clock, steps, listed, omitted }
 }
 
-test('while everything fits, a new item is listed at once', () => {
+test('a shortlist that has room lists a new item at once', () => {
   const ranks = new Map([['a', 0]])
   const { listed, omitted } = setUp(ranks)
   expect(listed()).toEqual(['a'])
@@ -35,7 +35,7 @@ test('while everything fits, a new item is listed at once', () => {
   expect([listed().join(''), omitted()]).toEqual(['abcde', 0])
 })
 
-test('a full list has the highest ranks, then the earliest, and is chosen once a minute', async () => {
+test('a full shortlist has the highest ranks, then the earliest, and is chosen once a minute', async () => {
   const ranks = new Map(Array.from({ length: 1_000 }, (_, index) => [String(index), 0]))
   const { clock, steps, listed, omitted } = setUp(ranks.set('700', 1))
   expect([listed(), omitted()]).toEqual([['0', '1', '2', '3', '700'], 2 * 995])
@@ -45,7 +45,7 @@ test('a full list has the highest ranks, then the earliest, and is chosen once a
   expect(listed()).toEqual(['1', '2', '3', '700', '800'])
 })
 
-test('long names take more room, and one that can never fit takes none', () => {
+test('long names take more room in a shortlist, and one that can never fit takes none', () => {
   const [long, tooLong] = ['l'.repeat(400), 't'.repeat(1_000)]
   const { listed, omitted } = setUp(
     new Map(Object.entries({ a: 1, b: 0, [long]: 2, [tooLong]: 3 })),

@@ -1,12 +1,12 @@
 /**
- * Bounds the series whose labels clients choose: group ids, users and client ids. Their metrics walk
- * a *shortlist*. That has everything while it fits, and otherwise what matters most. All metrics of
- * one list show the same items, each with all its series, so that sums and joins stay right.
+ * Bounds the series whose labels clients choose: group ids, users and client ids. Their metrics
+ * walk a shortlist. That has everything while it fits, and otherwise what matters most. All metrics
+ * of one list show the same items, each with all its series, so that sums and joins stay right.
  */
 import { MinHeap } from '../../base/index.ts'
 import type { Metrics, Samples } from '../../io/index.ts'
 import type { NodeServices } from '../services.ts'
-import { Survey } from './readings.ts'
+import { CachedScan } from './readings.ts'
 
 /** Each list's part of `http.metrics.max.series`. A flood in one takes nothing from another. */
 const PARTS = {
@@ -53,13 +53,13 @@ export class Shortlist<Item> {
   readonly name: keyof typeof PARTS
   readonly #node: Node
   readonly #subjects: Subjects<Item>
-  readonly #choice: Survey<Choice<Item>>
+  readonly #choice: CachedScan<Choice<Item>>
 
   constructor(node: Node, name: keyof typeof PARTS, subjects: Subjects<Item>) {
     this.name = name
     this.#node = node
     this.#subjects = subjects
-    this.#choice = new Survey(
+    this.#choice = new CachedScan(
       node.io.clock,
       () => this.#choose(),
       ({ omittedSeries }) => omittedSeries > 0,

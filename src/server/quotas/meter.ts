@@ -129,7 +129,10 @@ export class Meter {
     return Math.ceil(Math.max(account.tokens, account.perSecond))
   }
 
-  /** Clients send nothing while they wait, not even heartbeats, so a long delay is told in parts. */
+  /**
+   * Clients send nothing while they are throttled, not even heartbeats, so a long delay is split
+   * over several responses.
+   */
   #chargeFetch({ responses }: Draft<typeof FetchResponse>): number {
     const wasRefused = this.#fetchBytesMax === 0
     if (!wasRefused) {

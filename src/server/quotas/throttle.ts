@@ -1,7 +1,7 @@
 /**
- * The delays that one connection owes (KIP-219). Apache Kafka reads nothing from a connection for
- * the whole delay, which can outlast the session of a group member. Here only the first second
- * stops all requests. The rest stops only the API that exceeded its quota.
+ * The throttle delays of one connection (KIP-219). Apache Kafka mutes a connection for the whole
+ * delay, which can exceed a group member's session timeout. Here only the first second blocks all
+ * requests. The rest of the delay blocks only the API that exceeded its quota.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
@@ -23,7 +23,7 @@ interface Delay {
   readonly isInDebt: () => boolean
 }
 
-/** True for the APIs that bring records, and that `producer_byte_rate` limits. */
+/** True for the APIs that append records, and that `producer_byte_rate` limits. */
 export function isAppend(apiKey: number): boolean {
   return apiKey === ProduceRequest.key || apiKey === RestoreAppendRequest.key
 }

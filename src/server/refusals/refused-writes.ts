@@ -24,26 +24,26 @@ import type { WriteError } from './write-errors.ts'
 const ENTRIES_MAX = 200
 const TOPICS_PER_RESPONSE_MAX = 20
 const TEXT_BYTES_MAX = 256
-const KEPT_MS = 600_000
+const RETENTION_MS = 600_000
 const LOG_EVERY_MS = 60_000
 
 /** Clients retry sooner than this. After a longer pause, a retriable error starts a new streak. */
 const RETRY_GAP_MS_MAX = 10_000
-/** Two short hiccups are no streak, however many requests were in flight. */
+/** Two brief failures do not make a streak, however many requests were in flight. */
 const ROUNDS_MIN = 3
 const ROUND_MS = 1_000
 /** Longer than a failover takes, even with Apache Kafka's timeouts. */
 const FAILOVER_MS = 30_000
 /** kafkajs gives up after about 9 s. */
-const HICCUP_MS = 5_000
+const BRIEF_OUTAGE_MS = 5_000
 
 /** For how long a retriable error must repeat to be reported, if a failover does not explain it. */
 const GRACE_MS: ReadonlyMap<number, number> = new Map([
   [errorCodes.CORRUPT_MESSAGE, 0],
   [errorCodes.KAFKA_STORAGE_ERROR, 0],
-  [errorCodes.NOT_ENOUGH_REPLICAS, HICCUP_MS],
-  [errorCodes.UNKNOWN_TOPIC_OR_PARTITION, HICCUP_MS],
-  [errorCodes.UNKNOWN_TOPIC_ID, HICCUP_MS],
+  [errorCodes.NOT_ENOUGH_REPLICAS, BRIEF_OUTAGE_MS],
+  [errorCodes.UNKNOWN_TOPIC_OR_PARTITION, BRIEF_OUTAGE_MS],
+  [errorCodes.UNKNOWN_TOPIC_ID, BRIEF_OUTAGE_MS],
 ])
 
 interface Client {
@@ -57,7 +57,7 @@ interface Streak {
   readonly lastMs: number
   /** In how many different seconds a refusal came. */
   readonly rounds: number
-  /** Retrying has not helped, or cannot. Only such a streak is reported. */
+  /** Retries have not helped, or the error is not retriable. Only such a streak is reported. */
   readonly isLasting: boolean
   readonly refusal: Omit<RefusedWrite, 'lastAgoMs'>
 }
@@ -96,7 +96,7 @@ export class RefusedWrites {
   recent(): RefusedWrite[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#streaks.values()]
-      .filter(({ isLasting, lastMs }) => isLasting && nowMs - lastMs <= KEPT_MS)
+      .filter(({ isLasting, lastMs }) => isLasting && nowMs - lastMs <= RETENTION_MS)
       .map(({ refusal, lastMs }) => ({ ...refusal, lastAgoMs: Math.round(nowMs - lastMs) }))
       .toReversed()
   }
@@ -115,7 +115,7 @@ export class RefusedWrites {
     const nowMs = this.#clock.monotonicMs()
     const graceMs = isRetriable(errorCode) ? (GRACE_MS.get(errorCode) ?? FAILOVER_MS) : 0
     const known = this.#streaks.get(key)
-    const gapMsMax = graceMs === 0 ? KEPT_MS : RETRY_GAP_MS_MAX
+    const gapMsMax = graceMs === 0 ? RETENTION_MS : RETRY_GAP_MS_MAX
     const old = known && nowMs - known.lastMs <= gapMsMax ? known : undefined
     const firstMs = old?.firstMs ?? nowMs
     const isNewRound = !old || Math.floor(nowMs / ROUND_MS) > Math.floor(old.lastMs / ROUND_MS)

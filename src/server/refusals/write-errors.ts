@@ -79,7 +79,7 @@ export function* writeErrorsOf(
       return
     }
     case AddPartitionsToTxnRequest.key: {
-      // Later versions come from brokers, which pass the error on in their answer to the Produce.
+      // Later versions come from brokers, which pass the error on in their response to the Produce.
       const { resultsByTopicV3AndBelow = [] } = response as Draft<typeof AddPartitionsToTxnResponse>
       for (const { name, resultsByPartition } of resultsByTopicV3AndBelow) {
         const refused = resultsByPartition.find((it) => !NO_CAUSES.has(it.partitionErrorCode))

@@ -30,7 +30,7 @@ const LIFETIME_MS_MAX = 24 * 24 * 60 * 60 * 1000
 const API_VERSIONS_TRIES = 3
 
 /** What the authenticator needs of its connection. */
-export interface Guarded {
+export interface SaslConnection {
   readonly movedBytes: number
   limitFrames(sizeBytesMax: number | null): void
   finish(): void
@@ -51,7 +51,7 @@ type Response = Buffer[] | null
 export class Authenticator {
   readonly #sasl: ListenerSasl
   readonly #clock: Clock
-  readonly #connection: Guarded
+  readonly #connection: SaslConnection
   #session: Session
   #state: State = { name: 'new' }
   #apiVersionsLeft = API_VERSIONS_TRIES
@@ -65,7 +65,7 @@ export class Authenticator {
   constructor(
     sasl: ListenerSasl,
     clock: Clock,
-    connection: Guarded,
+    connection: SaslConnection,
     anonymous: Session,
     acceptedMs = clock.monotonicMs(),
   ) {
@@ -90,8 +90,8 @@ export class Authenticator {
 
   /** Returns the response to a frame, or null if the dispatcher may handle the frame. */
   intercept(frame: Buffer): Promise<Response> | null {
-    if (this.#mayPass(frame)) return null
-    return this.#answer(frame).catch((error: unknown) => {
+    if (this.#mayDispatch(frame)) return null
+    return this.#respond(frame).catch((error: unknown) => {
       if (!(error instanceof WireError)) throw error
       return this.#refuse('it sent a malformed request', null)
     })
@@ -109,7 +109,7 @@ export class Authenticator {
     return this.#session.proof !== 'none'
   }
 
-  #mayPass(frame: Buffer): boolean {
+  #mayDispatch(frame: Buffer): boolean {
     if (this.isOpen) return this.#clock.monotonicMs() < this.#sessionEndMs && !this.#renews(frame)
     const isAllowed = this.#state.name === 'new' && this.#apiVersionsLeft > 0
     if (!isAllowed || apiKeyOf(frame) !== ApiVersionsRequest.key) return false
@@ -125,7 +125,7 @@ export class Authenticator {
     return this.#clock.monotonicMs() - this.#renewedMs >= RENEWAL_PAUSE_MS
   }
 
-  async #answer(frame: Buffer): Promise<Response> {
+  async #respond(frame: Buffer): Promise<Response> {
     const state = this.#state
     if (state.name === 'closing') return null
     if (state.name === 'exchanging') {

@@ -1,7 +1,9 @@
 /**
- * Lets other threads decompress and walk the batches of a Produce request. The request waits
- * until they have. It then runs as any other, so it meets the leader, the rights and the topic's
- * rules of that moment. A survey only spares the gateway work: without one it does it all.
+ * Offloads the decompression and scanning of produced batches to worker threads. For each batch a
+ * thread returns a survey: the few numbers that validation needs, such as the range of timestamps.
+ * The request waits for the threads and then runs like any other, so leadership, ACLs and the
+ * topic's configuration are checked as of that moment. A survey is only an optimization: without
+ * one, `checkProduced` does all the work on the event loop.
  */
 import { threadEntry } from '../../base/index.ts'
 import type { Io, JobDone, JobPool } from '../../io/index.ts'

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { HandshakePacer } from './handshake-pacer.ts'
 
-test('addresses take turns, and only those whose handshakes fail are slowed down', async () => {
+test('TLS handshakes start round-robin by address, and only addresses whose handshakes fail are throttled', async () => {
   const world = new World({ seed: 1 })
   const pacer = new HandshakePacer(world.machine('a').process('node').io.clock)
   const started: string[] = []

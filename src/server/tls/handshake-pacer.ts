@@ -1,7 +1,7 @@
 /**
- * Decides when TLS handshakes start. Each takes about a millisecond of the event loop, and anybody
- * can ask for one. So at most one starts per turn, addresses take turns, and an address whose
- * handshakes lead nowhere is slowed down.
+ * Rate-limits TLS handshakes. Each blocks the event loop for about a millisecond, and needs no
+ * authentication. So at most one starts per turn of the event loop, addresses are served
+ * round-robin, and an address whose handshakes keep failing is throttled.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 

@@ -15,7 +15,7 @@ import type { ConnectTo } from '../../../leading/index.ts'
 import type { PartitionImage } from '../../../metadata/index.ts'
 import { ConnectionCache, offsetTimestamps, RpcError, sendListOffsets } from '../../../rpc/index.ts'
 import type { Broker } from '../../services.ts'
-import { SURVEY_INTERVAL_MS } from '../readings.ts'
+import { FULL_SCAN_INTERVAL_MS } from '../readings.ts'
 import { ledOffsets } from './led-offsets.ts'
 import { allPositions } from './positions.ts'
 import type { Position } from './positions.ts'
@@ -27,7 +27,7 @@ const AGE_MS_MAX = 12_000
 const TICK_MS = 250
 /** After a takeover each tick is a round for this long, because leaders may be changing too. */
 const TAKEOVER_MS = 2_000
-/** Prometheus itself takes a series for gone after five minutes. */
+/** Prometheus itself marks a series as stale after five minutes. */
 const UNSCRAPED_MS_MAX = 5 * 60_000
 /** A response is decoded in one turn of the event loop. */
 const REQUEST_PARTITIONS_MAX = 1_000
@@ -56,7 +56,7 @@ export class LagMeter {
   #measured = new WeakMap<Position['source'], Map<number, Measurement>>()
   /** The states of the coordinators' shards that a tick has seen. */
   #known = new WeakSet<object>()
-  /** Null while the meter rests. */
+  /** Null while the meter is idle. */
   #timer: Timer | null = null
   #scrapedMs = -Infinity
   #roundMs = -Infinity
@@ -88,7 +88,7 @@ export class LagMeter {
 
   /** For the choice of the groups that a scrape shows. 0 if it is not known. */
   roughLagOf(position: Position): number {
-    return this.lagOf(position, 2 * SURVEY_INTERVAL_MS) ?? 0
+    return this.lagOf(position, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
   }
 
   close(): void {
@@ -137,7 +137,7 @@ export class LagMeter {
     const broker = this.#broker
     const budget = new Budget(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, Question>>()
-    const isFull = atMs - this.#fullRoundMs >= SURVEY_INTERVAL_MS
+    const isFull = atMs - this.#fullRoundMs >= FULL_SCAN_INTERVAL_MS
     if (isFull) this.#fullRoundMs = atMs
     for (const position of isFull ? allPositions(broker) : this.#listed()) {
       if (budget.isSpent()) await budget.rest()

@@ -1,11 +1,11 @@
-/** Where the groups that this node coordinates stand in their partitions. */
+/** The positions of the groups that this node coordinates, by partition. */
 import { consumedTopics } from '../../../coordinators/groups/index.ts'
 import type { ConsumedTopic } from '../../../coordinators/groups/index.ts'
 import type { StoredShare } from '../../../coordinators/share-state/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
 
-/** Where a group stands in one partition. */
+/** A group's position in one partition. */
 export interface Position {
   readonly groupId: string
   /** Stays the same object while this node coordinates the group's place in the topic. */

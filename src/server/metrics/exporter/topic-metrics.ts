@@ -98,8 +98,8 @@ function registerOffsets(broker: Broker): void {
 }
 
 /**
- * The live broker with the lowest id speaks for the cluster. If it is cut off, it falls silent
- * before the controller fences it and the next one takes over.
+ * The live broker with the lowest id reports the cluster-wide series. If it is partitioned from the
+ * controller, it stops reporting before the controller fences it and the next broker takes over.
  */
 function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
   const image = broker.image()

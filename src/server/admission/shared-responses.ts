@@ -1,33 +1,35 @@
 /**
- * Lets equal requests share one answer, as when all clients ask for the metadata after a restart.
+ * Request coalescing: identical requests share one response, for example when all clients ask for
+ * metadata after a restart.
  *
- * A request may use only an answer whose building began after the request had arrived. So it never
- * sees an older state than it would have seen alone, and no change has to invalidate anything.
+ * A request may use a response only if the handler began to build it after the request arrived. The
+ * request therefore never sees older state than it would have seen alone, and the cache needs no
+ * invalidation.
  */
 import { present } from '../../base/index.ts'
 import type { RequestFrame } from '../../protocol/index.ts'
 import type { Session } from '../../security/index.ts'
 
-/** Each request is compared with all answers that are kept. */
-const KEPT_COUNT_MAX = 16
+/** A lookup compares the request with every entry, so there are only a few. */
+const ENTRIES_MAX = 16
 /** Every response begins with its length and its correlation id. */
 const LENGTH_BYTES = 4
 const HEAD_BYTES = 8
 
-/** All that an answer depends on, besides the state of the node. */
-export interface Question {
-  /** The API, its version, and whatever of the session can change the answer. */
+/** All that a response depends on, besides the state of the node. */
+export interface RequestKey {
+  /** The API, its version, and whatever of the session can change the response. */
   readonly key: string
   readonly body: Buffer
 }
 
 /** @param bodyPosition where the body begins in the frame */
-export function questionOf(
+export function requestKeyOf(
   { api, version, body }: RequestFrame,
   bodyPosition: number,
   { listenerName, principal, clientHost }: Session,
   hasAuthorizer: boolean,
-): Question {
+): RequestKey {
   const caller = hasAuthorizer ? [principal, clientHost] : []
   return {
     key: JSON.stringify([api.key, version, listenerName, ...caller]),
@@ -35,7 +37,7 @@ export function questionOf(
   }
 }
 
-export interface BuiltAnswer {
+export interface BuiltResponse {
   readonly draft: unknown
   /** The encoded response. Nobody may write to it. */
   readonly frame: readonly Buffer[]
@@ -49,56 +51,56 @@ export function withCorrelationId(frame: readonly Buffer[], correlationId: numbe
   return [head, first.subarray(HEAD_BYTES), ...frame.slice(1)]
 }
 
-interface Kept {
-  readonly question: Question
+interface CacheEntry {
+  readonly requestKey: RequestKey
   /** The number of the last request that had arrived when the building began. */
   readonly arrivalLast: number
   readonly sizeBytes: number
-  readonly answer: Promise<BuiltAnswer>
+  readonly answer: Promise<BuiltResponse>
 }
 
-export class SharedAnswers {
+export class SharedResponses {
   readonly #sizeBytesMax: number
   /** Oldest first. */
-  #kept: Kept[] = []
+  #entries: CacheEntry[] = []
   #arrivalLast = 0
-  #presentCount = 0
+  #inFlightCount = 0
 
-  /** @param sizeBytesMax for the answers that are kept. The newest is kept at any size. */
+  /** @param sizeBytesMax for the responses that are kept. The newest is kept at any size. */
   constructor(sizeBytesMax: number) {
     this.#sizeBytesMax = sizeBytesMax
   }
 
   /** Returns the number of a request that has arrived. Call {@link leave} when it has ended. */
   arrive(): number {
-    this.#presentCount += 1
+    this.#inFlightCount += 1
     return ++this.#arrivalLast
   }
 
-  /** Answers are kept only while a request is there that might use them. */
+  /** Clears the cache when the last request that could use it has ended. */
   leave(): void {
-    if (--this.#presentCount === 0) this.#kept = []
+    if (--this.#inFlightCount === 0) this.#entries = []
   }
 
-  /** An answer that the request may use. It may still be being built. */
-  find(arrival: number, { key, body }: Question): Promise<BuiltAnswer> | undefined {
-    return this.#kept.findLast(
-      ({ arrivalLast, question }) =>
-        arrival <= arrivalLast && question.key === key && question.body.equals(body),
+  /** A response that the request may use. It may still be being built. */
+  find(arrival: number, { key, body }: RequestKey): Promise<BuiltResponse> | undefined {
+    return this.#entries.findLast(
+      ({ arrivalLast, requestKey }) =>
+        arrival <= arrivalLast && requestKey.key === key && requestKey.body.equals(body),
     )?.answer
   }
 
-  /** Calls `build`, and offers its answer to the requests that have arrived so far. */
+  /** Calls `build`, and offers its response to the requests that have arrived so far. */
   build(
-    question: Question,
+    requestKey: RequestKey,
     sizeBytes: number,
-    build: () => Promise<BuiltAnswer>,
-  ): Promise<BuiltAnswer> {
-    const newest = { question, sizeBytes, arrivalLast: this.#arrivalLast, answer: build() }
+    build: () => Promise<BuiltResponse>,
+  ): Promise<BuiltResponse> {
+    const newest = { requestKey, sizeBytes, arrivalLast: this.#arrivalLast, answer: build() }
     let totalBytes = sizeBytes
-    const older = this.#kept.slice(1 - KEPT_COUNT_MAX).toReversed()
+    const older = this.#entries.slice(1 - ENTRIES_MAX).toReversed()
     const fitting = older.filter((one) => (totalBytes += one.sizeBytes) <= this.#sizeBytesMax)
-    this.#kept = [...fitting.toReversed(), newest]
+    this.#entries = [...fitting.toReversed(), newest]
     return newest.answer
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Estimates for the `answerElements` of handlers. An *element* is a partition, a group or another
- * item of a list in the answer. An estimate may be rough, but must grow as the answer does.
+ * Estimates of response sizes, for the `responseElements` of handlers. An element is a partition, a
+ * group or another item of a list in the response. An estimate may be rough, but must grow as the
+ * response does.
  */
 import { countedGroup, groupCensusSize, sharePartitionCount } from '../coordinators/groups/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
@@ -10,16 +11,20 @@ import type { Broker } from './services.ts'
 export const TOPIC_CONFIG_ELEMENTS = 60
 /** A described member, with its subscription and its assignment. */
 const MEMBER_ELEMENTS = 10
-/** Stands for what a coordinator is still loading. Requests wait for that, and are then all answered at once. */
+/**
+ * The estimate while a coordinator is still loading. Requests wait for the load, and then all build
+ * their responses at once.
+ */
 const LOADING_ELEMENTS = 10_000
 /** Looking up more groups would cost as much as describing them. */
 const GROUP_SAMPLE_SIZE = 100
 
 /**
- * For an API that must not wait behind long answers, such as a heartbeat, or that would keep them
- * waiting, such as a long poll. Its answer must be short, or have a lease of another kind.
+ * Opts out of the memory reservation for long lists. Use it for an API that must not queue behind
+ * large responses, such as a heartbeat, or that would keep them waiting, such as a long poll. Its
+ * response must be small, or reserve its memory in another pool.
  */
-export function noLease(): number {
+export function noReservation(): number {
   return 0
 }
 

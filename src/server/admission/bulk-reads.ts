@@ -1,0 +1,42 @@
+/**
+ * A connection normally reads only a few bytes from its socket beyond the requests that have
+ * reserved memory. That would cost a pipelining producer one system call for each batch, so a few
+ * connections at a time get a permit to read in bulk.
+ */
+import type { MemoryBudget } from './memory-budget.ts'
+
+/** The most bytes that one socket read with a permit returns. */
+export const BULK_READ_BYTES = 256 * 1024
+/** The memory that all permits together may use on top of the budget, as a fraction of it. */
+const BUDGET_SHARE = 1 / 32
+const PERMITS_MAX = 32
+
+export class BulkReadPermits {
+  readonly #budget: MemoryBudget
+  #freeCount: number
+
+  constructor(budget: MemoryBudget) {
+    this.#budget = budget
+    const fitting = Math.floor((budget.sizeBytesMax * BUDGET_SHARE) / BULK_READ_BYTES)
+    this.#freeCount = Math.min(fitting, PERMITS_MAX)
+  }
+
+  /** False while the requests from a bulk read would have to wait for memory. */
+  get areUseful(): boolean {
+    return this.#budget.pool('produce').canSpare(BULK_READ_BYTES)
+  }
+
+  /**
+   * Never waits. If it returns true, {@link release} the permit once every request that was read
+   * with it has reserved its memory.
+   */
+  tryAcquire(): boolean {
+    if (this.#freeCount === 0) return false
+    this.#freeCount -= 1
+    return true
+  }
+
+  release(): void {
+    this.#freeCount += 1
+  }
+}
