@@ -48,6 +48,8 @@ export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 
   readonly report: (error: QueueError) => void
 }
 
+/** How long opening waits for a broker, which may be restarting or moving to another process. */
+const CONNECT_MS = 15_000
 /** How long a close waits for the cluster, after the handlers have ended. */
 const CLOSING_MS = 30_000
 /** The same after the deadline of a close. */
@@ -98,7 +100,7 @@ export class JobQueue<T> implements Queue<T> {
           `Cannot give queue '${name}' the topic '${options.topic}': that is the name of one of its own. Give the queue another name`,
         )
       }
-      const limits = await setUpQueue(client, layout, options)
+      const limits = await setUpQueue(client, layout, options, CONNECT_MS)
       return new JobQueue(new JobStore(client, layout, limits), options)
     } catch (error) {
       await client.end()

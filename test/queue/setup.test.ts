@@ -19,6 +19,20 @@ import { issue, makeCa, storeFiles } from '../harness/tls/pki.ts'
 
 const KEPT = { 'retention.ms': '-1' }
 
+it.each([0, 1, 2, 4, 8, 30])('opens a queue whose node is killed %i ms later and restarts', (ms) =>
+  inWorld(async (world) => {
+    const opening = world.open('q')
+    await world.sleep(ms)
+    world.node(1).kill()
+    await world.sleep(3_000)
+    await world.start(1)
+    const queue = await opening
+    await queue.add(1)
+    await queue.close()
+    expect(await world.countRecords('q')).toBe(1)
+  })(),
+)
+
 describe("the guide's table of rights", () => {
   /** `OPERATION TYPE name`, where Q stands for the queue's name. */
   const on = (operations: string, type: string, names: string): string[] =>
@@ -179,7 +193,7 @@ describe('a queue does not open', () => {
   )
 
   it(
-    'where nothing listens, or a login is wanted, and says so at once',
+    'after 15 s where nothing listens, and at once where a login is wanted',
     inWorld(async (world) => {
       const startMs = world.io.clock.monotonicMs()
       const at = (port: number) => failureOf(world.open('q', {}, world.client(undefined, port)))
@@ -187,7 +201,7 @@ describe('a queue does not open', () => {
       expect(unheard).toMatchObject(refusal('UNAVAILABLE', /^Cannot open queue 'q': .*m1:1234/))
       expect(unheard?.message).not.toMatch(/--bootstrap|sasl/)
       expect(await at(USERS_PORT)).toMatchObject(refusal('UNAVAILABLE', /the option tls or sasl/))
-      expect(world.io.clock.monotonicMs() - startMs).toBeLessThan(5_000)
+      expect(world.io.clock.monotonicMs() - startMs).toBeLessThan(20_000)
     }),
   )
 })

@@ -71,19 +71,26 @@ const HEARTBEATS_PER_SESSION = 5
 const READ = 1 << 3
 const WRITE = 1 << 4
 
-/** Throws QueueError. */
+/** A node that stops ends a connection or two. A listener that wants a login ends every one. */
+const CUT_OFFS_MAX = 3
+
+/**
+ * Throws QueueError.
+ *
+ * @param connectMs how long to retry while no broker answers
+ */
 export async function setUpQueue(
   client: ClusterClient,
   layout: Layout,
   options: SetupOptions,
+  connectMs = 0,
 ): Promise<QueueLimits> {
   try {
-    // Without retries: a listener that wants a login ends the connection at this request.
-    await client.metadata([])
-    const shareVersion = await checkVersions(client, layout)
+    await connect(client, connectMs)
     const backoff = new Backoff(client, client.timeoutMs)
     for (;;) {
       try {
+        const shareVersion = await checkVersions(client, layout)
         const found = await findOwnTopics(client, layout, options)
         await checkGroupKinds(client, layout)
         // Before the topics: a worker that outlives them would start the group at their end.
@@ -102,6 +109,18 @@ export async function setUpQueue(
     const advice =
       'Is it a Kafka listener? Does it want the option tls or sasl, or another client certificate?'
     throw new QueueError(error.code, `${error.message}. ${advice}`, { cause })
+  }
+}
+
+async function connect(client: ClusterClient, timeoutMs: number): Promise<void> {
+  const backoff = new Backoff(client, timeoutMs)
+  for (let cutOffCount = 0; ;) {
+    try {
+      return void (await client.metadata([]))
+    } catch (error) {
+      if (wasCutOff(error)) cutOffCount += 1
+      if (!mayPass(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.pause())) throw error
+    }
   }
 }
 
