@@ -46,6 +46,17 @@ export function isNotAdmitted(error: unknown): boolean {
   return code === 'LOGIN_FAILED' || code === 'TLS' || isNotAdmitted(error.cause)
 }
 
+/** True if a broker took the connection and ended it, as one does that expects TLS or a login. */
+export function wasCutOff(error: unknown): boolean {
+  return !isNotAdmitted(error) && failuresIn(error).some(({ name }) => name === 'RpcError')
+}
+
+/** The error of each address that was tried, or else the error itself. */
+export function failuresIn(error: unknown): Error[] {
+  const { cause } = error as Error
+  return cause instanceof AggregateError ? (cause.errors as Error[]) : [error as Error]
+}
+
 /** True if a retry may succeed: the connection broke, or Kafka marks the error as retriable. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof KafkaError) {

@@ -7,14 +7,17 @@ export { ConnectionPool } from './connection-pool.ts'
 export {
   ArgumentError,
   checkError,
+  failuresIn,
   isNotAdmitted,
   KafkaError,
   mayPass,
   NotAdmittedError,
   UnreachableError,
+  wasCutOff,
 } from './errors.ts'
 export { DELAYED_SUFFIX, JOB_QUEUE_CLIENT_ID } from './job-queue-names.ts'
 export { orMissing } from './partial.ts'
 export { askLeaders, findLeaders } from './partitions.ts'
 export type { PartitionAnswer, TopicSelection } from './partitions.ts'
 export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'
+export { CONNECT_MS, waitForCluster } from './wait-for-cluster.ts'

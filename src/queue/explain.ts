@@ -1,5 +1,11 @@
 /** Words an error of the client for the user of a queue: what has failed, and what would help. */
-import { isNotAdmitted, KafkaError, mayPass, NotAdmittedError } from '../client/index.ts'
+import {
+  failuresIn,
+  isNotAdmitted,
+  KafkaError,
+  mayPass,
+  NotAdmittedError,
+} from '../client/index.ts'
 import { QueueError } from './errors.ts'
 import type { QueueErrorCode } from './errors.ts'
 import type { Layout } from './storage/layout.ts'
@@ -7,22 +13,12 @@ import type { Layout } from './storage/layout.ts'
 /** @param action follows "Cannot" */
 export function asQueueError(cause: unknown, action: string, layout: Layout): QueueError {
   if (cause instanceof QueueError) return cause
+  // The client's own message about unreachable servers gives advice for the command line.
   const reasons = failuresIn(cause).map(({ message }) => message)
   const advice = isDenied(cause) ? `. ${neededRights(layout)}` : ''
   return new QueueError(codeOf(cause), `Cannot ${action}: ${reasons.join('; ')}${advice}`, {
     cause,
   })
-}
-
-/** True if a broker took the connection and ended it, as one does that expects TLS or a login. */
-export function wasCutOff(error: unknown): boolean {
-  return !isNotAdmitted(error) && failuresIn(error).some(({ name }) => name === 'RpcError')
-}
-
-/** The client's own message about unreachable servers gives advice for the command line. */
-function failuresIn(error: unknown): Error[] {
-  const { cause } = error as Error
-  return cause instanceof AggregateError ? (cause.errors as Error[]) : [error as Error]
 }
 
 function codeOf(error: unknown): QueueErrorCode {

@@ -1,5 +1,6 @@
 /** The object that a program holds. `api.ts` documents its members. */
 import { present, randomUuid } from '../base/index.ts'
+import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { within } from '../io/index.ts'
 import { QueueAdmin } from './admin/queue-admin.ts'
@@ -48,8 +49,6 @@ export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 
   readonly report: (error: QueueError) => void
 }
 
-/** How long opening waits for a broker, which may be restarting or moving to another process. */
-const CONNECT_MS = 15_000
 /** How long a close waits for the cluster, after the handlers have ended. */
 const CLOSING_MS = 30_000
 /** The same after the deadline of a close. */

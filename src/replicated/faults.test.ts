@@ -298,3 +298,14 @@ describe.each(['Highwater', 'Apache Kafka'])('with the requests that %s serves',
     }),
   )
 })
+
+test(
+  'a log opens although its node is restarting',
+  LogWorld.with(1, async (world) => {
+    world.node(1).kill()
+    const opening = world.openLog()
+    await world.sleep(3_000)
+    await world.start(1)
+    expect(await (await opening).commit('first')).toBe(0)
+  }),
+)

@@ -13,7 +13,14 @@ import {
   updateFeatures,
 } from '../../client/admin/index.ts'
 import type { ConfigValue, NewTopic } from '../../client/admin/index.ts'
-import { Backoff, checkError, KafkaError, mayPass } from '../../client/index.ts'
+import {
+  Backoff,
+  checkError,
+  KafkaError,
+  mayPass,
+  waitForCluster,
+  wasCutOff,
+} from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import {
   errorCodes,
@@ -22,7 +29,7 @@ import {
   ShareFetchRequest,
 } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
-import { asQueueError, wasCutOff } from '../explain.ts'
+import { asQueueError } from '../explain.ts'
 import { LEVEL_COUNT } from './delay-levels.ts'
 import type { Layout } from './layout.ts'
 
@@ -71,9 +78,6 @@ const HEARTBEATS_PER_SESSION = 5
 const READ = 1 << 3
 const WRITE = 1 << 4
 
-/** A node that stops ends a connection or two. A listener that wants a login ends every one. */
-const CUT_OFFS_MAX = 3
-
 /**
  * Throws QueueError.
  *
@@ -86,7 +90,7 @@ export async function setUpQueue(
   connectMs = 0,
 ): Promise<QueueLimits> {
   try {
-    await connect(client, connectMs)
+    await waitForCluster(client, connectMs)
     const backoff = new Backoff(client, client.timeoutMs)
     for (;;) {
       try {
@@ -109,18 +113,6 @@ export async function setUpQueue(
     const advice =
       'Is it a Kafka listener? Does it want the option tls or sasl, or another client certificate?'
     throw new QueueError(error.code, `${error.message}. ${advice}`, { cause })
-  }
-}
-
-async function connect(client: ClusterClient, timeoutMs: number): Promise<void> {
-  const backoff = new Backoff(client, timeoutMs)
-  for (let cutOffCount = 0; ;) {
-    try {
-      return void (await client.metadata([]))
-    } catch (error) {
-      if (wasCutOff(error)) cutOffCount += 1
-      if (!mayPass(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.pause())) throw error
-    }
   }
 }
 

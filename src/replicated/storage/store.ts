@@ -1,4 +1,5 @@
 /** Opens what a log has in the cluster. */
+import { CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { DEFAULTS, insistOn } from '../../log/embedded/machine/index.ts'
 import type { LogEvent } from '../../log/embedded/machine/index.ts'
@@ -60,7 +61,9 @@ async function open(
     await sync(header)
     return header.end > 0
   }
-  const topics = await setUpTopics(client, name, { timeoutMs, batchBytesMax, wasOpened })
+  // A command tells its user at once that no broker answers.
+  const connectMs = forMove === undefined ? Math.min(CONNECT_MS, timeoutMs) : 0
+  const topics = await setUpTopics(client, name, { timeoutMs, connectMs, batchBytesMax, wasOpened })
   const { meta } = topics
   const proposed = { format: FORMAT, base: 0, ...forMove }
   const header = await StoredHeader.open(name, part(meta, 'header'), proposed)

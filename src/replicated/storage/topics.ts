@@ -3,7 +3,7 @@
  * retention deletes records that no snapshot covers. A log that exists needs no right to create.
  */
 import { createTopics, describeTopicConfigs, listBrokers } from '../../client/admin/index.ts'
-import { Backoff, checkError, KafkaError } from '../../client/index.ts'
+import { Backoff, checkError, KafkaError, waitForCluster } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -33,6 +33,8 @@ export interface Topics {
 
 export interface TopicOptions {
   readonly timeoutMs: number
+  /** How long to retry while no broker answers. */
+  readonly connectMs: number
   readonly batchBytesMax: number
   /** True if the log was ever opened, so that a missing topic of records has been deleted. */
   readonly wasOpened: (meta: Topic) => Promise<boolean>
@@ -44,8 +46,7 @@ export async function setUpTopics(
   name: string,
   options: TopicOptions,
 ): Promise<Topics> {
-  // Without retries, so that a wrong address or a missing login shows at once.
-  await client.metadata([])
+  await waitForCluster(client, options.connectMs)
   const backoff = new Backoff(client, options.timeoutMs)
   for (;;) {
     try {
