@@ -48,7 +48,9 @@ describe('richJson', () => {
     const key = fc.constantFrom('a', '$hw', '__proto__')
     const values = fc.anything({ values: leaves, key, withMap: true, withSet: true })
     fc.assert(
-      fc.property(values, (value) => expect(roundTrip(value)).toStrictEqual(value)),
+      fc.property(values, (value) => {
+        expect(roundTrip(value)).toStrictEqual(value)
+      }),
       { seed: 1 },
     )
   })
