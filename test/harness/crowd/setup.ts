@@ -31,6 +31,7 @@ export const crowdSettings: Settings = {
   'share.coordinator.state.topic.num.partitions': '5',
   'group.consumer.session.timeout.ms': String(HOUR_MS),
   'group.consumer.max.session.timeout.ms': String(HOUR_MS),
+  'connections.max.idle.ms': String(HOUR_MS),
   'group.share.session.timeout.ms': String(HOUR_MS),
   'group.share.max.session.timeout.ms': String(HOUR_MS),
 }
@@ -106,7 +107,7 @@ export class Setup {
     )) as Population['producer']
     await this.#sendEach('InitProducerId', others, init)
     await this.#createUsers()
-    for (const connection of this.#connections) connection.close()
+    // The connections stay open until the node ends, or the share groups would lose their members.
     return { ...this.#node, producer: { producerId, producerEpoch } }
   }
 
