@@ -200,8 +200,11 @@ describe('a queue does not open', () => {
       const unheard = await at(1234)
       expect(unheard).toMatchObject(refusal('UNAVAILABLE', /^Cannot open queue 'q': .*m1:1234/))
       expect(unheard?.message).not.toMatch(/--bootstrap|sasl/)
+      const gaveUpMs = world.io.clock.monotonicMs()
+      expect(gaveUpMs - startMs).toBeGreaterThanOrEqual(15_000)
+      expect(gaveUpMs - startMs).toBeLessThan(17_000)
       expect(await at(USERS_PORT)).toMatchObject(refusal('UNAVAILABLE', /the option tls or sasl/))
-      expect(world.io.clock.monotonicMs() - startMs).toBeLessThan(20_000)
+      expect(world.io.clock.monotonicMs() - gaveUpMs).toBeLessThan(1_000)
     }),
   )
 })
