@@ -16,7 +16,7 @@ import { Retries } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Wakeup } from '../worker/wakeup.ts'
 import { Batcher } from './batcher.ts'
-import { isFinished, refOf, WINNERS_MAX } from './machine.ts'
+import { finishedRefOf, isFinished, refOf, WINNERS_MAX } from './machine.ts'
 import type { JobRef, TakenEnds, Verdict } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 
@@ -116,7 +116,7 @@ export class Gate {
   /** Tells the other workers that a job is done. Never rejects: at worst they run it again. */
   async reportDone(job: JobRecord): Promise<void> {
     const nowMs = this.#shared.client.io.clock.wallMs()
-    await this.#shared.commit('finish', { job: refOf(job), nowMs }).catch(() => {})
+    await this.#shared.commit('finish', { job: finishedRefOf(job), nowMs }).catch(() => {})
   }
 
   /** True if a worker has called {@link reportDone} for the job. Never rejects. */

@@ -4,11 +4,14 @@
  *
  * Changes and snapshots are stored, so their fields keep their names and meanings.
  */
-import { present } from '../../base/index.ts'
+import { crc32c, present } from '../../base/index.ts'
 import type { Claim, JobRecord } from '../storage/job-record.ts'
 
 /** All copies of one job have the same id and claim. */
 export type JobRef = Pick<JobRecord, 'id' | 'claim' | 'dueMs'>
+
+/** It names the value too, because another producer may give the id to a new job. */
+type FinishedJob = JobRef & { readonly valueCrc: number }
 
 /** What a worker does with a delivered job. A job that it returns goes back into the queue. */
 export type Verdict = 'run' | 'drop' | 'return'
@@ -114,7 +117,7 @@ const CHANGES = {
   },
 
   /** A handler has returned after its job's lock had ended, so other workers may have copies. */
-  finish(state: QueueState, { job, nowMs }: { job: JobRef; nowMs: number }): void {
+  finish(state: QueueState, { job, nowMs }: { job: FinishedJob; nowMs: number }): void {
     const forgetMs = nowMs + DISCARD_MEMORY_MS
     state.discards.set(finishedKey(job), { status: 'dropped', dueMs: 0, forgetMs })
     sweep(state, nowMs)
@@ -275,13 +278,17 @@ export function isDiscarded(state: Readonly<QueueState>, job: JobRef): boolean {
   return status === 'waiting' || status === 'dropped' || isDuplicate(state, job)
 }
 
-export function isFinished(state: Readonly<QueueState>, job: JobRef): boolean {
-  return state.discards.has(finishedKey(job))
+export function finishedRefOf(job: JobRecord): FinishedJob {
+  return { ...refOf(job), valueCrc: job.value === null ? -1 : crc32c(job.value) }
+}
+
+export function isFinished(state: Readonly<QueueState>, job: JobRecord): boolean {
+  return state.discards.has(finishedKey(finishedRefOf(job)))
 }
 
 /** Not the job's own key, which would drop every later job of that id from another producer. */
-function finishedKey(job: JobRef): string {
-  return `finished ${discardKey(job)}`
+function finishedKey(job: FinishedJob): string {
+  return `finished ${job.valueCrc} ${discardKey(job)}`
 }
 
 function discardKey({ id, claim }: JobRef): string {

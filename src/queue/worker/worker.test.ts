@@ -7,6 +7,9 @@ import { NodeConnection } from '../../rpc/index.ts'
 import type { QueueError } from '../errors.ts'
 import { RetryError } from '../errors.ts'
 import { failureOf, inWorld, lettersOf, QueueWorld } from '../queue-world.fixture.ts'
+import { newJob } from '../storage/job-record.ts'
+import { JobStore } from '../storage/job-store.ts'
+import { layoutOf } from '../storage/layout.ts'
 import { Program } from './program.fixture.ts'
 
 const never = (): Promise<never> => new Promise(() => {})
@@ -131,6 +134,32 @@ describe('a handler that blocks the event loop beyond its lock', { tags: 'ci' },
       expect([runCount, await unfinishedCount(world)]).toEqual([workerCount, 0])
       expect(await lettersOf(adder)).toEqual([])
     })(),
+  )
+
+  it(
+    'and returns does not make a later job with the same id count as done',
+    inWorld(async (world) => {
+      await world.open('q')
+      const limits = { jobBytesMax: 10_000, letterBytesMax: 10_000 }
+      const store = new JobStore(world.client(), layoutOf('q'), limits)
+      const addSuspect = (value: string) =>
+        store.add({ ...newJob('same', Buffer.from(JSON.stringify(value))), interruptions: 2 })
+      const [blocking, crashing] = [new Program(world), new Program(world)]
+      await addSuspect('first')
+      const first = await blocking.open()
+      first.work(() => blocking.block(BLOCK_MS))
+      await world.sleep(BLOCK_MS + 10_000)
+      await first.close()
+
+      await addSuspect('second')
+      ;(await crashing.open()).work(never)
+      await world.sleep(10_000)
+      crashing.process.kill()
+      const done: string[] = []
+      ;(await new Program(world).open()).work(({ value }) => void done.push(value))
+      await world.sleep(BLOCK_MS + 10_000)
+      expect(done).toEqual(['second'])
+    }),
   )
 
   it(
