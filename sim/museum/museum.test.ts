@@ -26,7 +26,7 @@ test('a patch is refused unless its text occurs exactly once', () => {
 })
 
 test('the docs list every exhibit with its bound', () => {
-  const page = readFileSync(join(import.meta.dirname, '../../docs/internals/bug-museum.md'), 'utf8')
+  const page = readFileSync(join(import.meta.dirname, 'README.md'), 'utf8')
   for (const { name, title, source, seeds } of exhibits) {
     expect(page).toContain(`| \`${name}\` | ${title} | ${source} | ${seeds} |`)
   }

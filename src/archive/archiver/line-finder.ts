@@ -1,6 +1,6 @@
 /**
  * Finds the line whose newest point the source descends from, or begins another. No other line is
- * written to or cleaned. docs/internals/backup-lines.md has the argument.
+ * written to or cleaned. README.md has the argument.
  */
 import { isoTime } from '../../base/index.ts'
 import type { ObjectStore } from '../../io/index.ts'

@@ -1,6 +1,6 @@
 /**
  * Deletes the points that have passed the retention, and the packs that only they needed. The order
- * of the steps is what makes it safe: docs/internals/archive-format.md has the argument.
+ * of the steps is what makes it safe: README.md has the argument.
  */
 import { present } from '../../base/index.ts'
 import { StoreError } from '../../io/index.ts'

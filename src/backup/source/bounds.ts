@@ -1,6 +1,6 @@
 /**
  * Reads where all partitions start and end, in an order that makes the result look like a crash.
- * docs/internals/backup-points.md has the argument.
+ * README.md has the argument.
  */
 import type { LogBounds } from '../../archive/index.ts'
 import { partitionName } from '../../base/index.ts'

@@ -1,5 +1,5 @@
 /**
- * Rows of the table in docs/internals/recovery-cases.md that no other test file covers: gaps, and
+ * Rows of the table in README.md that no other test file covers: gaps, and
  * directories of another topic.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'

@@ -1,12 +1,12 @@
 /**
- * docs/internals/recovery-cases.md says what recovery does, and which test holds it to that: the
+ * README.md says what recovery does, and which test holds it to that: the
  * tests must be there.
  */
 import { expect, test } from 'vitest'
 import { realDisk } from '../logs.fixture.ts'
 
 const room = `${import.meta.dirname}/..`
-const table = realDisk.readFile(`${room}/../../docs/internals/recovery-cases.md`).toString('utf8')
+const table = realDisk.readFile(`${room}/recovery/README.md`).toString('utf8')
 
 /** File and name of the test in the last column of each row. */
 const rows = table

@@ -1,6 +1,6 @@
 /**
  * Compares what a node's directories say about its past, so that a node which has run before never
- * starts as a new one. docs/internals/recovery-cases.md lists the cases. Nothing here writes.
+ * starts as a new one. src/log/recovery/README.md lists the cases. Nothing here writes.
  *
  * Only what a crash cannot leave counts as evidence. A broker checkpoints partitions, and gets an
  * epoch, only after its node has flushed records of the metadata log.

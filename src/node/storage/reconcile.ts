@@ -1,6 +1,6 @@
 /**
  * Compares a broker's log dirs with the current metadata, after it has registered and before it
- * starts its replicas. docs/internals/recovery-cases.md lists the cases.
+ * starts its replicas. src/log/recovery/README.md lists the cases.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'

@@ -65,7 +65,7 @@ export async function deleteStrays(
     const deletions = choose(strays).map((stray) => ({
       stray,
       refusal: lastCopies.has(pathOf(stray))
-        ? `it may be the last copy of a replica of this node: see ${manualPage('docs/internals/log-dir-moves.md')}`
+        ? `it may be the last copy of a replica of this node: see ${manualPage('docs/operations/disks.md', 'A disk that fails during a move')}`
         : refusalOf(stray, doubt),
     }))
     for (const { stray, refusal } of deletions) {

@@ -1,6 +1,6 @@
 /**
  * HoldTransactions: the archiver of a backup pauses or releases a broker's transaction coordinator,
- * and learns where partitions of `__transaction_state` end. docs/internals/backup-points.md says why.
+ * and learns where partitions of `__transaction_state` end. src/backup/source/README.md says why.
  */
 import { array, field, int16, int32, int64, message } from '../../wire/index.ts'
 import { defineApi } from '../api.ts'
