@@ -77,7 +77,7 @@ function rawRing(isBlocking: boolean): OpenStore {
       const position = end + bytes.length > RING_BYTES ? 0 : end
       end = position + Math.ceil(bytes.length / PAGE_BYTES) * PAGE_BYTES
       if (direct !== null) {
-        return isBlocking ? direct.write(bytes, position) : direct.writeLater(bytes, position)
+        return isBlocking ? direct.write(bytes, position) : direct.writeAsync(bytes, position)
       }
       file.write([bytes], position)
       return isBlocking ? file.syncNow() : file.sync()

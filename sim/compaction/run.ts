@@ -215,7 +215,7 @@ class CompactionRun {
   /** Waits until no cleaner has finished a round for {@link QUIET_MS}. */
   async #untilCleanersRest(): Promise<void> {
     const rounds = (): number =>
-      this.replicas.reduce((sum, { manager }) => sum + (manager.cleaner?.figures.rounds ?? 0), 0)
+      this.replicas.reduce((sum, { manager }) => sum + (manager.cleaner?.stats.rounds ?? 0), 0)
     for (let waitedMs = 0; waitedMs < CLEANING_MS_MAX; waitedMs += QUIET_MS) {
       const before = rounds()
       await this.#sleep(QUIET_MS)

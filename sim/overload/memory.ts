@@ -38,9 +38,9 @@ export class MemoryMeter {
   watch(io: Io): Io {
     const { network, disk } = io
     const open = disk.open.bind(disk)
-    const openLater = disk.openLater.bind(disk)
+    const openAsync = disk.openAsync.bind(disk)
     disk.open = (path, mode) => this.#watchFile(open(path, mode))
-    disk.openLater = async (path, mode) => this.#watchFile(await openLater(path, mode))
+    disk.openAsync = async (path, mode) => this.#watchFile(await openAsync(path, mode))
     const listen: Io['network']['listen'] = (options, accept) =>
       network.listen(options, (connection) => accept(this.#watchConnection(connection)))
     return { ...io, network: { ...network, listen } }
@@ -48,11 +48,11 @@ export class MemoryMeter {
 
   #watchFile(file: DiskFile): DiskFile {
     if (!file.path.endsWith('.log')) return file
-    const readLater = file.readLater.bind(file)
-    file.readLater = (target, position) => {
+    const readAsync = file.readAsync.bind(file)
+    file.readAsync = (target, position) => {
       const account = this.#account('reads', ANSWER_ALLOWANCE_BYTES)
       account(target.length)
-      return readLater(target, position).finally(() => account(-target.length))
+      return readAsync(target, position).finally(() => account(-target.length))
     }
     return file
   }

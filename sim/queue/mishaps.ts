@@ -1,6 +1,6 @@
 /** The faults that strike a program, or a node because the queue depends on it. */
 import type { Prng } from '../../src/base/index.ts'
-import { findLeaders, mayPass } from '../../src/client/index.ts'
+import { findLeaders, isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import type { MishapKind } from './profile.ts'
 import type { Program } from './program.ts'
@@ -77,7 +77,7 @@ export class Mishaps {
       const leaders = [...(await findLeaders(this.#client, [topic])).values()]
       if (leaders.length > 0) this.#scene.cluster.node(this.#prng.pick(leaders))?.kill()
     } catch (error) {
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     }
   }
 }

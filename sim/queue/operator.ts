@@ -1,6 +1,6 @@
 /** What people do to a running queue, each time through any of its programs. */
 import type { Prng } from '../../src/base/index.ts'
-import { mayPass } from '../../src/client/index.ts'
+import { isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { SCHEDULE } from './due-times.ts'
 import { lettersOf } from './inspector.ts'
@@ -42,7 +42,7 @@ export class Operator {
   async retryLetters(): Promise<void> {
     const prng = this.#prng
     const letters = await lettersOf(this.#client).catch((error: unknown) => {
-      if (mayPass(error)) return []
+      if (isRetriable(error)) return []
       throw error
     })
     const chosen = letters.filter(() => prng.chance(0.6))

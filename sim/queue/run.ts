@@ -1,7 +1,7 @@
 /** Runs one seed of the queue profile: programs add and work during faults, then the queue must drain. */
 import type { Prng } from '../../src/base/index.ts'
 import { createTopic } from '../../src/client/admin/index.ts'
-import { KafkaError, mayPass } from '../../src/client/index.ts'
+import { KafkaError, isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { Producer } from '../../src/client/producer/index.ts'
 import { GROUP_VERSION, metadataRecord, SHARE_VERSION } from '../../src/metadata/index.ts'
@@ -143,7 +143,7 @@ class QueueRun {
         await producer.flush()
         for (const entry of entries) this.#ledger.confirmed(entry, null)
       } catch (error) {
-        if (!mayPass(error)) throw error
+        if (!isRetriable(error)) throw error
         producer = null
       }
       await client.pause(this.#prng.int(1, 2_000))

@@ -1,5 +1,5 @@
 /** What all parts of a run of the queue profile share. */
-import { ClusterClient, KafkaError, mayPass } from '../../src/client/index.ts'
+import { ClusterClient, KafkaError, isRetriable } from '../../src/client/index.ts'
 import type { Clock } from '../../src/io/index.ts'
 import { layoutOf } from '../../src/queue/index.ts'
 import { Cluster } from '../cluster/cluster.ts'
@@ -67,7 +67,7 @@ export class Scene {
       try {
         missing = await look()
       } catch (error) {
-        if (!(error instanceof KafkaError) && !mayPass(error)) throw error
+        if (!(error instanceof KafkaError) && !isRetriable(error)) throw error
         missing = (error as Error).message
       }
       if (missing === null) return

@@ -105,12 +105,12 @@ export class Folder {
       const onFailure = (error: unknown): void => {
         const nowMs = clock.monotonicMs()
         sinceMs ??= nowMs
-        const mayPass = error instanceof StoreError && error.code === 'UNAVAILABLE'
+        const isRetriable = error instanceof StoreError && error.code === 'UNAVAILABLE'
         const isSpent =
           readRetries === undefined
             ? count >= ATTEMPT_COUNT_MAX || nowMs >= sinceMs + RETRY_MS
             : nowMs >= sinceMs + readRetries.waitMs
-        if (!mayPass || isSpent || this.#isClosed) throw error
+        if (!isRetriable || isSpent || this.#isClosed) throw error
         readRetries?.noteRetry(error, sinceMs, nowMs)
         const delayMs = retryDelayMs(count - 1, DELAY_MS_MAX, DELAY_MS_FIRST)
         timer = clock.after(delayMs * (0.5 + entropy.random() / 2), () => attempt(count + 1))

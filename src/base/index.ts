@@ -16,7 +16,7 @@ export {
   writeInt64,
 } from './int64.ts'
 export { DELAYED_SUFFIX, queueOfDeadLetters, topicsOfQueue } from './job-queues.ts'
-export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, trimmed } from './lists.ts'
+export { countWhile, isSameList, NO_ITEMS, slices, sortedByText, shrinkToFit } from './lists.ts'
 export { manualPage } from './manual.ts'
 export { MinHeap } from './min-heap.ts'
 export { threadEntry } from './package-files.ts'

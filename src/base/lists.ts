@@ -7,7 +7,7 @@ export const NO_ITEMS: readonly never[] = []
  * Copies a list without its spare capacity. V8 reserves at least 16 more slots (128 bytes) when an
  * array grows, as it does in `push`, `filter` and a spread, but not in `concat`.
  */
-export function trimmed<T>(items: readonly T[]): readonly T[] {
+export function shrinkToFit<T>(items: readonly T[]): readonly T[] {
   return items.length === 0 ? NO_ITEMS : items.slice()
 }
 

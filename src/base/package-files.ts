@@ -7,7 +7,7 @@ export const THREAD_ENTRIES = {
   'console/worker': 'src/console/worker/main.ts',
   'backup/worker': 'src/backup/service/worker.ts',
   'registry/worker': 'src/registry/inspection/worker.ts',
-  'surveys/worker': 'src/server/surveys/worker.ts',
+  'summaries/worker': 'src/server/summaries/worker.ts',
 } as const
 
 /** A bundle lacks the file. In the package, this code is in a chunk directly under `dist/`. */

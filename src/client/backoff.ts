@@ -1,5 +1,5 @@
 import { retryDelayMs } from '../base/index.ts'
-import { mayPass, UnreachableError } from './errors.ts'
+import { isRetriable, UnreachableError } from './errors.ts'
 
 const FIRST_MS = 50
 const LONGEST_MS = 1_000
@@ -52,7 +52,7 @@ export async function withRetries<T>(client: Waiter, ask: () => Promise<T>): Pro
     try {
       return await ask()
     } catch (error) {
-      const isFinal = error instanceof UnreachableError || !mayPass(error)
+      const isFinal = error instanceof UnreachableError || !isRetriable(error)
       if (isFinal || !(await backoff.pause())) throw error
     }
   }

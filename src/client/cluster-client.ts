@@ -20,9 +20,9 @@ import { Backoff } from './backoff.ts'
 import { ConnectionPool } from './connection-pool.ts'
 import {
   checkError,
-  isNotAdmitted,
+  isAuthenticationFailure,
   KafkaError,
-  NotAdmittedError,
+  AuthenticationError,
   UnreachableError,
 } from './errors.ts'
 
@@ -100,8 +100,8 @@ export class ClusterClient {
         failures.set(name, error as Error)
       }
     }
-    const refusals = [...failures.values()].filter(isNotAdmitted)
-    if (refusals.length > 0) throw new NotAdmittedError(refusals.map(explainRefusal).join('\n'))
+    const refusals = [...failures.values()].filter(isAuthenticationFailure)
+    if (refusals.length > 0) throw new AuthenticationError(refusals.map(explainRefusal).join('\n'))
     throw new UnreachableError(explain(failures), { cause: new AggregateError(failures.values()) })
   }
 

@@ -1,4 +1,9 @@
-import { errorCodes, errorMessage, errorName, isRetriable } from '../protocol/index.ts'
+import {
+  errorCodes,
+  errorMessage,
+  errorName,
+  isRetriable as isRetriableCode,
+} from '../protocol/index.ts'
 
 /** An error code that a node returned. */
 export class KafkaError extends Error {
@@ -36,34 +41,37 @@ export class UnreachableError extends Error {
 }
 
 /** The login or the TLS handshake failed. A retry with the same settings would fail too. */
-export class NotAdmittedError extends UnreachableError {}
+export class AuthenticationError extends UnreachableError {}
 
 /** True for a failed login or TLS handshake. */
-export function isNotAdmitted(error: unknown): boolean {
+export function isAuthenticationFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false
   const { code } = error as { code?: unknown }
   // With TLS 1.3, a refused client certificate shows only as the cause of a closed connection.
-  return code === 'LOGIN_FAILED' || code === 'TLS' || isNotAdmitted(error.cause)
+  return code === 'LOGIN_FAILED' || code === 'TLS' || isAuthenticationFailure(error.cause)
 }
 
 /** True if a broker took the connection and ended it, as one does that expects TLS or a login. */
-export function wasCutOff(error: unknown): boolean {
-  return !isNotAdmitted(error) && failuresIn(error).some(({ name }) => name === 'RpcError')
+export function wasClosedByBroker(error: unknown): boolean {
+  return (
+    !isAuthenticationFailure(error) &&
+    errorsPerAddress(error).some(({ name }) => name === 'RpcError')
+  )
 }
 
 /** The error of each address that was tried, or else the error itself. */
-export function failuresIn(error: unknown): Error[] {
+export function errorsPerAddress(error: unknown): Error[] {
   const { cause } = error as Error
   return cause instanceof AggregateError ? (cause.errors as Error[]) : [error as Error]
 }
 
 /** True if a retry may succeed: the connection broke, or Kafka marks the error as retriable. */
-export function mayPass(error: unknown): boolean {
+export function isRetriable(error: unknown): boolean {
   if (error instanceof KafkaError) {
     // A leader that is missing from the metadata will soon appear or be replaced.
-    return isRetriable(error.errorCode) || error.errorCode === errorCodes.BROKER_NOT_AVAILABLE
+    return isRetriableCode(error.errorCode) || error.errorCode === errorCodes.BROKER_NOT_AVAILABLE
   }
-  if (!(error instanceof Error) || error instanceof NotAdmittedError) return false
+  if (!(error instanceof Error) || error instanceof AuthenticationError) return false
   const { code } = error as { code?: unknown }
   switch (error.name) {
     case 'UnreachableError':

@@ -7,13 +7,13 @@ export { ConnectionPool } from './connection-pool.ts'
 export {
   ArgumentError,
   checkError,
-  failuresIn,
-  isNotAdmitted,
+  errorsPerAddress,
+  isAuthenticationFailure,
   KafkaError,
-  mayPass,
-  NotAdmittedError,
+  isRetriable,
+  AuthenticationError,
   UnreachableError,
-  wasCutOff,
+  wasClosedByBroker,
 } from './errors.ts'
 export { DELAYED_SUFFIX, JOB_QUEUE_CLIENT_ID } from './job-queue-names.ts'
 export { orMissing } from './partial.ts'

@@ -1,5 +1,5 @@
 /** Lets a listing go on when the cluster refuses one of its parts, or one node does not answer. */
-import { KafkaError, mayPass } from './errors.ts'
+import { KafkaError, isRetriable } from './errors.ts'
 
 /** Is told why a part of a listing is missing. A listing without it throws the error instead. */
 export type OnMissing = (error: Error) => void
@@ -18,7 +18,7 @@ export async function orMissing<T>(
   try {
     return await answer
   } catch (error) {
-    if (!(error instanceof KafkaError || mayPass(error))) throw error
+    if (!(error instanceof KafkaError || isRetriable(error))) throw error
     reportMissing(error as Error, onMissing)
     return null
   }

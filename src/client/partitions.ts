@@ -1,11 +1,11 @@
 /** Finds the leaders of partitions, and sends requests to them. */
 import { PartitionMap, partitionName, slices } from '../base/index.ts'
 import type { TopicPartition } from '../base/index.ts'
-import { errorCodes, isRetriable } from '../protocol/index.ts'
+import { errorCodes, isRetriable as isRetriableCode } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { Backoff } from './backoff.ts'
 import type { ClusterClient } from './cluster-client.ts'
-import { checkError, KafkaError, mayPass } from './errors.ts'
+import { checkError, KafkaError, isRetriable } from './errors.ts'
 
 /** A node closes the connection after a request with more than 50,000 elements in all its arrays. */
 export const PARTITIONS_PER_REQUEST_MAX = 2_000
@@ -65,10 +65,10 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
     for (const result of await Promise.allSettled(round)) {
       if (result.status === 'rejected') failure ??= result.reason
     }
-    if (failure !== null && !mayPass(failure)) throw failure
+    if (failure !== null && !isRetriable(failure)) throw failure
     open = open.filter((item) => {
       const answer = answers.get(item)
-      return answer === undefined || isRetriable(answer.errorCode)
+      return answer === undefined || isRetriableCode(answer.errorCode)
     })
     if (open.length === 0 || !(await backoff.pause())) {
       return items.map((item) => answers.get(item) ?? instead(item, failure))

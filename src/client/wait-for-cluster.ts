@@ -1,7 +1,7 @@
 /** The first request of a library's client, which tells a restarting node from wrong options. */
 import { Backoff } from './backoff.ts'
 import type { ClusterClient } from './cluster-client.ts'
-import { mayPass, wasCutOff } from './errors.ts'
+import { isRetriable, wasClosedByBroker } from './errors.ts'
 
 /** Long enough for a node to restart, or to move to another process, on a busy machine. */
 export const CONNECT_MS = 15_000
@@ -15,8 +15,9 @@ export async function waitForCluster(client: ClusterClient, timeoutMs: number): 
     try {
       return void (await client.metadata([]))
     } catch (error) {
-      if (wasCutOff(error)) cutOffCount += 1
-      if (!mayPass(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.pause())) throw error
+      if (wasClosedByBroker(error)) cutOffCount += 1
+      if (!isRetriable(error) || cutOffCount === CUT_OFFS_MAX || !(await backoff.pause()))
+        throw error
     }
   }
 }

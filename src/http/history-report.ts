@@ -44,7 +44,7 @@ export interface EndsReport extends Sampled {
 export type TopicFilter = (topic: string) => boolean
 
 /** Each method spreads its work over turns of the event loop, and opens no log. */
-export interface NodeHistory {
+export interface MetricsHistory {
   /** @param topic null for the sum of all topics */
   traffic(topic: string | null, sees: TopicFilter): Promise<TrafficReport>
   commits(groupId: string, sees: TopicFilter): Promise<CommitsReport>

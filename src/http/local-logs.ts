@@ -54,7 +54,7 @@ async function* logsOf(
   const budget = new Budget(clock, 'console')
   for (const log of logs.list()) {
     if (wanted?.has(log.topic) !== false) yield log
-    if (budget.isSpent()) await budget.rest()
+    if (budget.isSpent()) await budget.yield()
   }
 }
 

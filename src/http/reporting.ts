@@ -170,7 +170,7 @@ export async function* inTurns(items: Iterable<string>, clock: Clock): AsyncGene
     if (!budget.isSpent()) continue
     yield Buffer.from(text)
     text = ''
-    await budget.rest()
+    await budget.yield()
   }
   yield Buffer.from(text)
 }

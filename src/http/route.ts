@@ -6,7 +6,7 @@ import type { Partitions } from '../replication/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
 import type { AccessRules, Visitor } from './access.ts'
 import type { ArchiverReport } from './backup-report.ts'
-import type { NodeHistory } from './history-report.ts'
+import type { MetricsHistory } from './history-report.ts'
 import type { NodeEvent, RefusedWrite, SharePartitionReport } from './reports.ts'
 import type { Stopwatch } from './stopwatch.ts'
 import type { TopicsVersion } from './topics-version.ts'
@@ -41,7 +41,7 @@ export interface ServedNode {
   /** Null while the node serves as a broker. */
   whyNoBroker(): string | null
   /** Only on a broker that serves, and whose console is not off. */
-  history(): Promise<NodeHistory>
+  history(): Promise<MetricsHistory>
   /** Loads the console at the first call. */
   console(): Promise<WebConsole>
 }

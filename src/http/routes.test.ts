@@ -137,7 +137,7 @@ describe('the routes', () => {
         isCordoned: false,
         failure: null,
         flushTimes,
-        journalFigures: null,
+        journalStats: null,
         strays: [],
       },
     ])

@@ -16,7 +16,7 @@ export interface Disk {
    */
   open(path: string, mode: OpenMode): DiskFile
   /** {@link open} off the event loop, because a busy device can block directory changes. */
-  openLater(path: string, mode: OpenMode): Promise<DiskFile>
+  openAsync(path: string, mode: OpenMode): Promise<DiskFile>
   /** The whole file. Throws NOT_FOUND when it is missing. */
   readFile(path: string): Buffer
   /** Creates or replaces the file, without syncing it. */
@@ -26,19 +26,19 @@ export interface Disk {
   /** null when the path does not exist. */
   stat(path: string): FileStat | null
   /** {@link stat} off the event loop. Absent where it cannot wait for a server. */
-  statLater?(path: string): Promise<FileStat | null>
+  statAsync?(path: string): Promise<FileStat | null>
   /** Entries in no particular order. Throws NOT_FOUND. */
   list(path: string): DirectoryEntry[]
   /** {@link list} off the event loop. Absent where it cannot wait for a server. */
-  listLater?(path: string): Promise<DirectoryEntry[]>
+  listAsync?(path: string): Promise<DirectoryEntry[]>
   /** Creates the directory and its missing parents. */
   makeDirectory(path: string): void
   /** {@link makeDirectory} off the event loop. */
-  makeDirectoryLater(path: string): Promise<void>
+  makeDirectoryAsync(path: string): Promise<void>
   /** Replaces `to` if it exists (files). Directories: `to` must not exist. */
   rename(from: string, to: string): void
   /** {@link rename} off the event loop. To say that `from` is a file saves a turn of the loop. */
-  renameLater(from: string, to: string, kind?: 'file'): Promise<void>
+  renameAsync(from: string, to: string, kind?: 'file'): Promise<void>
   /** Removes a file. Missing is not an error. */
   removeFile(path: string): void
   /** Removes a directory with all that is in it. Missing is not an error. */
@@ -47,7 +47,7 @@ export interface Disk {
    * Removes a file or a directory with all that is in it, off the loop: freeing a large file takes
    * a while. Missing is not an error.
    */
-  removeLater(path: string): Promise<void>
+  removeAsync(path: string): Promise<void>
   /**
    * fsync of a directory: its entries survive a power cut once this resolves, unless the file
    * system does not support the call.
@@ -61,7 +61,7 @@ export interface Disk {
   lock(path: string): () => void
   space(path: string): DiskSpace
   /** {@link space} off the event loop, because a network file system asks its server. */
-  spaceLater(path: string): Promise<DiskSpace>
+  spaceAsync(path: string): Promise<DiskSpace>
   /** How many files may stay open permanently. Absent or Infinity if no limit is known. */
   readonly filesMax?: number
   /** For the operator, if a sync may not survive a power cut here. Otherwise absent or null. */
@@ -94,11 +94,11 @@ export interface DiskFile {
    */
   write(buffers: readonly Uint8Array[], position: number): number
   /** {@link write} off the event loop, because a busy device can block writes. */
-  writeLater(buffers: readonly Uint8Array[], position: number): Promise<number>
+  writeAsync(buffers: readonly Uint8Array[], position: number): Promise<number>
   /** Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. */
   read(target: Uint8Array, position: number): number
   /** {@link read} off the event loop, for data that may not be in the page cache. */
-  readLater(target: Uint8Array, position: number): Promise<number>
+  readAsync(target: Uint8Array, position: number): Promise<number>
   /** fdatasync: all that was written before this call is on the device when it resolves. */
   sync(): Promise<void>
   /** A {@link sync} that blocks the event loop. A running node must not call it. */
@@ -106,11 +106,11 @@ export interface DiskFile {
   /** Cuts or zero-extends the file. */
   truncate(sizeBytes: number): void
   /** {@link truncate} off the event loop. */
-  truncateLater(sizeBytes: number): Promise<void>
+  truncateAsync(sizeBytes: number): Promise<void>
   /** Closing does not sync. Harmless when closed; any other call after it throws. */
   close(): void
   /** {@link close} off the event loop. Absent where closing cannot wait for a server. */
-  closeLater?(): Promise<void>
+  closeAsync?(): Promise<void>
   /**
    * Opens a faster way to overwrite this file durably. Absent or null where there is none: use
    * {@link write} and {@link sync} then. The file must be open for writing, and have been synced
@@ -131,7 +131,7 @@ export interface DirectFile {
   /** Blocks the event loop until the device has the bytes. A running node must not call it. */
   write(bytes: Uint8Array, position: number): void
   /** {@link write} off the event loop. The caller may reuse `bytes` at once. */
-  writeLater(bytes: Uint8Array, position: number): Promise<void>
+  writeAsync(bytes: Uint8Array, position: number): Promise<void>
   /** Lets a running write finish, and leaves the {@link DiskFile} open. Harmless when closed. */
   close(): void
 }

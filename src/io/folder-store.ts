@@ -6,7 +6,7 @@
  * A call takes as long as the file system does. Giving up on one that hangs would free no thread,
  * and each new attempt would take another from the pool that also flushes the logs.
  */
-import { listLater, statLater } from './awaited-disk.ts'
+import { listAsync, statAsync } from './async-disk.ts'
 import { DiskError } from './disk.ts'
 import type { DirectoryEntry, Disk, DiskErrorCode, DiskFile } from './disk.ts'
 import type { Entropy } from './entropy.ts'
@@ -66,17 +66,17 @@ class FolderStore implements ObjectStore {
       const folder = parentOf(path)
       await this.#prepare(folder)
       const temporary = `${path}~${this.#entropy.randomBytes(8).toString('hex')}`
-      const file = await this.#disk.openLater(temporary, 'exclusive')
+      const file = await this.#disk.openAsync(temporary, 'exclusive')
       try {
         try {
-          await file.writeLater(parts, 0)
+          await file.writeAsync(parts, 0)
           await file.sync()
         } finally {
           await close(file)
         }
-        await this.#disk.renameLater(temporary, path)
+        await this.#disk.renameAsync(temporary, path)
       } catch (error) {
-        await this.#disk.removeLater(temporary).catch(ignoreDiskError)
+        await this.#disk.removeAsync(temporary).catch(ignoreDiskError)
         throw error
       }
       await this.#disk.syncDirectory(folder)
@@ -90,18 +90,18 @@ class FolderStore implements ObjectStore {
     return this.#run('read', key, async () => {
       const path = `${this.#root}/${key}`
       const file = await this.#disk
-        .openLater(path, 'read')
+        .openAsync(path, 'read')
         .catch((error: unknown) => this.#missing(error))
       if (file === null) return null
       try {
         // No key gets two contents, so the path tells the size of the open file.
-        const stat = await statLater(this.#disk, path)
+        const stat = await statAsync(this.#disk, path)
         if (stat === null) return await this.#mustExist(this.#root).then(() => null)
         const { position = 0, sizeBytes = Infinity } = range ?? {}
         const bytes = Buffer.allocUnsafe(
           Math.max(0, Math.min(sizeBytes, stat.sizeBytes - position)),
         )
-        return bytes.subarray(0, await file.readLater(bytes, position))
+        return bytes.subarray(0, await file.readAsync(bytes, position))
       } finally {
         await close(file)
       }
@@ -117,7 +117,7 @@ class FolderStore implements ObjectStore {
       const page = keys.slice(0, PAGE_OBJECTS_MAX)
       const objects: Array<ObjectPage['objects'][number]> = []
       for (const key of page) {
-        const stat = await statLater(this.#disk, `${this.#root}/${key}`)
+        const stat = await statAsync(this.#disk, `${this.#root}/${key}`)
         if (stat !== null) objects.push({ key, sizeBytes: stat.sizeBytes })
       }
       return { objects, next: keys.length > page.length ? { after: page.at(-1) ?? after } : null }
@@ -131,7 +131,7 @@ class FolderStore implements ObjectStore {
   delete(key: string): Promise<void> {
     return this.#run('delete', key, async () => {
       const path = `${this.#root}/${key}`
-      if ((await statLater(this.#disk, path))?.kind === 'file') await this.#disk.removeLater(path)
+      if ((await statAsync(this.#disk, path))?.kind === 'file') await this.#disk.removeAsync(path)
       // Callers delete in an order that keeps the rest whole, and a power cut must not change it.
       await this.#disk.syncDirectory(parentOf(path)).catch((error: unknown) => this.#missing(error))
     })
@@ -171,25 +171,25 @@ class FolderStore implements ObjectStore {
     this.#putCounts.delete(folder)
     await this.#mustExist(this.#root)
     await this.#mustExist(parentOf(folder))
-    await this.#disk.makeDirectoryLater(folder)
+    await this.#disk.makeDirectoryAsync(folder)
     await this.#disk.syncDirectory(parentOf(folder))
   }
 
   /** Removes abandoned temporary files beside `newPath`, whose time is the file system's "now". */
   async #sweep(newPath: string): Promise<void> {
     const folder = parentOf(newPath)
-    const nowMs = (await statLater(this.#disk, newPath))?.modifiedMs ?? 0
-    for (const { name, kind } of await listLater(this.#disk, folder)) {
+    const nowMs = (await statAsync(this.#disk, newPath))?.modifiedMs ?? 0
+    for (const { name, kind } of await listAsync(this.#disk, folder)) {
       if (kind !== 'file' || !TEMPORARY.test(name)) continue
-      const modifiedMs = (await statLater(this.#disk, `${folder}/${name}`))?.modifiedMs ?? nowMs
-      if (nowMs - modifiedMs > ABANDONED_MS) await this.#disk.removeLater(`${folder}/${name}`)
+      const modifiedMs = (await statAsync(this.#disk, `${folder}/${name}`))?.modifiedMs ?? nowMs
+      if (nowMs - modifiedMs > ABANDONED_MS) await this.#disk.removeAsync(`${folder}/${name}`)
     }
   }
 
   /** Sorted. */
   async #names(folder: string, kind: DirectoryEntry['kind']): Promise<string[]> {
     try {
-      return (await listLater(this.#disk, `${this.#root}/${folder}`))
+      return (await listAsync(this.#disk, `${this.#root}/${folder}`))
         .filter((entry) => entry.kind === kind && isKeyPart(entry.name))
         .map(({ name }) => name)
         .sort()
@@ -206,7 +206,7 @@ class FolderStore implements ObjectStore {
   }
 
   async #isFolder(path: string): Promise<boolean> {
-    return (await statLater(this.#disk, `${path}/`))?.kind === 'directory'
+    return (await statAsync(this.#disk, `${path}/`))?.kind === 'directory'
   }
 
   async #mustExist(folder: string): Promise<void> {
@@ -217,8 +217,8 @@ class FolderStore implements ObjectStore {
 }
 
 async function close(file: DiskFile): Promise<void> {
-  if (file.closeLater === undefined) file.close()
-  else await file.closeLater()
+  if (file.closeAsync === undefined) file.close()
+  else await file.closeAsync()
 }
 
 function parentOf(path: string): string {

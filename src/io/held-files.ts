@@ -4,7 +4,7 @@
  * missing permission has the same error code: it is reported only after the last attempt.
  * (Microsoft, FILE_RENAME_INFORMATION, "Special rules for renaming open files"; KAFKA-1194.)
  */
-import { listLater, statLater } from './awaited-disk.ts'
+import { listAsync, statAsync } from './async-disk.ts'
 import { DiskError } from './disk.ts'
 import type { Disk } from './disk.ts'
 
@@ -46,25 +46,25 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
   return {
     holdsFiles: true,
     rename: (from, to) => now(() => disk.rename(from, to)),
-    renameLater: (from, to, kind) => later(() => disk.renameLater(from, to, kind)),
+    renameAsync: (from, to, kind) => later(() => disk.renameAsync(from, to, kind)),
     removeFile: (path) => now(() => disk.removeFile(path)),
     removeTree: (path) => now(() => disk.removeTree(path)),
-    removeLater: (path) => later(() => disk.removeLater(path)),
+    removeAsync: (path) => later(() => disk.removeAsync(path)),
     open: (path, mode) => disk.open(path, mode),
-    openLater: (path, mode) => disk.openLater(path, mode),
+    openAsync: (path, mode) => disk.openAsync(path, mode),
     readFile: (path) => disk.readFile(path),
     writeFile: (path, data) => disk.writeFile(path, data),
     exists: (path) => disk.exists(path),
     stat: (path) => disk.stat(path),
-    statLater: (path) => statLater(disk, path),
+    statAsync: (path) => statAsync(disk, path),
     list: (path) => disk.list(path),
-    listLater: (path) => listLater(disk, path),
+    listAsync: (path) => listAsync(disk, path),
     makeDirectory: (path) => disk.makeDirectory(path),
-    makeDirectoryLater: (path) => disk.makeDirectoryLater(path),
+    makeDirectoryAsync: (path) => disk.makeDirectoryAsync(path),
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),
-    spaceLater: (path) => disk.spaceLater(path),
+    spaceAsync: (path) => disk.spaceAsync(path),
     get filesMax() {
       return disk.filesMax ?? Infinity
     },

@@ -5,14 +5,14 @@ export const LATENCY_BUCKETS_MS: readonly number[] = [
   1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000,
 ]
 
-export interface HistogramFigures {
+export interface HistogramStats {
   readonly count: number
   readonly sumMs: number
   /** One for each bound, and one for all above the last; not cumulative. */
   readonly buckets: readonly number[]
 }
 
-export class Histogram implements HistogramFigures {
+export class Histogram implements HistogramStats {
   count = 0
   sumMs = 0
   readonly buckets: number[]

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Clock } from './clock.ts'
-import { Budget, Pace, Turns } from './turns.ts'
+import { Budget, Yielder, Turns } from './turns.ts'
 
 /** Time passes when the test says so, and macrotasks run one after the other. */
 class Loop implements Clock {
@@ -38,15 +38,15 @@ describe('Turns', () => {
   test('are over after some milliseconds, and begin again with the rounds of the loop', async () => {
     const loop = new Loop()
     const turns = new Turns(loop, 'requests')
-    expect(turns.mayGoOn()).toBe(true)
+    expect(turns.hasTimeLeft()).toBe(true)
     loop.nowMs += 7
-    expect(turns.mayGoOn()).toBe(true)
+    expect(turns.hasTimeLeft()).toBe(true)
     loop.nowMs += 2
-    expect(turns.mayGoOn()).toBe(false)
+    expect(turns.hasTimeLeft()).toBe(false)
     await loop.round()
-    expect(turns.mayGoOn()).toBe(false)
+    expect(turns.hasTimeLeft()).toBe(false)
     await loop.round()
-    expect(turns.mayGoOn()).toBe(true)
+    expect(turns.hasTimeLeft()).toBe(true)
   })
 
   test('give followers half as much time as other work has made them wait', async () => {
@@ -70,11 +70,11 @@ describe('Turns', () => {
     for (let request = 0; request < 100; request++) {
       loop.sleptMs += 1
       loop.nowMs += 1.2
-      expect([turns.mayGoOn(), turns.mayGoOn()]).toEqual([true, true])
+      expect([turns.hasTimeLeft(), turns.hasTimeLeft()]).toEqual([true, true])
     }
     expect(loop.soonCount).toBe(0)
     const startedMs = loop.nowMs
-    while (turns.mayGoOn() && loop.nowMs < startedMs + 100) loop.nowMs += 0.25
+    while (turns.hasTimeLeft() && loop.nowMs < startedMs + 100) loop.nowMs += 0.25
     expect(loop.nowMs - startedMs).toBeCloseTo(8.5)
   })
 
@@ -155,7 +155,7 @@ describe('Budget', () => {
     expect(budget.isSpent()).toBe(false)
     loop.nowMs += 1
     expect(budget.isSpent()).toBe(true)
-    const rested = budget.rest()
+    const rested = budget.yield()
     loop.nowMs += 100
     await Promise.all([loop.round(), rested])
     expect(budget.isSpent()).toBe(false)
@@ -168,14 +168,14 @@ describe('Budget', () => {
   })
 })
 
-describe('Pace', () => {
+describe('Yielder', () => {
   test('lets every request take its first step, and shares the rest of the turns', async () => {
     const loop = new Loop()
     const turns = new Turns(loop, 'requests')
     const steps: string[] = []
-    expect(turns.mayGoOn()).toBe(true)
+    expect(turns.hasTimeLeft()).toBe(true)
     const work = (name: string): Promise<string[]> =>
-      new Pace(turns).map([1, 2, 3], (item) => {
+      new Yielder(turns).map([1, 2, 3], (item) => {
         steps.push(`${name}${item}`)
         loop.nowMs += 40
         return `${name}${item}`
@@ -204,8 +204,8 @@ describe('Pace', () => {
       if (count > 7) throw new Error('too many')
       return 'end'
     }
-    expect(new Pace(turns).finish(steps(2))).toBe('end')
-    const end = new Pace(turns).finish(steps(7))
+    expect(new Yielder(turns).finish(steps(2))).toBe('end')
+    const end = new Yielder(turns).finish(steps(7))
     const seen: number[] = []
     for (let i = 0; i < 5; i++) {
       seen.push(done)
@@ -214,7 +214,7 @@ describe('Pace', () => {
     expect(seen).toEqual([3, 3, 6, 7, 7])
     expect(await end).toBe('end')
     done = 0
-    const failed = expect(new Pace(turns).finish(steps(8))).rejects.toThrow('too many')
+    const failed = expect(new Yielder(turns).finish(steps(8))).rejects.toThrow('too many')
     for (let i = 0; i < 5; i++) await loop.round()
     await failed
   })
@@ -230,11 +230,11 @@ describe('Pace', () => {
       }
       for (let count = 0; count < 3; count++) turns.wait(hog)
       loop.nowMs += 50
-      const pace = new Pace(turns)
+      const yielder = new Yielder(turns)
       const ways = {
-        map: () => pace.map([1, 2, 3], String),
-        finish: () => pace.finish([undefined, undefined].values()),
-        turn: () => pace.turn(),
+        map: () => yielder.map([1, 2, 3], String),
+        finish: () => yielder.finish([undefined, undefined].values()),
+        turn: () => yielder.yieldUntilTimeLeft(),
       }
       let isDone = false
       void Promise.resolve(ways[how]()).then(() => (isDone = true))
@@ -246,7 +246,7 @@ describe('Pace', () => {
 
   test('costs nothing while there is time', async () => {
     const loop = new Loop()
-    const pace = new Pace(new Turns(loop, 'requests'))
-    expect(await pace.map([1, 2], (item) => Promise.resolve(item * 2))).toEqual([2, 4])
+    const yielder = new Yielder(new Turns(loop, 'requests'))
+    expect(await yielder.map([1, 2], (item) => Promise.resolve(item * 2))).toEqual([2, 4])
   })
 })

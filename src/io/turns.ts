@@ -1,7 +1,7 @@
 /**
  * How long work may hold the event loop, which also carries heartbeats and votes. A loop that runs
  * alone uses a {@link Budget}. Many callers that must share one budget use {@link Turns}, and a long
- * request takes its share of that through a {@link Pace}.
+ * request takes its share of that through a {@link Yielder}.
  */
 import { nextTurn } from './clock.ts'
 import type { Clock } from './clock.ts'
@@ -39,7 +39,7 @@ type WorkKind = keyof typeof LIMITS
  */
 const AFTER_IDLE_MS = 0.5
 
-/** What is left of a turn. Between two steps: `if (budget.isSpent()) await budget.rest()`. */
+/** What is left of a turn. Between two steps: `if (budget.isSpent()) await budget.yield()`. */
 export class Budget {
   readonly #clock: Clock
   readonly #limits: (typeof LIMITS)[WorkKind]
@@ -58,7 +58,7 @@ export class Budget {
   }
 
   /** Resolves in the next turn, with a full budget. */
-  async rest(): Promise<void> {
+  async yield(): Promise<void> {
     await nextTurn(this.#clock)
     this.renew()
   }
@@ -100,7 +100,7 @@ export class Turns {
   }
 
   /** Returns false if this turn's time is used up. Then {@link wait} for the next. */
-  mayGoOn(): boolean {
+  hasTimeLeft(): boolean {
     if (!this.#isOpen) {
       if (this.#wasJustIdle()) return true
       // Two macrotasks, because the first only ends the current, partial event loop iteration.
@@ -118,7 +118,7 @@ export class Turns {
 
   /** Calls `work` now if there is time and nobody waits, otherwise in its turn. It must not throw. */
   do(work: () => void): void {
-    if (!this.#hasWaiters && this.mayGoOn()) work()
+    if (!this.#hasWaiters && this.hasTimeLeft()) work()
     else this.wait(work)
   }
 
@@ -153,7 +153,7 @@ export class Turns {
       this.#isOpen = false
       if (!this.#hasWaiters) return
       this.#open(1)
-      this.#resumeWhile(() => this.mayGoOn())
+      this.#resumeWhile(() => this.hasTimeLeft())
     })
   }
 
@@ -163,24 +163,24 @@ export class Turns {
    * A waiter that resolves a promise works only after this loop has ended, and by then those behind
    * it may have used up the time. If they could do so in the next turn too, it would never get any.
    */
-  #resumeWhile(mayGoOn: () => boolean): void {
+  #resumeWhile(hasTimeLeft: () => boolean): void {
     const queue = this.#passedOver.length > 0 ? this.#passedOver : this.#waiting
     // Whoever starts to wait from now on belongs to the next turn.
     const { length } = queue
     let count = 0
     do queue[count++]?.()
-    while (count < length && mayGoOn())
+    while (count < length && hasTimeLeft())
     queue.splice(0, count)
   }
 }
 
-export type TurnSource = Pick<Turns, 'mayGoOn' | 'wait'>
+export type TurnSource = Pick<Turns, 'hasTimeLeft' | 'wait'>
 
 /** Spreads a long request over several turns: between steps it yields if the time is used up. */
-export class Pace {
+export class Yielder {
   readonly #turns: TurnSource
   #hasBegun = false
-  #isResting = false
+  #isYielding = false
 
   constructor(turns: TurnSource) {
     this.#turns = turns
@@ -190,37 +190,38 @@ export class Pace {
    * Whether there is time for another step. The first step is always allowed, because the
    * connection checked before it started the request.
    */
-  mayGoOn(): boolean {
-    const isAllowed = !this.#hasBegun || this.#turns.mayGoOn()
+  hasTimeLeft(): boolean {
+    const isAllowed = !this.#hasBegun || this.#turns.hasTimeLeft()
     this.#hasBegun = true
-    if (isAllowed) this.#isResting = false
+    if (isAllowed) this.#isYielding = false
     return isAllowed
   }
 
   /** Resolves in a later turn. Check again then: other requests may have used up its time. */
-  rest(): Promise<void> {
-    const isPassedOver = this.#isResting
-    this.#isResting = true
+  yield(): Promise<void> {
+    const isPassedOver = this.#isYielding
+    this.#isYielding = true
     return new Promise((resolve) => this.#turns.wait(resolve, isPassedOver))
   }
 
   /** Resolves in a later turn in which there is time. */
-  async turn(): Promise<void> {
+  async yieldUntilTimeLeft(): Promise<void> {
     this.#hasBegun = true
-    do await this.rest()
-    while (!this.mayGoOn())
+    do await this.yield()
+    while (!this.hasTimeLeft())
   }
 
   /**
-   * Calls `work` in a later turn in which there is time. Unlike the code after {@link turn}, it
-   * runs before the next waiter is resumed, so a crowd of them cannot all find the same time left.
+   * Calls `work` in a later turn in which there is time. Unlike the code after
+   * {@link yieldUntilTimeLeft}, it runs before the next waiter is resumed. So many waiters cannot
+   * all find the same time left.
    */
-  inTurn<T>(work: () => T | Promise<T>): Promise<T> {
+  runInLaterTurn<T>(work: () => T | Promise<T>): Promise<T> {
     this.#hasBegun = true
     return new Promise((resolve) => {
       const resume = (): void => {
         // A promise turns an exception into a rejection, which Turns must not see.
-        if (this.mayGoOn()) resolve(new Promise<T>((settle) => settle(work())))
+        if (this.hasTimeLeft()) resolve(new Promise<T>((settle) => settle(work())))
         else this.#turns.wait(resume, true)
       }
       this.#turns.wait(resume)
@@ -229,11 +230,11 @@ export class Pace {
 
   /** Runs all `steps`, yielding when needed. Returns no promise if they fit into this turn. */
   finish<T>(steps: Iterator<void, T>): T | Promise<T> {
-    while (this.mayGoOn()) {
+    while (this.hasTimeLeft()) {
       const step = steps.next()
       if (step.done === true) return step.value
     }
-    return this.rest().then(() => this.finish(steps))
+    return this.yield().then(() => this.finish(steps))
   }
 
   /** Like {@link map}, but starts each step without waiting for the one before. Steps must not reject. */
@@ -247,7 +248,7 @@ export class Pace {
   async map<T, R>(items: readonly T[], step: (item: T) => R | Promise<R>): Promise<R[]> {
     const results: R[] = []
     for (const item of items) {
-      while (!this.mayGoOn()) await this.rest()
+      while (!this.hasTimeLeft()) await this.yield()
       const result = step(item)
       results.push(result instanceof Promise ? await result : result)
     }

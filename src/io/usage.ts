@@ -1,4 +1,4 @@
-import type { HistogramFigures } from './histogram.ts'
+import type { HistogramStats } from './histogram.ts'
 
 /**
  * What the process uses of its machine, for metrics. Totals count from the start of the process.
@@ -11,7 +11,7 @@ export interface Usage {
    * How late the timers of the `Clock` have run, in the buckets of `LATENCY_BUCKETS_MS`. This shows
    * the delay of the event loop without a timer of its own, which would wake an idle node.
    */
-  readonly timerDelays: HistogramFigures
+  readonly timerDelays: HistogramStats
   /** How long the event loop has worked, and how long it has waited for events. */
   loopTimes(): { readonly busyMs: number; readonly idleMs: number } | null
   /** User and system time of all threads. */

@@ -36,8 +36,8 @@ export type {
 export { withLockedDirs } from './dirs/dir-lock.ts'
 export { encodeMetaProperties, OF_ZOOKEEPER, parseMetaProperties } from './dirs/meta-properties.ts'
 export type { MetaProperties } from './dirs/meta-properties.ts'
-export { listPartitionDirs, removePartitionDir, surveyLogDir } from './dirs/partition-dirs.ts'
-export type { LogDirSurvey, PartitionDir } from './dirs/partition-dirs.ts'
+export { listPartitionDirs, removePartitionDir, inspectLogDir } from './dirs/partition-dirs.ts'
+export type { LogDirContents, PartitionDir } from './dirs/partition-dirs.ts'
 export {
   BEFORE_RESTORE,
   canMove,

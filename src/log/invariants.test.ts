@@ -239,8 +239,8 @@ test('an embedded log that lost a segment and its checkpoint answers CORRUPT', a
     first.roll()
   }
   await world.settle(first.close())
-  await world.settle(io.disk.removeLater('/log/log-0/00000000000000000002.log'))
-  await world.settle(io.disk.removeLater(`/log/${RECOVERY_POINTS}`))
+  await world.settle(io.disk.removeAsync('/log/log-0/00000000000000000002.log'))
+  await world.settle(io.disk.removeAsync(`/log/${RECOVERY_POINTS}`))
   const log = await world.settle(openLog('/log', { io }))
   await expect(world.settle(log.iterate(2).next())).rejects.toMatchObject({ code: 'CORRUPT' })
 })

@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../base/index.ts'
 import type { TopicPartition, Uuid } from '../base/index.ts'
-import type { AwaitedDisk } from '../io/index.ts'
+import type { AsyncDisk } from '../io/index.ts'
 import { Catalog } from './dirs/catalog.ts'
 import type { LogConfig } from './config.ts'
 import { Semaphore } from './tasks/semaphore.ts'
@@ -124,7 +124,7 @@ export class LogManager {
   }
 
   /** The disk for other files in a log dir, so that its writer knows of every sync there. */
-  diskOf(path: string): AwaitedDisk {
+  diskOf(path: string): AsyncDisk {
     return this.#dirAt(path).disk
   }
 
@@ -229,7 +229,7 @@ export class LogManager {
       this.#unlisted.get(partitionName(topic, partition)) ??
       new StoredLog(dir, { topic, partition }, 'unlisted', this.#options)
     this.#unlisted.set(stored.name, stored)
-    await dir.health.guard(() => dir.disk.makeDirectoryLater(stored.dir))
+    await dir.health.guard(() => dir.disk.makeDirectoryAsync(stored.dir))
     return stored.openAs(topicId, config)
   }
 

@@ -1,6 +1,6 @@
 /** The state of an open log, and what the log needs from its log dir. */
 import { countWhile, present } from '../base/index.ts'
-import type { AwaitedDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
+import type { AsyncDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { Checkpoints } from './dirs/checkpoints.ts'
 import type { DirHealth } from './dirs/dir-health.ts'
@@ -87,7 +87,7 @@ export interface LogEnv {
   /** For changes that the log does not wait for. */
   readonly writer: DirWriter
   /** For looking at files, and for changes that the log awaits. */
-  readonly disk: AwaitedDisk
+  readonly disk: AsyncDisk
   readonly clock: Clock
   readonly entropy: Entropy
   readonly telemetry: Telemetry

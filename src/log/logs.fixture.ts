@@ -121,7 +121,7 @@ export class FaultyDisk {
       if (mode === 'create' && !realDisk.exists(path)) this.#check('create', path)
       return this.#wrap(realDisk.open(path, mode))
     },
-    openLater: async (path, mode) => this.disk.open(path, mode),
+    openAsync: async (path, mode) => this.disk.open(path, mode),
     writeFile: (path, data) => {
       this.#check('write', path)
       realDisk.writeFile(path, data)
@@ -130,7 +130,7 @@ export class FaultyDisk {
       this.#check('rename', from)
       realDisk.rename(from, to)
     },
-    renameLater: async (from, to) => this.disk.rename(from, to),
+    renameAsync: async (from, to) => this.disk.rename(from, to),
     syncDirectory: async (path) => {
       this.#check('syncDirectory', path)
       await quickly()
@@ -158,17 +158,17 @@ export class FaultyDisk {
         }
         return file.write(buffers, position)
       },
-      writeLater: async (buffers, position) => {
+      writeAsync: async (buffers, position) => {
         this.#check('write', path)
-        return file.writeLater(buffers, position)
+        return file.writeAsync(buffers, position)
       },
       read: (target, position) => {
         this.#check('read', path)
         return file.read(target, position)
       },
-      readLater: async (target, position) => {
+      readAsync: async (target, position) => {
         this.#check('read', path)
-        return file.readLater(target, position)
+        return file.readAsync(target, position)
       },
       sync: async () => {
         this.#check('sync', path)
@@ -176,7 +176,7 @@ export class FaultyDisk {
       },
       syncNow: () => this.#check('sync', path),
       truncate: (sizeBytes) => file.truncate(sizeBytes),
-      truncateLater: (sizeBytes) => file.truncateLater(sizeBytes),
+      truncateAsync: (sizeBytes) => file.truncateAsync(sizeBytes),
       close: () => file.close(),
     }
   }
@@ -191,17 +191,17 @@ export class PatientDisk {
   /** While this is a list, calls wait in it. */
   held: (() => void)[] | null = null
   readonly #suffix: string
-  readonly #call: 'sync' | 'readLater' | 'syncDirectory'
+  readonly #call: 'sync' | 'readAsync' | 'syncDirectory'
 
   /** @param suffix selects the paths whose calls are held */
-  constructor(suffix: string, call: 'sync' | 'readLater' | 'syncDirectory' = 'sync') {
+  constructor(suffix: string, call: 'sync' | 'readAsync' | 'syncDirectory' = 'sync') {
     const { disk } = new FaultyDisk()
     this.#suffix = suffix
     this.#call = call
     this.disk = {
       ...disk,
       open: (path, mode) => this.#wrap(disk.open(path, mode)),
-      openLater: async (path, mode) => this.#wrap(await disk.openLater(path, mode)),
+      openAsync: async (path, mode) => this.#wrap(await disk.openAsync(path, mode)),
       syncDirectory: async (path) => {
         if (call === 'syncDirectory' && path.endsWith(suffix)) await this.#hold()
         await disk.syncDirectory(path)
@@ -218,12 +218,12 @@ export class PatientDisk {
   #wrap(file: DiskFile): DiskFile {
     if (!file.path.endsWith(this.#suffix) || this.#call === 'syncDirectory') return file
     if (this.#call === 'sync') return { ...file, sync: () => this.#hold().then(() => file.sync()) }
-    const readLater: DiskFile['readLater'] = async (target, position) => {
-      const count = await file.readLater(target, position)
+    const readAsync: DiskFile['readAsync'] = async (target, position) => {
+      const count = await file.readAsync(target, position)
       await this.#hold()
       return count
     }
-    return { ...file, readLater }
+    return { ...file, readAsync }
   }
 
   async #hold(): Promise<void> {

@@ -153,7 +153,7 @@ export interface LogDirStatus {
   /** How long flushes of records took since startup. */
   readonly flushTimes: FlushStats
   /** Null when the commit journal is disabled. */
-  readonly journalFigures: JournalStats | null
+  readonly journalStats: JournalStats | null
   /** Names of directories that look like partitions but are no replicas of this node. */
   readonly strays: readonly string[]
 }

@@ -264,7 +264,7 @@ describe('reading a partition log', () => {
   test.each([0, 1])(
     'is out of range, and no error, if the segment is deleted after %i reads',
     async (before) => {
-      const reads = new PatientDisk('.log', 'readLater')
+      const reads = new PatientDisk('.log', 'readAsync')
       const log = await reopenedWithSegments({ disk: reads.disk })
       log.highWatermark = log.logEnd
       reads.held = []

@@ -35,7 +35,7 @@ import type {
 import { dirtyBytesOf, sizeOfLog } from './sealed-segments.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { rollUnlessEmpty } from './write/roll.ts'
-import { restartAtTruncation, runLater } from './disk/steps.ts'
+import { restartAtTruncation, runAsync } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
 import { syncStartAndEnd, restartAt, truncateEnd } from './write/truncate.ts'
@@ -483,7 +483,7 @@ export class PartitionLog {
       const log = this.#log
       const { segments } = log
       try {
-        const found = await runLater(restartAtTruncation(log, () => steps(log)))
+        const found = await runAsync(restartAtTruncation(log, () => steps(log)))
         if (log === this.#state) return found
       } catch (error) {
         // The log has moved to another log dir during the search.

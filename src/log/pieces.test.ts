@@ -4,7 +4,7 @@ import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
 import { countExpired } from './write/retain.ts'
 import { SharedTask } from './tasks/shared-task.ts'
-import { run, runLater, runNow } from './disk/steps.ts'
+import { run, runAsync, runNow } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './logs.fixture.ts'
 
@@ -24,7 +24,7 @@ describe('the cache of open files', () => {
       const byte = Buffer.alloc(1)
       expect(file.read(byte, 0)).toBe(1)
       expect(byte[0]).toBe(i)
-      await file.readLater(byte, 0)
+      await file.readAsync(byte, 0)
     }
     expect(writer.files.openCount).toBe(3)
     for (const file of files) file.close()
@@ -40,7 +40,7 @@ describe('the cache of open files', () => {
       realDisk.writeFile(file.path, Buffer.from('x'))
     }
     const byte = Buffer.alloc(1)
-    const reads = [a, b, c].map((file) => file.readLater(byte, 0))
+    const reads = [a, b, c].map((file) => file.readAsync(byte, 0))
     expect(writer.files.openCount).toBe(3)
     await Promise.all(reads)
     d.read(byte, 0)
@@ -80,7 +80,7 @@ describe('read steps', () => {
 
   test('give the same result however they are run, and only cold reads need a promise', async () => {
     expect(runNow(digits(() => false))).toBe('0123')
-    expect(await runLater(digits(() => true))).toBe('0123')
+    expect(await runAsync(digits(() => true))).toBe('0123')
     expect(run(digits(() => true))).toBe('0123')
     const mixed = run(digits((index) => index !== 2))
     expect(mixed).toBeInstanceOf(Promise)
@@ -93,7 +93,7 @@ describe('read steps', () => {
       throw new Error('no')
     }
     expect(() => runNow(failing())).toThrow('no')
-    await expect(runLater(failing())).rejects.toThrow('no')
+    await expect(runAsync(failing())).rejects.toThrow('no')
     const missing = new LogFile(writer, `${dir}/missing`)
     function* catching(): Steps<string> {
       try {
@@ -103,7 +103,7 @@ describe('read steps', () => {
       }
       return 'not caught'
     }
-    expect([runNow(catching()), await runLater(catching())]).toEqual(['caught', 'caught'])
+    expect([runNow(catching()), await runAsync(catching())]).toEqual(['caught', 'caught'])
   })
 })
 

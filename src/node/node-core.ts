@@ -3,7 +3,7 @@ import type { BufferPool } from '../base/index.ts'
 import type { Controller } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
-import type { NodeHistory } from '../http/index.ts'
+import type { MetricsHistory } from '../http/index.ts'
 import type { Io } from '../io/index.ts'
 import type { ShareLeader } from '../leading/index.ts'
 import type { BrokerWatch, FailureDetector } from '../liveness/index.ts'
@@ -34,7 +34,7 @@ export interface Membership {
   /** Stays null without `backup.url`. */
   backup: BackupService | null
   /** Stays null without a console. */
-  history: (() => Promise<NodeHistory>) | null
+  history: (() => Promise<MetricsHistory>) | null
   onLeaderChange: () => void
 }
 

@@ -24,11 +24,11 @@ import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
 import {
   handlers,
-  openSurveyPool,
+  openSummaryPool,
   ProducerIds,
   registerBrokerMetrics,
   registerExporterMetrics,
-  startHistorySoon,
+  startMetricsHistorySoon,
   cacheMemoryOf,
 } from '../server/index.ts'
 import type {
@@ -130,7 +130,7 @@ export async function startBroker(
     registerBrokerMetrics(broker)
     teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
     if (config.settings.get('console.access') !== 'off') {
-      const history = startHistorySoon(broker)
+      const history = startMetricsHistorySoon(broker)
       membership.history = history.get
       teardown.push(history.close)
     }
@@ -238,8 +238,8 @@ function makeBroker(
   const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
   core.teardown.push(() => deadLetterProducer.close())
   core.teardown.push(() => shares.close())
-  const surveyPool = openSurveyPool(io)
-  core.teardown.push(() => surveyPool?.close())
+  const summaryPool = openSummaryPool(io)
+  core.teardown.push(() => summaryPool?.close())
   const { tls, sasl } = core.security
   return {
     io,
@@ -264,7 +264,7 @@ function makeBroker(
     isLeaving: () => lifecycle.isLeaving,
     logs,
     readCache,
-    surveyPool,
+    summaryPool,
     partitions,
     fetchSessions: new FetchSessions(
       config.settings.get('max.incremental.fetch.session.cache.slots'),

@@ -1,10 +1,10 @@
 /** Words an error of the client for the user of a queue: what has failed, and what would help. */
 import {
-  failuresIn,
-  isNotAdmitted,
+  errorsPerAddress,
+  isAuthenticationFailure,
   KafkaError,
-  mayPass,
-  NotAdmittedError,
+  isRetriable,
+  AuthenticationError,
 } from '../client/index.ts'
 import { QueueError } from './errors.ts'
 import type { QueueErrorCode } from './errors.ts'
@@ -14,7 +14,7 @@ import type { Layout } from './storage/layout.ts'
 export function asQueueError(cause: unknown, action: string, layout: Layout): QueueError {
   if (cause instanceof QueueError) return cause
   // The client's own message about unreachable servers gives advice for the command line.
-  const reasons = failuresIn(cause).map(({ message }) => message)
+  const reasons = errorsPerAddress(cause).map(({ message }) => message)
   const advice = isDenied(cause) ? `. ${neededRights(layout)}` : ''
   return new QueueError(codeOf(cause), `Cannot ${action}: ${reasons.join('; ')}${advice}`, {
     cause,
@@ -22,10 +22,10 @@ export function asQueueError(cause: unknown, action: string, layout: Layout): Qu
 }
 
 function codeOf(error: unknown): QueueErrorCode {
-  if (isDenied(error) || error instanceof NotAdmittedError || isNotAdmitted(error)) {
+  if (isDenied(error) || error instanceof AuthenticationError || isAuthenticationFailure(error)) {
     return 'NOT_ALLOWED'
   }
-  return mayPass(error) ? 'UNAVAILABLE' : 'REFUSED'
+  return isRetriable(error) ? 'UNAVAILABLE' : 'REFUSED'
 }
 
 function isDenied(error: unknown): boolean {

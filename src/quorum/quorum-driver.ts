@@ -193,7 +193,7 @@ export class Quorum {
   heardMs(nodeId: number): number | null {
     return heardMs(this.#state, nodeId)
   }
-  get figures(): QuorumStats {
+  get stats(): QuorumStats {
     const { records, peers } = this.#replica
     return statsOf(this.#state, { records, traffic: peers.traffic })
   }

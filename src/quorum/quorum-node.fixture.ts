@@ -2,7 +2,7 @@
 import { World } from '../../sim/index.ts'
 import type { Machine } from '../../sim/index.ts'
 import type { Uuid } from '../base/index.ts'
-import type { AwaitedDisk, Io } from '../io/index.ts'
+import type { AsyncDisk, Io } from '../io/index.ts'
 import { encodeRecord, MetadataLoader, metadataRecord } from '../metadata/index.ts'
 import type { CommittedBatch, MetadataRecord } from '../metadata/index.ts'
 import { formatDirectories } from './format/format-driver.ts'
@@ -62,7 +62,7 @@ export async function formatted(
 }
 
 export async function start(
-  io: Omit<Io, 'disk'> & { readonly disk: AwaitedDisk },
+  io: Omit<Io, 'disk'> & { readonly disk: AsyncDisk },
   log: MetadataLog,
   options: Pick<QuorumOptions, 'directoryId'> & Partial<QuorumOptions>,
 ): Promise<Node> {

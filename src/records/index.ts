@@ -8,10 +8,10 @@ export type {
   ProduceRules,
   RecordError,
   Refusal,
-  Survey,
+  BatchSummary,
   TimestampType,
 } from './gateway/check-rules.ts'
-export { isCompressedBatch, surveyProduced } from './gateway/survey.ts'
+export { isCompressedBatch, summarizeBatch } from './gateway/summary.ts'
 export type { Codec } from './compression/codec.ts'
 export { compress, decompress } from './compression/compress.ts'
 export {

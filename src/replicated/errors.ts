@@ -1,6 +1,11 @@
 /** Turns the client's errors into LogErrors, and lets a signal end a call. */
 import { AssertionError } from '../base/index.ts'
-import { isNotAdmitted, KafkaError, mayPass, NotAdmittedError } from '../client/index.ts'
+import {
+  isAuthenticationFailure,
+  KafkaError,
+  isRetriable,
+  AuthenticationError,
+} from '../client/index.ts'
 import { LogError } from '../log/embedded/machine/index.ts'
 import type { LogErrorCode } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -37,14 +42,14 @@ export function asLogError(cause: unknown, action: string): LogError {
 }
 
 function codeOf(error: unknown): LogErrorCode {
-  if (error instanceof NotAdmittedError || isNotAdmitted(error)) return 'NOT_ALLOWED'
+  if (error instanceof AuthenticationError || isAuthenticationFailure(error)) return 'NOT_ALLOWED'
   const known = error instanceof KafkaError ? CODES.get(error.errorCode) : undefined
-  return known ?? (mayPass(error) ? 'UNAVAILABLE' : 'FAILED')
+  return known ?? (isRetriable(error) ? 'UNAVAILABLE' : 'FAILED')
 }
 
 /** True if trying again may help. */
-export function isRetriable(error: unknown): boolean {
-  return mayPass(error) && !isNotAdmitted(error)
+export function shouldRetry(error: unknown): boolean {
+  return isRetriable(error) && !isAuthenticationFailure(error)
 }
 
 export function hasCode(error: unknown, code: LogErrorCode): boolean {

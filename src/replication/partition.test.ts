@@ -237,11 +237,11 @@ describe('a partition', () => {
 
   test('does not become leader until a truncation that a full disk interrupted has finished', async () => {
     let isFull = false
-    const openLater: typeof io.disk.openLater = async (path, mode) => {
+    const openAsync: typeof io.disk.openAsync = async (path, mode) => {
       if (isFull && path.includes('leader-epoch')) throw new DiskError('NO_SPACE', 'write', path)
-      return io.disk.openLater(path, mode)
+      return io.disk.openAsync(path, mode)
     }
-    const partition = await makePartition(false, {}, { ...io.disk, openLater })
+    const partition = await makePartition(false, {}, { ...io.disk, openAsync })
     for (const value of ['a', 'b', 'c']) partition.append(batchOf(value), -1)
     expect(partition.highWatermark).toBe(3)
     const { policy } = partition

@@ -34,9 +34,9 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
           if (disk.isBroken) throw new DiskError('IO', 'rename', from)
           io.disk.rename(from, to)
         },
-        renameLater: async (from, to) => {
+        renameAsync: async (from, to) => {
           if (disk.isBroken) throw new DiskError('IO', 'rename', from)
-          await io.disk.renameLater(from, to)
+          await io.disk.renameAsync(from, to)
         },
       },
     },

@@ -395,7 +395,7 @@ export class Partitions {
     const budget = new Budget(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
       for (const { index } of partitions) {
-        if (budget.isSpent()) await budget.rest()
+        if (budget.isSpent()) await budget.yield()
         if (this.#isClosed) return
         this.#check(id, index)
       }

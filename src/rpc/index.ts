@@ -1,4 +1,4 @@
-export { connectSoon } from './connect-soon.ts'
+export { connectHedged } from './connect-hedged.ts'
 export { ConnectionCache } from './connection-cache.ts'
 export { FrameReader } from './frame-reader.ts'
 export type { FrameProblem } from './frame-reader.ts'

@@ -16,10 +16,10 @@ import type { Rights, TopicGates } from './rights.ts'
 export interface Origin {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
-  readonly onceGone: (handler: () => void) => () => void
+  readonly onDisconnect: (handler: () => void) => () => void
   /** Tells the connection who has sent the request. Throws WireError if it serves only nodes. */
   readonly identify: (caller: Caller) => void
-  /** Lets a long request yield to the event loop; see Pace. */
+  /** Lets a long request yield to the event loop; see Yielder. */
   readonly turns: TurnSource
   /** Accounts for the response's large buffers. */
   readonly memory: ResponseMemory

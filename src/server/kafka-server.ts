@@ -239,14 +239,14 @@ export class KafkaServer {
       unsupported,
       newStart: (client) => {
         const dispatch = newDispatch()
-        const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
+        const onDisconnect: Origin['onDisconnect'] = (handler) => client.onceClosed(handler)
         const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
         return (frame, slot) =>
           dispatch.start(frame, {
             session: client.session,
             turns: client.turns,
             identify,
-            onceGone,
+            onDisconnect,
             memory: slot.memory,
             order: slot,
             // Otherwise all logins would share the quota of the user ANONYMOUS.

@@ -1,7 +1,7 @@
 /** The part of a Produce request that only transactional producers need. */
 import type { TransactionalProducer } from '../coordinators/transactions/index.ts'
-import { Pace } from '../io/index.ts'
-import { findPartition, POSTPONED } from '../leading/index.ts'
+import { Yielder } from '../io/index.ts'
+import { findPartition, RETRIABLE_VERDICTS } from '../leading/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { ProduceRequest } from '../protocol/index.ts'
 import { BATCH_HEADER_SIZE, isTransactional, readBatchHeader } from '../records/index.ts'
@@ -37,9 +37,9 @@ export async function verifyProduce(
 ): Promise<void> {
   let producer: TransactionalProducer = { transactionalId, producerId: -1, producerEpoch: -1 }
   const partitions = new Set<Partition>()
-  const pace = new Pace(turns)
+  const yielder = new Yielder(turns)
   for (const { name, topicId, partitionData } of topicData) {
-    await pace.map(partitionData, async ({ index, records }) => {
+    await yielder.map(partitionData, async ({ index, records }) => {
       if (records === null || records.length < BATCH_HEADER_SIZE) return
       const header = readBatchHeader(records, 0)
       const { producerId, producerEpoch } = header
@@ -60,7 +60,7 @@ export async function verifyProduce(
     append((partition, header) => {
       const verdict = verification.check(partition, header)
       if (verdict === 0) return addsPartitions ? checkFirstSequence(partition, header) : null
-      const says = POSTPONED.has(verdict) ? 'has not confirmed yet' : 'denies'
+      const says = RETRIABLE_VERDICTS.has(verdict) ? 'has not confirmed yet' : 'denies'
       const message = `Cannot append to ${partition.replica.name}: the coordinator ${says} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verdict)})`
       return { errorCode: errorOf(verdict, apiVersion), message }
     }),
@@ -73,7 +73,7 @@ export async function verifyProduce(
  * here (ReplicaManager.handleProduceAppend in Apache Kafka).
  */
 function errorOf(verdict: number, apiVersion: number): number {
-  if (!POSTPONED.has(verdict)) return abortableSince(11, apiVersion, verdict)
+  if (!RETRIABLE_VERDICTS.has(verdict)) return abortableSince(11, apiVersion, verdict)
   const isKnown =
     verdict === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
   return isKnown ? verdict : errorCodes.NOT_ENOUGH_REPLICAS

@@ -116,7 +116,7 @@ export interface Broker extends NodeServices {
   readonly logs: LogManager
   readonly readCache: ReadCache
   /** Worker threads that decompress and scan produced batches. */
-  readonly surveyPool: JobPool | null
+  readonly summaryPool: JobPool | null
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions
   readonly refusedBatches: RefusedBatches

@@ -250,7 +250,7 @@ describe('a node', () => {
 })
 
 it('has the entry of the threads that check batches', () => {
-  expect(readdirSync(join(project, 'node_modules/highwater/dist/surveys'))).toContain('worker.js')
+  expect(readdirSync(join(project, 'node_modules/highwater/dist/summaries'))).toContain('worker.js')
 })
 
 describe('the backup', () => {

@@ -156,8 +156,8 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       for (let i = 0; i < 10; i++) await queue.produce(1, 0, 'x'.repeat(10_000))
       const held: Buffer[] = []
       const caller = {
-        onceGone: () => () => {},
-        turns: { mayGoOn: () => true, wait: () => {} },
+        onDisconnect: () => () => {},
+        turns: { hasTimeLeft: () => true, wait: () => {} },
         memory: {
           reserve: () => Infinity,
           reserveBatch: async () => {},

@@ -1,6 +1,6 @@
 /** Simulated requests take no time, so here a handler moves the clock by hand. */
 import { expect, test } from 'vitest'
-import { MetricRegistry, Pace } from '../../src/io/index.ts'
+import { MetricRegistry, Yielder } from '../../src/io/index.ts'
 import type { Clock, TurnSource } from '../../src/io/index.ts'
 import * as m from '../../src/protocol/index.ts'
 import { anonymousSession } from '../../src/security/index.ts'
@@ -24,11 +24,11 @@ const clock: Clock = {
 const session = anonymousSession('PLAINTEXT', '127.0.0.1')
 
 /** Serves one request of a client that has a tenth of the loop, and has saved up 1,000 ms. */
-async function serve(work: (pace: Pace) => unknown, version = 1) {
+async function serve(work: (yielder: Yielder) => unknown, version = 1) {
   const handler = defineHandler(m.ListGroupsApi, {
     rights: everybody,
     async handle(_broker, _request, { turns }) {
-      await work(new Pace(turns))
+      await work(new Yielder(turns))
       return { errorCode: 0, groups: [] }
     },
   })
@@ -42,7 +42,7 @@ async function serve(work: (pace: Pace) => unknown, version = 1) {
     ledger,
   )
   const throttle = new Throttle(clock, () => {})
-  const turns: TurnSource = { mayGoOn: () => true, wait: (resume) => void setImmediate(resume) }
+  const turns: TurnSource = { hasTimeLeft: () => true, wait: (resume) => void setImmediate(resume) }
   const frame = unframed(
     m.encodeRequest(m.ListGroupsRequest, version, { correlationId: 1, clientId: 'a' }, {}),
   )
@@ -78,7 +78,7 @@ test('work in later turns counts, and waiting does not', async () => {
   const { throttleTimeMs } = await serve(async (pace) => {
     for (let step = 0; step < 2; step++) {
       setImmediate(() => (nowMs += 60_000))
-      await pace.turn()
+      await pace.yieldUntilTimeLeft()
       await pace.map([510, 0], (workMs) => (nowMs += workMs))
     }
   })

@@ -11,7 +11,7 @@ export const renameWithoutFlush: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/io/awaited-disk.ts',
+      file: 'src/io/async-disk.ts',
       find: '{ sync: true }',
       replace: '{ sync: false }',
     },

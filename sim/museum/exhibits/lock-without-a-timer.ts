@@ -12,7 +12,7 @@ export const lockWithoutATimer: Exhibit = {
     {
       file: 'src/leading/share/share-partition-driver.ts',
       find: '    this.#watchLocks()\n',
-      replace: '    if (this.#writer.isSettled) this.#watchLocks()\n',
+      replace: '    if (this.#writer.isPersisted) this.#watchLocks()\n',
     },
   ],
 }

@@ -44,7 +44,7 @@ export async function runJobs(
       if (answer.kind === 'batches') fetchedBytes += answer.bytes.length
       queue.delete(job.log)
       if (await job.take(answer, nowMs)) queue.set(job.log, job)
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
     }
     const isPausing = mustPause(fetchedBytes)
     let bufferedBytes = 0

@@ -80,7 +80,7 @@ export class Check {
   /** The packs that this pass has yet to read, the next one last. Null until it has chosen them. */
   #unread: { readonly names: string[]; readonly bytesPerMs: number } | null = null
   /** The writer's points knew all its packs at this time, by the wall clock. */
-  #settledAtMs: number
+  #packsKnownAtMs: number
   /** By the monotonic clock. */
   readonly #dueMs = { look: 0, askedLook: 0, read: 0, save: 0 }
   /** When the store last answered during the step that runs. Null between steps. */
@@ -96,7 +96,7 @@ export class Check {
     this.#writer = writer
     this.#options = options
     this.#badPacks = new Map(options.badPacks)
-    this.#settledAtMs = deps.clock.wallMs()
+    this.#packsKnownAtMs = deps.clock.wallMs()
   }
 
   get badPacks(): ReadonlyMap<string, BadPack> {
@@ -142,7 +142,7 @@ export class Check {
 
   /** Call it after each round, when the writer has no pack that its points do not know. */
   noteRound(): void {
-    this.#settledAtMs = this.#clock.wallMs()
+    this.#packsKnownAtMs = this.#clock.wallMs()
     this.#schedule()
   }
 
@@ -215,7 +215,7 @@ export class Check {
     if (passMs === Infinity || this.#writer.last === null) return false
     if (this.#loss !== null || this.#lookError !== null) return false
     // A clock that was far ahead must not put the next pass off.
-    return pass !== null || Math.abs(this.#settledAtMs - (checkedAtMs ?? -Infinity)) >= passMs
+    return pass !== null || Math.abs(this.#packsKnownAtMs - (checkedAtMs ?? -Infinity)) >= passMs
   }
 
   async #step(): Promise<void> {
@@ -345,7 +345,7 @@ export class Check {
   }
 
   async #beginPass(): Promise<number> {
-    const beganMs = this.#settledAtMs
+    const beganMs = this.#packsKnownAtMs
     if (!(await this.#confirmIdentity())) return 0
     await this.#checkChains(true).catch((error: unknown) => {
       const { message } = this.#lasting(error)

@@ -112,7 +112,7 @@ export class LogSource implements Source {
     const file = this.#log.io.disk.open(`${this.#path}/${name}`, 'read')
     try {
       const bytes = Buffer.allocUnsafe(file.size())
-      await file.readLater(bytes, 0)
+      await file.readAsync(bytes, 0)
       if (bytes.toString('hex', 0, SNAPSHOT_HEADER_BYTES) !== version) {
         throw new Error('it was replaced')
       }

@@ -67,7 +67,7 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
       await writeLog({ disk, entropy, path }, reader, content, options.onProgress).catch(
         offerToSkip,
       )
-      await disk.removeLater(`${path}/${RESTORING}`)
+      await disk.removeAsync(`${path}/${RESTORING}`)
       await disk.syncDirectory(path)
     } finally {
       unlock()
@@ -153,7 +153,7 @@ async function begin(disk: Disk, path: string, archive: string, content: Content
   const isSame = isWhole && markerIn(disk, path) === marker
   for (const name of leftoversIn(disk, path)) {
     const stays = isSame && (name === LOG_NAME || content.snapshots.has(name))
-    if (!stays) await disk.removeLater(`${path}/${name}`)
+    if (!stays) await disk.removeAsync(`${path}/${name}`)
   }
   // A marker must never vouch for the records of another point.
   await disk.syncDirectory(path)

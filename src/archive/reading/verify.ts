@@ -61,28 +61,30 @@ export async function verifyOne(
   chain: Chain,
   onProgress: OnProgress,
 ): Promise<Verdict> {
-  const survey = new Survey(archive)
+  const verification = new Verification(archive)
   const replay = new Replay(archive)
   const span = { from: 0, end: 1 }
-  survey.points.push(summaryOf(present(chain.at(-1), 'a chain has a point')))
+  verification.points.push(summaryOf(present(chain.at(-1), 'a chain has a point')))
   const result = await orDamage(() => replay.run(chain))
-  if (isDamage(result)) survey.report(result, [span])
-  else for (const [name, pack] of replay.packs) survey.packs.set(name, { ...pack, spans: [span] })
-  return survey.finish(onProgress)
+  if (isDamage(result)) verification.report(result, [span])
+  else
+    for (const [name, pack] of replay.packs)
+      verification.packs.set(name, { ...pack, spans: [span] })
+  return verification.finish(onProgress)
 }
 
 export async function verifyAll(archive: Archive, onProgress: OnProgress): Promise<Verdict> {
-  const survey = new Survey(archive)
+  const verification = new Verification(archive)
   const catalog = await Catalog.read(archive.folder)
   const { floor, bases } = catalog
-  if (floor !== '' && bases[0]?.place !== floor) survey.expect({ place: floor, key: null })
-  for await (const chain of catalog.chains()) await survey.checkChain(chain)
+  if (floor !== '' && bases[0]?.place !== floor) verification.expect({ place: floor, key: null })
+  for await (const chain of catalog.chains()) await verification.checkChain(chain)
   for (const run of new Set(bases.map((base) => base.run))) {
     const claim = await orDamage(() => getClaim(archive, run))
-    if (isDamage(claim)) survey.report(claim, [], run)
-    else if (claim.parent !== null) survey.expect(claim.parent)
+    if (isDamage(claim)) verification.report(claim, [], run)
+    else if (claim.parent !== null) verification.expect(claim.parent)
   }
-  return survey.finish(onProgress)
+  return verification.finish(onProgress)
 }
 
 async function orDamage<T>(work: () => T | Promise<T>): Promise<T | ArchiveError> {
@@ -94,7 +96,7 @@ async function orDamage<T>(work: () => T | Promise<T>): Promise<T | ArchiveError
   }
 }
 
-class Survey {
+class Verification {
   readonly points: PointSummary[] = []
   readonly packs = new Map<string, Pack & { readonly spans: Span[] }>()
   readonly #archive: Archive

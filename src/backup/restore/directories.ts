@@ -143,7 +143,7 @@ export async function lockDirectory(disk: Disk, path: string): Promise<() => voi
 /** Takes back the end of a restore that no node has used. Do it in all directories before any {@link begin}. */
 export async function reopen(disk: Disk, path: string): Promise<void> {
   if (disk.exists(`${path}/${RESTORED}`)) {
-    await disk.renameLater(`${path}/${RESTORED}`, `${path}/${RESTORING}`)
+    await disk.renameAsync(`${path}/${RESTORED}`, `${path}/${RESTORING}`)
   }
   await disk.syncDirectory(path)
 }
@@ -164,7 +164,7 @@ export async function begin(
   if (earlier !== null) {
     const kept = keptPartitions(earlier, marker)
     for (const name of [...OWN_FILES, ...own]) {
-      if (!kept.has(name)) await disk.removeLater(`${path}/${name}`)
+      if (!kept.has(name)) await disk.removeAsync(`${path}/${name}`)
     }
     await disk.syncDirectory(path)
   }
@@ -180,7 +180,7 @@ export async function forgetDamage(disk: Disk, path: string, marker: Marker): Pr
 
 export async function finish(disk: Disk, path: string): Promise<void> {
   if (disk.exists(`${path}/${RESTORING}`)) {
-    await disk.renameLater(`${path}/${RESTORING}`, `${path}/${RESTORED}`)
+    await disk.renameAsync(`${path}/${RESTORING}`, `${path}/${RESTORED}`)
   }
   await disk.syncDirectory(path)
 }

@@ -67,12 +67,12 @@ export class OldData {
   /** Leaves the empty folder. */
   async delete(): Promise<void> {
     for (const name of this.#keptNames())
-      await this.#deps.disk.removeLater(`${this.folder}/${name}`)
+      await this.#deps.disk.removeAsync(`${this.folder}/${name}`)
   }
 
   /** Call it when the restore is complete. */
   removeFolder(): Promise<void> {
-    return this.#deps.disk.removeLater(this.folder)
+    return this.#deps.disk.removeAsync(this.folder)
   }
 
   #keptNames(): string[] {
@@ -83,7 +83,7 @@ export class OldData {
   async #move(names: readonly string[]): Promise<void> {
     const { path, folder } = this
     const { disk } = this.#deps
-    for (const name of names) await disk.renameLater(`${path}/${name}`, `${folder}/${name}`)
+    for (const name of names) await disk.renameAsync(`${path}/${name}`, `${folder}/${name}`)
     await disk.syncDirectory(folder)
     await disk.syncDirectory(path)
   }

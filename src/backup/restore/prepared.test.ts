@@ -80,11 +80,11 @@ async function expectRestored(cluster: Cluster, clusterId: string, which?: numbe
 
 function dyingAtSecondRename(disk: Disk): Disk {
   let count = 0
-  const renameLater: Disk['renameLater'] = (from, to) =>
-    ++count < 2 ? disk.renameLater(from, to) : Promise.reject(new Error('killed'))
+  const renameAsync: Disk['renameAsync'] = (from, to) =>
+    ++count < 2 ? disk.renameAsync(from, to) : Promise.reject(new Error('killed'))
   return new Proxy(disk, {
     get: (_, name) =>
-      name === 'renameLater' ? renameLater : (Reflect.get(disk, name) as () => unknown).bind(disk),
+      name === 'renameAsync' ? renameAsync : (Reflect.get(disk, name) as () => unknown).bind(disk),
   })
 }
 

@@ -1,6 +1,6 @@
 /** Whether the backup's folder would be lost together with this broker's data. */
 import { fileURLToPath } from 'node:url'
-import { DiskError, statLater } from '../../io/index.ts'
+import { DiskError, statAsync } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 
 /** True if `url` is a folder on the file system of one of `logDirs`. Never rejects for the disk's sake. */
@@ -12,7 +12,7 @@ export async function sharesDisk(
   if (!url.startsWith('file:')) return false
   const deviceOf = async (path: string): Promise<number | undefined> => {
     try {
-      return (await statLater(disk, path))?.device
+      return (await statAsync(disk, path))?.device
     } catch (error) {
       if (error instanceof DiskError) return undefined
       throw error

@@ -16,8 +16,8 @@ const TIMESTAMPS = {
 
 export type Offsets = Map<LedPartition, number | Reason>
 
-type Answer = Omit<ListedOffset, 'timestampMs'>
-type Send = (connection: NodeConnection, led: readonly LedPartition[]) => Promise<Answer[]>
+type OffsetResult = Omit<ListedOffset, 'timestampMs'>
+type Send = (connection: NodeConnection, led: readonly LedPartition[]) => Promise<OffsetResult[]>
 
 /** Reads the offsets for one point. A broker that has not answered once is not asked again. */
 export class OffsetReader {
@@ -79,7 +79,7 @@ export class OffsetReader {
   }
 }
 
-function offsetIn(answer: Answer | undefined, leader: number): number | Reason {
+function offsetIn(answer: OffsetResult | undefined, leader: number): number | Reason {
   if (answer?.errorCode) return refusalBy(leader, answer.errorCode)
   return answer === undefined || answer.offset < 0
     ? `broker ${leader} named no offset`

@@ -1,4 +1,4 @@
-import { Backoff, KafkaError, mayPass } from '../../client/index.ts'
+import { Backoff, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 
@@ -21,7 +21,7 @@ export async function withRestoreRetries<T>(
       // An earlier step was lost, and the next try asks where the log ends.
       const isGap =
         error instanceof KafkaError && error.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
-      if (!(isGap || mayPass(error)) || !(await backoff.pause())) throw error
+      if (!(isGap || isRetriable(error)) || !(await backoff.pause())) throw error
     }
   }
 }

@@ -15,7 +15,7 @@ export const REQUEST_BYTES = 1024 * 1024
 const REQUEST_STEPS = 500
 const IN_FLIGHT_MAX = 8
 
-type Answer = Decoded<typeof RestoreAppendResponse>
+type AppendResponse = Decoded<typeof RestoreAppendResponse>
 
 interface Queued extends RestoreStep {
   readonly partitionIndex: number
@@ -75,7 +75,7 @@ export class StepPipe {
     this.#inFlight.add(request)
   }
 
-  async #take(steps: readonly Queued[], answer: Answer): Promise<void> {
+  async #take(steps: readonly Queued[], answer: AppendResponse): Promise<void> {
     const { errorCode, partitions, throttleTimeMs } = answer
     this.#inFlightMax = throttleTimeMs > 0 ? 1 : IN_FLIGHT_MAX
     if (throttleTimeMs > 0) await this.#client.pause(throttleTimeMs)
@@ -114,7 +114,7 @@ function sendSteps(
   node: NodeConnection,
   topicId: string,
   steps: readonly Queued[],
-): Promise<Answer> {
+): Promise<AppendResponse> {
   const { timeoutMs } = node
   return node.send(
     RestoreAppendRequest,

@@ -2,7 +2,7 @@
 import { describeConfigs, tryQuorum } from '../../client/admin/index.ts'
 import { orMissing } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import type { Survey } from './survey.ts'
+import type { LeavingBroker } from './leaving-broker.ts'
 
 /** Each key gives the replication factor of topics that may not exist yet. */
 const FACTOR_KEYS: Readonly<Record<string, string | null>> = {
@@ -18,7 +18,7 @@ export interface Advice {
 }
 
 /** Leaves out what the cluster does not tell this user. */
-export async function adviceOn(client: ClusterClient, found: Survey): Promise<Advice> {
+export async function adviceOn(client: ClusterClient, found: LeavingBroker): Promise<Advice> {
   const voting = await votingWarning(client, found.id)
   const down = found.others.filter(({ isFenced }) => isFenced).map(({ id }) => id)
   const warnings = [
@@ -40,7 +40,7 @@ async function votingWarning(client: ClusterClient, id: number): Promise<string 
   return `node ${id} is also a voter of the controller quorum, and stays one. Start it again with process.roles=controller, or, before you stop it for good, run ${removal}`
 }
 
-async function factorWarnings(client: ClusterClient, found: Survey): Promise<string[]> {
+async function factorWarnings(client: ClusterClient, found: LeavingBroker): Promise<string[]> {
   const other = found.others.find(({ isFenced }) => !isFenced)
   if (other === undefined) return []
   const target = { kind: 'broker', name: String(other.id) } as const

@@ -1,5 +1,5 @@
 /**
- * Takes a broker out of a cluster: cordon, move, wait, unregister. Each round surveys the cluster
+ * Takes a broker out of a cluster: cordon, move, wait, unregister. Each round reads the cluster
  * anew and takes the step that follows from it. So a run may end after any request, and the next
  * run goes on from there.
  */
@@ -23,7 +23,7 @@ import {
   Backoff,
   checkError,
   KafkaError,
-  mayPass,
+  isRetriable,
   orMissing,
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -31,13 +31,13 @@ import { errorCodes } from '../../protocol/index.ts'
 import { UsageError } from '../failure.ts'
 import { copyOfMove } from '../reassign/planner.ts'
 import { untilMoved } from '../reassign/wait.ts'
-import { isRunning, nextSteps, survey } from './survey.ts'
-import type { Steps, Survey } from './survey.ts'
+import { isRunning, nextSteps, describeLeavingBroker } from './leaving-broker.ts'
+import type { Steps, LeavingBroker } from './leaving-broker.ts'
 
 /** Partitions that move at once. A topic's list of throttled replicas must fit into 32 KiB. */
 const MOVES_MAX = 500
-/** Lets every broker learn of the last change before the next survey asks one of them. */
-const SETTLE_MS = 500
+/** Lets every broker learn of the last change before the next round asks one of them. */
+const PROPAGATION_MS = 500
 /** An Apache Kafka broker reports its cordon with a heartbeat, by default every 2 s. */
 const CORDON_MS = 3_000
 /** How long errors and obstacles may last that a new controller or a restart can cause. */
@@ -71,7 +71,7 @@ export class Decommission {
   readonly #client: ClusterClient
   readonly #id: number
   readonly #options: DecommissionOptions
-  /** No survey before this time proves the broker empty. Null until the cordon has been tried. */
+  /** No round before this time proves the broker empty. Null until the cordon has been tried. */
   #closedMs: number | null = null
   #hasSetRate = false
   #hasUnregistered = false
@@ -98,7 +98,7 @@ export class Decommission {
         }
         backoff.reset()
         isWaiting = false
-        await this.#client.pause(SETTLE_MS)
+        await this.#client.pause(PROPAGATION_MS)
       } catch (error) {
         // An obstacle that was not there at the start is most likely a broker that restarts.
         const hasBegun = this.#closedMs !== null || this.#hasUnregistered
@@ -106,7 +106,7 @@ export class Decommission {
         if (isObstacle && !isWaiting)
           this.#options.say(`waiting for this to pass: ${error.message}`)
         isWaiting ||= isObstacle
-        if ((isObstacle || mayPass(error)) && (await backoff.pause())) continue
+        if ((isObstacle || isRetriable(error)) && (await backoff.pause())) continue
         await orMissing(this.#endIdleThrottle(), () => {})
         throw error
       }
@@ -129,7 +129,7 @@ export class Decommission {
   /** Takes one step. Returns null if another round must look at the result. */
   async #round(): Promise<Ending | null> {
     const beganMs = this.#client.nowMs()
-    const found = await survey(this.#client, this.#id, this.#options.balancesBytes)
+    const found = await describeLeavingBroker(this.#client, this.#id, this.#options.balancesBytes)
     const steps = nextSteps(found)
     const isGone = this.#hasUnregistered && found.broker === undefined
     // A dead broker cannot be cordoned. It gets new replicas until it is unregistered.
@@ -149,7 +149,7 @@ export class Decommission {
       this.#closedMs = this.#client.nowMs() + CORDON_MS
       this.#options.say(`broker ${this.#id} is cordoned: it gets no new replicas`)
     } catch (error) {
-      // It has gone down since the survey.
+      // It has gone down since the round read the cluster.
       if (error instanceof ArgumentError) return null
       if (!(error instanceof KafkaError && NO_CORDON.includes(error.errorCode))) throw error
       this.#warn(`${error.message}; new topics can land on it until it is unregistered`)
@@ -158,7 +158,7 @@ export class Decommission {
     return null
   }
 
-  async #move(found: Survey, { underway, moves: all }: Steps): Promise<null> {
+  async #move(found: LeavingBroker, { underway, moves: all }: Steps): Promise<null> {
     const [client, id, { throttle, say, signal }] = [this.#client, this.#id, this.#options]
     const moves = all.slice(0, Math.max(MOVES_MAX - underway.length, 0))
     // Once our rate is set, `reassign throttle` may change it, and later rounds keep to that.
@@ -209,7 +209,7 @@ export class Decommission {
     while (client.nowMs() < this.#stopEndMs && !signal.aborted) {
       const brokers = await listBrokers(client)
       if (!brokers.some(({ id, isFenced }) => id === this.#id && !isFenced)) return null
-      await client.pause(SETTLE_MS)
+      await client.pause(PROPAGATION_MS)
     }
     return signal.aborted ? 'interrupted' : 'empty'
   }

@@ -26,7 +26,7 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import { adviceOn } from './advice.ts'
 import { cancelDecommission, Decommission } from './decommission-driver.ts'
 import type { DecommissionOptions, Ending } from './decommission-driver.ts'
-import { nextSteps, survey } from './survey.ts'
+import { nextSteps, describeLeavingBroker } from './leaving-broker.ts'
 
 const LEAVING = 3
 const LIST = 'leader.replication.throttled.replicas'
@@ -201,7 +201,7 @@ it('refuses what cannot work before it changes anything', async () => {
   const cut = cutOff(leaving, nodes[1])
   await run(alterReassignments(client, [{ topic: 't', partition: 0, replicas: [3] }]))
   await expect(decommission()).rejects.toThrow('a reassignment is bringing it t-0')
-  const { logDirs } = await run(survey(client, LEAVING, false))
+  const { logDirs } = await run(describeLeavingBroker(client, LEAVING, false))
   expect(logDirs.get(LEAVING)).toMatchObject([{ isCordoned: false }])
   await leaving.stop()
   cut.end()
@@ -227,7 +227,9 @@ it('can be interrupted and cancelled, and says what else needs care', async () =
   expect((await replicas()).sort()).toEqual(['1', '3'])
   expect(await run(settingsOf(client))).toEqual(before)
 
-  const { isVoter, warnings } = await run(adviceOn(client, await run(survey(client, 1, false))))
+  const { isVoter, warnings } = await run(
+    adviceOn(client, await run(describeLeavingBroker(client, 1, false))),
+  )
   expect(isVoter).toBe(true)
   expect(warnings.join()).toMatch(/remove-voter 1.*default.replication.factor is 3/)
 
@@ -239,7 +241,7 @@ it('can be interrupted and cancelled, and says what else needs care', async () =
 it('refuses to give up a rack for a broker that is down, until that is unregistered', async () => {
   const { first, client, run } = await start()
   await first.create('t', [1, 2, 3])
-  const real = await run(survey(client, LEAVING, false))
+  const real = await run(describeLeavingBroker(client, LEAVING, false))
   const dirs = real.logDirs.get(1) ?? []
   const inRack = (id: number, rack: string) => ({ ...present(real.broker, 'It is up'), id, rack })
   const up = [inRack(1, 'a'), inRack(2, 'b'), inRack(4, 'a')]

@@ -182,7 +182,7 @@ describe('dumpJournal', () => {
       log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
       await log.flush()
     }
-    for (let i = 0; i < 200 && logs.dirs[0]?.journalFigures?.flushes === 0; i++) await commit()
+    for (let i = 0; i < 200 && logs.dirs[0]?.journalStats?.flushes === 0; i++) await commit()
     const file = join(path, 'highwater.journal')
     expect(fileKind(file)).toBe('journal')
     const items = [...dumpJournal(file)]

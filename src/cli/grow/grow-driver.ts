@@ -1,5 +1,5 @@
 /**
- * Takes the steps of a {@link GrowthPlan}. Each round surveys the cluster anew and takes the first
+ * Takes the steps of a {@link GrowthPlan}. Each round reads the cluster again and takes the first
  * step that is left. So a run may end after any request, and the next run goes on from there.
  */
 import { formatSize, partitionName, slices, someOf } from '../../base/index.ts'
@@ -15,7 +15,7 @@ import {
   holdThrottle,
   removeVoter,
 } from '../../client/admin/index.ts'
-import { Backoff, checkError, KafkaError, mayPass } from '../../client/index.ts'
+import { Backoff, checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { UsageError } from '../failure.ts'
@@ -23,14 +23,14 @@ import { copyBytesOf, copyOfMove } from '../reassign/planner.ts'
 import { untilMoved } from '../reassign/wait.ts'
 import { planGrowth } from './plan.ts'
 import type { GrowthPlan, NewVoter, SettingChange } from './plan.ts'
-import { survey } from './survey.ts'
-import type { Survey } from './survey.ts'
+import { fetchClusterState } from './cluster-state.ts'
+import type { ClusterState } from './cluster-state.ts'
 
 /** Partitions that move at once. A topic's list of throttled replicas must fit into 32 KiB. */
 const MOVES_MAX = 500
 const TOPICS_PER_REQUEST = 500
-/** Lets every broker learn of the last change before the next survey asks one of them. */
-const SETTLE_MS = 500
+/** Lets every broker learn of the last change before the next round asks one of them. */
+const PROPAGATION_MS = 500
 const CATCH_UP_POLL_MS = 2_000
 /** How long errors and obstacles may last that a new controller or a restart can cause. */
 const PATIENCE_MS = 60_000
@@ -57,24 +57,25 @@ export class Growth {
   }
 
   /**
-   * Resolves with the survey that leaves nothing to do, or with null if it was interrupted. Throws
+   * Resolves with the state that leaves nothing to do, or with null if it was interrupted. Throws
    * UsageError if an obstacle does not pass, and KafkaError.
    */
-  async run(): Promise<Survey | null> {
+  async run(): Promise<ClusterState | null> {
     const client = this.#client
     const backoff = new Backoff(client, Math.max(PATIENCE_MS, client.timeoutMs))
     while (!this.#options.signal.aborted) {
       try {
-        const found = await survey(client)
+        const found = await fetchClusterState(client)
         if (!(await this.#step(found, planGrowth(found)))) return found
         backoff.reset()
-        await client.pause(SETTLE_MS)
+        await client.pause(PROPAGATION_MS)
       } catch (error) {
         // The command has checked for obstacles at its start, so this is most likely a restart.
         const isObstacle = error instanceof UsageError
         if (isObstacle) this.#say(`waiting for this to pass: ${error.message}`)
         const isOvertaken = error instanceof KafkaError && OVERTAKEN.includes(error.errorCode)
-        if (!(isObstacle || isOvertaken || mayPass(error)) || !(await backoff.pause())) throw error
+        if (!(isObstacle || isOvertaken || isRetriable(error)) || !(await backoff.pause()))
+          throw error
       }
     }
     return null
@@ -86,7 +87,7 @@ export class Growth {
   }
 
   /** Returns false if no step was left. */
-  async #step(found: Survey, plan: GrowthPlan): Promise<boolean> {
+  async #step(found: ClusterState, plan: GrowthPlan): Promise<boolean> {
     const { defaults, voters, moves, underway, catchingUp, minimums } = plan
     if (defaults.length > 0) {
       await this.#configure(defaults)
@@ -129,7 +130,7 @@ export class Growth {
     this.#say(`node ${id} votes`)
   }
 
-  async #move({ sizes }: Survey, { underway, moves: all }: GrowthPlan): Promise<void> {
+  async #move({ sizes }: ClusterState, { underway, moves: all }: GrowthPlan): Promise<void> {
     const [client, { throttle, say, signal }] = [this.#client, this.#options]
     const moves = all.slice(0, Math.max(MOVES_MAX - underway.length, 0))
     // Once our rate is set, `reassign throttle` may change it, and later rounds keep to that.

@@ -14,8 +14,8 @@ import { FindCoordinatorRequest, FindCoordinatorResponse } from '../../protocol/
 import type { NodeConnection } from '../../rpc/index.ts'
 import { Growth } from './grow-driver.ts'
 import { outlookOf } from './outlook.ts'
-import { survey } from './survey.ts'
-import type { Survey } from './survey.ts'
+import { fetchClusterState } from './cluster-state.ts'
+import type { ClusterState } from './cluster-state.ts'
 
 const FEW_PARTITIONS = {
   'offsets.topic.num.partitions': '1',
@@ -63,12 +63,12 @@ async function joined(world: JoiningWorld): Promise<MortalClient> {
   return client
 }
 
-async function grow(client: ClusterClient, throttle: number | null = null): Promise<Survey> {
+async function grow(client: ClusterClient, throttle: number | null = null): Promise<ClusterState> {
   const { signal } = new AbortController()
   return present(await new Growth(client, { throttle, say() {}, signal }).run(), 'It has ended')
 }
 
-function layoutOf({ topics }: Survey): string[] {
+function layoutOf({ topics }: ClusterState): string[] {
   return topics.map(
     ({ topic, partitions, minInsyncReplicas, flushBeforeAck }) =>
       `${topic} ${partitions[0]?.inSync.length} ${minInsyncReplicas.value} ${flushBeforeAck?.value}`,
@@ -91,7 +91,7 @@ it(
         })
       while ((await growOnce()) === null) {
         await world.sleep(500)
-        const [old] = (await survey(client)).topics
+        const [old] = (await fetchClusterState(client)).topics
         const inSync = old?.partitions[0]?.inSync.length
         expect(inSync, 'it takes writes').toBeGreaterThanOrEqual(
           Number(old?.minInsyncReplicas.value),
@@ -107,7 +107,7 @@ it(
         await client.send(FindCoordinatorRequest, FindCoordinatorResponse, request)
       }
       await world.sleep(1_000)
-      const found = await survey(client)
+      const found = await fetchClusterState(client)
       expect(layoutOf(found)).toEqual([
         '__consumer_offsets 3 2 true',
         '__share_group_state 3 2 true',
@@ -134,6 +134,6 @@ it('the first machine loses its disk, and its unchanged command gets replicas an
     await world.join(1)
     await world.sleep(8_000)
     expect([lost, undefined]).not.toContain(await voteOfFirst())
-    expect(outlookOf(await survey(client)).missing).toEqual([])
+    expect(outlookOf(await fetchClusterState(client)).missing).toEqual([])
   })
 })

@@ -5,7 +5,7 @@ import { effectiveMinIsr, guardOf, racksOf, survival } from '../../durability/in
 import type { PartitionFacts, TopicFacts } from '../../durability/index.ts'
 import { isLoopback } from '../../io/index.ts'
 import { REPLICAS, soundVoters } from './plan.ts'
-import type { Survey } from './survey.ts'
+import type { ClusterState } from './cluster-state.ts'
 
 export interface Outlook {
   /** If any one node is lost for good, no record with acks=all is lost, and writes go on. */
@@ -20,7 +20,7 @@ export interface Outlook {
   readonly bootstrap: string
 }
 
-export function outlookOf(found: Survey): Outlook {
+export function outlookOf(found: ClusterState): Outlook {
   const racks = racksOf({ brokers: [...found.running, ...found.down] })
   const loses = (kind: 'disk' | 'power', hit: number) => (topic: TopicFacts, it: PartitionFacts) =>
     survival(guardOf(topic, it, 'all', racks), kind, Math.min(hit, it.replicas.length)).verdict !==
@@ -54,7 +54,7 @@ export function outlookOf(found: Survey): Outlook {
 }
 
 /** Partitions that refuse writes from the start of their move until a second replica is in sync. */
-export function pauseWarning(found: Survey): string[] {
+export function pauseWarning(found: ClusterState): string[] {
   const pauses = (topic: TopicFacts, { replicas }: PartitionFacts): boolean =>
     replicas.length < Math.min(Number(topic.minInsyncReplicas.value), REPLICAS)
   return naming(
@@ -68,7 +68,7 @@ function naming(names: readonly string[], sentence: string): string[] {
 }
 
 function partitionsWhere(
-  { topics }: Survey,
+  { topics }: ClusterState,
   isSo: (topic: TopicFacts, partition: PartitionFacts) => boolean,
 ): string[] {
   return topics.flatMap((topic) =>
@@ -78,7 +78,7 @@ function partitionsWhere(
   )
 }
 
-function quorumProblem({ quorum }: Survey): string[] {
+function quorumProblem({ quorum }: ClusterState): string[] {
   const { voters } = quorum
   const alive = soundVoters(quorum).length
   if (alive - 1 > voters.length / 2) return []
@@ -86,20 +86,20 @@ function quorumProblem({ quorum }: Survey): string[] {
 }
 
 /** The list of topics leaves out those that the user may not describe. The brokers' disks do not. */
-function hiddenTopics({ topics, logDirs }: Survey): string[] {
+function hiddenTopics({ topics, logDirs }: ClusterState): string[] {
   const listed = new Set(topics.map(({ topic }) => topic))
   const stored = [...logDirs.values()].flat().flatMap(({ replicas }) => replicas)
   return [...new Set(stored.map(({ topic }) => topic))].filter((topic) => !listed.has(topic))
 }
 
-function sharedMachines({ running }: Survey): string[] {
+function sharedMachines({ running }: ClusterState): string[] {
   const byMachine = Map.groupBy(running, ({ host }) => (isLoopback(host) ? 'localhost' : host))
   return [...byMachine]
     .filter(([, brokers]) => brokers.length > 1)
     .map(([host, brokers]) => `Nodes ${brokers.map(({ id }) => id).join(', ')} all run on ${host}.`)
 }
 
-function rackWarning({ running }: Survey): string[] {
+function rackWarning({ running }: ClusterState): string[] {
   const racks = new Set(running.flatMap(({ rack }) => rack ?? []))
   if (racks.size >= REPLICAS) return []
   return [

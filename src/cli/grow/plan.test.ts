@@ -3,7 +3,7 @@ import type { QuorumReplica, Setting } from '../../client/admin/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'
 import { outlookOf, pauseWarning } from './outlook.ts'
 import { planGrowth } from './plan.ts'
-import type { RunningBroker, Survey } from './survey.ts'
+import type { RunningBroker, ClusterState } from './cluster-state.ts'
 
 /** A value, or a value and its origin. */
 type Given = string | readonly [string, string]
@@ -60,13 +60,13 @@ function quorumOf(voters: QuorumReplica[], observers: QuorumReplica[] = []) {
   return { quorum: { ...leader, voters, observers } }
 }
 
-function dirsOf(usableBytes: number, ...topics: string[]): Pick<Survey, 'logDirs'> {
+function dirsOf(usableBytes: number, ...topics: string[]): Pick<ClusterState, 'logDirs'> {
   const replicas = topics.map((it) => ({ topic: it, partition: 0 }))
   const dirs = [{ error: null, isCordoned: false, usableBytes, replicas }]
   return { logDirs: new Map([1, 2, 3].map((id) => [id, dirs as never])) }
 }
 
-const JOINED: Survey = {
+const JOINED: ClusterState = {
   running: [broker(1), broker(2), broker(3)],
   down: [],
   ...quorumOf([replica(1)], [replica(2), replica(3)]),
@@ -76,7 +76,7 @@ const JOINED: Survey = {
   sizes: new Map([['orders-0', 500]]),
 }
 
-const GROWN: Survey = {
+const GROWN: ClusterState = {
   ...JOINED,
   running: [1, 2, 3].map((id) =>
     broker(id, { 'default.replication.factor': '3', 'min.insync.replicas': '2' }),
@@ -141,7 +141,7 @@ it("a node with a new disk takes the vote of its lost one, but never a running v
   expect(outlookOf(undecided).survivesNodeLoss).toBe(false)
 })
 
-it.each<[string, Partial<Survey>]>([
+it.each<[string, Partial<ClusterState>]>([
   ['has node 1, 2; down is node 3', { running: [broker(1), broker(2)], down: [broker(3)] }],
   ['node 1 runs alone', { running: [{ ...broker(1), settings: new Map() }] }],
   ['kraft.version=1', quorumOf([replica(1, { directoryId: null })])],
@@ -163,7 +163,7 @@ it('a grown cluster survives the loss of a machine, and is told about racks and 
   expect(warnings.join()).toMatch(/broker\.rack.*flush\.before\.ack/)
 })
 
-it.each<[string, Partial<Survey>]>([
+it.each<[string, Partial<ClusterState>]>([
   ['2 of 3 voters', quorumOf([replica(1), replica(2), replica(3, { silentMs: null })])],
   ['can lose records of a-0', { topics: [topic('a', [1, 2, 3], '1')] }],
   ['stops writes to a-0', { topics: [topic('a', [1, 2, 3], '3')] }],

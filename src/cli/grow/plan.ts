@@ -13,12 +13,12 @@ import type {
 } from '../../client/admin/index.ts'
 import { BrokerSettings, planListeners } from '../../metadata/index.ts'
 import { METADATA_LOG } from '../../quorum/index.ts'
-import { tooFull } from '../decommission/survey.ts'
+import { tooFull } from '../decommission/leaving-broker.ts'
 import { orUsageError, UsageError } from '../failure.ts'
 import { replicationSettings } from '../local-cluster/plan.ts'
 import { planMoves } from '../reassign/planner.ts'
 import type { Move } from '../reassign/planner.ts'
-import type { RunningBroker, Survey } from './survey.ts'
+import type { RunningBroker, ClusterState } from './cluster-state.ts'
 
 export const REPLICAS = 3
 const MIN_IN_SYNC = 2
@@ -56,7 +56,7 @@ export interface GrowthPlan {
 }
 
 /** Throws UsageError with the cause if the cluster cannot grow now. */
-export function planGrowth(found: Survey): GrowthPlan {
+export function planGrowth(found: ClusterState): GrowthPlan {
   checkBrokers(found)
   const defaults = replicationSettings(REPLICAS)
     .filter(([name]) => name !== MIN_IN_SYNC_KEY)
@@ -91,7 +91,7 @@ function refuse(cause: string): never {
   throw new UsageError(`Cannot grow the cluster: ${cause}`)
 }
 
-function checkBrokers({ running, down, quorum }: Survey): void {
+function checkBrokers({ running, down, quorum }: ClusterState): void {
   const isStatic = quorum.voters.some(({ directoryId }) => directoryId === null)
   if (isStatic && quorum.voters.length < REPLICAS) {
     refuse(
@@ -105,7 +105,7 @@ function checkBrokers({ running, down, quorum }: Survey): void {
     )
   }
   if (running.length >= REPLICAS) return
-  const ids = (brokers: Survey['down']): string => brokers.map(({ id }) => id).join(', ')
+  const ids = (brokers: ClusterState['down']): string => brokers.map(({ id }) => id).join(', ')
   const stopped = down.length === 0 ? '' : `; down is node ${ids(down)}`
   refuse(
     `it needs ${REPLICAS} running brokers, and has node ${ids(running)}${stopped}. Start each missing machine with --join and its own --node-id (${page()})`,
@@ -115,7 +115,7 @@ function checkBrokers({ running, down, quorum }: Survey): void {
 const ALL_BROKERS: ConfigTarget = { kind: 'broker', name: '' }
 
 /** Gives the key at least this value on every broker, and lowers it on none. */
-function raiseOnBrokers({ running }: Survey, name: string, wanted: number): SettingChange[] {
+function raiseOnBrokers({ running }: ClusterState, name: string, wanted: number): SettingChange[] {
   const values = running.flatMap(({ id, settings, readOnlyKeys }) => {
     const { value, origin } = settings.get(name) ?? {}
     // A broker that does not know the key has no such topic either.
@@ -142,7 +142,7 @@ function raiseOnBrokers({ running }: Survey, name: string, wanted: number): Sett
  * By default a single replica is flushed before it acknowledges. That would end as soon as a second
  * replica is assigned, even before it has a single record. So growing makes the flush explicit.
  */
-function keepFlushing({ running, quorum, topics }: Survey): SettingChange[] {
+function keepFlushing({ running, quorum, topics }: ClusterState): SettingChange[] {
   // Apache Kafka's brokers do not know the key.
   const known = running.flatMap(({ settings }) => settings.get(FLUSH_KEY) ?? [])
   const isDefault = known.length > 0 && known.every(({ origin }) => origin === 'default')
@@ -153,7 +153,7 @@ function keepFlushing({ running, quorum, topics }: Survey): SettingChange[] {
 }
 
 /** Two voters are less available than one, so it adds none unless it can reach three. */
-function newVoters({ running, quorum }: Survey): NewVoter[] {
+function newVoters({ running, quorum }: ClusterState): NewVoter[] {
   const candidates = running.flatMap((broker): NewVoter[] => {
     const { id } = broker
     const observer = quorum.observers.find((it) => it.id === id && isFetching(it))
@@ -183,7 +183,7 @@ function controllerEndpointsOf({ host: ownHost, settings }: RunningBroker): Quor
   return controllers.map(({ name, host, port }) => ({ name, host: host || ownHost, port }))
 }
 
-function newReplicas(found: Survey): Move[] {
+function newReplicas(found: ClusterState): Move[] {
   const moving = new Set(found.reassignments.map((it) => partitionName(it)))
   const short = found.topics
     .flatMap(({ topic, partitions }) => partitions.map((it) => ({ ...it, topic })))
@@ -201,12 +201,12 @@ function newReplicas(found: Survey): Move[] {
 }
 
 /** A node that is back at once with a new disk: its lost one has not been silent for long enough. */
-function undecidedVotes({ quorum }: Survey): string[] {
+function undecidedVotes({ quorum }: ClusterState): string[] {
   const isDecided = quorum.voters.filter(isFetching).length === soundVoters(quorum).length
   return isDecided ? [] : [partitionName(METADATA_LOG)]
 }
 
-function catchingUp({ running, topics, reassignments, logDirs }: Survey): string[] {
+function catchingUp({ running, topics, reassignments, logDirs }: ClusterState): string[] {
   const moving = new Set(reassignments.map((it) => partitionName(it)))
   // A replica in a failed log dir never catches up. The outlook names its partition instead.
   const canCopy = (id: number): boolean =>

@@ -5,7 +5,7 @@ import {
   Backoff,
   checkError,
   formatAddress,
-  mayPass,
+  isRetriable,
   UnreachableError,
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -34,7 +34,7 @@ export async function waitForBrokers(
       if (found >= count) return
       throw new UnreachableError(`Cannot use the cluster: found ${found} brokers, wanted ${count}`)
     } catch (error) {
-      if (!mayPass(error) || !(await backoff.pause())) throw error
+      if (!isRetriable(error) || !(await backoff.pause())) throw error
     }
   }
 }
@@ -59,7 +59,7 @@ export function apiVersions(): Task {
     return Promise.all(
       brokers.map(async ({ nodeId, rack, ...address }) => {
         const versions = await versionsOf(client, nodeId).catch((error: unknown) => {
-          if (!mayPass(error)) throw error
+          if (!isRetriable(error)) throw error
           return `ERROR: ${(error as Error).message}`
         })
         return `${oneLine(`${formatAddress(address)} (id: ${nodeId} rack: ${rack})`)} -> ${versions}`

@@ -21,7 +21,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { printErr } from '../output.ts'
 import { quoteForShell } from '../secure/instructions.ts'
 
-export interface Answer {
+export interface RestartResult {
   readonly isStarted: boolean
   readonly text: string
 }
@@ -42,8 +42,8 @@ export function againCommand(dataDir: string): string {
 }
 
 /** Asks the cluster that runs in `dataDir`, and waits for its answer. */
-export async function askToStart(dataDir: string, nodeId: number): Promise<Answer> {
-  const refusal = (why: string): Answer => ({
+export async function askToStart(dataDir: string, nodeId: number): Promise<RestartResult> {
+  const refusal = (why: string): RestartResult => ({
     isStarted: false,
     text: `Cannot start node ${nodeId} again: ${why}`,
   })
@@ -62,13 +62,13 @@ export async function askToStart(dataDir: string, nodeId: number): Promise<Answe
     return refusal("the cluster's command took the request, but did not answer")
   const text = readFileSync(answer, 'utf8')
   remove(answer)
-  return JSON.parse(text) as Answer
+  return JSON.parse(text) as RestartResult
 }
 
 /** Answers requests until the returned function is called. */
 export function serveRequests(
   dataDir: string,
-  start: (nodeId: number) => Promise<Answer>,
+  start: (nodeId: number) => Promise<RestartResult>,
 ): () => void {
   const answer = async (base: string, nodeId: number): Promise<void> => {
     const text = JSON.stringify(await start(nodeId))

@@ -6,7 +6,7 @@ import { printErr, printOut } from '../output.ts'
 import { bootstrapOf } from './plan.ts'
 import type { LocalNode } from './plan.ts'
 import { againCommand, ANSWER_MS_MAX, serveRequests } from './start-again.ts'
-import type { Answer } from './start-again.ts'
+import type { RestartResult } from './start-again.ts'
 
 interface Logging {
   readonly format: 'json' | 'text'
@@ -49,7 +49,7 @@ export async function superviseLocalCluster(
   const others = (): boolean =>
     isReady && !isStopping && processes.some(({ child }) => isRunning(child))
   const processes = nodes.map((node) => startNode(node, launch, others))
-  const startAgain = async (id: number): Promise<Answer> => {
+  const startAgain = async (id: number): Promise<RestartResult> => {
     const index = nodes.findIndex((node) => node.id === id)
     const last = processes[index]
     if (last === undefined) return refusal(id, `the cluster has the nodes 1 to ${nodes.length}`)
@@ -81,11 +81,11 @@ export async function superviseLocalCluster(
   return isStopping && (failed === null || wasStopped) ? 0 : 1
 }
 
-function refusal(id: number, why: string): Answer {
+function refusal(id: number, why: string): RestartResult {
   return { isStarted: false, text: `Cannot start node ${id} again: ${why}` }
 }
 
-async function outcomeOf({ node, child, ready }: NodeProcess): Promise<Answer> {
+async function outcomeOf({ node, child, ready }: NodeProcess): Promise<RestartResult> {
   const isReady = await within(nodeClock, ANSWER_MS_MAX, ready)
   if (isReady === false)
     return refusal(node.id, "it stopped at once. The output of 'start --nodes' says why")

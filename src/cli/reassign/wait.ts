@@ -3,7 +3,7 @@ import { formatSize, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { listReassignments, logDirsOf, placesOf } from '../../client/admin/index.ts'
 import type { LogDirMove, Reassignment } from '../../client/admin/index.ts'
-import { mayPass } from '../../client/index.ts'
+import { isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { Progress } from '../progress.ts'
 import { withProgress } from './sizes.ts'
@@ -47,7 +47,7 @@ export async function untilMoved(client: ClusterClient, watch: Watch): Promise<U
         const reassignments = all.filter((it) => names?.has(partitionName(it)) ?? true)
         return { reassignments, logDirMoves: await stillMoving(client, logDirMoves) }
       } catch (error) {
-        if (!mayPass(error) || isOver()) throw error
+        if (!isRetriable(error) || isOver()) throw error
         await client.pause(POLL_MS)
       }
     }
@@ -83,7 +83,7 @@ async function stillMoving(
 ): Promise<LogDirMove[]> {
   const ids = moves.map(({ broker }) => broker)
   const logDirs = await logDirsOf(client, ids, moves, (error) => {
-    if (!mayPass(error)) throw error
+    if (!isRetriable(error)) throw error
   })
   const placeOf = placesOf(logDirs)
   return moves.flatMap((it) => (logDirs.has(it.broker) ? (placeOf(it, it.broker)?.move ?? []) : it))

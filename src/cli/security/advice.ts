@@ -1,5 +1,5 @@
 /** Adds advice to the errors that a secured cluster causes. */
-import { KafkaError, NotAdmittedError } from '../../client/index.ts'
+import { KafkaError, AuthenticationError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes, SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
@@ -23,7 +23,7 @@ export async function missingLogin(error: unknown, client: ClusterClient): Promi
   const mechanisms = await offeredMechanisms(client).catch(() => [])
   if (mechanisms.length === 0) return null
   const protocol = client.security?.tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'
-  return new NotAdmittedError(
+  return new AuthenticationError(
     `The listener requires a login. Pass --command-config with a file that sets security.protocol=${protocol}, sasl.mechanism (${mechanisms.join(' or ')}) and sasl.jaas.config.`,
   )
 }

@@ -13,7 +13,7 @@ import {
   OffsetFetchResponse,
 } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { mayPass } from '../errors.ts'
+import { isRetriable } from '../errors.ts'
 import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { OFFSET_VERSION_MAX } from './groups.ts'
@@ -171,7 +171,7 @@ export async function askEachNode<T>(
     try {
       for (const some of slices(items, perRequest)) await ask(nodeId, some)
     } catch (error) {
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     }
   })
   await Promise.all(asked)

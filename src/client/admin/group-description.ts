@@ -95,7 +95,8 @@ export async function describeInBulk(
   groups: readonly GroupSummary[],
 ): Promise<Map<string, GroupDescription>> {
   const found = new Map<string, GroupDescription>()
-  const isThere = (it: Answer): boolean => it.errorCode === 0 && it.groupState !== 'Dead'
+  const isThere = (it: DescribedGroupFields): boolean =>
+    it.errorCode === 0 && it.groupState !== 'Dead'
   const byCoordinator = Map.groupBy(groups, ({ coordinator }) => coordinator)
   await askEachNode(byCoordinator, GROUPS_PER_REQUEST, async (nodeId, some) => {
     const node = await client.node(nodeId)
@@ -123,7 +124,7 @@ export async function describeInBulk(
 
 type Ask = (node: NodeConnection, group: string) => Promise<GroupDescription | null>
 
-interface Answer {
+interface DescribedGroupFields {
   readonly groupId: string
   readonly groupState: string
   readonly errorCode: number
@@ -131,7 +132,11 @@ interface Answer {
 }
 
 /** Null if the group is not of the kind that was asked for, or that kind is turned off. */
-function foundIn<T extends Answer>({ groups: [found] }: { groups: readonly T[] }): T | null {
+function foundIn<T extends DescribedGroupFields>({
+  groups: [found],
+}: {
+  groups: readonly T[]
+}): T | null {
   if (found === undefined) return null
   const { GROUP_ID_NOT_FOUND, UNSUPPORTED_VERSION } = errorCodes
   if (found.errorCode === GROUP_ID_NOT_FOUND || found.errorCode === UNSUPPORTED_VERSION) return null
@@ -239,7 +244,7 @@ function about(...groupIds: string[]): {
   return { groupIds, includeAuthorizedOperations: false }
 }
 
-interface AnyGroup extends Pick<Answer, 'groupId' | 'groupState'> {
+interface AnyGroup extends Pick<DescribedGroupFields, 'groupId' | 'groupState'> {
   readonly groupEpoch?: number
   readonly assignmentEpoch?: number
   readonly assignorName?: string | null

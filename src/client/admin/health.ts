@@ -4,7 +4,7 @@ import { listBrokers } from './brokers.ts'
 import type { Broker } from './brokers.ts'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { minInsyncReplicas } from './configs.ts'
-import { mayPass } from '../errors.ts'
+import { isRetriable } from '../errors.ts'
 import { tryQuorum } from './quorum.ts'
 import type { QuorumState } from './quorum.ts'
 
@@ -140,7 +140,7 @@ async function unreachableOf(client: ClusterClient, metadata: ClusterMetadata): 
         await client.node(nodeId)
         return []
       } catch (error) {
-        if (mayPass(error)) return [nodeId]
+        if (isRetriable(error)) return [nodeId]
         throw error
       }
     }),

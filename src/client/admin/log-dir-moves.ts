@@ -8,7 +8,7 @@ import {
 } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { mayPass } from '../errors.ts'
+import { isRetriable } from '../errors.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { describeLogDirs } from './log-dirs.ts'
@@ -127,7 +127,7 @@ export async function proposeLogDirs<T extends ReplicaDir>(
   const byBroker = [...Map.groupBy(wanted, ({ broker }) => broker)]
   const answers = byBroker.map(([id, replicas]) =>
     askBroker(client, id, replicas).catch((error: unknown) => {
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
       return replicas.map((it) => ({ ...it, errorCode: errorCodes.BROKER_NOT_AVAILABLE }))
     }),
   )

@@ -16,7 +16,7 @@ import type { Decoded } from '../../wire/index.ts'
 import type { Address } from '../address.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { checkError, KafkaError, isRetriable } from '../errors.ts'
 
 const METADATA_TOPIC = '__cluster_metadata'
 
@@ -56,8 +56,8 @@ export interface QuorumState {
   readonly observers: readonly QuorumReplica[]
 }
 
-type Answer = Decoded<typeof DescribeQuorumResponse>
-type PartitionAnswer = Answer['topics'][number]['partitions'][number]
+type QuorumResponse = Decoded<typeof DescribeQuorumResponse>
+type PartitionAnswer = QuorumResponse['topics'][number]['partitions'][number]
 
 /** Throws KafkaError; RpcError where the cluster has no such quorum. */
 export async function describeQuorum(client: ClusterClient): Promise<QuorumState> {
@@ -77,7 +77,10 @@ async function describeOnce(node: NodeConnection): Promise<QuorumState> {
   return stateOf(partition, answer)
 }
 
-export function stateOf(partition: PartitionAnswer, { nodes }: Pick<Answer, 'nodes'>): QuorumState {
+export function stateOf(
+  partition: PartitionAnswer,
+  { nodes }: Pick<QuorumResponse, 'nodes'>,
+): QuorumState {
   const { leaderId, leaderEpoch, highWatermark, currentVoters, observers } = partition
   const all = [...currentVoters, ...observers]
   const leader = all.find(({ replicaId }) => replicaId === leaderId)
@@ -178,7 +181,7 @@ export async function tryQuorum(client: ClusterClient): Promise<QuorumState | nu
   try {
     return await describeQuorum(client)
   } catch (error) {
-    if (mayPass(error)) return null
+    if (isRetriable(error)) return null
     throw error
   }
 }

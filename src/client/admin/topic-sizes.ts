@@ -2,7 +2,7 @@
 import { partitionName } from '../../base/index.ts'
 import { DescribeLogDirsRequest, errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
-import { KafkaError, mayPass, UnreachableError } from '../errors.ts'
+import { KafkaError, isRetriable, UnreachableError } from '../errors.ts'
 import type { OnMissing } from '../partial.ts'
 import { describeLogDirs } from './log-dirs.ts'
 
@@ -40,7 +40,7 @@ export async function topicSizes(
     } catch (error) {
       // A broker may also refuse the login that the first one took.
       const isExpected = error instanceof KafkaError || error instanceof UnreachableError
-      if (!isExpected && !mayPass(error)) throw error
+      if (!isExpected && !isRetriable(error)) throw error
       onMissing(error as Error)
     }
   })

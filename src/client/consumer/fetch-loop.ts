@@ -4,10 +4,10 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { errorCodes, isRetriable } from '../../protocol/index.ts'
+import { errorCodes, isRetriable as isRetriableCode } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, mayPass } from '../errors.ts'
+import { checkError, isRetriable } from '../errors.ts'
 import { batchesOf, fetchOnce } from './fetch.ts'
 import type { FetchedBatch, FetchedPartition } from './fetch.ts'
 import { listOffsets, START } from '../offsets/list-offsets.ts'
@@ -167,7 +167,7 @@ export class FetchLoop {
   }
 
   async #retry(error: unknown): Promise<void> {
-    if (!mayPass(error) || !(await this.#backoff.pause())) throw error
+    if (!isRetriable(error) || !(await this.#backoff.pause())) throw error
   }
 
   /** Returns false if a partition's leader must be looked up again. */
@@ -184,7 +184,7 @@ export class FetchLoop {
       if (state === undefined) continue
       if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
         await this.#moveToStart(state)
-      } else if (isRetriable(errorCode)) {
+      } else if (isRetriableCode(errorCode)) {
         state.leaderId = null
         leadsAll = false
         if (!(await this.#backoff.pause())) checkError(errorCode, `fetch ${partitionName(state)}`)

@@ -10,7 +10,7 @@ import {
   errorCodes,
   HeartbeatRequest,
   HeartbeatResponse,
-  isRetriable,
+  isRetriable as isRetriableCode,
   JoinGroupRequest,
   JoinGroupResponse,
   LeaveGroupRequest,
@@ -24,7 +24,7 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
 import { assignRange } from './range-assignor.ts'
@@ -84,7 +84,7 @@ export class GroupMember {
         return assigned
       } catch (error) {
         if (this.#mustRejoin(error)) continue
-        if (!mayPass(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.pause())) throw error
       }
     }
   }
@@ -108,7 +108,7 @@ export class GroupMember {
       } catch (error) {
         // The coordinator accepts commits of the old generation only until the next one begins.
         if (this.#mustRejoin(error)) return false
-        if (!mayPass(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.pause())) throw error
       }
     }
   }
@@ -130,7 +130,7 @@ export class GroupMember {
         members: [{ memberId, reason: 'the consumer was stopped' }],
       })
     } catch (error) {
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     }
   }
 
@@ -237,6 +237,6 @@ export class GroupMember {
       memberId: this.#memberId,
     })
     if (errorCode === errorCodes.UNKNOWN_MEMBER_ID) this.#memberId = ''
-    return errorCode !== 0 && !isRetriable(errorCode)
+    return errorCode !== 0 && !isRetriableCode(errorCode)
   }
 }

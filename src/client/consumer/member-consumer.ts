@@ -7,7 +7,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
 import { planAssigned, readAndCommit } from './assigned-partitions.ts'
@@ -15,7 +15,7 @@ import type { GroupConsumerOptions } from './assigned-partitions.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 import { Membership } from './membership.ts'
 import type { Assignment } from './membership.ts'
-import { untilSettled } from './settling.ts'
+import { untilFullyAssigned } from './full-assignment.ts'
 import { aborted } from './timers.ts'
 
 /** The member gives up after failing to commit, or to read offsets, for this long. */
@@ -65,7 +65,7 @@ class MemberConsumer {
       await this.#read(assignment, options)
       if (this.#isStopped) return
       if (!options.stopsAtEnd) await aborted(signal)
-      else if (await untilSettled(this.#client, this.#member, assignment, options)) return
+      else if (await untilFullyAssigned(this.#client, this.#member, assignment, options)) return
       // Others may have read on in its partitions, even if the member gets the same ones back.
       if (assignment.lost.aborted) this.#places.clear()
     }
@@ -133,7 +133,7 @@ async function patiently<T>(
     } catch (error) {
       const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
       if (isBehind) member.hurry()
-      if (!(isBehind || mayPass(error)) || !(await backoff.pause())) throw error
+      if (!(isBehind || isRetriable(error)) || !(await backoff.pause())) throw error
     }
   }
   return null

@@ -18,7 +18,7 @@ import { checkGroupFeature, mustServe } from '../admin/group-features.ts'
 import type { NewGroupKind } from '../admin/group-features.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError, mayPass } from '../errors.ts'
+import { KafkaError, isRetriable } from '../errors.ts'
 import { pause } from './timers.ts'
 
 const JOIN = 0
@@ -63,8 +63,8 @@ export interface Assignment {
   readonly lost: AbortSignal
 }
 
-type Answer = Decoded<typeof ConsumerGroupHeartbeatResponse>
-type AssignedTopics = NonNullable<Answer['assignment']>['topicPartitions']
+type HeartbeatResult = Decoded<typeof ConsumerGroupHeartbeatResponse>
+type AssignedTopics = NonNullable<HeartbeatResult['assignment']>['topicPartitions']
 
 export class Membership {
   /** It lasts through all joins. */
@@ -140,7 +140,7 @@ export class Membership {
     try {
       if (this.#failure === null) await this.#send(LEAVE)
     } catch (error) {
-      if (!(error instanceof KafkaError) && !mayPass(error)) throw error
+      if (!(error instanceof KafkaError) && !isRetriable(error)) throw error
     } finally {
       this.#useCoordinator(null)
     }
@@ -165,7 +165,7 @@ export class Membership {
       } catch (error) {
         if (this.#wasDropped(error)) continue
         this.#useCoordinator(null)
-        if (!mayPass(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.pause())) throw error
       }
     }
   }
@@ -192,7 +192,7 @@ export class Membership {
   }
 
   /** Sends every field each time: such a request gets the assignment again, if an answer was lost. */
-  async #send(memberEpoch: number): Promise<Answer> {
+  async #send(memberEpoch: number): Promise<HeartbeatResult> {
     const { groupId, topics, assignor = null, rebalanceMs = REBALANCE_MS } = this.#options
     const action = `${this.#epoch === JOIN ? 'join' : 'stay in'} group '${groupId}'`
     let node = this.#coordinator
@@ -201,7 +201,7 @@ export class Membership {
       this.#useCoordinator(node)
     }
     const request = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: topics }
-    let answer: Answer
+    let answer: HeartbeatResult
     if (this.#kind === 'share') {
       mustServe(node, ShareGroupHeartbeatRequest, 'share', action)
       answer = await node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, request)

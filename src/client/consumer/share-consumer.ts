@@ -7,7 +7,7 @@ import type { TopicPartition } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError, mayPass } from '../errors.ts'
+import { KafkaError, isRetriable } from '../errors.ts'
 import { END, listOffsets } from '../offsets/list-offsets.ts'
 import { partitionsOf } from '../offsets/resolve.ts'
 import { findLeaders } from '../partitions.ts'
@@ -17,7 +17,7 @@ import { Allowance } from './allowance.ts'
 import { batchesOf } from './fetch.ts'
 import { Membership } from './membership.ts'
 import type { AssignedPartition, MembershipOptions } from './membership.ts'
-import { untilSettled } from './settling.ts'
+import { untilFullyAssigned } from './full-assignment.ts'
 import { ShareSession } from './share-session.ts'
 import type { PartitionAcknowledgements, SharedPartition } from './share-session.ts'
 import { aborted, pause } from './timers.ts'
@@ -104,7 +104,7 @@ class QueueConsumer {
         await this.#read(assignment.partitions, signal)
         const options = { ...this.#options, signal }
         if (this.#ends === null) await aborted(signal)
-        else if (await untilSettled(this.#client, this.#member, assignment, options)) return
+        else if (await untilFullyAssigned(this.#client, this.#member, assignment, options)) return
       }
     } finally {
       await Promise.all(Array.from(this.#sessions.keys(), (id) => this.#closeSession(id)))
@@ -267,7 +267,7 @@ class QueueConsumer {
 
   /** Throws the error unless it may pass, or if one of the partitions has failed for too long. */
   #noteFailure(partitions: readonly AssignedPartition[], error: unknown): void {
-    if (!mayPass(error) && !isReset(error)) throw error
+    if (!isRetriable(error) && !isReset(error)) throw error
     const nowMs = this.#client.nowMs()
     for (const partition of partitions) {
       const sinceMs = this.#failingSinceMs.get(partitionName(partition)) ?? nowMs

@@ -14,7 +14,7 @@ import {
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { checkGroupFeature, mustServe } from '../admin/group-features.ts'
-import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { renews } from './acquired.ts'
 import type { AcknowledgementBatch } from './acquired.ts'
 import type { AssignedPartition } from './membership.ts'
@@ -149,7 +149,7 @@ export class ShareSession {
       await this.#node.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, request)
     } catch (error) {
       // The end of the connection has the same effect, a little later.
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     } finally {
       this.#node.close()
     }

@@ -9,7 +9,7 @@ import { formatAddress } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError, mayPass, UnreachableError } from '../errors.ts'
+import { KafkaError, isRetriable, UnreachableError } from '../errors.ts'
 import { httpUrl } from './address.ts'
 import type { HttpAddress } from './address.ts'
 
@@ -127,7 +127,7 @@ async function configuredPlace(
     return httpAddressOf(setting.value, host) ?? `its http.listener is '${setting.value}'`
   } catch (error) {
     const isDenied = error instanceof KafkaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED'
-    if (mayPass(error) || isDenied) return (error as Error).message
+    if (isRetriable(error) || isDenied) return (error as Error).message
     throw error
   }
 }

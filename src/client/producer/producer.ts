@@ -8,12 +8,12 @@ import {
   errorCodes,
   InitProducerIdRequest,
   InitProducerIdResponse,
-  isRetriable,
+  isRetriable as isRetriableCode,
 } from '../../protocol/index.ts'
 import type { Codec } from '../../records/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
-import { ArgumentError, checkError, KafkaError, mayPass } from '../errors.ts'
+import { ArgumentError, checkError, KafkaError, isRetriable } from '../errors.ts'
 import type { ProducedRecord } from '../record.ts'
 import { BatchQueue, estimateSize } from './batch-queue.ts'
 import type { BatchSettings, ProducerIdentity } from './batch-queue.ts'
@@ -139,7 +139,7 @@ export class Producer {
       this.#topic = topic
       this.#addQueues()
     } catch (error) {
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     }
   }
 
@@ -191,7 +191,7 @@ export class Producer {
         backoff.reset()
         continue
       }
-      if (!mayPass(failure) || !(await backoff.pause())) throw failure
+      if (!isRetriable(failure) || !(await backoff.pause())) throw failure
       await this.refresh()
     }
   }
@@ -255,7 +255,7 @@ export class Producer {
 
 /** Chooses between two errors, preferring one that cannot be retried. */
 function worse(known: unknown, added: unknown): unknown {
-  return known === null || mayPass(known) ? added : known
+  return known === null || isRetriable(known) ? added : known
 }
 
 /**
@@ -279,7 +279,7 @@ async function initProducerId(
     if (errorCode === 0) return { producerId, producerEpoch }
     const isDenied = errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
     if (isDenied && idempotence === 'auto') return null
-    if (!isRetriable(errorCode) || !(await backoff.pause())) {
+    if (!isRetriableCode(errorCode) || !(await backoff.pause())) {
       checkError(errorCode, 'get a producer id')
     }
   }

@@ -7,7 +7,7 @@ import { isLoopback, isPrivateUrl } from '../../io/index.ts'
 import type { Address } from '../address.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { KafkaError, mayPass } from '../errors.ts'
+import { KafkaError, isRetriable } from '../errors.ts'
 import { httpUrl } from '../http/address.ts'
 import { httpAddressOf } from '../http/node-http.ts'
 import { authorizationOf } from './access.ts'
@@ -87,7 +87,8 @@ async function listenerOf(client: ClusterClient, id: number): Promise<string | P
   } catch (error) {
     if (error instanceof KafkaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED')
       return { obstacle: 'asking a broker for its address needs DESCRIBE_CONFIGS on the cluster' }
-    if (error instanceof KafkaError || mayPass(error)) return { obstacle: (error as Error).message }
+    if (error instanceof KafkaError || isRetriable(error))
+      return { obstacle: (error as Error).message }
     throw error
   }
 }

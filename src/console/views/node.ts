@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
 import { describeLogDirs, rolesOn } from '../../client/admin/index.ts'
-import { mayPass } from '../../client/index.ts'
+import { isRetriable } from '../../client/index.ts'
 import type { LogCopy } from '../../http/index.ts'
 import type { NodeReplica, NodeReplicas, Views } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'
@@ -63,7 +63,7 @@ async function copiesOn({ cluster, client }: Context, node: number): Promise<Log
       replicas.map((it) => ({ ...it, logDir: path })),
     )
   } catch (error) {
-    if (!mayPass(error)) throw error
+    if (!isRetriable(error)) throw error
     return (error as Error).message
   }
 }

@@ -1,7 +1,7 @@
 /** Where the records of one topic are: log end, durable end and high watermark of each replica. */
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
-import { mayPass } from '../../client/index.ts'
+import { isRetriable } from '../../client/index.ts'
 import { END, listOffsets } from '../../client/offsets/index.ts'
 import type { NodeReplicas, ReplicaEnds } from '../../client/http/index.ts'
 import {
@@ -122,7 +122,7 @@ async function askHighWatermarks(
       END,
     )
   } catch (error) {
-    if (mayPass(error)) return new Map()
+    if (isRetriable(error)) return new Map()
     throw error
   }
 }

@@ -72,12 +72,12 @@ export async function readLogFiles(
 
 /** Reads batch headers, and stops at the first bytes that are no header. */
 async function firstBatches(disk: Disk, path: string, limit: number): Promise<Batch[]> {
-  const file = await disk.openLater(path, 'read')
+  const file = await disk.openAsync(path, 'read')
   const buffer = Buffer.alloc(BATCH_HEADER_SIZE)
   const batches: Batch[] = []
   try {
     for (let position = 0; batches.length < limit;) {
-      const bytesRead = await file.readLater(buffer, position)
+      const bytesRead = await file.readAsync(buffer, position)
       if (bytesRead < buffer.length) break
       const header = readBatchHeader(buffer, 0)
       const { magic, baseOffset, recordCount, sizeBytes, leaderEpoch, maxTimestamp } = header

@@ -9,7 +9,7 @@ import type { Context } from '../core/endpoint.ts'
 
 export const WALK_TOPIC = 'highwater-walk'
 const REPLICAS_MAX = 3
-const SETTLE_MS = 10_000
+const RETRY_TIMEOUT_MS = 10_000
 
 async function findTopic({ client }: Context): Promise<TopicFacts | null> {
   try {
@@ -67,7 +67,7 @@ export async function prepareTopic(context: Context, settings: WalkSettings): Pr
   ].filter(({ value, old }) => value !== (old?.origin === 'topic' ? old.value : null))
   if (changes.length > 0)
     await alterConfigs(client, { kind: 'topic', name: WALK_TOPIC }, changes, false)
-  const backoff = new Backoff(client, SETTLE_MS)
+  const backoff = new Backoff(client, RETRY_TIMEOUT_MS)
   while (!(await isInForce(context, settings))) {
     if (await backoff.pause()) continue
     throw new Error(

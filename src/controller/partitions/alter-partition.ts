@@ -18,7 +18,7 @@ import { rulesByTopic } from './topic-rules.ts'
 type Request = RequestOf<typeof AlterPartitionRequest>
 type Response = ResponseOf<typeof AlterPartitionResponse>
 type Asked = Request['topics'][number]['partitions'][number]
-type Answer = Response['topics'][number]['partitions'][number]
+type PartitionResponse = Response['topics'][number]['partitions'][number]
 
 /** A member of the proposed ISR. Broker epoch -1 matches any incarnation. */
 interface Member {
@@ -129,7 +129,7 @@ function alterationError(
   return members.every(isEligible) ? errorCodes.NONE : errorCodes.INELIGIBLE_REPLICA
 }
 
-function answerOf(partition: PartitionImage, askedBy: number): Answer {
+function answerOf(partition: PartitionImage, askedBy: number): PartitionResponse {
   // The change was a handover, or completed a reassignment that took the leadership away.
   if (partition.leader !== askedBy) {
     return refusal(partition.index, errorCodes.NEW_LEADER_ELECTED)
@@ -145,7 +145,7 @@ function answerOf(partition: PartitionImage, askedBy: number): Answer {
   }
 }
 
-function refusal(partitionIndex: number, errorCode: number): Answer {
+function refusal(partitionIndex: number, errorCode: number): PartitionResponse {
   return {
     partitionIndex,
     errorCode,

@@ -42,9 +42,9 @@ import { CaselessNames, collidingTopics, METADATA_TOPIC, topicNameProblem } from
 type Request = RequestOf<typeof CreateTopicsRequest>
 type Response = ResponseOf<typeof CreateTopicsResponse>
 type Creatable = Request['topics'][number]
-type Answer = Response['topics'][number]
+type TopicResponse = Response['topics'][number]
 type Configs = ReadonlyMap<string, string>
-type ConfigRows = NonNullable<Answer['configs']>
+type ConfigRows = NonNullable<TopicResponse['configs']>
 
 /** In a request, this value selects the broker's default. */
 const DEFAULT = -1
@@ -64,7 +64,7 @@ export function createTopics(
 ): Decision<Response> {
   const { unique, repeated } = splitRepeated(request.topics, ({ name }) => name)
   const twice = { code: errorCodes.INVALID_REQUEST, message: 'The topic is named more than once' }
-  const answers: Answer[] = repeated.map(({ name }) => refuse(name, twice))
+  const answers: TopicResponse[] = repeated.map(({ name }) => refuse(name, twice))
   const records: MetadataRecord[] = []
   const allowance = new PartitionAllowance(image.topics, context.broker)
   const caseless = context.ignoresCase ? new CaselessNames(image.topics) : null
@@ -94,7 +94,7 @@ export function createTopics(
   return { records: request.validateOnly ? [] : records, response: { topics: answers } }
 }
 
-function refuse(name: string, error: ApiError): Answer {
+function refuse(name: string, error: ApiError): TopicResponse {
   return { name, ...errorFields(error), configs: [] }
 }
 
@@ -243,7 +243,7 @@ function success(
   { name, configs, assignments }: Plan,
   rows: ConfigRows,
   broker: BrokerSettings,
-): Answer {
+): TopicResponse {
   const replicationFactor = assignments[0]?.length ?? 0
   return {
     name,

@@ -15,7 +15,7 @@ import type {
 
 type Request = RequestOf<typeof DeleteTopicsRequest>
 type Response = ResponseOf<typeof DeleteTopicsResponse>
-type Answer = Response['responses'][number]
+type TopicResponse = Response['responses'][number]
 
 /** A topic as the client named it: by name, or by id from version 6 on. */
 interface Wanted {
@@ -66,7 +66,7 @@ function deleteTopic(
   wanted: Wanted,
   deleted: Set<Uuid>,
   admit: RequestInfo['admit'],
-): Answer {
+): TopicResponse {
   const { name, topicId } = wanted
   if (name === null && topicId === ZERO_UUID) {
     return refuse(wanted, errorCodes.INVALID_REQUEST, 'Neither name nor id of the topic is given')
@@ -90,6 +90,10 @@ function deleteTopic(
   return { name: topic.name, topicId: topic.id, errorCode: errorCodes.NONE, errorMessage: null }
 }
 
-function refuse({ name, topicId }: Wanted, errorCode: number, message: string | null): Answer {
+function refuse(
+  { name, topicId }: Wanted,
+  errorCode: number,
+  message: string | null,
+): TopicResponse {
   return { name, topicId, errorCode, errorMessage: message }
 }

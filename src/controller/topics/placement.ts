@@ -55,13 +55,13 @@ export function placeReplicas(
 
 /** Leaders have their own rotation, so they spread evenly wherever the followers go. */
 interface Rack {
-  readonly leading: Turn
-  readonly unfenced: Turn
-  readonly fenced: Turn
+  readonly leading: RoundRobin
+  readonly unfenced: RoundRobin
+  readonly fenced: RoundRobin
 }
 
 /** The brokers of a rack in shuffled order, each taken once before any is taken again. */
-interface Turn {
+interface RoundRobin {
   readonly length: number
   ids: number[]
   next: number
@@ -77,9 +77,9 @@ function makeRacks(brokers: readonly UsableBroker[], random: () => number): Rack
   const racks = [...byRack.values()].map((members) => {
     const unfenced = members.filter(({ fenced }) => !fenced)
     return {
-      leading: makeTurn(unfenced, random),
-      unfenced: makeTurn(unfenced, random),
-      fenced: makeTurn(
+      leading: makeRoundRobin(unfenced, random),
+      unfenced: makeRoundRobin(unfenced, random),
+      fenced: makeRoundRobin(
         members.filter(({ fenced }) => fenced),
         random,
       ),
@@ -88,7 +88,7 @@ function makeRacks(brokers: readonly UsableBroker[], random: () => number): Rack
   return shuffle(racks, random)
 }
 
-function makeTurn(brokers: readonly UsableBroker[], random: () => number): Turn {
+function makeRoundRobin(brokers: readonly UsableBroker[], random: () => number): RoundRobin {
   const ids = shuffle(
     brokers.map(({ id }) => id),
     random,
@@ -117,7 +117,7 @@ function placeOne(
 }
 
 /** The next broker in turn that is not in `taken`, or null when all are. */
-function take(turn: Turn, taken: readonly number[], random: () => number): number | null {
+function take(turn: RoundRobin, taken: readonly number[], random: () => number): number | null {
   for (let i = 0; i < turn.length; i++) {
     const at = (turn.next + i) % turn.length
     const id = turn.ids[at] as number

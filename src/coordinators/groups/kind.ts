@@ -282,7 +282,7 @@ export interface CallContext {
   readonly session: { readonly clientHost: string }
   readonly apiVersion: number
   /** Calls `handler` when the client's connection closes, or at once if it has. */
-  readonly onceGone?: (handler: () => void) => unknown
+  readonly onDisconnect?: (handler: () => void) => unknown
   /** Returns 0 if the client may know of the topic. Absent if it may know of all. */
   readonly useGate?: (topic: string) => number
 }

@@ -44,7 +44,7 @@ export async function replayLog(
       recordCount += applyBatch(fold, chunk, header, offset)
       offset = offsetEndOf(header)
       if (!budget.isSpent()) continue
-      await budget.rest()
+      await budget.yield()
       if (mustStop()) return null
     }
     if (offset === chunkStart) {

@@ -97,7 +97,7 @@ export interface Machine<S extends Step> {
   checkInvariants(state: S['state']): void
 }
 
-interface Answer {
+interface Reply {
   readonly to: number
   readonly response: unknown
   readonly whenCommitted: boolean
@@ -143,7 +143,7 @@ export class Step<State = unknown, Emitted = unknown> {
   isDivisible = false
   /** Null unless the records are transactional. */
   producer: RecordsProducer | null = null
-  readonly answers: Answer[] = []
+  readonly answers: Reply[] = []
   /** The functions in `timers` and `followUp` take a step of this one's class. */
   readonly timers: TimerChange[] = []
   readonly notes: Note[] = []

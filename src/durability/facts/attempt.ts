@@ -1,4 +1,4 @@
-import { KafkaError, mayPass } from '../../client/index.ts'
+import { KafkaError, isRetriable } from '../../client/index.ts'
 
 /** If the cluster refuses the request or does not answer, notes why and returns null. */
 export async function attempt<T>(
@@ -9,7 +9,7 @@ export async function attempt<T>(
   try {
     return await question()
   } catch (error) {
-    const isTold = error instanceof KafkaError || mayPass(error) || isUnsupported(error)
+    const isTold = error instanceof KafkaError || isRetriable(error) || isUnsupported(error)
     if (!isTold) throw error
     unknown.push(`${what}: ${(error as Error).message}`)
     return null

@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest'
-import { listLater, statLater } from '../awaited-disk.ts'
+import { listAsync, statAsync } from '../async-disk.ts'
 import { DIRECT_PAGE_BYTES, DiskError } from '../disk.ts'
 import type { Disk, DiskErrorCode, DiskFile } from '../disk.ts'
 import { conforms } from './harness.fixture.ts'
@@ -89,12 +89,12 @@ function files(make: MakeHarness): void {
     file.close()
   })
 
-  conforms(make, 'writeLater() does the same', async ({ io: { disk }, root }) => {
+  conforms(make, 'writeAsync() does the same', async ({ io: { disk }, root }) => {
     const file = disk.open(`${root}/a`, 'create')
     const buffers = Array.from({ length: 3_000 }, (_, i) => bytes(`${i},`))
     const whole = buffers.join('')
-    expect(await file.writeLater(buffers, 3)).toBe(whole.length)
-    expect(await file.writeLater([], 0)).toBe(0)
+    expect(await file.writeAsync(buffers, 3)).toBe(whole.length)
+    expect(await file.writeAsync([], 0)).toBe(0)
     expect(contentOf(file)).toBe(`\0\0\0${whole}`)
     file.close()
   })
@@ -107,10 +107,10 @@ function files(make: MakeHarness): void {
     expect(target.toString()).toBe('789...')
     expect(file.read(target, 10)).toBe(0)
     expect(file.read(target, 1_000)).toBe(0)
-    expect(await file.readLater(target, 2)).toBe(6)
+    expect(await file.readAsync(target, 2)).toBe(6)
     expect(target.toString()).toBe('234567')
-    expect(await file.readLater(target, 8)).toBe(2)
-    expect(await file.readLater(target, 50)).toBe(0)
+    expect(await file.readAsync(target, 8)).toBe(2)
+    expect(await file.readAsync(target, 50)).toBe(0)
     file.close()
   })
 
@@ -147,7 +147,7 @@ function files(make: MakeHarness): void {
       const end = position + Math.ceil(text.length / DIRECT_PAGE_BYTES) * DIRECT_PAGE_BYTES
       expected.fill(0, position, end).write(text, position)
       if (direct === null) file.write([expected.subarray(position, end)], position)
-      else if (isLater) await direct.writeLater(bytes(text), position)
+      else if (isLater) await direct.writeAsync(bytes(text), position)
       else direct.write(bytes(text), position)
       expect(contentOf(file) === expected.toString()).toBe(true)
     }
@@ -191,13 +191,13 @@ function files(make: MakeHarness): void {
     expect(codeOf(() => file.truncate(0))).toBe('OTHER')
     expect(codeOf(() => file.syncNow())).toBe('OTHER')
     expect(await laterCodeOf(() => file.sync())).toBe('OTHER')
-    expect(await laterCodeOf(() => file.readLater(target, 0))).toBe('OTHER')
-    expect(await laterCodeOf(() => file.writeLater([target], 0))).toBe('OTHER')
+    expect(await laterCodeOf(() => file.readAsync(target, 0))).toBe('OTHER')
+    expect(await laterCodeOf(() => file.writeAsync([target], 0))).toBe('OTHER')
   })
 
   conforms(make, 'close() lets calls under way finish', async ({ io: { disk }, root }) => {
     const file = disk.open(`${root}/a`, 'create')
-    const written = file.writeLater([bytes('under way')], 0)
+    const written = file.writeAsync([bytes('under way')], 0)
     const synced = file.sync()
     file.close()
     // This file would reuse the descriptor if the first one had released it too early.
@@ -281,7 +281,7 @@ function names(make: MakeHarness): void {
 
   conforms(
     make,
-    'removeLater() removes files and trees, and what is missing',
+    'removeAsync() removes files and trees, and what is missing',
     async ({ io, root }) => {
       const { disk } = io
       disk.writeFile(`${root}/a`, bytes('x'))
@@ -289,26 +289,26 @@ function names(make: MakeHarness): void {
       disk.writeFile(`${root}/t/u/f`, bytes('x'))
       disk.writeFile(`${root}/f`, bytes('x'))
       await Promise.all(
-        ['a', 't', 'gone', 'gone/b', 'f/b'].map((name) => disk.removeLater(`${root}/${name}`)),
+        ['a', 't', 'gone', 'gone/b', 'f/b'].map((name) => disk.removeAsync(`${root}/${name}`)),
       )
       expect(namesIn(disk, root)).toEqual(['f:file'])
     },
   )
 
-  conforms(make, 'statLater() and listLater() see the same', async ({ io: { disk }, root }) => {
+  conforms(make, 'statAsync() and listAsync() see the same', async ({ io: { disk }, root }) => {
     disk.writeFile(`${root}/a`, bytes('xyz'))
     disk.makeDirectory(`${root}/d`)
     for (const name of ['a', 'd', 'gone', 'a/b']) {
-      expect(await statLater(disk, `${root}/${name}`)).toEqual(disk.stat(`${root}/${name}`))
+      expect(await statAsync(disk, `${root}/${name}`)).toEqual(disk.stat(`${root}/${name}`))
     }
-    const entries = (await listLater(disk, root)).map(({ name, kind }) => `${name}:${kind}`)
+    const entries = (await listAsync(disk, root)).map(({ name, kind }) => `${name}:${kind}`)
     expect(entries.sort()).toEqual(['a:file', 'd:directory'])
-    expect(await laterCodeOf(() => listLater(disk, `${root}/gone`))).toBe('NOT_FOUND')
+    expect(await laterCodeOf(() => listAsync(disk, `${root}/gone`))).toBe('NOT_FOUND')
   })
 
-  conforms(make, 'closeLater() closes, also twice', async ({ io: { disk }, root }) => {
+  conforms(make, 'closeAsync() closes, also twice', async ({ io: { disk }, root }) => {
     const file = disk.open(`${root}/a`, 'create')
-    for (let count = 0; count < 2; count++) await (file.closeLater?.() ?? file.close())
+    for (let count = 0; count < 2; count++) await (file.closeAsync?.() ?? file.close())
     expect(await laterCodeOf(() => file.sync())).toBe('OTHER')
   })
 
@@ -342,8 +342,8 @@ function names(make: MakeHarness): void {
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes)
   })
 
-  conforms(make, 'spaceLater() measures the same', async ({ io: { disk }, root }) => {
-    const { freeBytes, totalBytes } = await disk.spaceLater(root)
+  conforms(make, 'spaceAsync() measures the same', async ({ io: { disk }, root }) => {
+    const { freeBytes, totalBytes } = await disk.spaceAsync(root)
     expect(totalBytes).toBe(disk.space(root).totalBytes)
     expect(freeBytes).toBeGreaterThan(0)
   })

@@ -5,7 +5,7 @@
  * Partitions are served strictly in turn, and so are the fetches that wait for one partition. A
  * partition that is loading, failing or stalled holds up no other.
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import type { TurnSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ShareFetchRequest } from '../../protocol/index.ts'
@@ -35,7 +35,7 @@ const RECORDS_MAX = 10_000
 /** Who sent a request. */
 export interface Caller {
   readonly useGate?: TopicGate | undefined
-  readonly onceGone: (handler: () => void) => () => void
+  readonly onDisconnect: (handler: () => void) => () => void
   readonly turns: TurnSource
   /** The most bytes that a quota allows now. */
   readonly quotaBytesMax?: number | undefined
@@ -70,7 +70,7 @@ export class Fetching {
   readonly #arrivedMs: number
   readonly #recordsMax: number
   readonly #bytesMax: number
-  readonly #pace: Pace
+  readonly #yielder: Yielder
   readonly #results = new Map<string, Fetched>()
   /** By key, because a partition that fails to load is replaced again and again. */
   readonly #watched = new Map<string, SharePartition>()
@@ -99,7 +99,7 @@ export class Fetching {
     this.#request = request
     this.#caller = caller
     this.#arrivedMs = node.io.clock.monotonicMs()
-    this.#pace = new Pace(caller.turns)
+    this.#yielder = new Yielder(caller.turns)
     this.#recordsMax = Math.min(request.maxRecords, RECORDS_MAX)
     const brokerBytesMax = node.brokerSettings().get('fetch.max.bytes')
     this.#bytesMax = Math.max(
@@ -119,7 +119,7 @@ export class Fetching {
       this.#wake()
     }
     this.#session.interrupt = interrupt
-    const stopWatching = this.#caller.onceGone(interrupt)
+    const stopWatching = this.#caller.onDisconnect(interrupt)
     try {
       if (acknowledged !== null) {
         // The proofs for the next records need not wait for that write.
@@ -159,7 +159,7 @@ export class Fetching {
         this.#caller.memory.hold(NO_RECORDS)
         await this.#sleep((isDue ? endMs : dueMs) - nowMs)
       }
-      while (!this.#pace.mayGoOn()) await this.#pace.rest()
+      while (!this.#yielder.hasTimeLeft()) await this.#yielder.yield()
     }
   }
 
@@ -220,7 +220,7 @@ export class Fetching {
     const { memory } = this.#caller
     const isWanted = (): boolean => !this.#isInterrupted
     for (const { place, share, driver } of candidates) {
-      while (!this.#pace.mayGoOn()) await this.#pace.rest()
+      while (!this.#yielder.hasTimeLeft()) await this.#yielder.yield()
       const wanted = this.#wanted()
       if (wanted === null) break
       // Another fetch has been quicker. Other partitions than the candidates may have records.

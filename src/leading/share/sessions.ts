@@ -65,12 +65,12 @@ export class ShareSessions {
   /**
    * Replaces the member's session, if it has one; the member keeps its locks then.
    *
-   * @param onceGone registers a handler for the end of the connection
+   * @param onDisconnect registers a handler for the end of the connection
    */
   open(
     member: Member,
     sessionsMax: number,
-    onceGone: (handler: () => void) => () => void,
+    onDisconnect: (handler: () => void) => () => void,
   ): ShareSession | Refusal {
     const key = keyOf(member)
     const former = this.#sessions.get(key)
@@ -87,7 +87,7 @@ export class ShareSessions {
       stopWatching: () => {},
     }
     this.#sessions.set(key, session)
-    session.stopWatching = onceGone(() => this.end(session))
+    session.stopWatching = onDisconnect(() => this.end(session))
     return this.#has(session) ? session : refusal(errorCodes.SHARE_SESSION_NOT_FOUND)
   }
 

@@ -32,7 +32,7 @@ const NO_LOCKS = refusal(
 )
 
 /** What one partition gets in an answer. */
-export interface ShareAnswer extends Fetched {
+export interface SharePartitionResponse extends Fetched {
   /** Why its acknowledgements failed. */
   readonly unacknowledged?: Refusal | undefined
 }
@@ -115,7 +115,7 @@ export class ShareLeader {
   }
 
   /** Acknowledges, then acquires. Resolves when the acknowledgements are committed or have failed. */
-  async fetch(request: FetchRequest, caller: Caller): Promise<ShareAnswer[] | Refusal> {
+  async fetch(request: FetchRequest, caller: Caller): Promise<SharePartitionResponse[] | Refusal> {
     const named = namedIn(request)
     const acknowledging = named.filter(({ batches }) => batches.length > 0)
     const member = this.#memberOf(request, problemOf(request, acknowledging.length > 0))
@@ -125,7 +125,7 @@ export class ShareLeader {
       // A client asks again at once, and the limit will not have changed by then.
       if (session.errorCode === errorCodes.SHARE_SESSION_LIMIT_REACHED) {
         const waitMs = Math.max(0, request.maxWaitMs)
-        await awaitBytes(this.#node.io.clock, [], { minBytes: 1 }, waitMs, caller.onceGone)
+        await awaitBytes(this.#node.io.clock, [], { minBytes: 1 }, waitMs, caller.onDisconnect)
       }
       return session
     }
@@ -134,7 +134,7 @@ export class ShareLeader {
     // As in SharePartitionManager.processShareFetch, a request that asks for nothing does not wait.
     const isAsking = session.partitions.size > 0 && maxRecords > 0 && maxBytes !== 0
     const isFetching = isAsking && shareSessionEpoch !== CLOSING_EPOCH && caller.quotaBytesMax !== 0
-    const answers: Map<string, ShareAnswer> = isFetching
+    const answers: Map<string, SharePartitionResponse> = isFetching
       ? await new Fetching(this.#node, this.#shares, session, request, caller).run(
           acknowledging.length > 0 ? acknowledged : null,
         )
@@ -146,7 +146,10 @@ export class ShareLeader {
   }
 
   /** Resolves when the acknowledgements are committed or have failed. */
-  async acknowledge(request: AcknowledgeRequest, caller: Caller): Promise<ShareAnswer[] | Refusal> {
+  async acknowledge(
+    request: AcknowledgeRequest,
+    caller: Caller,
+  ): Promise<SharePartitionResponse[] | Refusal> {
     const member = this.#memberOf(request, null)
     if ('errorCode' in member) return member
     const session = this.#sessions.resume(member, request.shareSessionEpoch)
@@ -173,13 +176,13 @@ export class ShareLeader {
     member: Member,
     { shareSessionEpoch, forgottenTopicsData }: FetchRequest,
     named: readonly Named[],
-    { onceGone }: Caller,
+    { onDisconnect }: Caller,
   ): ShareSession | Refusal {
     const sessions = this.#sessions
     const sessionsMax = this.#node.brokerSettings().get('group.share.max.share.sessions')
     const session =
       shareSessionEpoch === OPENING_EPOCH
-        ? sessions.open(member, sessionsMax, onceGone)
+        ? sessions.open(member, sessionsMax, onDisconnect)
         : sessions.resume(member, shareSessionEpoch)
     if ('errorCode' in session || shareSessionEpoch === CLOSING_EPOCH) return session
     const forgotten = forgottenTopicsData.flatMap(({ topicId, partitions }) =>
@@ -194,7 +197,7 @@ export class ShareLeader {
     { isRenewAck, shareSessionEpoch }: AcknowledgeRequest,
     named: readonly Named[],
     caller: Caller,
-  ): Promise<ShareAnswer[]> {
+  ): Promise<SharePartitionResponse[]> {
     const answers = named.map(async (one) => {
       const refused = await this.#acknowledgeOne(session, one, isRenewAck, caller)
       return { ...one, unacknowledged: refused ?? undefined }

@@ -102,9 +102,9 @@ export class SharePartitionDriver {
   }
 
   /** True if dropping the driver would lose nothing. */
-  get isSettled(): boolean {
+  get canBeDropped(): boolean {
     const window = this.#window
-    return this.#writer.isSettled && window.lockEndMs === Infinity && !window.hasDead
+    return this.#writer.isPersisted && window.lockEndMs === Infinity && !window.hasDead
   }
 
   /**

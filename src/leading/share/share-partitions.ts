@@ -151,7 +151,7 @@ export class SharePartitions {
       for (const group of this.#groups.values()) {
         for (const share of group.values()) {
           const isIdle = share.usedMs <= idleSinceMs && share.watchers.size === 0
-          if (!isLed(share.led) || (isIdle && share.driver?.isSettled === true)) share.close()
+          if (!isLed(share.led) || (isIdle && share.driver?.canBeDropped === true)) share.close()
           // Dead letters that cannot be written would outlive their group.
           else if (isIdle) share.driver?.checkStoredState()
         }

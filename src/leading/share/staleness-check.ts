@@ -54,7 +54,7 @@ export class StalenessCheck {
     const { writer } = this.#parts
     const { state, lease } = this.#led.leader
     if (Math.max(this.#loadedMs, writer.confirmedMs) >= sinceMs) return true
-    if (state.undisputedMs >= sinceMs && !lease.isInDoubt) return true
+    if (state.leadershipConfirmedMs >= sinceMs && !lease.isInDoubt) return true
     if (writer.willWrite || this.#isConfirming) return false
     const confirmation = lease.confirm(CONFIRM_MS_MAX)
     if (!(confirmation instanceof Promise)) return confirmation

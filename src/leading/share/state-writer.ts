@@ -56,7 +56,7 @@ export class StateWriter {
   }
 
   /** True if the coordinator has everything. */
-  get isSettled(): boolean {
+  get isPersisted(): boolean {
     return this.#storedVersion === this.#window.version
   }
 
@@ -71,7 +71,7 @@ export class StateWriter {
 
   /** Call it after each change of the window. */
   follow(): void {
-    if (this.#isRunning || this.isSettled) return
+    if (this.#isRunning || this.isPersisted) return
     this.#isRunning = true
     // The changes that the caller is still making share the write.
     this.#options.contain(() => Promise.resolve().then(() => this.#run()))
@@ -79,7 +79,7 @@ export class StateWriter {
 
   /** Resolves with null once the present state is committed. After a refusal, it may still be. */
   stored(): Promise<Refusal | null> {
-    if (this.#closure !== null || this.isSettled) return Promise.resolve(this.#closure)
+    if (this.#closure !== null || this.isPersisted) return Promise.resolve(this.#closure)
     this.follow()
     return new Promise((resolve) => this.#waiters.push({ version: this.#window.version, resolve }))
   }
@@ -91,7 +91,7 @@ export class StateWriter {
 
   async #run(): Promise<void> {
     const { clock } = this.#options
-    while (this.#closure === null && !this.isSettled) {
+    while (this.#closure === null && !this.isPersisted) {
       const version = (this.#sentVersion = this.#window.version)
       const startedMs = clock.monotonicMs()
       const changes = this.#window.changesSince(this.#storedVersion)

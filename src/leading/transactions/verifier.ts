@@ -29,7 +29,7 @@ import type { BatchedApi, ConnectTo } from '../peer-calls.ts'
 export const UNVERIFIED = errorCodes.NETWORK_EXCEPTION
 
 /** The verdicts that mean "not now". Each API gives its clients other codes for them. */
-export const POSTPONED: ReadonlySet<number> = new Set([
+export const RETRIABLE_VERDICTS: ReadonlySet<number> = new Set([
   UNVERIFIED,
   errorCodes.CONCURRENT_TRANSACTIONS,
   errorCodes.COORDINATOR_LOAD_IN_PROGRESS,
@@ -216,7 +216,7 @@ function verdictFor(errorCode: number = UNVERIFIED): number {
     case errorCodes.UNKNOWN_SERVER_ERROR:
       return errorCode
     default:
-      return POSTPONED.has(errorCode) ? errorCode : UNVERIFIED
+      return RETRIABLE_VERDICTS.has(errorCode) ? errorCode : UNVERIFIED
   }
 }
 

@@ -1,7 +1,7 @@
 /** Writes the `.cleaned` files of one new segment. Methods reject with DiskError or LogError. */
 import { INT32_MAX, present } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
-import type { AwaitedFile } from '../../io/index.ts'
+import type { AsyncFile } from '../../io/index.ts'
 import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
@@ -40,7 +40,7 @@ export class CleanedSegment {
   readonly #aborted: AbortedTxn[] = []
   /** The ranges that the next {@link write} takes. */
   readonly #pending: { buffer: Buffer; start: number; end: number }[] = []
-  #file: AwaitedFile | null = null
+  #file: AsyncFile | null = null
   #writtenBytes = 0
   #syncedBytes = 0
 
@@ -60,7 +60,7 @@ export class CleanedSegment {
   }
 
   async create(): Promise<void> {
-    this.#file = await this.#log.env.disk.openLater(this.#pathOf(LOG_SUFFIX), 'exclusive')
+    this.#file = await this.#log.env.disk.openAsync(this.#pathOf(LOG_SUFFIX), 'exclusive')
   }
 
   /**
@@ -100,7 +100,7 @@ export class CleanedSegment {
     const parts = this.#pending
       .splice(0)
       .map(({ buffer, start, end }) => buffer.subarray(start, end))
-    await this.#openFile.writeLater(parts, this.#writtenBytes)
+    await this.#openFile.writeAsync(parts, this.#writtenBytes)
     this.#writtenBytes = this.sizeBytes
     if (this.sizeBytes - this.#syncedBytes >= UNSYNCED_BYTES_MAX) await this.#sync()
   }
@@ -136,7 +136,7 @@ export class CleanedSegment {
     this.#file = null
   }
 
-  get #openFile(): AwaitedFile {
+  get #openFile(): AsyncFile {
     return present(this.#file ?? undefined, 'a new segment takes batches only while it is open')
   }
 

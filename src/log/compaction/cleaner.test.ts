@@ -82,7 +82,7 @@ describe('compaction', () => {
     await rig.sleep()
     expect(await rig.text()).toBe('1:b=1')
     await rig.sleep(RETENTION_MS)
-    expect(rig.manager.cleaner?.figures.rounds).toBe(2)
+    expect(rig.manager.cleaner?.stats.rounds).toBe(2)
   })
 
   scenario('records that replace truncated ones are dirty again', async (rig) => {
@@ -111,7 +111,7 @@ describe('compaction of transactions', () => {
       await rig.sleep(20)
     }
     expect(await rig.text()).not.toContain('aborted')
-    expect(rig.manager.cleaner?.figures.rounds).toBe(3)
+    expect(rig.manager.cleaner?.stats.rounds).toBe(3)
   })
 
   scenario('a marker and a record with the same key do not replace each other', async (rig) => {
@@ -123,7 +123,7 @@ describe('compaction of transactions', () => {
   scenario('a marker stays while its transaction has data nine segments earlier', async (rig) => {
     for (let i = 0; i < 9; i++) rig.segment(inTransaction(i === 0 ? 'a=1' : 'b=1', 1, i), 'c=1')
     await rig.sleep()
-    expect(rig.manager.cleaner?.figures.rounds).toBe(0)
+    expect(rig.manager.cleaner?.stats.rounds).toBe(0)
     rig.log.configure({ ...rig.log.config, segmentBytes: 150 })
     rig.segment(commit(1), 'b=2 c=2')
     rig.log.expireProducers(Infinity)
@@ -184,7 +184,7 @@ describe('reading a compacted log', () => {
     for (const text of ['a=1 b=1', 'a=2', 'a=3']) rig.segment(text)
     await rig.sleep(900)
     const repeat = async (check: () => Promise<void>): Promise<void> => {
-      while (rig.manager.cleaner?.figures.rounds === 0) await check().then(() => rig.sleep(0.2))
+      while (rig.manager.cleaner?.stats.rounds === 0) await check().then(() => rig.sleep(0.2))
     }
     await Promise.all([
       repeat(async () => expect(await rig.text()).toMatch(/1:b=1.* 3:a=3$/)),
@@ -210,7 +210,7 @@ describe('compaction under faults', () => {
       rig.log.highWatermark = 6
       await rig.log.deleteRecordsBefore(5)
       await rig.sleep()
-      expect([await rig.text(), rig.manager.cleaner?.figures.rounds]).toEqual(['5:a=4', 1])
+      expect([await rig.text(), rig.manager.cleaner?.stats.rounds]).toEqual(['5:a=4', 1])
     },
   )
 

@@ -36,7 +36,7 @@ export interface CleanerStats {
 }
 
 export class Cleaner {
-  readonly figures: CleanerStats
+  readonly stats: CleanerStats
   readonly #host: CleanerHost
   /** One for each running worker. */
   readonly #throttlers = new Set<Throttler>()
@@ -47,7 +47,7 @@ export class Cleaner {
   constructor(host: CleanerHost) {
     this.#host = host
     const lastSearch = { atMs: host.clock.monotonicMs(), dirtyRatio: 0, overdueMs: 0 }
-    this.figures = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastSearch }
+    this.stats = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastSearch }
   }
 
   /** Looks for work after `log.cleaner.backoff.ms`. */
@@ -81,10 +81,10 @@ export class Cleaner {
   }
 
   async #cleanAll(): Promise<void> {
-    for (let rounds = -1; rounds < this.figures.rounds;) {
+    for (let rounds = -1; rounds < this.stats.rounds;) {
       const { threads } = this.#host.settings()
       if (threads === 0) return
-      rounds = this.figures.rounds
+      rounds = this.stats.rounds
       const due = await this.#findDue()
       const length = Math.min(threads, due.length)
       await Promise.all(Array.from({ length }, () => this.#runWorker(due, threads)))
@@ -97,7 +97,7 @@ export class Cleaner {
     const due: { log: PartitionLog; dirtyRatio: number }[] = []
     const budget = new Budget(clock, 'background')
     for (const stored of this.#host.logs()) {
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
       if (this.#isStopped) return []
       if (!stored.config.cleanupCompact) continue
       const log = await stored.open().catch(ignoreLogError)
@@ -107,7 +107,7 @@ export class Cleaner {
       search.overdueMs = Math.max(search.overdueMs, plan.overdueMs)
       if (plan.isDue) due.push({ log, dirtyRatio: plan.dirtyRatio })
     }
-    this.figures.lastSearch = search
+    this.stats.lastSearch = search
     return due.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ log }) => log)
   }
 
@@ -168,13 +168,13 @@ export class Cleaner {
   }
 
   #succeeded(log: PartitionLog, result: RoundResult, tookMs: number): void {
-    const { figures } = this
+    const { stats } = this
     const { cleanEnd, bytesBefore, bytesAfter } = result
     log.state.compaction.failure = null
-    figures.rounds += 1
-    figures.bytesBefore += bytesBefore
-    figures.bytesAfter += bytesAfter
-    figures.lastRound = { ...result, tookMs }
+    stats.rounds += 1
+    stats.bytesBefore += bytesBefore
+    stats.bytesAfter += bytesAfter
+    stats.lastRound = { ...result, tookMs }
     const partition = partitionName(log)
     const message = `${partition}: compacted below offset ${cleanEnd}, from ${bytesBefore} to ${bytesAfter} bytes in ${Math.round(tookMs)} ms`
     const fields = { partition, cleanEnd, bytesBefore, bytesAfter }

@@ -127,7 +127,7 @@ test(
     // The log dir creates its journal after a few flushes.
     for (let key = 0; key < 30; key++) await flushed(`${key}=1`)
     for (const text of ['a=1', 'b=1', 'a=2']) await flushed(text)
-    expect(rig.manager.dirs[0]?.journalFigures?.commits).toBeGreaterThan(3)
+    expect(rig.manager.dirs[0]?.journalStats?.commits).toBeGreaterThan(3)
     rig.segment()
     await rig.sleep()
     await rig.start()

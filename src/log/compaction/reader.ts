@@ -4,7 +4,7 @@ import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/i
 import type { BatchHeader } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { FileWindow } from '../disk/file-window.ts'
-import { runLater } from '../disk/steps.ts'
+import { runAsync } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
 import { offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -54,7 +54,7 @@ export class SegmentReader {
 
   /** Gives the event loop a turn. */
   pause(): Promise<void> {
-    return this.#budget.rest()
+    return this.#budget.yield()
   }
 
   async *#chunksOf(segment: Segment): AsyncGenerator<Chunk> {
@@ -70,7 +70,7 @@ export class SegmentReader {
     })
     let wantedBytes = BATCH_HEADER_SIZE
     while (walker.sizeBytes < end) {
-      await runLater(window.load(walker.sizeBytes, wantedBytes))
+      await runAsync(window.load(walker.sizeBytes, wantedBytes))
       await throttle(window.bytes.length)
       this.#budget.renew()
       const { bytes: buffer, start } = window
@@ -90,7 +90,7 @@ export class SegmentReader {
       }
       if (problem !== undefined) {
         // This reports the damage, which starts its repair.
-        await runLater(checkAndReindex(this.#log, segment))
+        await runAsync(checkAndReindex(this.#log, segment))
         throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
       }
       yield { buffer, headers }

@@ -177,7 +177,7 @@ export class Rewrite {
       if (log.phase === 'closed' || health.failure !== null) return
       for (const { name } of disk.list(log.path)) {
         const isOurs = name.endsWith(CLEANED_SUFFIX) && /^\d{20}\./.test(name)
-        if (isOurs) await disk.removeLater(`${log.path}/${name}`)
+        if (isOurs) await disk.removeAsync(`${log.path}/${name}`)
       }
     })
   }

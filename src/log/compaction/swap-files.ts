@@ -71,7 +71,7 @@ export class SwapFiles {
 
   /** Durably removes those of the files that exist. */
   async remove(names: readonly string[]): Promise<void> {
-    for (const name of names) await this.#env.disk.removeLater(`${this.#path}/${name}`)
+    for (const name of names) await this.#env.disk.removeAsync(`${this.#path}/${name}`)
     await this.sync()
   }
 
@@ -82,7 +82,7 @@ export class SwapFiles {
   #rename(from: string, to: string): Promise<void> {
     const path = this.#path
     return this.#retry('NO_SPACE', () =>
-      this.#env.disk.renameLater(`${path}/${from}`, `${path}/${to}`),
+      this.#env.disk.renameAsync(`${path}/${from}`, `${path}/${to}`),
     )
   }
 

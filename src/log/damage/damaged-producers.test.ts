@@ -177,7 +177,7 @@ describe('batches that are appended while the producer state is rebuilt after a 
   async function repairWith(work: () => void): Promise<void> {
     spoil(3)
     await start()
-    const reads = vi.spyOn(LogFile.prototype, 'readLater')
+    const reads = vi.spyOn(LogFile.prototype, 'readAsync')
     reads.mockImplementation(async function (this: LogFile, target, position) {
       if (this.path.endsWith(LOG) && position === 0 && log.damage.length === 0) work()
       return this.read(target, position)

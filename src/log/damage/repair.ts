@@ -13,7 +13,7 @@ import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 import { noteRewrite } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runLater } from '../disk/steps.ts'
+import { runAsync } from '../disk/steps.ts'
 
 export type RepairOutcome =
   | {
@@ -128,7 +128,7 @@ class Repair {
     // Invalidate running damage scans: they may have read the old bytes while the new ones were
     // queued.
     this.#segment.repairWrites += 1
-    await health.guard(() => runLater(checkAndReindex(this.#log, this.#segment)))
+    await health.guard(() => runAsync(checkAndReindex(this.#log, this.#segment)))
   }
 
   #write(bytes: Buffer): void {

@@ -8,7 +8,7 @@
  */
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { restartAtTruncation, runLater } from '../disk/steps.ts'
+import { restartAtTruncation, runAsync } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
 import {
@@ -45,7 +45,7 @@ export function needsRescan(log: LogState): boolean {
 export async function rescanProducers(log: LogState): Promise<void> {
   for (let tries = 0; tries < TRIES && log.phase === 'open'; tries++) {
     try {
-      const first = await runLater(firstRepaired(log))
+      const first = await runAsync(firstRepaired(log))
       if (first === null) return
       await new Replay(log).from(first)
     } catch (error) {
@@ -98,9 +98,9 @@ class Replay {
   async from(first: Segment): Promise<void> {
     const log = this.#log
     const load = (): Steps<number> => loadSnapshot(log, first.baseOffset, this.#producers)
-    this.#start = await runLater(restartAtTruncation(log, load))
+    this.#start = await runAsync(restartAtTruncation(log, load))
     let segment = segmentAt(log, this.#start) ?? log.segments[0] ?? null
-    while (segment !== null && (await runLater(this.#replay(segment)))) {
+    while (segment !== null && (await runAsync(this.#replay(segment)))) {
       await this.#save(segment)
       if (this.#isAdopted) return
       segment = segmentAfter(log, segment)

@@ -82,7 +82,7 @@ export class Scrubber {
     // An empty log needs no read, so a run of them would never yield to the event loop.
     const budget = new Budget(this.#clock, 'background')
     for (const log of this.#options.logs()) {
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
       if (this.#stopped) return
       await this.#scrub(log)
     }

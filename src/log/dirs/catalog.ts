@@ -359,12 +359,12 @@ export class Catalog {
     if (this.#isClosed) throw closedError(name)
     try {
       home.writer.budget.checkRoomForData(NEW_PARTITION_BYTES, path)
-      await home.disk.makeDirectoryLater(path)
+      await home.disk.makeDirectoryAsync(path)
       await writePartitionMetadata(home.disk, path, topicId)
     } catch (error) {
       const failure = home.health.failed(error)
       if (home.failure === null) {
-        await home.disk.removeLater(path)
+        await home.disk.removeAsync(path)
         await this.#release(home, name)
       }
       throw failure

@@ -9,7 +9,7 @@
  * Opening a log calls `track`. A write drops the entries of all other names.
  */
 import { Budget, writeDurably } from '../../io/index.ts'
-import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
+import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 import { decodeOffsets, encodeCheckpoint, isUnwritten } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
 import type { LogEnds } from '../log-ends.ts'
@@ -41,7 +41,7 @@ export interface CheckpointedLog {
 
 export interface CheckpointsHost {
   readonly path: string
-  readonly disk: AwaitedDisk
+  readonly disk: AsyncDisk
   readonly clock: Clock
   readonly telemetry: Telemetry
   readonly health: DirHealth
@@ -259,7 +259,7 @@ export class Checkpoints {
     const budget = new Budget(clock, 'background')
     for (const name of names) {
       if (budget.isSpent()) {
-        await budget.rest()
+        await budget.yield()
         health.check()
       }
       const offset = this.offsetOf(name, kind)

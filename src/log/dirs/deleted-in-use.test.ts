@@ -41,12 +41,12 @@ class SlowReads {
     const { disk } = new FaultyDisk()
     this.disk.open = (path, mode) => {
       const file = disk.open(path, mode)
-      const readLater = async (target: Uint8Array, position: number): Promise<number> => {
-        const count = await file.readLater(target, position)
+      const readAsync = async (target: Uint8Array, position: number): Promise<number> => {
+        const count = await file.readAsync(target, position)
         if (this.isSlow) await new Promise<void>((resolve) => this.#waiting.push(resolve))
         return count
       }
-      return { ...file, path: file.path, readLater }
+      return { ...file, path: file.path, readAsync }
     }
   }
 

@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { AwaitedDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
+import type { AsyncDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
 import { DirWriter } from '../disk/dir-writer.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
 import { Reserve } from '../disk/reserve.ts'
@@ -57,7 +57,7 @@ export interface LogDirOptions extends LogManagerOptions {
 export class LogDir implements LogEnv, LogDirStatus {
   readonly path: string
   readonly writer: DirWriter
-  readonly disk: AwaitedDisk
+  readonly disk: AsyncDisk
   readonly clock: Clock
   readonly entropy: Entropy
   readonly telemetry: Telemetry
@@ -171,8 +171,8 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.#rawDisk.holdsFiles === true
   }
 
-  get journalFigures(): JournalStats | null {
-    return this.journal?.figures ?? null
+  get journalStats(): JournalStats | null {
+    return this.journal?.stats ?? null
   }
 
   /** Only the strays that still exist: operators move them away while the node runs. */
@@ -319,7 +319,7 @@ export class LogDir implements LogEnv, LogDirStatus {
  * root, because an earlier process may have created part of the path and died. A parent that we may
  * not open needs no sync: we did not create it.
  */
-export async function syncAncestors(disk: AwaitedDisk, path: string): Promise<void> {
+export async function syncAncestors(disk: AsyncDisk, path: string): Promise<void> {
   for (let at = path, parent = dirname(at); parent !== at; at = parent, parent = dirname(at)) {
     try {
       await disk.syncDirectory(parent)

@@ -1,6 +1,6 @@
 /** The marker files by which a process tells the next one what it may rely on at startup. */
 import { DiskError, writeDurably, writeWholeFile } from '../../io/index.ts'
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import { CLEAN_SHUTDOWN, CONTIGUOUS, LOST } from '../names.ts'
 
 // `.kafka_cleanshutdown`: the log dir was closed cleanly
@@ -13,7 +13,7 @@ export interface CleanShutdown {
   readonly brokerEpoch: number | null
 }
 
-export function readCleanShutdown(disk: AwaitedDisk, dirPath: string): CleanShutdown {
+export function readCleanShutdown(disk: AsyncDisk, dirPath: string): CleanShutdown {
   const path = `${dirPath}/${CLEAN_SHUTDOWN}`
   if (!disk.exists(path)) return { clean: false, brokerEpoch: null }
   const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(disk.readFile(path).toString('utf8'))
@@ -22,13 +22,13 @@ export function readCleanShutdown(disk: AwaitedDisk, dirPath: string): CleanShut
   return { clean: true, brokerEpoch: isEpoch ? brokerEpoch : null }
 }
 
-export async function removeCleanShutdown(disk: AwaitedDisk, dirPath: string): Promise<void> {
-  await disk.removeLater(`${dirPath}/${CLEAN_SHUTDOWN}`)
+export async function removeCleanShutdown(disk: AsyncDisk, dirPath: string): Promise<void> {
+  await disk.removeAsync(`${dirPath}/${CLEAN_SHUTDOWN}`)
   await disk.syncDirectory(dirPath)
 }
 
 export async function writeCleanShutdown(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   brokerEpoch: number,
 ): Promise<void> {
@@ -40,12 +40,12 @@ export async function writeCleanShutdown(
 // between such segments is a lost tail. Apache Kafka gives no such guarantee, because it also
 // compacts above the recovery point in its checkpoint.
 
-export function hasContiguousMark(disk: AwaitedDisk, dirPath: string): boolean {
+export function hasContiguousMark(disk: AsyncDisk, dirPath: string): boolean {
   return disk.exists(`${dirPath}/${CONTIGUOUS}`)
 }
 
 /** Call it only while the log dir has no unflushed records. Rejects with DiskError. */
-export async function writeContiguousMark(disk: AwaitedDisk, dirPath: string): Promise<void> {
+export async function writeContiguousMark(disk: AsyncDisk, dirPath: string): Promise<void> {
   try {
     await writeWholeFile(disk, `${dirPath}/${CONTIGUOUS}`, Buffer.alloc(0))
   } catch (error) {
@@ -56,24 +56,24 @@ export async function writeContiguousMark(disk: AwaitedDisk, dirPath: string): P
   await disk.syncDirectory(dirPath)
 }
 
-export async function removeContiguousMark(disk: AwaitedDisk, dirPath: string): Promise<void> {
-  if (hasContiguousMark(disk, dirPath)) await disk.removeLater(`${dirPath}/${CONTIGUOUS}`)
+export async function removeContiguousMark(disk: AsyncDisk, dirPath: string): Promise<void> {
+  if (hasContiguousMark(disk, dirPath)) await disk.removeAsync(`${dirPath}/${CONTIGUOUS}`)
 }
 
 // A file in a partition's directory that says how far the log had reached before it lost records. The
 // checkpoints say that only until they are written again, and the loss must outlive a restart.
 
 /** 0 if there is no mark, or it cannot be understood. Throws DiskError. */
-export function readLostMark(disk: AwaitedDisk, dir: string): number {
+export function readLostMark(disk: AsyncDisk, dir: string): number {
   const path = `${dir}/${LOST}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
   return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
 }
 
 /** @param end 0 removes the mark */
-export async function writeLostMark(disk: AwaitedDisk, dir: string, end: number): Promise<void> {
+export async function writeLostMark(disk: AsyncDisk, dir: string, end: number): Promise<void> {
   if (end > 0) return writeDurably(disk, dir, LOST, `${end}\n`)
   if (!disk.exists(`${dir}/${LOST}`)) return
-  await disk.removeLater(`${dir}/${LOST}`)
+  await disk.removeAsync(`${dir}/${LOST}`)
   await disk.syncDirectory(dir)
 }

@@ -6,7 +6,7 @@ import { getProperties } from 'properties-file'
 import { escapeValue } from 'properties-file/escape'
 import { INT32_MAX, isUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { META_PROPERTIES } from '../names.ts'
@@ -25,7 +25,7 @@ export interface MetaProperties {
 }
 
 /** Null when the dir was never formatted. Throws LogError UNREADABLE. */
-export function readMetaProperties(disk: AwaitedDisk, dirPath: string): MetaProperties | null {
+export function readMetaProperties(disk: AsyncDisk, dirPath: string): MetaProperties | null {
   const path = `${dirPath}/${META_PROPERTIES}`
   if (!disk.exists(path)) return null
   const meta = parseMetaProperties(disk.readFile(path).toString('utf8'))
@@ -66,7 +66,7 @@ export const OF_ZOOKEEPER =
  * Adds the id that a directory from before Apache Kafka 3.7 lacks; all else in the file stays
  * (KafkaRaftServer.scala, `initializeLogDirs`).
  */
-export async function addDirectoryId(disk: AwaitedDisk, dirPath: string, id: Uuid): Promise<void> {
+export async function addDirectoryId(disk: AsyncDisk, dirPath: string, id: Uuid): Promise<void> {
   const text = disk.readFile(`${dirPath}/${META_PROPERTIES}`).toString('latin1')
   const before = text === '' || /[\r\n]$/.test(text) ? text : `${text}\n`
   const added = Buffer.from(`${before}directory.id=${id}\n`, 'latin1')
@@ -81,7 +81,7 @@ export function encodeMetaProperties(meta: FullMetaProperties): string {
 }
 
 export async function writeMetaProperties(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   meta: FullMetaProperties,
 ): Promise<void> {

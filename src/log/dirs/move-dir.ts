@@ -36,7 +36,7 @@ export async function renameIn(dir: LogDir, from: string, to: string): Promise<v
 
 async function rename(dir: LogDir, from: string, to: string): Promise<string> {
   dir.health.check()
-  await dir.disk.renameLater(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
+  await dir.disk.renameAsync(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
     if (!dir.holdsFiles || !(error instanceof DiskError) || error.code !== 'DENIED') throw error
     // A shell whose working directory is in there is enough to cause this. The log dir itself is
     // healthy.

@@ -4,7 +4,7 @@
  */
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { AwaitedDisk, Entropy } from '../../io/index.ts'
+import type { AsyncDisk, Entropy } from '../../io/index.ts'
 import {
   HIGH_WATERMARKS,
   movedDirName,
@@ -32,7 +32,7 @@ export interface PartitionDir extends TopicPartition {
 }
 
 /** Sorted by name. Skips what a running node is deleting. Throws DiskError. */
-export function listPartitionDirs(disk: AwaitedDisk, logDir: string): PartitionDir[] {
+export function listPartitionDirs(disk: AsyncDisk, logDir: string): PartitionDir[] {
   const names = disk.list(logDir).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
   return names.sort().flatMap((name) => {
     const moved = parseMovedDirName(name)
@@ -55,23 +55,23 @@ export function listPartitionDirs(disk: AwaitedDisk, logDir: string): PartitionD
  * mistaken for a log, and the node's next start removes it. Rejects with DiskError.
  */
 export async function removePartitionDir(
-  { disk, entropy }: { readonly disk: AwaitedDisk; readonly entropy: Entropy },
+  { disk, entropy }: { readonly disk: AsyncDisk; readonly entropy: Entropy },
   dir: PartitionDir,
 ): Promise<void> {
   const id = entropy.randomBytes(16).toString('hex')
   const moved = `${dir.logDir}/${movedDirName(dir, id, 'delete', SHORT_NAME_LENGTH_MAX)}`
-  await disk.renameLater(`${dir.logDir}/${dir.name}`, moved)
+  await disk.renameAsync(`${dir.logDir}/${dir.name}`, moved)
   await disk.syncDirectory(dir.logDir)
-  await disk.removeLater(moved)
+  await disk.removeAsync(moved)
 }
 
 /** The bytes of the files directly in the directory. A log has no others. */
-function sizeOf(disk: AwaitedDisk, path: string): number {
+function sizeOf(disk: AsyncDisk, path: string): number {
   const files = disk.list(path).filter(({ kind }) => kind === 'file')
   return files.reduce((sum, { name }) => sum + (disk.stat(`${path}/${name}`)?.sizeBytes ?? 0), 0)
 }
 
-export interface LogDirSurvey {
+export interface LogDirContents {
   /** The directories that have the name of a partition, sorted. */
   readonly partitions: readonly string[]
   /** The partitions for which a node has checkpointed a recovery point or a high watermark. */
@@ -82,7 +82,7 @@ export interface LogDirSurvey {
 }
 
 /** Looks at a log dir without locking or changing it. All functions throw DiskError. */
-export function surveyLogDir(disk: AwaitedDisk, path: string): LogDirSurvey {
+export function inspectLogDir(disk: AsyncDisk, path: string): LogDirContents {
   const entries = disk.stat(path) === null ? [] : disk.list(path)
   const checkpoints = entries
     .filter(({ name }) => name === RECOVERY_POINTS || name === HIGH_WATERMARKS)

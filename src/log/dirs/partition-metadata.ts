@@ -5,7 +5,7 @@
 import { isUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { PARTITION_METADATA } from '../names.ts'
 
@@ -15,7 +15,7 @@ export function encodePartitionMetadata(topicId: Uuid): Buffer {
 
 /** Writes the file without syncing it. */
 export function writePartitionMetadata(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   topicId: Uuid,
 ): Promise<void> {
@@ -32,7 +32,7 @@ export async function syncPartitionMetadata(writer: DirWriter, dirPath: string):
     try {
       // Write the content again before the sync. If an earlier process failed to sync the page, the
       // kernel has marked it as clean, and a sync alone would skip it.
-      await file.writeLater([disk.readFile(path)], 0)
+      await file.writeAsync([disk.readFile(path)], 0)
       await file.sync()
     } finally {
       file.close()
@@ -41,7 +41,7 @@ export async function syncPartitionMetadata(writer: DirWriter, dirPath: string):
 }
 
 /** Returns null when the file is missing or torn. */
-export function readPartitionMetadata(disk: AwaitedDisk, dirPath: string): Uuid | null {
+export function readPartitionMetadata(disk: AsyncDisk, dirPath: string): Uuid | null {
   const path = `${dirPath}/${PARTITION_METADATA}`
   if (!disk.exists(path)) return null
   const match = /^version: 0\ntopic_id: (\S+)\s*$/.exec(disk.readFile(path).toString('utf8'))

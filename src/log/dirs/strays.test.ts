@@ -203,11 +203,11 @@ function shortNames(lengthMax: number): Disk {
   }
   return {
     ...disk,
-    renameLater: async (from, to) => {
+    renameAsync: async (from, to) => {
       check(to)
       disk.rename(from, to)
     },
-    makeDirectoryLater: async (name) => {
+    makeDirectoryAsync: async (name) => {
       check(name)
       disk.makeDirectory(name)
     },

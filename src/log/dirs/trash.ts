@@ -1,7 +1,7 @@
-import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
+import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 
 export interface TrashHost {
-  readonly disk: AwaitedDisk
+  readonly disk: AsyncDisk
   readonly writer: { written(): Promise<void> }
   readonly clock: Clock
   readonly telemetry: Telemetry
@@ -69,7 +69,7 @@ export class Trash {
     for (const path of paths) {
       try {
         const targets = onlyContents ? disk.list(path).map(({ name }) => `${path}/${name}`) : [path]
-        for (const target of targets) await disk.removeLater(target)
+        for (const target of targets) await disk.removeAsync(target)
       } catch (error) {
         telemetry.log('warn', 'log.remove.failed', `Cannot remove ${path}: ${String(error)}`)
       }

@@ -9,7 +9,7 @@
  * starts by itself or for other processes. A writer with `writesNow` (the embedded log) does not
  * ask.
  */
-import type { AwaitedDisk, AwaitedFile, Clock, Disk, DiskFile } from '../../io/index.ts'
+import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
 
 /** An in-place sync makes the device busy only after it has run this long. */
@@ -96,17 +96,17 @@ export class Device {
 }
 
 /** Wraps `disk` so that `device` sees every sync and limits the calls that wait for it. */
-export function watchedDisk(disk: Disk, device: Device): AwaitedDisk {
+export function watchedDisk(disk: Disk, device: Device): AsyncDisk {
   const { changes } = device
   // A call that waits for a file which another program holds open would block all other changes, so
   // it takes no permit.
   const changeName = (change: () => Promise<void>): Promise<void> =>
     disk.holdsFiles === true ? change() : changes.run(change)
-  const watched = (file: DiskFile): AwaitedFile => ({
+  const watched = (file: DiskFile): AsyncFile => ({
     size: () => file.size(),
     read: (target, position) => file.read(target, position),
-    writeLater: (buffers, position) => changes.run(() => file.writeLater(buffers, position)),
-    truncateLater: (sizeBytes) => changes.run(() => file.truncateLater(sizeBytes)),
+    writeAsync: (buffers, position) => changes.run(() => file.writeAsync(buffers, position)),
+    truncateAsync: (sizeBytes) => changes.run(() => file.truncateAsync(sizeBytes)),
     sync: () => device.sync(() => file.sync()),
     close: () => file.close(),
   })
@@ -117,10 +117,10 @@ export function watchedDisk(disk: Disk, device: Device): AwaitedDisk {
     readFile: (path) => disk.readFile(path),
     space: (path) => disk.space(path),
     open: (path, mode) => watched(disk.open(path, mode)),
-    openLater: async (path, mode) => watched(await changes.run(() => disk.openLater(path, mode))),
-    makeDirectoryLater: (path) => changes.run(() => disk.makeDirectoryLater(path)),
-    renameLater: (from, to, kind) => changeName(() => disk.renameLater(from, to, kind)),
-    removeLater: (path) => changeName(() => disk.removeLater(path)),
+    openAsync: async (path, mode) => watched(await changes.run(() => disk.openAsync(path, mode))),
+    makeDirectoryAsync: (path) => changes.run(() => disk.makeDirectoryAsync(path)),
+    renameAsync: (from, to, kind) => changeName(() => disk.renameAsync(from, to, kind)),
+    removeAsync: (path) => changeName(() => disk.removeAsync(path)),
     syncDirectory: (path) => device.sync(() => disk.syncDirectory(path)),
   }
 }

@@ -46,9 +46,9 @@ test('the queued appends of one turn reach each file with one write in the threa
   const calls: number[] = []
   const { writer, a, b } = busyWriter(
     diskWith((file) => ({
-      writeLater: (buffers, position) => {
+      writeAsync: (buffers, position) => {
         calls.push(buffers.length)
-        return file.writeLater(buffers, position)
+        return file.writeAsync(buffers, position)
       },
     })),
   )
@@ -62,7 +62,7 @@ test('the queued appends of one turn reach each file with one write in the threa
 
 test('queued bytes are written on the event loop once the device is idle again', async () => {
   const { writer, a, endSync } = busyWriter(
-    diskWith(() => ({ writeLater: () => expect.fail('off the loop') })),
+    diskWith(() => ({ writeAsync: () => expect.fail('off the loop') })),
   )
   a.append(X, 0)
   expect(text('a')).toBe('')
@@ -72,14 +72,14 @@ test('queued bytes are written on the event loop once the device is idle again',
 })
 
 test('a slow read keeps its queued bytes when their memory is reused', async () => {
-  const reads = new PatientDisk('/a', 'readLater')
+  const reads = new PatientDisk('/a', 'readAsync')
   const { writer, a, b } = busyWriter(reads.disk)
   a.append(X, 0)
   await writer.written()
   a.append(Buffer.from('first'), 1)
   reads.held = []
   const target = Buffer.alloc(6)
-  const read = a.readLater(target, 0)
+  const read = a.readAsync(target, 0)
   await writer.written()
   b.append(Buffer.from('other'), 0)
   await writer.written()

@@ -148,7 +148,7 @@ export class DirWriter {
     this.#apply({
       creates: path,
       onLoop: () => this.#disk.makeDirectory(path),
-      offLoop: () => this.#disk.makeDirectoryLater(path),
+      offLoop: () => this.#disk.makeDirectoryAsync(path),
     })
   }
 
@@ -166,7 +166,7 @@ export class DirWriter {
     const disk = this.#disk
     this.#changeName({
       onLoop: () => disk.exists(from) && disk.rename(from, to),
-      offLoop: () => disk.renameLater(from, to).catch(ignoreMissing),
+      offLoop: () => disk.renameAsync(from, to).catch(ignoreMissing),
     })
   }
 
@@ -174,7 +174,7 @@ export class DirWriter {
   remove(path: string): void {
     this.#changeName({
       onLoop: () => this.#disk.removeFile(path),
-      offLoop: () => this.#disk.removeLater(path),
+      offLoop: () => this.#disk.removeAsync(path),
     })
   }
 

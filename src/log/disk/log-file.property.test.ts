@@ -24,7 +24,7 @@ const KINDS = [
   'truncate',
   'create',
   'overwrite',
-  'readLater',
+  'readAsync',
   'sync',
   'toggleDevice',
   'nextEvent',
@@ -75,7 +75,7 @@ class Twin {
     reused.fill(0xdd)
   }
 
-  async expectRead(call: 'read' | 'readLater', at: number, sizeBytes: number): Promise<void> {
+  async expectRead(call: 'read' | 'readAsync', at: number, sizeBytes: number): Promise<void> {
     const position = at % (this.content.length + 3)
     const target = Buffer.alloc(sizeBytes)
     const count = await this.file[call](target, position)
@@ -104,8 +104,8 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
     } else if (kind === 'nextEvent') {
       const { eventCount } = world
       await world.run({ until: () => world.eventCount > eventCount })
-    } else if (kind === 'readLater') {
-      await world.settle(twin.expectRead('readLater', at, bytes.length * 3))
+    } else if (kind === 'readAsync') {
+      await world.settle(twin.expectRead('readAsync', at, bytes.length * 3))
     } else if (kind === 'sync' || kind === 'overwrite') {
       // Reads need to show overwritten bytes only after a sync.
       await world.settle(twin.file.sync())

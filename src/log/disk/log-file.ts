@@ -125,7 +125,7 @@ export class LogFile {
   }
 
   /** Like {@link read}, off the event loop. Throws at once if the file cannot be opened. */
-  readLater(target: Uint8Array, position: number): Promise<number> {
+  readAsync(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen()
     const { front = target, sizeBytes = target.length } = this.#tail?.read(target, position) ?? {}
     if (front.length === 0) return Promise.resolve(sizeBytes)
@@ -143,7 +143,7 @@ export class LogFile {
       this.#unpin()
       throw error
     }
-    const read = (): Promise<number> => file.readLater(front, position).then(succeed, fail)
+    const read = (): Promise<number> => file.readAsync(front, position).then(succeed, fail)
     return reads.acquire()?.then(read) ?? read()
   }
 
@@ -220,7 +220,7 @@ export class LogFile {
     }
     const change: Change = {
       onLoop: () => this.#writeOnLoop(begin(), position, this.#writer.clock.monotonicMs()),
-      offLoop: () => this.#pinned((file) => file.writeLater(begin(), position)),
+      offLoop: () => this.#pinned((file) => file.writeAsync(begin(), position)),
       isGathered: kind === 'gathered',
     }
     this.#enqueue(change, write)
@@ -230,7 +230,7 @@ export class LogFile {
   #truncation(sizeBytes: number): Change {
     return {
       onLoop: () => this.#file.truncate(sizeBytes),
-      offLoop: () => this.#pinned((file) => file.truncateLater(sizeBytes)),
+      offLoop: () => this.#pinned((file) => file.truncateAsync(sizeBytes)),
     }
   }
 

@@ -148,7 +148,7 @@ test('the reserve file grows from one buffer, yet it does not compress and has n
   const sizeBytesMax = 3 * 1024 * KIB
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('node')
-  await world.settle(io.disk.makeDirectoryLater(DIR))
+  await world.settle(io.disk.makeDirectoryAsync(DIR))
   const randomBytes = vi.spyOn(io.entropy, 'randomBytes')
   const reserve = new Reserve({ ...io, path: DIR, sizeBytesMax, onError: () => {} })
   reserve.open()
@@ -170,7 +170,7 @@ test('files that are replaced concurrently at startup share the one inode of the
   const freeFiles = (): number => 4 - io.disk.list(DIR).length
   const space = io.disk.space(DIR)
   vi.spyOn(io.disk, 'space').mockImplementation(() => ({ ...space, freeFiles: freeFiles() }))
-  vi.spyOn(io.disk, 'openLater').mockImplementation(async (path, mode) => {
+  vi.spyOn(io.disk, 'openAsync').mockImplementation(async (path, mode) => {
     if (!io.disk.exists(path) && freeFiles() === 0) throw noSpace(path, 'no inode is free')
     return io.disk.open(path, mode)
   })

@@ -209,8 +209,8 @@ export class Reserve {
     const { freeBytes, freeFiles = Infinity } = disk.space(path)
     if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
     try {
-      const file = await disk.openLater(this.#path, 'create')
-      await file.writeLater([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
+      const file = await disk.openAsync(this.#path, 'create')
+      await file.writeAsync([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
       // After a draw on the event loop meanwhile, the write has left a hole.
       if (this.heldBytes === position) {
         this.heldBytes += sizeBytes
@@ -235,11 +235,11 @@ export class Reserve {
   async #shrinkTo(sizeBytes: number): Promise<void> {
     const { disk } = this.#options
     this.heldBytes = sizeBytes
-    if (sizeBytes === 0) return disk.removeLater(this.#path)
-    const file = await disk.openLater(this.#path, 'write')
+    if (sizeBytes === 0) return disk.removeAsync(this.#path)
+    const file = await disk.openAsync(this.#path, 'write')
     try {
       // A draw on the event loop may lower `heldBytes` meanwhile.
-      while (file.size() > this.heldBytes) await file.truncateLater(this.heldBytes)
+      while (file.size() > this.heldBytes) await file.truncateAsync(this.heldBytes)
     } finally {
       file.close()
     }

@@ -10,7 +10,7 @@ import { LogError } from '../errors.ts'
 import type { Semaphore } from '../tasks/semaphore.ts'
 
 /** A file that a {@link ReadStep} can read. */
-export type ReadableFile = Pick<DiskFile, 'read' | 'readLater'>
+export type ReadableFile = Pick<DiskFile, 'read' | 'readAsync'>
 
 export interface ReadStep {
   readonly file: ReadableFile
@@ -47,7 +47,7 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
 export function run<T>(steps: Steps<T>, restart?: Restart<T>): T | Promise<T> {
   let current = steps.next()
   while (current.done !== true) {
-    if (!current.value.hot) return continueLater(steps, current, restart)
+    if (!current.value.hot) return continueAsync(steps, current, restart)
     current = readNow(steps, current.value)
   }
   return current.value
@@ -63,15 +63,15 @@ export function runNow<T>(steps: Steps<T>): T {
 }
 
 /** Does all reads off the event loop. */
-export function runLater<T>(steps: Steps<T>): Promise<T> {
-  return continueLater(steps, steps.next())
+export function runAsync<T>(steps: Steps<T>): Promise<T> {
+  return continueAsync(steps, steps.next())
 }
 
 /** Uses callbacks, so that a step costs no promise besides those of its file. */
-function continueLater<T>(steps: Steps<T>, start: StepResult<T>, restart?: Restart<T>): Promise<T> {
+function continueAsync<T>(steps: Steps<T>, start: StepResult<T>, restart?: Restart<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const take = (current: StepResult<T>): void =>
-      current.done === true ? resolve(current.value) : readLater(current.value, onRead)
+      current.done === true ? resolve(current.value) : readAsync(current.value, onRead)
     const onRead = (outcome: ReadOutcome): void => {
       try {
         const restarted = restart?.() ?? null
@@ -85,7 +85,7 @@ function continueLater<T>(steps: Steps<T>, start: StepResult<T>, restart?: Resta
   })
 }
 
-/** Like {@link runLater}, but awaits `mayRead` before each read, so the caller sets the pace. */
+/** Like {@link runAsync}, but awaits `mayRead` before each read, so the caller sets the pace. */
 export async function runPaced<T>(
   steps: Steps<T>,
   mayRead: (sizeBytes: number) => Promise<void>,
@@ -94,7 +94,7 @@ export async function runPaced<T>(
   while (current.done !== true) {
     const step = current.value
     await mayRead(step.sizeBytes)
-    current = resume(steps, await new Promise<ReadOutcome>((resolve) => readLater(step, resolve)))
+    current = resume(steps, await new Promise<ReadOutcome>((resolve) => readAsync(step, resolve)))
   }
   return current.value
 }
@@ -147,7 +147,7 @@ function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
 
 type ReadOutcome = { readonly bytes: Buffer } | { readonly error: unknown }
 
-function readLater(step: ReadStep, callback: (outcome: ReadOutcome) => void): void {
+function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): void {
   const finish = (outcome: ReadOutcome): void => {
     step.queue?.release()
     callback(outcome)
@@ -156,7 +156,7 @@ function readLater(step: ReadStep, callback: (outcome: ReadOutcome) => void): vo
   const read = (): void => {
     try {
       const target = targetOf(step)
-      step.file.readLater(target, step.position).then((count) => {
+      step.file.readAsync(target, step.position).then((count) => {
         finish({ bytes: count === target.length ? target : target.subarray(0, count) })
       }, fail)
     } catch (error) {

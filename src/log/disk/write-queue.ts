@@ -58,7 +58,7 @@ export class WriteQueue {
     const budget = new Budget(this.#clock, 'urgent')
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
-        if (budget.isSpent()) await budget.rest()
+        if (budget.isSpent()) await budget.yield()
         const running = this.#runWithRetries(job, this.#clock.monotonicMs() + RETRY_TIMEOUT_MS)
         if (running !== null) await running
         job.onDone?.()

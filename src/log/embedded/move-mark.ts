@@ -37,7 +37,7 @@ export async function writeMoveMark(
   mark: MoveMark | null,
 ): Promise<void> {
   if (mark !== null) return writeDurably(disk, path, FILE, `${JSON.stringify(mark)}\n`)
-  await disk.removeLater(`${path}/${FILE}`)
+  await disk.removeAsync(`${path}/${FILE}`)
   await disk.syncDirectory(path)
 }
 

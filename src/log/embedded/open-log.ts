@@ -68,7 +68,7 @@ export function validateOpenArguments(
   }
   for (const name of unknownOptionsIn(options).filter((it) => !alsoKnown.includes(it))) {
     const message = `The option '${name}' has no effect on the log ${path}`
-    insistOn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
+    emitOrWarn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
   }
 }
 
@@ -151,7 +151,7 @@ async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<
 /** Warns if the runtime's flush is too weak for the guarantee of `commit`. */
 function warnOfWeakFlush({ disk }: LogIo, { onEvent }: OpenLogOptions): void {
   const message = disk.flushWarning
-  if (message) insistOn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)
+  if (message) emitOrWarn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)
 }
 
 /** Only whole segments are deleted. With `segmentMs`, they may be smaller than `segmentBytes`. */
@@ -159,7 +159,7 @@ function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): vo
   const { retentionBytes, segmentBytes, segmentMs } = config
   if (retentionBytes <= 0 || retentionBytes >= segmentBytes || segmentMs < Infinity) return
   const message = `The log can outgrow retentionBytes, ${retentionBytes}, because only whole segments are deleted: lower segmentBytes, which is ${segmentBytes}`
-  insistOn({ level: 'warn', event: 'config.ignored', message }, onEvent)
+  emitOrWarn({ level: 'warn', event: 'config.ignored', message }, onEvent)
 }
 
 // How an embedded log tells its program of events.
@@ -175,7 +175,7 @@ function eventsOnly(listener: Listener): Telemetry {
 }
 
 /** For an event that must not be dropped: without a listener it becomes a warning of the process. */
-export function insistOn(event: LogEvent, listener: Listener): void {
+export function emitOrWarn(event: LogEvent, listener: Listener): void {
   if (listener === undefined) process.emitWarning(event.message, 'HighwaterWarning')
   else listener(event)
 }

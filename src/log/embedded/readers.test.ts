@@ -53,7 +53,7 @@ describe('reading an embedded log', () => {
     await open(path, { segmentBytes: 2048 })
     for (let i = 0; i < 10; i++) log.append('x'.repeat(1000))
     await log.close()
-    const segment = new PatientDisk('00000000000000000000.log', 'readLater')
+    const segment = new PatientDisk('00000000000000000000.log', 'readAsync')
     await open(path, { segmentBytes: 2048, io: { ...realIo, disk: segment.disk } })
     segment.held = []
     const reading = codeOf(() => log.read(0))
@@ -171,7 +171,7 @@ describe('the tail of an embedded log', () => {
     await open()
     log.append('a')
     await log.close()
-    const segment = new PatientDisk('00000000000000000000.log', 'readLater')
+    const segment = new PatientDisk('00000000000000000000.log', 'readAsync')
     await open(path, { io: { ...realIo, disk: segment.disk } })
     segment.held = []
     const next = log.tail(0).next()

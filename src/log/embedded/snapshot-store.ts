@@ -170,7 +170,7 @@ export class SnapshotStore {
     try {
       file.truncate(0)
       for (let at = 0; at < bytes.length; at += WRITE_BYTES) {
-        await file.writeLater([bytes.subarray(at, at + WRITE_BYTES)], at)
+        await file.writeAsync([bytes.subarray(at, at + WRITE_BYTES)], at)
       }
       await file.sync()
     } finally {

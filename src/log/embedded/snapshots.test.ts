@@ -113,7 +113,7 @@ describe('truncation of an embedded log', () => {
   })
 
   test('gives OUT_OF_RANGE to a tail that starts meanwhile beyond the new end, so that it skips no record', async () => {
-    const patient = new PatientDisk('.log', 'readLater')
+    const patient = new PatientDisk('.log', 'readAsync')
     await open(path, { io: { ...realIo, disk: patient.disk } })
     for (let i = 0; i < 5; i++) log.append(`${i}`)
     patient.held = []

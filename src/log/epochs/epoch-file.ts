@@ -1,5 +1,5 @@
 import { replaceAtomically } from '../../io/index.ts'
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import { decodeEpochs, encodeEpochs } from '../dirs/checkpoint-text.ts'
 import type { EpochEntry, LeaderEpochs } from './leader-epochs.ts'
 import { LEADER_EPOCHS } from '../names.ts'
@@ -9,7 +9,7 @@ import { LEADER_EPOCHS } from '../names.ts'
  * newer epochs from the batches. It must not be ahead of the log when a follower appends.
  */
 export class EpochFile {
-  readonly #disk: AwaitedDisk
+  readonly #disk: AsyncDisk
   readonly #dirPath: string
   readonly #epochs: LeaderEpochs
   /** The entries in the file; null when unsure. LeaderEpochs makes a new array for each change. */
@@ -17,7 +17,7 @@ export class EpochFile {
   /** The highest epoch that the file has, or will have after a running save. */
   #savedEpochMax = -1
 
-  constructor(disk: AwaitedDisk, dirPath: string, epochs: LeaderEpochs) {
+  constructor(disk: AsyncDisk, dirPath: string, epochs: LeaderEpochs) {
     this.#disk = disk
     this.#dirPath = dirPath
     this.#epochs = epochs
@@ -48,7 +48,7 @@ export class EpochFile {
   }
 
   /** The same file in another directory. It counts as stale: the copy may predate the last save. */
-  continuedIn(disk: AwaitedDisk, dirPath: string): EpochFile {
+  continuedIn(disk: AsyncDisk, dirPath: string): EpochFile {
     const next = new EpochFile(disk, dirPath, this.#epochs)
     next.markStale()
     next.#savedEpochMax = this.#savedEpochMax

@@ -3,7 +3,7 @@
  * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
  * numbers ascend from entry to entry.
  */
-import { assert, countWhile, trimmed } from '../../base/index.ts'
+import { assert, countWhile, shrinkToFit } from '../../base/index.ts'
 import type { EpochEnd } from '../results.ts'
 
 export interface EpochEntry {
@@ -17,7 +17,7 @@ export class LeaderEpochs {
   #entries: readonly EpochEntry[]
 
   constructor(entries: readonly EpochEntry[] = []) {
-    this.#entries = trimmed(entries)
+    this.#entries = shrinkToFit(entries)
   }
 
   get entries(): readonly EpochEntry[] {

@@ -40,15 +40,15 @@ describe.each([true, false])('the commit queue (direct writes: %s)', (hasDirectW
       const log = (index: number) => manager.openOrCreate('t', index, TOPIC_ID, CONFIG)
       return Promise.all([log(0), log(1), log(2)])
     }
-    const figures = () => manager.dirs[0]?.journalFigures
+    const stats = () => manager.dirs[0]?.journalStats
     const logs = await world.settle(open())
-    while (figures()?.flushes === 0) await world.settle(Promise.all(logs.map((log) => commit(log))))
+    while (stats()?.flushes === 0) await world.settle(Promise.all(logs.map((log) => commit(log))))
     const afterPowerCut = async (): Promise<number[]> => {
       machine.powerCut()
       machine.powerOn()
       return (await world.settle(open())).map(({ logEnd }) => logEnd)
     }
-    const frames = () => figures()?.flushes ?? 0
+    const frames = () => stats()?.flushes ?? 0
     const deleteLog = (index: number) => manager.delete('t', index)
     return { world, volume, logs, frames, deleteLog, afterPowerCut }
   }

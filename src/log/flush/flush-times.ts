@@ -1,6 +1,6 @@
 /** A histogram of the flush times of one log dir. */
 import { Histogram } from '../../io/index.ts'
-import type { HistogramFigures } from '../../io/index.ts'
+import type { HistogramStats } from '../../io/index.ts'
 
 /**
  * Upper bounds of the buckets in milliseconds, inclusive; above the last one there is one more
@@ -10,7 +10,7 @@ export const FLUSH_BUCKETS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000,
 ]
 
-export interface FlushStats extends HistogramFigures {
+export interface FlushStats extends HistogramStats {
   /** Wall time at the end of the last flush; null if there was none. */
   readonly lastAtMs: number | null
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
-import type { AwaitedDisk, DiskFile } from '../../io/index.ts'
+import type { AsyncDisk, DiskFile } from '../../io/index.ts'
 import { writeEmptyJournal } from './file.ts'
 import { PAGE_BYTES } from './format.ts'
 
@@ -17,7 +17,7 @@ test.each([
     let end = 0
     let largestBytes = 0
     const file: Partial<DiskFile> = {
-      writeLater: async ([bytes], position) => {
+      writeAsync: async ([bytes], position) => {
         expect(position).toBe(end)
         const sizeBytes = bytes?.length ?? 0
         end += sizeBytes
@@ -27,9 +27,9 @@ test.each([
       sync: async () => {},
       close: () => {},
     }
-    const disk: Partial<AwaitedDisk> = { openLater: async () => file as DiskFile }
+    const disk: Partial<AsyncDisk> = { openAsync: async () => file as DiskFile }
     const ringBytes = ringKib * KIB
-    await writeEmptyJournal(disk as AwaitedDisk, '/journal', { id: ZERO_UUID, ringBytes })
+    await writeEmptyJournal(disk as AsyncDisk, '/journal', { id: ZERO_UUID, ringBytes })
     expect([end, largestBytes]).toEqual([PAGE_BYTES + ringBytes, stepKib * KIB])
   },
 )

@@ -2,7 +2,7 @@
 import { uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { AwaitedDisk, DirectFile, DiskFile } from '../../io/index.ts'
+import type { AsyncDisk, DirectFile, DiskFile } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { closedError } from '../log-state.ts'
 import type { LogEnv } from '../log-state.ts'
@@ -84,7 +84,7 @@ export class JournalFile {
     let writing: Promise<unknown> | null = null
     try {
       if (isBlocking) this.#writeNow(frame, position)
-      else writing = this.#writeLater(frame, position)
+      else writing = this.#writeAsync(frame, position)
     } catch (error) {
       return done(error)
     }
@@ -106,7 +106,7 @@ export class JournalFile {
    */
   async read(target: Buffer, number: number): Promise<void> {
     const position = positionOf(number, this.ring.ringBytes)
-    await this.#writer.device.reads.run(() => this.#open().file.readLater(target, position))
+    await this.#writer.device.reads.run(() => this.#open().file.readAsync(target, position))
   }
 
   /** Closes the descriptors. The next use opens the file that has the path then. */
@@ -132,13 +132,13 @@ export class JournalFile {
     }
   }
 
-  #writeLater(frame: Buffer, position: number): Promise<void> {
+  #writeAsync(frame: Buffer, position: number): Promise<void> {
     const { file, direct } = this.#open()
-    if (direct !== null) return direct.writeLater(frame, position)
+    if (direct !== null) return direct.writeAsync(frame, position)
     const { clock, device } = this.#writer
     const sync = (): Promise<void> => file.sync().catch(throwSyncError)
     const nowMs = clock.monotonicMs()
-    if (this.#writer.mustQueueBatches(nowMs)) return file.writeLater([frame], position).then(sync)
+    if (this.#writer.mustQueueBatches(nowMs)) return file.writeAsync([frame], position).then(sync)
     device.noteWrite(nowMs, file.write([frame], position))
     return sync()
   }
@@ -168,17 +168,17 @@ function throwSyncError(error: unknown): never {
  * the name. Rejects with DiskError, and the partial file is then not a valid journal.
  */
 export async function writeEmptyJournal(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   path: string,
   header: JournalHeader,
 ): Promise<void> {
-  const file = await disk.openLater(path, 'create')
+  const file = await disk.openAsync(path, 'create')
   try {
-    await file.writeLater([encodeHeader(header)], 0)
+    await file.writeAsync([encodeHeader(header)], 0)
     const zeros = Buffer.alloc(fillStepBytes(header.ringBytes))
     for (let at = 0; at < header.ringBytes; at += zeros.length) {
       if (at > 0 && at % SYNC_BYTES === 0) await file.sync()
-      await file.writeLater([zeros.subarray(0, header.ringBytes - at)], PAGE_BYTES + at)
+      await file.writeAsync([zeros.subarray(0, header.ringBytes - at)], PAGE_BYTES + at)
     }
     await file.sync()
   } finally {
@@ -187,13 +187,13 @@ export async function writeEmptyJournal(
 }
 
 /** Removes what an interrupted growth has left, if anything. Rejects with DiskError. */
-export async function removeLargerJournal(disk: AwaitedDisk, dirPath: string): Promise<void> {
-  if (disk.exists(largerJournalPath(dirPath))) await disk.removeLater(largerJournalPath(dirPath))
+export async function removeLargerJournal(disk: AsyncDisk, dirPath: string): Promise<void> {
+  if (disk.exists(largerJournalPath(dirPath))) await disk.removeAsync(largerJournalPath(dirPath))
 }
 
 /** Durably removes the journal, if there is one. Rejects with DiskError. */
-export async function removeJournal(disk: AwaitedDisk, dirPath: string): Promise<void> {
+export async function removeJournal(disk: AsyncDisk, dirPath: string): Promise<void> {
   if (!disk.exists(journalPath(dirPath))) return
-  await disk.removeLater(journalPath(dirPath))
+  await disk.removeAsync(journalPath(dirPath))
   await disk.syncDirectory(dirPath)
 }

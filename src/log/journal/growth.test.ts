@@ -34,7 +34,7 @@ class Run {
   }
 
   get hasGrown(): boolean {
-    return this.#manager?.dirs[0]?.journalFigures?.sizeBytes === JOURNAL_BYTES
+    return this.#manager?.dirs[0]?.journalStats?.sizeBytes === JOURNAL_BYTES
   }
 
   /** Starts to commit, and resolves when the journal begins to grow. */

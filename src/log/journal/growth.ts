@@ -58,7 +58,7 @@ export class LargerJournal {
     assert(this.#copiedEnd === old.ring.head, 'the larger journal has all frames of the old one')
     // Windows cannot replace an open file.
     old.release()
-    await this.#host.disk.renameLater(this.path, old.path)
+    await this.#host.disk.renameAsync(this.path, old.path)
     old.ring.ringBytes = this.ringBytes
   }
 
@@ -69,13 +69,13 @@ export class LargerJournal {
   async #copyFrames(): Promise<void> {
     const { ring } = this.#old
     const { head } = ring
-    const target = await this.#host.disk.openLater(this.path, 'write')
+    const target = await this.#host.disk.openAsync(this.path, 'write')
     try {
       for (let number = Math.max(this.#copiedEnd, ring.oldestDurable); number < head;) {
         const leftBytes = ring.ringBytes - (number % ring.ringBytes)
         const bytes = Buffer.alloc(Math.min(STEP_BYTES, leftBytes, head - number))
         await this.#old.read(bytes, number)
-        await target.writeLater([bytes], positionOf(number, this.ringBytes))
+        await target.writeAsync([bytes], positionOf(number, this.ringBytes))
         number += bytes.length
       }
       await target.sync()

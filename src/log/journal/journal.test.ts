@@ -100,10 +100,10 @@ async function ready(
   for (const log of logs) await commit(log, 0)
   // The eighth commit creates the journal.
   for (let i = count; i < 8; i++) await commit(logs[0] as PartitionLog, 0)
-  for (let tries = 0; manager.dirs[0]?.journalFigures?.sizeBytes === 0 && tries < 50; tries++) {
+  for (let tries = 0; manager.dirs[0]?.journalStats?.sizeBytes === 0 && tries < 50; tries++) {
     await settleDown()
   }
-  expect(manager.dirs[0]?.journalFigures?.sizeBytes).toBe(JOURNAL_BYTES)
+  expect(manager.dirs[0]?.journalStats?.sizeBytes).toBe(JOURNAL_BYTES)
   done = []
   return logs
 }
@@ -182,7 +182,7 @@ describe('with a journal, a commit', () => {
     const disk: Disk = {
       ...healthy,
       space: () => space,
-      openLater: async (at, mode) => disk.open(at, mode),
+      openAsync: async (at, mode) => disk.open(at, mode),
       open: (at, mode) => {
         if (at.endsWith('journal')) throw new DiskError('NO_SPACE', 'write to', at)
         return healthy.open(at, mode)

@@ -95,7 +95,7 @@ export class Journal implements CommitJournal {
     this.#ringBytes = firstRingBytes(this.#ringBytesMax)
   }
 
-  get figures(): JournalStats {
+  get stats(): JournalStats {
     const ring = this.#file?.ring
     return { sizeBytes: ring?.ringBytes ?? 0, usedBytes: ring?.usedBytes ?? 0, ...this.#counts }
   }
@@ -303,7 +303,7 @@ export class Journal implements CommitJournal {
     await this.#segments.flushUntil(health, () => false)
     assert(this.#segments.oldest() === null, 'a journal is removed only when no segment needs it')
     file.close()
-    await disk.removeLater(file.path)
+    await disk.removeAsync(file.path)
     await health.synced(disk.syncDirectory(path))
     this.close()
     this.#unfinished = null

@@ -1,7 +1,7 @@
 /** Replays the journal after a crash, before any log of the log dir is opened. */
 import { ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { AwaitedDisk, AwaitedFile, Telemetry } from '../../io/index.ts'
+import type { AsyncDisk, AsyncFile, Telemetry } from '../../io/index.ts'
 import {
   BATCH_HEADER_SIZE,
   readBatchHeader,
@@ -21,7 +21,7 @@ import type { Frame, JournalHeader, WrittenEntry } from './format.ts'
  * DiskError, or LogError UNREADABLE for an unknown version.
  */
 export async function replayJournal(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   telemetry: Telemetry,
 ): Promise<void> {
@@ -54,7 +54,7 @@ export async function replayJournal(
  * broker that ignores journals has used the log dir and stopped cleanly. Rejects with DiskError.
  */
 export async function discardJournal(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   telemetry: Telemetry,
 ): Promise<void> {
@@ -69,7 +69,7 @@ export async function discardJournal(
  * Unlike `exists`, this throws DiskError if the file cannot be looked at. A replay must not skip a
  * file because of such an error.
  */
-function isMissing(disk: AwaitedDisk, path: string): boolean {
+function isMissing(disk: AsyncDisk, path: string): boolean {
   return disk.stat(path) === null
 }
 
@@ -92,7 +92,7 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
  * journal takes only segments whose names are durable.
  */
 async function replayPartition(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   path: string,
   entries: readonly WrittenEntry[],
   telemetry: Telemetry,
@@ -112,7 +112,7 @@ async function replayPartition(
 }
 
 async function replaySegment(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   path: string,
   writes: readonly WrittenEntry[],
   telemetry: Telemetry,
@@ -135,7 +135,7 @@ async function replaySegment(
       }
       // Write even bytes that are there already: after a failed sync they may be in the page cache
       // only.
-      await file.writeLater([bytes], position)
+      await file.writeAsync([bytes], position)
       sizeBytes = Math.max(sizeBytes, position + bytes.length)
       written += bytes.length
     }
@@ -156,7 +156,7 @@ async function replaySegment(
  * null. Leftovers of a power cut do not count: a partial write, or a block's old content, such as a
  * batch from elsewhere or one that a later leader truncated.
  */
-function foreignBatch(file: AwaitedFile, position: number, bytes: Buffer): number | null {
+function foreignBatch(file: AsyncFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {
     const { position: at, sizeBytes } = batch
     const found = readUpTo(file, position + at, sizeBytes)
@@ -171,7 +171,7 @@ function foreignBatch(file: AwaitedFile, position: number, bytes: Buffer): numbe
   return null
 }
 
-function readUpTo(file: AwaitedFile, position: number, sizeBytes: number): Buffer {
+function readUpTo(file: AsyncFile, position: number, sizeBytes: number): Buffer {
   const bytes = Buffer.alloc(sizeBytes)
   return bytes.subarray(0, file.read(bytes, position))
 }

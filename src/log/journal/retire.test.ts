@@ -59,7 +59,7 @@ async function begin(disk: Disk): Promise<readonly [PartitionLog, PartitionLog]>
     manager.openOrCreate('t', index, freshUuid(), SMALL)
   const logs = [await create(0), await create(1)] as const
   for (let i = 0; i < 4; i++) for (const log of logs) await commit(log)
-  await expect.poll(() => manager.dirs[0]?.journalFigures?.sizeBytes).toBe(JOURNAL_BYTES)
+  await expect.poll(() => manager.dirs[0]?.journalStats?.sizeBytes).toBe(JOURNAL_BYTES)
   for (const log of logs) await commit(log)
   isFull = true
   return logs

@@ -25,7 +25,7 @@ async function prepare(scene: Scene): Promise<object> {
   await log.deleteRecordsBefore(1)
   manager.moves.prefer({ topic: 'other', partition: 0 }, '/a')
   const other = await manager.openOrCreate('other', 0, TOPIC_ID, SMALL)
-  while (manager.dirs[0]?.journalFigures?.sizeBytes === 0) {
+  while (manager.dirs[0]?.journalStats?.sizeBytes === 0) {
     other.append(batch(), { leaderEpoch: 0 })
     await other.flush()
   }
@@ -33,7 +33,7 @@ async function prepare(scene: Scene): Promise<object> {
     scene.append(log, 1)
     await log.flush()
   }
-  expect(manager.dirs[0]?.journalFigures?.commits).toBeGreaterThan(0)
+  expect(manager.dirs[0]?.journalStats?.commits).toBeGreaterThan(0)
   return contentsOf(log)
 }
 

@@ -9,7 +9,7 @@
  */
 import type { Uuid } from '../../base/index.ts'
 import { DiskError, writeWholeFile } from '../../io/index.ts'
-import type { AwaitedFile } from '../../io/index.ts'
+import type { AsyncFile } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
@@ -81,7 +81,7 @@ export class FutureCopy {
   /** Makes the directory durable, with the topic id, without which Apache Kafka would not start. */
   async create(topicId: Uuid): Promise<void> {
     const { disk, health } = this.#target
-    await health.guard(() => disk.makeDirectoryLater(this.path))
+    await health.guard(() => disk.makeDirectoryAsync(this.path))
     await this.#writeSmallFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
     await health.synced(disk.syncDirectory(this.path))
     await health.synced(this.#target.syncEntries())
@@ -149,10 +149,10 @@ export class FutureCopy {
     const { disk, health } = this.#target
     await health.guard(async () => {
       const path = `${this.path}/${name}`
-      if (end === null) return disk.removeLater(path)
-      const output = await disk.openLater(path, 'create')
+      if (end === null) return disk.removeAsync(path)
+      const output = await disk.openAsync(path, 'create')
       try {
-        if (output.size() > copied.sizeBytes) await output.truncateLater(copied.sizeBytes)
+        if (output.size() > copied.sizeBytes) await output.truncateAsync(copied.sizeBytes)
         await this.#copyBytes(file, output, copied, end, throttle)
         await health.synced(output.sync())
       } finally {
@@ -163,7 +163,7 @@ export class FutureCopy {
 
   async #copyBytes(
     file: LogFile,
-    output: AwaitedFile,
+    output: AsyncFile,
     copied: Copied,
     end: number,
     throttle: CopyThrottle,
@@ -180,7 +180,7 @@ export class FutureCopy {
       const chunk = this.#chunk.subarray(0, sizeBytes)
       let count: number
       try {
-        count = await file.readLater(chunk, position)
+        count = await file.readAsync(chunk, position)
       } catch (error) {
         throw this.#readFailure(error)
       }
@@ -190,7 +190,7 @@ export class FutureCopy {
         throw new LogError('UNREADABLE', message)
       }
       writer.budget.checkRoomForData(sizeBytes, this.path)
-      await output.writeLater([chunk], position)
+      await output.writeAsync([chunk], position)
       copied.sizeBytes += sizeBytes
       if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
       await health.synced(output.sync())
@@ -231,7 +231,7 @@ export class FutureCopy {
 
   async #remove(name: string): Promise<void> {
     const { disk, health } = this.#target
-    await health.guard(() => disk.removeLater(`${this.path}/${name}`))
+    await health.guard(() => disk.removeAsync(`${this.path}/${name}`))
     this.#copied.delete(name)
   }
 
@@ -264,11 +264,11 @@ export function removeFuture(
     health.check()
     // The files go first, because on a full disk the checkpoints need their room.
     for (const entry of disk.exists(path) ? disk.list(path) : []) {
-      if (entry.name !== PARTITION_METADATA) await disk.removeLater(`${path}/${entry.name}`)
+      if (entry.name !== PARTITION_METADATA) await disk.removeAsync(`${path}/${entry.name}`)
     }
     await catalog.forgetCopy(name, dir)
     if (keepsIntent) return health.synced(disk.syncDirectory(path))
-    await disk.removeLater(path)
+    await disk.removeAsync(path)
     await health.synced(dir.syncEntries())
   })
 }

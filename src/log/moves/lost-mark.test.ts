@@ -29,8 +29,8 @@ function afterLoss(work: (scene: Scene, stored: StoredLog) => Promise<void>): Pr
 
 /** As when another program holds the file open. */
 function slowDownRemovals({ io: { clock, disk } }: Scene): void {
-  const remove = disk.removeLater.bind(disk)
-  disk.removeLater = (path) => remove(path).then(() => sleep(clock, path.endsWith(LOST) ? 500 : 0))
+  const remove = disk.removeAsync.bind(disk)
+  disk.removeAsync = (path) => remove(path).then(() => sleep(clock, path.endsWith(LOST) ? 500 : 0))
 }
 
 test('the loss of records is still known after a move and a restart', () =>

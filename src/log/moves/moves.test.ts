@@ -164,7 +164,7 @@ test('no journal replays old records into a log that has moved there and back', 
   await scene.run(async () => {
     const manager = await scene.start({ journalBytes: 128 * 1024 })
     const log = await scene.log(config)
-    while ((manager.dirs[0]?.journalFigures?.commits ?? 0) < 5) {
+    while ((manager.dirs[0]?.journalStats?.commits ?? 0) < 5) {
       scene.append(log, 1)
       await log.flush()
     }

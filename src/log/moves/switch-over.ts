@@ -139,7 +139,7 @@ export class SwitchOver {
   async #takeName(): Promise<void> {
     const { stored, target, copy } = this.#parts
     const { disk, health } = target
-    await retryOrFailDir(target, () => health.guard(() => disk.renameLater(copy.path, stored.dir)))
+    await retryOrFailDir(target, () => health.guard(() => disk.renameAsync(copy.path, stored.dir)))
     await retryOrFailDir(target, () => health.synced(target.syncEntries()))
   }
 }

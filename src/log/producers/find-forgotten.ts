@@ -8,7 +8,7 @@
  */
 import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import { restartAtTruncation, runLater } from '../disk/steps.ts'
+import { restartAtTruncation, runAsync } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -47,7 +47,7 @@ async function searchAll(
         continue
       }
       const ids = new Set([...wanted].filter((id) => forgotten.unsearchedRangeOf(id) === range))
-      const found = await runLater(restartAtTruncation(log, () => search(log, range, ids)))
+      const found = await runAsync(restartAtTruncation(log, () => search(log, range, ids)))
       if (found === null || !isUnchanged()) return
       for (const id of ids) {
         log.producers.restoreForgotten(id, range, found.find(id))

@@ -2,7 +2,7 @@
  * The producer snapshots of one log. The log writes one at each roll, when it closes, and at a full
  * flush after many appends. All methods fail with DiskError.
  */
-import { trimmed } from '../../base/index.ts'
+import { shrinkToFit } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
@@ -114,7 +114,7 @@ export class Snapshots {
     for (const { offset } of this.#files) {
       if (matches(offset)) this.#writer.remove(this.#path(offset))
     }
-    this.#files = trimmed(this.#files.filter(({ offset }) => !matches(offset)))
+    this.#files = shrinkToFit(this.#files.filter(({ offset }) => !matches(offset)))
   }
 
   #bytesOf({ offset, queuedBytes }: SnapshotFile): Buffer | null {

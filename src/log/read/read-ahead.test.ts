@@ -29,7 +29,7 @@ async function afterFirstRead(first: Partial<ReadOptions> = {}, sizeBytesMax = 1
     resize: (sizeBytes: number) => (memory.sizeBytes = sizeBytes) >= 0,
   }
   const cache = new ReadCache(lives.machine.process('reader').io.clock, buffers, memory)
-  const reads = vi.spyOn(LogFile.prototype, 'readLater')
+  const reads = vi.spyOn(LogFile.prototype, 'readAsync')
   onTestFinished(() => reads.mockRestore())
   const begin = async (offset: number, options: Partial<ReadOptions> = {}) =>
     log.read(offset, { ...usual, isConsumer: true, cache, ...options })

@@ -41,7 +41,7 @@ async function readersOf(fill: (log: PartitionLog) => void, seed = 1) {
     },
   }
   const cache = new ReadCache(lives.machine.process('reader').io.clock, buffers, memory)
-  const spies = (['read', 'readLater'] as const).map((name) => vi.spyOn(LogFile.prototype, name))
+  const spies = (['read', 'readAsync'] as const).map((name) => vi.spyOn(LogFile.prototype, name))
   onTestFinished(() => spies.forEach((spy) => spy.mockRestore()))
   const optionsOf = (options: Partial<ReadOptions>): ReadOptions => ({
     maxBytes: 128 * KIB,

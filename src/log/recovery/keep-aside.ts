@@ -3,7 +3,7 @@ import type { LogState } from '../log-state.ts'
 import { LOG_SUFFIX, movedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
 import { findNextBatch } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runLater } from '../disk/steps.ts'
+import { runAsync } from '../disk/steps.ts'
 
 const COPY_BYTES = 1024 * 1024
 
@@ -32,11 +32,11 @@ export class StrayDir {
    * DiskError.
    */
   async keepTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
-    const position = await runLater(findNextBatch({ file, from, end, baseOffset }))
+    const position = await runAsync(findNextBatch({ file, from, end, baseOffset }))
     if (position === null) return
     const { disk, writer, path: logDir } = this.#log.env
     const buffer = Buffer.allocUnsafe(COPY_BYTES)
-    await file.readLater(buffer.subarray(0, BATCH_HEADER_SIZE), position)
+    await file.readAsync(buffer.subarray(0, BATCH_HEADER_SIZE), position)
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
     let directory = (this.#path ??= this.#createDirectory())
     await writer.written()
@@ -45,11 +45,11 @@ export class StrayDir {
       directory = this.#createDirectory()
       await writer.written()
     }
-    const copy = await disk.openLater(`${directory}/${name}`, 'exclusive')
+    const copy = await disk.openAsync(`${directory}/${name}`, 'exclusive')
     try {
       for (let at = position; at < end; at += COPY_BYTES) {
-        const count = await file.readLater(buffer, at)
-        await copy.writeLater([buffer.subarray(0, count)], at - position)
+        const count = await file.readAsync(buffer, at)
+        await copy.writeAsync([buffer.subarray(0, count)], at - position)
       }
       await copy.sync()
     } finally {
@@ -65,13 +65,13 @@ export class StrayDir {
     const directory = (this.#path ??= this.#createDirectory())
     await writer.written()
     const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
-    const copy = await disk.openLater(path, 'exclusive')
+    const copy = await disk.openAsync(path, 'exclusive')
     let isWhole = false
     try {
       let position = 0
       for await (const chunk of chunks) {
         writer.budget.checkRoomForData(chunk.length, path)
-        await copy.writeLater([chunk], position)
+        await copy.writeAsync([chunk], position)
         position += chunk.length
       }
       await copy.sync()
@@ -79,7 +79,7 @@ export class StrayDir {
     } finally {
       copy.close()
       // Half a copy would leave the disk full.
-      if (!isWhole) await disk.removeLater(path)
+      if (!isWhole) await disk.removeAsync(path)
     }
     await disk.syncDirectory(directory)
     await disk.syncDirectory(logDir)

@@ -27,7 +27,7 @@ function recordingReads(paths: string[]): Disk {
   return {
     ...disk,
     open: (path, mode) => record(disk.open(path, mode)),
-    openLater: (path, mode) => disk.openLater(path, mode).then(record),
+    openAsync: (path, mode) => disk.openAsync(path, mode).then(record),
     readFile: (path) => {
       paths.push(path)
       return disk.readFile(path)

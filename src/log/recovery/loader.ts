@@ -4,7 +4,7 @@ import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { hasContiguousMark } from '../dirs/markers.ts'
-import { runLater, runPaced } from '../disk/steps.ts'
+import { runAsync, runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
@@ -95,7 +95,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     // Scan the damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
     for (const segment of damaged)
-      if (!segment.retired) await runLater(checkAndReindex(log, segment))
+      if (!segment.retired) await runAsync(checkAndReindex(log, segment))
     reportRecovery(log, outcome)
     await registerWithLogDir(log)
     return { log, outcome }
@@ -161,7 +161,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
   const isEmpty = fileSizes.size === 0
   if (isEmpty) startEmpty(log)
-  const hasEpochs = await runLater(loadEpochs(log, isClean))
+  const hasEpochs = await runAsync(loadEpochs(log, isClean))
   if (!hasEpochs && !isEmpty) log.epochFile.markStale()
 
   const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
@@ -169,7 +169,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // Load only a flushed snapshot, with one exception: the snapshot at the start of the first
   // segment, which is the only record of the producers in the deleted segments.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
-  const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
+  const producersFrom = await runAsync(loadSnapshot(log, snapshotMax))
   // An operator may have copied the log in if it has no recovery point after a crash, or if it has
   // records and the point 0 after a clean shutdown. Then keep what recovery truncates in a stray
   // directory.
@@ -205,7 +205,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
   log.ends.recovered({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
-  if (producersFrom > logEnd) await runLater(reloadProducers(log, logEnd))
+  if (producersFrom > logEnd) await runAsync(reloadProducers(log, logEnd))
   // Sync the truncation. Otherwise a power cut could bring the removed records back, after new
   // records or in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
@@ -271,7 +271,7 @@ async function deriveState(
   const { backlog } = log
   const { logStart, highWatermark, logEnd } = log.ends
   const active = activeSegment(log)
-  if (active.onDisk) await runLater(active.prepare(false))
+  if (active.onDisk) await runAsync(active.prepare(false))
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {

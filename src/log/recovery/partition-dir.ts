@@ -3,7 +3,7 @@
  * and leftovers of an interrupted compaction, ours or Apache Kafka's
  * (org.apache.kafka.storage.internals.log.LogLoader).
  */
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
 import type { LogEnv } from '../log-state.ts'
 import {
@@ -19,7 +19,7 @@ import {
   SWAP_SUFFIX,
 } from '../names.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import { runLater } from '../disk/steps.ts'
+import { runAsync } from '../disk/steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */
@@ -39,7 +39,7 @@ export interface PartitionFiles {
 export type DirContent = 'log' | 'empty' | 'other'
 
 /** What a directory with the name of a partition holds. Reads the names alone. */
-export function contentOf(disk: AwaitedDisk, path: string): DirContent {
+export function contentOf(disk: AsyncDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
   const isOfLog = (name: string): boolean =>
@@ -59,13 +59,13 @@ export async function readPartitionDir(env: LogEnv, path: string): Promise<Parti
   const known = new Set(baseOffsets)
   for (const suffix of SEGMENT_SUFFIXES.slice(1)) {
     for (const offset of offsetsOf(names, suffix)) {
-      if (!known.has(offset)) await disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
+      if (!known.has(offset)) await disk.removeAsync(`${path}/${offsetFileName(offset, suffix)}`)
     }
   }
   return { baseOffsets, snapshots: offsetsOf(names, SNAPSHOT_SUFFIX) }
 }
 
-function namesIn(disk: AwaitedDisk, path: string): string[] {
+function namesIn(disk: AsyncDisk, path: string): string[] {
   return disk
     .list(path)
     .filter(({ kind }) => kind === 'file')
@@ -103,7 +103,7 @@ async function clearLeftovers(env: LogEnv, path: string, names: readonly string[
     await files.complete(finished, await replacedBy(env, path, names, finished))
   }
   for (const name of leftovers) {
-    if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeLater(`${path}/${name}`)
+    if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeAsync(`${path}/${name}`)
   }
 }
 
@@ -129,6 +129,6 @@ async function replacedBy(
 async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
   const file = new LogFile(writer, path)
   const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
-  const scan = runLater(scanBatches(range, COLD_HEADERS, () => true))
+  const scan = runAsync(scanBatches(range, COLD_HEADERS, () => true))
   return (await scan.finally(() => file.close())).offsetEnd
 }

@@ -113,12 +113,12 @@ export class LogBuilder {
         if (isUnbroken) keptBytes = await this.#takeOver(file, baseOffset)
         if (keptBytes < file.size()) {
           isUnbroken = false
-          await file.truncateLater(keptBytes)
+          await file.truncateAsync(keptBytes)
         }
       } finally {
         file.close()
       }
-      if (keptBytes === 0) await disk.removeLater(path)
+      if (keptBytes === 0) await disk.removeAsync(path)
     }
     if (this.#segment !== null) this.keptEnd = this.#offsetEnd
   }
@@ -179,7 +179,7 @@ export class LogBuilder {
         await file.sync().finally(() => file.close())
       } catch (error) {
         // The page cache may still show what the disk has lost, and `resume` would believe it.
-        await this.#disk.removeLater(file.path)
+        await this.#disk.removeAsync(file.path)
         throw error
       }
     }
@@ -333,7 +333,7 @@ async function* validBatches(file: DiskFile): AsyncGenerator<Buffer> {
   let wantedBytes = CHUNK_BYTES
   while (position < fileBytes) {
     const buffer = Buffer.allocUnsafe(Math.min(wantedBytes, fileBytes - position))
-    const chunk = buffer.subarray(0, await file.readLater(buffer, position))
+    const chunk = buffer.subarray(0, await file.readAsync(buffer, position))
     let validBytes = 0
     let problem
     while ((problem = verifyBatch(chunk, validBytes, chunk.length)) === null) {

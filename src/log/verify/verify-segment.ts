@@ -4,7 +4,7 @@ import { offsetEndOf } from '../../records/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 import { TxnCheck } from '../damage/txn-check.ts'
-import { runLater } from '../disk/steps.ts'
+import { runAsync } from '../disk/steps.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   INDEX_SUFFIX,
@@ -97,7 +97,7 @@ export async function verifySegment(
       mayHaveGaps: true,
       epochs,
     }
-    const damage = await runLater(
+    const damage = await runAsync(
       scanForDamage(range, (header, position, buffer) => {
         check.addBatch(header, position)
         txnCheck?.addBatch(header, buffer)

@@ -122,11 +122,11 @@ class Run {
 /** A log dir creates its journal only after several flushes. */
 async function startJournal(manager: LogManager): Promise<void> {
   const log = await manager.openOrCreate('other', 0, OLD_ID, SMALL)
-  for (let i = 0; i < 100 && manager.dirs[0]?.journalFigures?.sizeBytes === 0; i++) {
+  for (let i = 0; i < 100 && manager.dirs[0]?.journalStats?.sizeBytes === 0; i++) {
     log.append(batch(), { leaderEpoch: 0 })
     await log.flush()
   }
-  expect(manager.dirs[0]?.journalFigures?.sizeBytes).toBeGreaterThan(0)
+  expect(manager.dirs[0]?.journalStats?.sizeBytes).toBeGreaterThan(0)
 }
 
 async function atEveryCall(

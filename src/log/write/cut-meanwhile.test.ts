@@ -52,15 +52,15 @@ class PausingDisk {
   }
 
   #wrap(file: DiskFile): DiskFile {
-    const readLater: DiskFile['readLater'] = async (target, position) => {
+    const readAsync: DiskFile['readAsync'] = async (target, position) => {
       const pause = this.#pause
-      if (pause === null || pause.reads-- > 0) return file.readLater(target, position)
+      if (pause === null || pause.reads-- > 0) return file.readAsync(target, position)
       this.#pause = null
-      const early = pause.when === 'after' ? await file.readLater(target, position) : null
+      const early = pause.when === 'after' ? await file.readAsync(target, position) : null
       await new Promise<void>((resume) => pause.reached(resume))
-      return early ?? file.readLater(target, position)
+      return early ?? file.readAsync(target, position)
     }
-    return { ...file, readLater }
+    return { ...file, readAsync }
   }
 }
 

@@ -1,4 +1,4 @@
-import { assert, NO_ITEMS, trimmed } from '../../base/index.ts'
+import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
 
 /**
  * - `flush` (a commit) runs concurrently with every mode but `end`.
@@ -47,7 +47,7 @@ export class LogLock {
     const claim: Claim = { mode, released: null }
     this.#claims = [...this.#claims, claim]
     return () => {
-      this.#claims = trimmed(this.#claims.filter((other) => other !== claim))
+      this.#claims = shrinkToFit(this.#claims.filter((other) => other !== claim))
       claim.released?.resolve()
     }
   }

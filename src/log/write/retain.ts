@@ -1,7 +1,7 @@
 /** Retention: decides which segments have expired, and deletes them. */
 import { isSameList } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
-import { restartAtTruncation, runLater } from '../disk/steps.ts'
+import { restartAtTruncation, runAsync } from '../disk/steps.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 import { offsetEndOfSegment, sizeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -61,7 +61,7 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
  */
 async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
-    await runLater(restartAtTruncation(log, () => segmentTimestamp(log, segment)))
+    await runAsync(restartAtTruncation(log, () => segmentTimestamp(log, segment)))
   } catch (error) {
     // The segment was removed meanwhile.
     if (segment.retired) return

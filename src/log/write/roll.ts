@@ -1,5 +1,5 @@
 /** Adds segments to a log and takes them out. All functions throw DiskError or LogError. */
-import { trimmed } from '../../base/index.ts'
+import { shrinkToFit } from '../../base/index.ts'
 import { activeSegment, countUpTo } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { Segment } from '../segments/segment.ts'
@@ -73,7 +73,7 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
     // again at the next startup.
     throw health.syncFailed(error)
   }
-  log.segments = trimmed(log.segments.filter(({ retired }) => !retired))
+  log.segments = shrinkToFit(log.segments.filter(({ retired }) => !retired))
 }
 
 /** The segments that hold only records below `offset`, oldest first. Never the active one. */

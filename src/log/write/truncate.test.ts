@@ -130,7 +130,7 @@ test('a journal whose removal was interrupted by a kill does not undo a later tr
       await world.settle(log.flush())
       await world.run({ forMs: 5 })
     }
-    expect(manager.dirs[0]?.journalFigures?.flushes).toBeGreaterThan(0)
+    expect(manager.dirs[0]?.journalStats?.flushes).toBeGreaterThan(0)
     for (const process of machine.processes) process.kill()
     const effect = { kind: 'kill', when: 'after' } as const
     machine.volume.inject({ operations: ['remove'], path: /journal$/, effect })
@@ -202,7 +202,7 @@ test('a log that restarts while older segments are still being removed keeps its
 test.each([20, 120])(
   'a read that a truncation overtakes leaves no wrong hint for the next reader (values of %i bytes)',
   async (valueBytes) => {
-    const reads = new PatientDisk('.log', 'readLater')
+    const reads = new PatientDisk('.log', 'readAsync')
     const clock = new MovableClock()
     const config = { ...SMALL, segmentBytes: 100_000 }
     const { manager } = await openManager(directory(), { clock, config, disk: reads.disk })
@@ -342,7 +342,7 @@ test('a truncation that failed on a full disk lowers the checkpointed recovery p
 
 test('retention during a truncation leaves a log that can be written and read', async () => {
   for (let reads = 0; reads < 12; reads++) {
-    const slowly = new PatientDisk('.log', 'readLater')
+    const slowly = new PatientDisk('.log', 'readAsync')
     const path = directory()
     const { manager } = await openManager(path, { disk: slowly.disk })
     managers.push(manager)
@@ -379,7 +379,7 @@ test('a truncation during the rebuild of an index leaves no entry for a removed 
   await first.close()
   realDisk.removeFile(`${path}/${LOG.replace('.log', '.timeindex')}`)
 
-  const slowly = new PatientDisk(LOG, 'readLater')
+  const slowly = new PatientDisk(LOG, 'readAsync')
   const { manager } = await openManager(path, { disk: slowly.disk })
   managers.push(manager)
   const log = await logOf(manager, 't', 0)

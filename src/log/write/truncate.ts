@@ -17,7 +17,7 @@ import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runLater, runNow } from '../disk/steps.ts'
+import { runAsync, runNow } from '../disk/steps.ts'
 
 interface EndChange {
   /** The recovery point must come down to here first. It is at most the new log end. */
@@ -43,7 +43,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
     })
   }
   await exclusively(log, async () => {
-    const end = await runLater(findEnd(log, offset))
+    const end = await runAsync(findEnd(log, offset))
     await changeEnd(log, () => planTruncation(log, offset, end))
   })
 }
@@ -103,7 +103,7 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   if (recoveryPoint > logEnd) throw log.ends.bug(`cut below the recovery point ${recoveryPoint}`)
   const target = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
-  await runLater(reloadProducers(log, logEnd))
+  await runAsync(reloadProducers(log, logEnd))
   log.producers.onHighWatermark(log.ends.highWatermark)
 
   await syncEnd(log)

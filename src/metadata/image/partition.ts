@@ -1,4 +1,4 @@
-import { NO_ITEMS, trimmed, ZERO_UUID } from '../../base/index.ts'
+import { NO_ITEMS, shrinkToFit, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { inconsistent } from '../error.ts'
 import type { RecordValue } from '../records/record.ts'
@@ -52,7 +52,9 @@ const brokerLists = new SharedValues<readonly number[]>()
 const directoryLists = new SharedValues<readonly Uuid[]>()
 
 function brokers(ids: readonly number[] | null): readonly number[] {
-  return ids === null || ids.length === 0 ? NO_ITEMS : brokerLists.share(ids.join(), trimmed(ids))
+  return ids === null || ids.length === 0
+    ? NO_ITEMS
+    : brokerLists.share(ids.join(), shrinkToFit(ids))
 }
 
 function changed(to: readonly number[] | null, from: readonly number[]): readonly number[] {
@@ -123,5 +125,5 @@ function directoriesFor(named: readonly Uuid[], replicaCount: number): readonly 
       `${directories.length} log directories for ${replicaCount} replicas`,
     )
   }
-  return directoryLists.share(directories.join(), trimmed(directories))
+  return directoryLists.share(directories.join(), shrinkToFit(directories))
 }

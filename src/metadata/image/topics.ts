@@ -1,4 +1,4 @@
-import { partitionName, trimmed } from '../../base/index.ts'
+import { partitionName, shrinkToFit } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { inconsistent } from '../error.ts'
 import type { RecordValue } from '../records/record.ts'
@@ -227,7 +227,7 @@ function finishedTopic({ name, id, partitions }: WorkingTopic): TopicImage {
       throw inconsistent(`finish topic '${name}'`, `partition ${index} is missing`)
     }
   }
-  return { name, id, partitions: trimmed(partitions) }
+  return { name, id, partitions: shrinkToFit(partitions) }
 }
 
 function collectChanges(working: WorkingTopic, topic: TopicImage, into: PartitionDelta[]): void {

@@ -65,7 +65,7 @@ class AddressWriter {
       disk.writeFile(`${path}.part`, Buffer.alloc(0))
       const content = Buffer.from(`${JSON.stringify(file)}\n`)
       await writeWholeFile(this.#node.logs.diskOf(this.#dir), `${path}.part`, content)
-      await disk.renameLater(`${path}.part`, path, 'file')
+      await disk.renameAsync(`${path}.part`, path, 'file')
       this.#unlock ??= await this.#lock()
     } catch (error) {
       this.#warn(error)

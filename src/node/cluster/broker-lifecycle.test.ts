@@ -12,7 +12,7 @@ import { BrokerLifecycle } from './broker-lifecycle.ts'
 import { MetadataFollower } from './metadata-follower.ts'
 
 type Heartbeat = RequestOf<typeof BrokerHeartbeatRequest>
-type Answer = ResponseOf<typeof BrokerHeartbeatResponse>
+type HeartbeatResponse = ResponseOf<typeof BrokerHeartbeatResponse>
 
 const EPOCH = 10
 
@@ -37,7 +37,7 @@ interface Setup {
   readonly answers: {
     registration: number
     epoch: number
-    heartbeat: Partial<Answer>
+    heartbeat: Partial<HeartbeatResponse>
     /** Nobody answers heartbeats. */
     isSilent: boolean
     /** Asking fails. */

@@ -33,7 +33,7 @@ export interface LifecycleOptions {
   readonly registrationTimeoutMs: number
 }
 
-type Answer = ResponseOf<typeof BrokerHeartbeatResponse>
+type HeartbeatResponse = ResponseOf<typeof BrokerHeartbeatResponse>
 
 const RETRY_MS = 100
 /** Heartbeat interval while the broker waits for a change, such as the end of its handover. */
@@ -63,7 +63,7 @@ export class BrokerLifecycle {
   #isDue = false
   #isClosed = false
   #timer: Timer | null = null
-  #onAnswer: (answer: Answer) => void = () => {}
+  #onAnswer: (answer: HeartbeatResponse) => void = () => {}
   /** The last error code that was logged, and at which level. */
   #lastReport = ''
   /** Since when all answers have been errors; null after a success. */
@@ -186,7 +186,7 @@ export class BrokerLifecycle {
     this.#timer?.cancel()
   }
 
-  #until(isEnough: (answer: Answer) => boolean): Promise<void> {
+  #until(isEnough: (answer: HeartbeatResponse) => boolean): Promise<void> {
     return new Promise((resolve) => {
       this.#onAnswer = (answer) => {
         if (!isEnough(answer)) return

@@ -283,7 +283,7 @@ describe('a scrape', () => {
     const free = 'highwater_log_dir_free_bytes{logdirectory="/a"}'
     const { freeBytes } = node.disk.space('/a')
     expect((await scraped(node)).get(free)).toBe(freeBytes)
-    const hanging = vi.spyOn(node.process.io.disk, 'spaceLater')
+    const hanging = vi.spyOn(node.process.io.disk, 'spaceAsync')
     hanging.mockReturnValue(new Promise(() => {}))
     for (const _ of [1, 2]) expect((await scraped(node)).get(free)).toBe(freeBytes)
     expect(hanging).toHaveBeenCalledOnce()

@@ -12,9 +12,9 @@ import {
   refusePartOfRestore,
   refuseUnfinishedRestore,
   RESTORED,
-  surveyLogDir,
+  inspectLogDir,
 } from '../../log/index.ts'
-import type { LogDirSurvey } from '../../log/index.ts'
+import type { LogDirContents } from '../../log/index.ts'
 import {
   BOOTSTRAP_FILE,
   METADATA_LOG_DIRECTORY,
@@ -90,7 +90,7 @@ export async function forgetRestore(disk: Disk, config: NodeConfig): Promise<voi
   for (const dir of allDirectories(config)) {
     if (!disk.exists(`${dir}/${RESTORED}`)) continue
     try {
-      await disk.removeLater(`${dir}/${RESTORED}`)
+      await disk.removeAsync(`${dir}/${RESTORED}`)
       await disk.syncDirectory(dir)
     } catch (error) {
       // The next start tries again.
@@ -159,7 +159,7 @@ function checkIsNew(
   // A restore leaves partitions and checkpoints, and the metadata as the records to begin with.
   const used = dirs.filter(({ path }) => !disk.exists(`${path}/${RESTORED}`))
   const signs = used.flatMap((dir) =>
-    unlessUnreadable(() => signOfUse(surveyLogDir(disk, dir.path), home)).flatMap((sign) =>
+    unlessUnreadable(() => signOfUse(inspectLogDir(disk, dir.path), home)).flatMap((sign) =>
       sign === null ? [] : [{ dir, text: `${dir.path} ${sign}` }],
     ),
   )
@@ -183,8 +183,8 @@ function checkIsNew(
 }
 
 /** What shows that a node with a metadata log has used a log dir; null if nothing does. */
-function signOfUse(survey: LogDirSurvey, home: Directory): string | null {
-  const { partitions, checkpointed, wasOpened, lastStop } = survey
+function signOfUse(contents: LogDirContents, home: Directory): string | null {
+  const { partitions, checkpointed, wasOpened, lastStop } = contents
   if (checkpointed.length > 0) return `has checkpoints of ${someOf(checkpointed)}`
   if (lastStop.brokerEpoch !== null) return `was left by a broker in epoch ${lastStop.brokerEpoch}`
   // A start that never reached the quorum leaves the rest too, but also the metadata log's folder.

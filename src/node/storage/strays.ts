@@ -6,7 +6,7 @@
 import { manualPage, partitionName } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { listPartitionDirs, LOCK, removePartitionDir, surveyLogDir } from '../../log/index.ts'
+import { listPartitionDirs, LOCK, removePartitionDir, inspectLogDir } from '../../log/index.ts'
 import type { PartitionDir } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {
@@ -142,7 +142,7 @@ function whyMetadataMayLag(
     return "the metadata log cannot be read to its end: see 'highwater log verify'"
   }
   const isCurrent = logDirs.every((dir) => {
-    const { brokerEpoch } = surveyLogDir(disk, dir).lastStop
+    const { brokerEpoch } = inspectLogDir(disk, dir).lastStop
     return brokerEpoch !== null && brokerEpoch <= registeredEpoch
   })
   return isCurrent

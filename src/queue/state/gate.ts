@@ -9,7 +9,7 @@
 import { partitionName } from '../../base/index.ts'
 import { pause } from '../../client/consumer/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
-import { mayPass } from '../../client/index.ts'
+import { isRetriable } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { Retries } from '../worker/retries.ts'
@@ -97,7 +97,7 @@ export class Gate {
         await this.#enrol()
       } catch (error) {
         // This only reports: the next turn is soon enough. The worker's other parts tell of outages.
-        if (!stopping.aborted && !mayPass(error)) this.#retries.pauseMsAfter(error)
+        if (!stopping.aborted && !isRetriable(error)) this.#retries.pauseMsAfter(error)
       }
       refreshedTurn = turn
       await this.#wakeup.sleep(Math.max(1, (turn + 1) * intervalMs - client.nowMs()))

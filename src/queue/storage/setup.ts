@@ -17,9 +17,9 @@ import {
   Backoff,
   checkError,
   KafkaError,
-  mayPass,
+  isRetriable,
   waitForCluster,
-  wasCutOff,
+  wasClosedByBroker,
 } from '../../client/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import {
@@ -104,12 +104,12 @@ export async function setUpQueue(
         const sessionMs = Math.min(...SESSIONS.map((key) => Number(settingOf(group, key))))
         return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
-        if (!mayPass(error) || !(await backoff.pause())) throw error
+        if (!isRetriable(error) || !(await backoff.pause())) throw error
       }
     }
   } catch (cause) {
     const error = asQueueError(cause, `open queue '${layout.name}'`, layout)
-    if (!wasCutOff(cause)) throw error
+    if (!wasClosedByBroker(cause)) throw error
     const advice =
       'Is it a Kafka listener? Does it want the option tls or sasl, or another client certificate?'
     throw new QueueError(error.code, `${error.message}. ${advice}`, { cause })
@@ -386,7 +386,7 @@ async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
   try {
     return await request()
   } catch (error) {
-    if (!(error instanceof KafkaError) || mayPass(error)) throw error
+    if (!(error instanceof KafkaError) || isRetriable(error)) throw error
     return null
   }
 }

@@ -2,7 +2,7 @@
  * Writes records to one topic, with a promise for each. The records of one turn of the event loop,
  * and those that come while others are on their way, share their batches and their outcome.
  */
-import { Backoff, KafkaError, mayPass } from '../../client/index.ts'
+import { Backoff, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
 import { Producer } from '../../client/producer/index.ts'
 import { nextTurn } from '../../io/index.ts'
@@ -108,7 +108,7 @@ export class TopicWriter {
         // An open producer has done its own retries.
         const mayRetry =
           this.#producer === null
-            ? mayPass(error)
+            ? isRetriable(error)
             : error instanceof KafkaError && NEEDS_NEW_PRODUCER.has(error.errorCode)
         this.#producer = null
         if (!mayRetry || !(await backoff.pause())) throw error

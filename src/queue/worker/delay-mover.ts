@@ -18,7 +18,7 @@ import {
   untilLogsChange,
 } from '../../client/consumer/index.ts'
 import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/consumer/index.ts'
-import { checkError, KafkaError, mayPass } from '../../client/index.ts'
+import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { logEnds } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -253,7 +253,7 @@ class DelayMover {
         for (const partition of fetched.partitions) await this.#fill(led, partition)
         return true
       } catch (error) {
-        if (!mayPass(error)) throw error
+        if (!isRetriable(error)) throw error
         // The levels of the other leaders go on meanwhile.
         return false
       }

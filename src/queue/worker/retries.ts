@@ -1,7 +1,7 @@
 /** How the parts of a worker go on after failures, for as long as those last. */
 import { retryDelayMs } from '../../base/index.ts'
 import { pause } from '../../client/consumer/index.ts'
-import { KafkaError, mayPass } from '../../client/index.ts'
+import { KafkaError, isRetriable } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { QueueError } from '../errors.ts'
 import { asQueueError } from '../explain.ts'
@@ -58,7 +58,7 @@ export class Retries {
     }
     this.#count += 1
     this.#failedMs = nowMs
-    const isPassing = mayPass(error)
+    const isPassing = isRetriable(error)
     const persists = nowMs - this.#outageStartMs >= QUIET_MS || this.#outageCount > QUIET_OUTAGES
     if (!isPassing || persists) {
       report(asQueueError(error, this.#action, store.layout))

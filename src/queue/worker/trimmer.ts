@@ -3,7 +3,7 @@ import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
 import type { Committed } from '../../client/admin/index.ts'
 import { pause } from '../../client/consumer/index.ts'
-import { checkError, KafkaError, mayPass } from '../../client/index.ts'
+import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { asQueueError } from '../explain.ts'
 import type { WorkerContext } from './retries.ts'
@@ -47,7 +47,7 @@ export class Trimmer {
         // The share group does not exist before its first member has joined.
         const isEarly =
           error instanceof KafkaError && error.errorCode === errorCodes.GROUP_ID_NOT_FOUND
-        if (!signal.aborted && !mayPass(error) && !isEarly) {
+        if (!signal.aborted && !isRetriable(error) && !isEarly) {
           report(asQueueError(error, `free the disk of queue '${store.layout.name}'`, store.layout))
         }
       }

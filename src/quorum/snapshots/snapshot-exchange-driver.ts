@@ -1,5 +1,5 @@
 /** Fetches a snapshot from the leader, chunk by chunk (KIP-630). */
-import type { AwaitedFile } from '../../io/index.ts'
+import type { AsyncFile } from '../../io/index.ts'
 import { errorCodes, FetchSnapshotRequest, FetchSnapshotResponse } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { isFullDisk } from '../storage/files-driver.ts'
@@ -91,7 +91,7 @@ export class SnapshotFetcher {
     if (fetched === null) return null
     const { disk } = this.#deps
     const path = `${this.#dir}/${snapshotFileName(fetched.id)}`
-    await disk.renameLater(`${path}.part`, path)
+    await disk.renameAsync(`${path}.part`, path)
     await disk.syncDirectory(this.#dir)
     return fetched
   }
@@ -118,7 +118,7 @@ export class SnapshotFetcher {
         if (chunk.bytes.length === 0 || chunk.position !== position) {
           throw new Error(`found ${chunk.bytes.length} bytes at ${chunk.position} of ${size}`)
         }
-        await file.writeLater([Buffer.from(chunk.bytes)], position)
+        await file.writeAsync([Buffer.from(chunk.bytes)], position)
         position += chunk.bytes.length
         report({ kind: 'snapshotProgress' })
       }
@@ -134,12 +134,12 @@ export class SnapshotFetcher {
   /**
    * One at a time, so that an abandoned fetch never removes the file of the one that replaced it.
    */
-  #createPart(path: string, isWanted: () => boolean): Promise<AwaitedFile | null> {
+  #createPart(path: string, isWanted: () => boolean): Promise<AsyncFile | null> {
     const { disk } = this.#deps
     const created = this.#creating.then(async () => {
       if (!isWanted()) return null
-      await disk.removeLater(path)
-      return disk.openLater(path, 'exclusive')
+      await disk.removeAsync(path)
+      return disk.openAsync(path, 'exclusive')
     })
     this.#creating = created.catch(() => undefined)
     return created

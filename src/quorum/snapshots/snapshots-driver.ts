@@ -1,6 +1,6 @@
 /** Finds, reads, writes and removes the snapshots in the metadata log's directory. */
 import { nextTurn } from '../../io/index.ts'
-import type { Clock, AwaitedDisk, Telemetry } from '../../io/index.ts'
+import type { Clock, AsyncDisk, Telemetry } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { encodeRecord, snapshotRecords } from '../../metadata/index.ts'
 import { QuorumError } from '../error.ts'
@@ -16,7 +16,7 @@ import {
 import type { Snapshot, SnapshotId } from './snapshot-file.ts'
 
 export interface SnapshotDeps {
-  readonly disk: AwaitedDisk
+  readonly disk: AsyncDisk
   readonly clock: Clock
   readonly telemetry: Telemetry
 }
@@ -111,7 +111,7 @@ export class Snapshots {
   }
 
   remove(id: SnapshotId): Promise<void> {
-    return this.#deps.disk.removeLater(this.#path(id))
+    return this.#deps.disk.removeAsync(this.#path(id))
   }
 
   #path(id: SnapshotId): string {
@@ -125,7 +125,7 @@ function* framedRecords(image: MetadataImage): Generator<Buffer> {
 }
 
 /** A snapshot file that must be valid. Throws QuorumError `DAMAGED`. */
-export function readSnapshotFile(disk: AwaitedDisk, path: string): Snapshot {
+export function readSnapshotFile(disk: AsyncDisk, path: string): Snapshot {
   const snapshot = decodeSnapshot(disk.readFile(path))
   if (typeof snapshot !== 'string') return snapshot
   throw new QuorumError('DAMAGED', `Cannot read ${path}: ${snapshot}`)

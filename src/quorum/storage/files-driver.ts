@@ -1,6 +1,6 @@
 /** The small files beside the metadata log. They are replaced atomically and fsynced before use. */
 import { DiskError } from '../../io/index.ts'
-import type { AwaitedDisk } from '../../io/index.ts'
+import type { AsyncDisk } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { QuorumError } from '../error.ts'
 import { decodeQuorumState, encodeQuorumState, QUORUM_STATE_FILE } from './quorum-state.ts'
@@ -14,7 +14,7 @@ import type { VoterSet } from '../core/voters.ts'
  * @throws DiskError
  */
 export async function replaceFile(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dir: string,
   name: string,
   content: Iterable<Uint8Array>,
@@ -22,25 +22,25 @@ export async function replaceFile(
 ): Promise<number> {
   const temporary = `${dir}/${name}.part`
   // Each call takes a turn of the event loop, and a vote waits for all. So remove only what is there.
-  const file = await disk.openLater(temporary, 'exclusive').catch(async (error: unknown) => {
+  const file = await disk.openAsync(temporary, 'exclusive').catch(async (error: unknown) => {
     if (!(error instanceof DiskError) || error.code !== 'EXISTS') throw error
-    await disk.removeLater(temporary)
-    return disk.openLater(temporary, 'exclusive')
+    await disk.removeAsync(temporary)
+    return disk.openAsync(temporary, 'exclusive')
   })
   let sizeBytes = 0
   try {
     for (const chunk of content) {
       if (sizeBytes > 0) await pause()
-      sizeBytes += await file.writeLater([chunk], sizeBytes)
+      sizeBytes += await file.writeAsync([chunk], sizeBytes)
     }
     await file.sync()
   } catch (error) {
     file.close()
-    await disk.removeLater(temporary)
+    await disk.removeAsync(temporary)
     throw error
   }
   file.close()
-  await disk.renameLater(temporary, `${dir}/${name}`, 'file')
+  await disk.renameAsync(temporary, `${dir}/${name}`, 'file')
   await disk.syncDirectory(dir)
   return sizeBytes
 }
@@ -50,7 +50,7 @@ export async function replaceFile(
  *
  * @throws QuorumError `DAMAGED`, because without this state it might vote twice in an epoch
  */
-export function readElection(disk: AwaitedDisk, dir: string): Election | null {
+export function readElection(disk: AsyncDisk, dir: string): Election | null {
   const path = `${dir}/${QUORUM_STATE_FILE}`
   if (!disk.exists(path)) return null
   const text = disk.readFile(path).toString('utf8')
@@ -64,7 +64,7 @@ export function readElection(disk: AwaitedDisk, dir: string): Election | null {
 
 /** Durable when it resolves. Throws DiskError. */
 export async function writeElection(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dir: string,
   election: Election,
   kraftVersion: number,

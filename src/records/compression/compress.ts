@@ -58,7 +58,7 @@ export function compress(codec: Codec, bytes: Buffer, level?: number): Buffer {
 }
 
 /** Like {@link compress}, for background work: the slow codecs take large input off the loop. */
-export async function compressLater(codec: Codec, bytes: Buffer): Promise<Buffer> {
+export async function compressAsync(codec: Codec, bytes: Buffer): Promise<Buffer> {
   const isSlow = (codec === 'gzip' || codec === 'zstd') && bytes.length > ON_LOOP_BYTES_MAX[codec]
   return isSlow ? compressOffLoop(codec, bytes) : compress(codec, bytes)
 }

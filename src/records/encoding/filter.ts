@@ -15,7 +15,7 @@ import {
 } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { sealBatch } from '../batch/stamp.ts'
-import { compressLater } from '../compression/compress.ts'
+import { compressAsync } from '../compression/compress.ts'
 import { READ_LIMIT_BYTES } from '../limits.ts'
 import { buildBatch } from './build.ts'
 import type { BatchOptions } from './build.ts'
@@ -123,7 +123,7 @@ export class BatchFilter {
     if (horizonMs !== null) {
       records = shiftTimestamps(records, this.keptCount, header.baseTimestamp - horizonMs)
     }
-    return compressLater(codecOf(header) ?? 'uncompressed', records)
+    return compressAsync(codecOf(header) ?? 'uncompressed', records)
   }
 
   /** Fills `target` with the kept records, and returns it. */

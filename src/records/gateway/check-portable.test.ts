@@ -13,7 +13,7 @@ import { readRecords } from '../encoding/read.ts'
 import type { ProduceRules } from './check-rules.ts'
 import { checkProduced } from './check.ts'
 import { replaceRecords } from './correct.ts'
-import { surveyProduced } from './survey.ts'
+import { summarizeBatch } from './summary.ts'
 
 const rules: ProduceRules = {
   maxMessageBytes: 1_048_588,
@@ -39,7 +39,7 @@ function verdictOn(codec: Codec, valueBytes: number, encode: (records: Buffer) =
   expect(readRecords(batch, readBatchHeader(batch, 0))[0]?.value?.equals(value)).toBe(true)
   const checked = checkProduced(batch, rules)
   if (checked.ok) return 'accepted'
-  expect(surveyProduced(batch), 'a thread must not accept it either').toBeNull()
+  expect(summarizeBatch(batch), 'a thread must not accept it either').toBeNull()
   return checked.refusal.message
 }
 

@@ -2,7 +2,7 @@
  * Checks each record of a produced batch (Kafka's DefaultRecord.readFrom and
  * LogValidator.validateRecord).
  */
-import type { ProduceRules, RecordError, Refusal, Survey } from './check-rules.ts'
+import type { ProduceRules, RecordError, Refusal, BatchSummary } from './check-rules.ts'
 import { codecOf } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { RecordCursor } from '../encoding/record-cursor.ts'
@@ -25,7 +25,7 @@ export class RecordsCheck {
   /** Whether the offsets count 0, 1, 2 … as the log needs them. */
   isInOrder = true
   /** Set by a {@link run} that reaches the last record. */
-  survey: Survey | null = null
+  summary: BatchSummary | null = null
 
   readonly #header: BatchHeader
   readonly #rules: ProduceRules
@@ -50,10 +50,10 @@ export class RecordsCheck {
   }
 
   /**
-   * Takes the place of {@link run}, if the survey shows that it would refuse nothing. Each rule
+   * Takes the place of {@link run}, if the summary shows that it would refuse nothing. Each rule
    * that depends on the topic must be in both.
    */
-  passes([minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]: Survey): boolean {
+  passes([minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]: BatchSummary): boolean {
     this.maxTimestamp = maxTimestamp
     return (
       minTimestamp >= this.#oldestMs &&
@@ -100,7 +100,7 @@ export class RecordsCheck {
       }
     }
     this.maxTimestamp = maxTimestamp
-    this.survey = [minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]
+    this.summary = [minTimestamp, maxTimestamp, largestRecordBytes, keylessCount]
     if (cursor.remaining > 0) {
       const message = `Cannot append: found ${cursor.remaining} bytes behind the last record`
       return refuse('invalidRecord', message)

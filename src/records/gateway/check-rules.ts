@@ -81,7 +81,7 @@ export type Checked =
  * What a topic's rules need to know of records that are sound and in order. It holds only numbers,
  * so that it can pass from one thread to another.
  */
-export type Survey = readonly [
+export type BatchSummary = readonly [
   minTimestamp: number,
   maxTimestamp: number,
   largestRecordBytes: number,

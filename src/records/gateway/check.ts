@@ -4,7 +4,7 @@
  */
 import { checkCrc, checkFrame, checkHeader, checkSize } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
-import type { Checked, CheckedBatch, ProduceRules, Refusal, Survey } from './check-rules.ts'
+import type { Checked, CheckedBatch, ProduceRules, Refusal, BatchSummary } from './check-rules.ts'
 import type { Codec } from '../compression/codec.ts'
 import { compress, decompressBriefly } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
@@ -32,15 +32,15 @@ const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
  * Bad input gives a refusal, never an exception. The result's `decompressedBytes` is memory that
  * may stay allocated until the next turn of the event loop.
  *
- * @param survey what `surveyProduced` has returned for these very bytes. It changes no result.
+ * @param summary what `summarizeBatch` has returned for these very bytes. It changes no result.
  */
 export function checkProduced(
   records: Buffer | null,
   rules: ProduceRules,
-  survey?: Survey,
+  summary?: BatchSummary,
 ): Checked {
   if (records === null) return refused(refuse('invalidRecord', 'Cannot append: found no records'))
-  const damage = checkFrame(records, rules) ?? (survey === undefined ? checkCrc(records) : null)
+  const damage = checkFrame(records, rules) ?? (summary === undefined ? checkCrc(records) : null)
   if (damage !== null) return refused(damage)
   const header = readBatchHeader(records, 0)
   const codec = codecOf(header) ?? 'uncompressed'
@@ -48,7 +48,7 @@ export function checkProduced(
   if (objection !== null) return refused(objection)
 
   const check = new RecordsCheck(header, rules)
-  if (survey !== undefined && codecWanted(codec, rules) === codec && check.passes(survey)) {
+  if (summary !== undefined && codecWanted(codec, rules) === codec && check.passes(summary)) {
     return accepted(correctInPlace(records, header, check, rules), 0)
   }
 

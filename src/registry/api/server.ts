@@ -148,7 +148,7 @@ export class Registry {
         const message = `The list has over ${LIST_BYTES_MAX} bytes: ask for parts, with offset and limit`
         throw new Refusal('badRequest', message)
       }
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
     }
     return Buffer.concat([...pieces, Buffer.from(']')])
   }

@@ -64,7 +64,7 @@ export class Reading {
       }
       this.offset = offsetEnd
       this.lastEpoch = header.leaderEpoch
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
     }
     if (batches.length === 0 && this.offset < highWatermark) {
       if (needsAll) return false

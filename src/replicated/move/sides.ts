@@ -1,7 +1,7 @@
 /** What a move does to the directory, and to the log in the cluster. */
 import { alterConfigs, describeConfigsAt } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
-import { insistOn, SnapshotStore } from '../../log/embedded/machine/index.ts'
+import { emitOrWarn, SnapshotStore } from '../../log/embedded/machine/index.ts'
 import type { EmbeddedLog, LogIo } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { hasCode } from '../errors.ts'
@@ -30,7 +30,7 @@ export async function beginAt(log: EmbeddedLog, io: LogIo, start: number): Promi
 }
 
 function snapshotsOf({ path }: EmbeddedLog, { disk }: LogIo): SnapshotStore {
-  const snapshots = new SnapshotStore(disk, path, (event) => insistOn(event, undefined))
+  const snapshots = new SnapshotStore(disk, path, (event) => emitOrWarn(event, undefined))
   snapshots.open()
   return snapshots
 }

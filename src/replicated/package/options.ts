@@ -1,7 +1,7 @@
 /** Checks what a program passes. */
 import { CONNECTION_OPTIONS, ofType, whole } from '../../client/options/index.ts'
 import type { Rule, Rules } from '../../client/options/index.ts'
-import { insistOn, LogError } from '../../log/embedded/machine/index.ts'
+import { emitOrWarn, LogError } from '../../log/embedded/machine/index.ts'
 import type { OpenLogOptions, StateMachineOptions } from '../api.ts'
 
 const CODECS: readonly unknown[] = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -56,6 +56,6 @@ export function checkOptions(
   }
   for (const [key] of given.filter(([it]) => !Object.hasOwn(rules, it))) {
     const message = `The option '${key}' has no effect on the replicated log '${name}'`
-    insistOn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
+    emitOrWarn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
   }
 }

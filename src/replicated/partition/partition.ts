@@ -7,7 +7,7 @@ import type { Address, ClusterClient, TopicMetadata } from '../../client/index.t
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes, MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { asLogError, closed, isRetriable } from '../errors.ts'
+import { asLogError, closed, shouldRetry } from '../errors.ts'
 
 /** A request that takes this long may have gone to a broker that no longer leads. */
 const SUSPICION_MS = 1_000
@@ -93,7 +93,7 @@ export class Partition {
         try {
           return await attempt()
         } catch (error) {
-          if (!isRetriable(error)) throw error
+          if (!shouldRetry(error)) throw error
           await client.pause(retryDelayMs(retryCount, RETRY_DELAY_MS_MAX))
           await this.#refresh()
           if (client.nowMs() >= deadlineMs) throw error

@@ -1,7 +1,7 @@
 /** Opens what a log has in the cluster. */
 import { CONNECT_MS } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { DEFAULTS, insistOn } from '../../log/embedded/machine/index.ts'
+import { DEFAULTS, emitOrWarn } from '../../log/embedded/machine/index.ts'
 import type { LogEvent } from '../../log/embedded/machine/index.ts'
 import type { LogSettings } from '../api.ts'
 import { abortable, asLogError } from '../errors.ts'
@@ -80,7 +80,7 @@ async function open(
   }
   await (settings.exclusive ? fenceOthers() : sync(records))
   // What the program's function throws is an uncaught exception, as in any callback.
-  const report = (event: LogEvent): void => queueMicrotask(() => insistOn(event, onEvent))
+  const report = (event: LogEvent): void => queueMicrotask(() => emitOrWarn(event, onEvent))
   const partitions = { records, manifests: part(meta, 'manifests'), chunks: part(meta, 'chunks') }
   const snapshots = new Snapshots(partitions, report)
   return { header, records, writer, snapshots, report, fenceOthers }

@@ -7,7 +7,7 @@ import { Backoff, checkError, KafkaError, waitForCluster } from '../../client/in
 import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
 import { LogError } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isRetriable } from '../errors.ts'
+import { shouldRetry } from '../errors.ts'
 import type { Topic } from '../partition/partition.ts'
 
 /** The partitions of the topic `NAME.meta`. */
@@ -52,7 +52,7 @@ export async function setUpTopics(
     try {
       return await setUpOnce(client, name, options)
     } catch (error) {
-      if (!isRetriable(error) || !(await backoff.pause())) throw error
+      if (!shouldRetry(error) || !(await backoff.pause())) throw error
     }
   }
 }

@@ -13,7 +13,7 @@ import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, errorName, FetchRequest, FetchResponse } from '../../protocol/index.ts'
-import { connectSoon, offsetTimestamps, RpcError, sendListOffsets } from '../../rpc/index.ts'
+import { connectHedged, offsetTimestamps, RpcError, sendListOffsets } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { FetchTarget } from '../requests/session-partitions.ts'
 import { FetcherSession } from './fetcher-session.ts'
@@ -272,7 +272,9 @@ export class Fetcher implements FollowerListener {
   async #connected(): Promise<NodeConnection> {
     if (this.#connection !== null && !this.#connection.isClosed) return this.#connection
     this.#connection = null
-    const connection = await connectSoon(this.#env.clock, () => this.#env.connectTo(this.leaderId))
+    const connection = await connectHedged(this.#env.clock, () =>
+      this.#env.connectTo(this.leaderId),
+    )
     const version = connection.versionOf(FetchRequest)
     if (this.#isStopped || version === null || version < FETCH_VERSION_MIN) {
       connection.close()

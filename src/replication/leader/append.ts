@@ -119,7 +119,9 @@ function refusedByLog(leader: Leader, producerId: number, refusal: LogRefusal): 
   if (refusal.reason === 'outOfOrderSequence') {
     const { env, state, replica } = leader
     leader.sequenceGaps ??= new UnconfirmedSequenceGaps()
-    if (!leader.sequenceGaps.confirm(producerId, env.clock.monotonicMs(), state.undisputedMs)) {
+    if (
+      !leader.sequenceGaps.confirm(producerId, env.clock.monotonicMs(), state.leadershipConfirmedMs)
+    ) {
       const message = `Cannot append to ${replica.name}, unless this node leads it still: ${refusal.message}`
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }

@@ -70,13 +70,13 @@ describe('the time until which the followers have confirmed their leader', () =>
   test('is when the leader answered the last fetch but one of the slowest follower', () => {
     const state = leaderOf()
     for (const nodeId of [2, 3]) state.fetched(fetchOf(nodeId, 0), 0, 100)
-    expect(state.undisputedMs).toBe(-Infinity)
+    expect(state.leadershipConfirmedMs).toBe(-Infinity)
     state.readAgain(fetchOf(2, 0), 600)
     state.fetched(fetchOf(2, 0), 0, 20_000)
     state.fetched(fetchOf(3, 0), 0, 20_000)
-    expect(state.undisputedMs).toBe(100)
+    expect(state.leadershipConfirmedMs).toBe(100)
     state.fetched(fetchOf(3, 0), 0, 20_001)
-    expect(state.undisputedMs).toBe(600)
+    expect(state.leadershipConfirmedMs).toBe(600)
   })
 
   test('does not advance with the first fetch on a new connection, which may have been delayed', () => {
@@ -85,9 +85,9 @@ describe('the time until which the followers have confirmed their leader', () =>
     const other = { ...fetchOf(2, 0), connection: {} }
     state.fetched(other, 0, 101)
     state.readAgain(fetchOf(2, 0), 500)
-    expect(state.undisputedMs).toBe(-Infinity)
+    expect(state.leadershipConfirmedMs).toBe(-Infinity)
     state.fetched(other, 0, 700)
-    expect(state.undisputedMs).toBe(101)
+    expect(state.leadershipConfirmedMs).toBe(101)
   })
 })
 

@@ -103,13 +103,13 @@ export class LeaderState {
    * No other replica can have led before this time, because every follower in the maximal ISR still
    * followed this leader then. Infinity if there is no such follower.
    */
-  get undisputedMs(): number {
+  get leadershipConfirmedMs(): number {
     const electable = this.followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
     return Math.min(...electable.map(({ confirmedMs }) => confirmedMs))
   }
 
   /**
-   * Records that a confirmation waits for {@link undisputedMs} to reach `nowMs`. A follower that
+   * Records that a confirmation waits for {@link leadershipConfirmedMs} to reach `nowMs`. A follower that
    * has not confirmed yet counts as lagging, as if it lacked a record.
    */
   requestConfirmation(nowMs: number): void {

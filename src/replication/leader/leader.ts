@@ -233,7 +233,7 @@ export class Leader {
     if (state.canHandOver) return this.propose(state.maybeHandOver(nowMs))
     // This controller supports no handover, so the leader declares its log dir offline instead. The
     // controller does not check that the followers are alive then, so the leader does.
-    if (state.undisputedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
+    if (state.leadershipConfirmedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
   }
 
   /** Answers the followers' waiting fetches, because a confirmation needs their next ones. */

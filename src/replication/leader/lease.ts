@@ -57,7 +57,7 @@ export class LeaderLease {
     const env = this.#env
     if (hasControllerLease(env)) return false
     // Below min.insync.replicas, replicas outside the ISR may be elected too (KIP-966).
-    return state.isUnderMinIsr || state.undisputedMs < renewedSinceMs(env)
+    return state.isUnderMinIsr || state.leadershipConfirmedMs < renewedSinceMs(env)
   }
 
   /** True while a confirmation waits for the followers. */
@@ -71,7 +71,7 @@ export class LeaderLease {
    */
   confirm(waitMsMax: number): boolean | Promise<boolean> {
     if (this.#isOver || this.isInDoubt) return false
-    if (this.#state.undisputedMs === Infinity) return true
+    if (this.#state.leadershipConfirmedMs === Infinity) return true
     const { clock } = this.#env
     return new Promise((resolve) => {
       const answer = (isConfirmed: boolean): void => {
@@ -91,9 +91,9 @@ export class LeaderLease {
   /** Call it after a follower's fetch, and after a change of the ISR. */
   update(): void {
     if (this.#pending === null || this.#pending.size === 0) return
-    const { undisputedMs } = this.#state
+    const { leadershipConfirmedMs } = this.#state
     for (const { requestedMs, answer } of this.#pending) {
-      if (requestedMs > undisputedMs) return
+      if (requestedMs > leadershipConfirmedMs) return
       answer(true)
     }
   }
@@ -120,11 +120,11 @@ export class UnconfirmedSequenceGaps {
   /**
    * Returns false if the producer should refresh its metadata and send the batch again.
    *
-   * @param undisputedMs no other replica can have led before this time; Infinity if none can lead
+   * @param leadershipConfirmedMs no other replica can have led before this time; Infinity if none can lead
    */
-  confirm(producerId: number, nowMs: number, undisputedMs: number): boolean {
+  confirm(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
     const sinceMs = this.#sinceMs.get(producerId) ?? nowMs
-    if (undisputedMs > sinceMs) {
+    if (leadershipConfirmedMs > sinceMs) {
       this.#sinceMs.delete(producerId)
       return true
     }

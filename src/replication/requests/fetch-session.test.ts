@@ -58,7 +58,7 @@ describe('FetchSessions', () => {
     const first = planOf(sessions.plan(request(0, 0, [target(0), target(1)]), 0, () => 7))
     expect(first.sessionId).toBe(7)
     for (const part of partitionsOf(first).takeDue())
-      expect(partitionsOf(first).mustTell(part, quiet)).toBe(true)
+      expect(partitionsOf(first).mustIncludeInResponse(part, quiet)).toBe(true)
 
     const second = planOf(sessions.plan(request(7, 1, [target(1, 9)]), 0, () => 8))
     expect(
@@ -69,12 +69,16 @@ describe('FetchSessions', () => {
       [0, 0],
       [1, 9],
     ])
-    expect(partitionsOf(second).mustTell(target(0), quiet)).toBe(false)
-    expect(partitionsOf(second).mustTell(target(1), { ...quiet, highWatermark: 6 })).toBe(true)
-    expect(partitionsOf(second).mustTell(target(1), { ...quiet, highWatermark: 6 })).toBe(false)
-    expect(partitionsOf(second).mustTell(target(0), { ...quiet, records: Buffer.alloc(1) })).toBe(
-      true,
-    )
+    expect(partitionsOf(second).mustIncludeInResponse(target(0), quiet)).toBe(false)
+    expect(
+      partitionsOf(second).mustIncludeInResponse(target(1), { ...quiet, highWatermark: 6 }),
+    ).toBe(true)
+    expect(
+      partitionsOf(second).mustIncludeInResponse(target(1), { ...quiet, highWatermark: 6 }),
+    ).toBe(false)
+    expect(
+      partitionsOf(second).mustIncludeInResponse(target(0), { ...quiet, records: Buffer.alloc(1) }),
+    ).toBe(true)
 
     const third = planOf(sessions.plan(request(7, 2, [], [1]), 0, () => 8))
     expect(
@@ -88,22 +92,22 @@ describe('FetchSessions', () => {
     for (const again of [target(0, 4), { ...target(0, 5), currentLeaderEpoch: 3 }]) {
       const sessions = new FetchSessions(10)
       const first = planOf(sessions.plan(request(0, 0, [target(0, 5)]), 0, () => 7))
-      partitionsOf(first).mustTell(target(0), quiet)
+      partitionsOf(first).mustIncludeInResponse(target(0), quiet)
       const next = planOf(sessions.plan(request(7, 1, [target(0, 5)]), 0, () => 7))
-      expect(partitionsOf(next).mustTell(target(0), quiet)).toBe(false)
+      expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(false)
       const last = planOf(sessions.plan(request(7, 2, [again]), 0, () => 7))
-      expect(partitionsOf(last).mustTell(target(0), quiet)).toBe(true)
-      expect(partitionsOf(last).mustTell(target(0), quiet)).toBe(false)
+      expect(partitionsOf(last).mustIncludeInResponse(target(0), quiet)).toBe(true)
+      expect(partitionsOf(last).mustIncludeInResponse(target(0), quiet)).toBe(false)
     }
   })
 
   test('a partition is in the response once more after its error has cleared', () => {
     const sessions = new FetchSessions(10)
     const plan = planOf(sessions.plan(request(0, 0, [target(0)]), 0, () => 7))
-    partitionsOf(plan).mustTell(target(0), { ...quiet, errorCode: 3 })
+    partitionsOf(plan).mustIncludeInResponse(target(0), { ...quiet, errorCode: 3 })
     const next = planOf(sessions.plan(request(7, 1, []), 0, () => 7))
-    expect(partitionsOf(next).mustTell(target(0), quiet)).toBe(true)
-    expect(partitionsOf(next).mustTell(target(0), quiet)).toBe(false)
+    expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(true)
+    expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(false)
   })
 
   test('refuses unknown sessions, wrong epochs and mixed topic names and ids', () => {

@@ -159,7 +159,7 @@ export class SessionPartitions {
    *
    * @param isRedirected the response sends the consumer to a follower
    */
-  mustTell(target: FetchTarget, outcome: FetchOutcome, isRedirected = false): boolean {
+  mustIncludeInResponse(target: FetchTarget, outcome: FetchOutcome, isRedirected = false): boolean {
     const cached = this.#byKey.get(keyOf(target))
     if (cached === undefined) return true
     const { records, errorCode, highWatermark, logStart } = outcome

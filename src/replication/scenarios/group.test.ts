@@ -28,7 +28,7 @@ interface Metadata extends LeaderAssignment {
   readonly active: ReadonlyMap<number, number>
 }
 
-type Answer =
+type FetchReply =
   | { readonly kind: 'error'; readonly errorCode: number }
   | { readonly kind: 'diverging'; readonly epoch: number; readonly endOffset: number }
   | { readonly kind: 'records'; readonly entries: readonly Entry[]; readonly highWatermark: number }
@@ -50,7 +50,7 @@ type Message =
       readonly epoch: number
       readonly request: number
       readonly offset: number
-      readonly answer: Answer
+      readonly answer: FetchReply
     }
   | { readonly kind: 'alter'; readonly from: number; readonly life: number; readonly ask: Ask }
   | {
@@ -229,7 +229,7 @@ class Group {
     if (!replica.isUp) return
     const { fetch, epoch, lastEpoch, request } = message
     const { life } = this.#replicas[fetch.nodeId - 1] as Replica
-    const send = (answer: Answer): void => {
+    const send = (answer: FetchReply): void => {
       const offset = fetch.fetchOffset
       const to = fetch.nodeId
       this.#soup.push({ kind: 'fetched', to, life, epoch, request, offset, answer })

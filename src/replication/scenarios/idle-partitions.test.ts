@@ -155,7 +155,7 @@ describe('a follower in whose session the partition is idle', () => {
     await pass(5_000)
     const ageMs = (index: number) =>
       present(cluster.broker(1).process, 'it runs').io.clock.monotonicMs() -
-      leaderOf(index).state.undisputedMs
+      leaderOf(index).state.leadershipConfirmedMs
     expect(ageMs(0)).toBeLessThan(1_000)
     expect(await cluster.world.settle(Promise.resolve(leaderOf().lease.confirm(100)))).toBe(true)
     cluster.metadataDelayMs.set(1, 60_000)

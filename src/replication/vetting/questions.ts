@@ -38,7 +38,7 @@ type ProbeSequence = Generator<Probe, ProbeResult, ProbeResponse>
 const TIMEOUT_MS = 5_000
 
 /** True if a consumer's fetch is a probe. No real consumer fetches at that offset. */
-export function isQuestion({ fetchOffset, lastFetchedEpoch }: Probe): boolean {
+export function isLogEndProbe({ fetchOffset, lastFetchedEpoch }: Probe): boolean {
   return fetchOffset === INT64_MAX && lastFetchedEpoch >= 0
 }
 

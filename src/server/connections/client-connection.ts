@@ -263,7 +263,7 @@ export class ClientConnection implements ResponseOwner {
     if (this.throttle.holds(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
     if (!this.#memory.admits(next)) return false
-    if (this.turns.mayGoOn()) return true
+    if (this.turns.hasTimeLeft()) return true
     this.#awaitTurn()
     return false
   }

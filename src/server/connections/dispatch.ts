@@ -1,5 +1,5 @@
 /** Decodes a request frame, calls the handler for its API key, and encodes the response. */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -98,7 +98,7 @@ class Call<Services extends NodeServices> {
   #context: RequestContext
   readonly #startedMs: number
   readonly #meter: Meter | null
-  #pace: Pace
+  #yielder: Yielder
   /** The request or its response has {@link LARGE_ELEMENTS}. */
   #isLarge = false
   #decoded: unknown
@@ -122,11 +122,11 @@ class Call<Services extends NodeServices> {
       quotas?.hasQuotas && origin.throttle
         ? new Meter(quotas, clock, origin.throttle, request.api.key, this.#context)
         : null
-    this.#pace = new Pace(this.#meter?.time ?? origin.turns)
+    this.#yielder = new Yielder(this.#meter?.time ?? origin.turns)
   }
 
   start(): Exchange {
-    const { message, elementCount, reader } = decodeBody(this.#request, this.#pace)
+    const { message, elementCount, reader } = decodeBody(this.#request, this.#yielder)
     const decodedBytes = elementCount * ELEMENT_BYTES
     this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
     const response = this.#isLarge ? this.#inTurns(message, reader) : this.#respond(message, reader)
@@ -136,7 +136,7 @@ class Call<Services extends NodeServices> {
   /** Runs the handler in a later turn than the decoding. */
   async #inTurns(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
     const decoded = await message
-    return this.#pace.inTurn(() => this.#respond(decoded, reader))
+    return this.#yielder.runInLaterTurn(() => this.#respond(decoded, reader))
   }
 
   #respond(decoded: unknown, reader: Reader): EncodedResponse {
@@ -144,7 +144,9 @@ class Call<Services extends NodeServices> {
     if (reservationBytes > 0) return this.#respondWithReservation(reservationBytes, reader)
     const handled = this.#handle(reader)
     if (!this.#isLarge) return this.#completeWhenReady(handled)
-    return Promise.resolve(handled).then((draft) => this.#pace.inTurn(() => this.#complete(draft)))
+    return Promise.resolve(handled).then((draft) =>
+      this.#yielder.runInLaterTurn(() => this.#complete(draft)),
+    )
   }
 
   /**
@@ -186,7 +188,7 @@ class Call<Services extends NodeServices> {
       if (granted === null && !this.#isLarge) return await answer()
       await granted
       this.#joinHeavyClients()
-      return await this.#pace.inTurn(answer)
+      return await this.#yielder.runInLaterTurn(answer)
     } finally {
       sharedResponses.leave()
       memory.endBuilding()
@@ -227,7 +229,7 @@ class Call<Services extends NodeServices> {
     const turns = this.#shared.admission.turns.heavy
     if (this.#meter !== null) this.#meter.time.turns = turns
     this.#context = { ...this.#context, turns }
-    this.#pace = new Pace(this.#meter?.time ?? turns)
+    this.#yielder = new Yielder(this.#meter?.time ?? turns)
   }
 
   async #build(reader: Reader): Promise<BuiltResponse> {
@@ -236,7 +238,7 @@ class Call<Services extends NodeServices> {
       const draft = this.#recordCompletion(response)
       return { draft, frame: await this.#encode(draft) }
     }
-    return this.#isLarge ? this.#pace.inTurn(finish) : finish()
+    return this.#isLarge ? this.#yielder.runInLaterTurn(finish) : finish()
   }
 
   #handle(reader: Reader): Handled {
@@ -278,7 +280,7 @@ class Call<Services extends NodeServices> {
     const { api, version, header } = this.#request
     const { correlationId } = header
     const encoded = this.#isLarge
-      ? this.#pace.finish(encodeResponseInSteps(api.response, version, correlationId, draft))
+      ? this.#yielder.finish(encodeResponseInSteps(api.response, version, correlationId, draft))
       : encodeResponse(api.response, version, correlationId, draft)
     return this.#meter === null ? encoded : this.#meter.chargeEncoding(encoded)
   }
@@ -286,11 +288,11 @@ class Call<Services extends NodeServices> {
 
 function contextOf(origin: Origin, { version, header }: RequestFrame): RequestContext {
   // Field by field, because V8 is slow to add fields to a spread.
-  const { session, onceGone, identify, turns, memory, throttle, unsupported, order } = origin
+  const { session, onDisconnect, identify, turns, memory, throttle, unsupported, order } = origin
   const clientId = header.clientId ?? ''
   return {
     session,
-    onceGone,
+    onDisconnect,
     identify,
     turns,
     memory,
@@ -312,7 +314,7 @@ interface Body {
   readonly reader: Reader
 }
 
-function decodeBody(request: RequestFrame, pace: Pace): Body {
+function decodeBody(request: RequestFrame, yielder: Yielder): Body {
   const { api, version, body } = request
   if (body.end < LONG_FRAME_BYTES) return decodeAtOnce(request, body)
   try {
@@ -323,7 +325,7 @@ function decodeBody(request: RequestFrame, pace: Pace): Body {
     // It has more elements, or it is malformed. Decoding in steps tells which.
     if (!(error instanceof WireError)) throw error
   }
-  const message = pace.finish(api.request.decodeInSteps(body, version))
+  const message = yielder.finish(api.request.decodeInSteps(body, version))
   const elementCount = message instanceof Promise ? body.elementCountMax : body.elementCount
   return { message, elementCount, reader: body }
 }

@@ -3,7 +3,7 @@
  * delayed fetch does in Kafka's purgatory), and then rereads those that have changed. Usually only
  * that wait allocates a promise.
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { awaitBytes } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome } from '../../replication/index.ts'
@@ -23,14 +23,15 @@ const EMPTY_READS_PER_STEP = 16
 
 /** Reads the partitions from the index `first` on, and then responds or waits. */
 export function readFrom(fetch: Fetch, first: number): FetchResult {
-  const { reads, reader, pace } = fetch
+  const { reads, reader, yielder } = fetch
   for (let index = first, emptyCount = 0; index < reads.length; index++) {
     const read = reads[index] as Read
     if (fetch.context.memory.isClosed) return abandon(fetch)
     // A partition that has not changed during the wait keeps its outcome.
     if (read.partition !== null) continue
     const isNewStep = emptyCount % EMPTY_READS_PER_STEP === 0
-    if (isNewStep && !pace.mayGoOn()) return pace.rest().then(() => readFrom(fetch, index))
+    if (isNewStep && !yielder.hasTimeLeft())
+      return yielder.yield().then(() => readFrom(fetch, index))
     const found = reader.find(fetch, read.target)
     const outcome =
       found instanceof Promise
@@ -89,7 +90,13 @@ function respondOrWait(fetch: Fetch): FetchResult {
   if (isDue) return readAgain(fetch)
   const isReadCommitted = request.isolationLevel === READ_COMMITTED
   const wanted = { minBytes: request.minBytes - readBytes, isReadCommitted }
-  const woken = awaitBytes(broker.io.clock, lists, wanted, reader.waitMs(fetch), context.onceGone)
+  const woken = awaitBytes(
+    broker.io.clock,
+    lists,
+    wanted,
+    reader.waitMs(fetch),
+    context.onDisconnect,
+  )
   return woken.then((isWanted) => (isWanted ? readInTurn(fetch) : abandon(fetch)))
 }
 
@@ -99,7 +106,7 @@ function respondOrWait(fetch: Fetch): FetchResult {
  */
 function readInTurn(fetch: Fetch): FetchResult {
   const { turns } = fetch.context
-  if (turns.mayGoOn()) return readAgain(fetch)
+  if (turns.hasTimeLeft()) return readAgain(fetch)
   // Read inside the callback, so that the time counts before the next one is called.
   const read = async (): Promise<Response> => readAgain(fetch)
   return new Promise((resolve) => turns.wait(() => resolve(read())))
@@ -144,7 +151,7 @@ function readAgain(fetch: Fetch): FetchResult {
   // Newer metadata may have other leaders or ACLs.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
-  fetch.pace = new Pace(context.turns)
+  fetch.yielder = new Yielder(context.turns)
   session?.readAgain(context.session, broker.io.clock.monotonicMs())
   if (session === null) resetReads(fetch, (read) => isNewImage || !reader.isUpToDate(fetch, read))
   else fetch.reads = session.takeDue().map((target) => new Read(target))

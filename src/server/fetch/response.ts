@@ -20,7 +20,7 @@ export function responseOf(fetch: Fetch): Response {
   let hints: LeaderHints | null = null
   for (const read of reads) {
     const { target, partition, outcome, preferredReplica } = read
-    const isNew = session?.mustTell(target, outcome, preferredReplica >= 0) ?? true
+    const isNew = session?.mustIncludeInResponse(target, outcome, preferredReplica >= 0) ?? true
     if (partition !== null) {
       partition.traffic.fetches += 1
       // As in Kafka, a wrong offset or epoch and a failed log dir are expected, and no failures.

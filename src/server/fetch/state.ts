@@ -1,5 +1,5 @@
 /** The state of a Fetch in progress, on which the other files of this folder work. */
-import type { Pace } from '../../io/index.ts'
+import type { Yielder } from '../../io/index.ts'
 import type { FoundPartition } from '../../leading/index.ts'
 import { failedFetch } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome, FetchPlan } from '../../replication/index.ts'
@@ -15,7 +15,7 @@ export interface Fetch {
   readonly context: RequestContext
   readonly plan: FetchPlan
   readonly reader: Reader
-  pace: Pace
+  yielder: Yielder
   /** The metadata when the reads began. */
   image: unknown
   reads: Read[]

@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { canMove, LogError } from '../../log/index.ts'
 import { AlterReplicaLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
@@ -24,10 +24,10 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
   async handle(broker, { dirs }, { turns }) {
     // As in Apache Kafka, the last log dir that names a partition counts.
     const wishes = new Map<string, RequestedMove>()
-    const pace = new Pace(turns)
+    const yielder = new Yielder(turns)
     for (const { path, topics } of dirs) {
       for (const { name: topic, partitions } of topics) {
-        await pace.map(partitions, (partition) => {
+        await yielder.map(partitions, (partition) => {
           wishes.set(partitionName(topic, partition), { topic, partition, path })
         })
       }
@@ -36,7 +36,7 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
     const open = answers.values()
     const work = async (): Promise<void> => {
       for (const answer of open) {
-        if (!pace.mayGoOn()) await pace.rest()
+        if (!yielder.hasTimeLeft()) await yielder.yield()
         answer.errorCode = await alter(broker, answer.wish)
       }
     }

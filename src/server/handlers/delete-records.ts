@@ -2,7 +2,7 @@
  * DeleteRecords (21): moves the log start, here and on all replicas that are alive; the space comes
  * back when whole segments lie below it (KIP-107).
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { findRecovered } from '../../leading/index.ts'
 import type { TopicGate } from '../../leading/index.ts'
@@ -27,10 +27,10 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
   async handle(broker, request, { turns, useGate }) {
     const { clock } = broker.io
     const endMs = clock.monotonicMs() + request.timeoutMs
-    const pace = new Pace(turns)
+    const yielder = new Yielder(turns)
     const topics: Array<{ name: string; partitions: LocalDeletion[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
-      const partitions = await pace.map([...offsets], ([partitionIndex, offset]) =>
+      const partitions = await yielder.map([...offsets], ([partitionIndex, offset]) =>
         deleteUpTo(broker, name, partitionIndex, offset, useGate),
       )
       topics.push({ name, partitions })

@@ -3,7 +3,7 @@
  * and what it means (KIP-226, KIP-569).
  */
 import { topicNameProblem } from '../../controller/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import {
   configResourceTypes,
   describeBrokerConfigs,
@@ -39,8 +39,8 @@ export const describeConfigs = defineHandler(DescribeConfigsApi, {
   async handle(services: NodeServices, request, { turns }) {
     // Use only the last entry for each resource: its response is hundreds of times larger.
     const resources = new Map(request.resources.map((it) => [resourceKeyOf(it), it])).values()
-    const pace = new Pace(turns)
-    return { results: await pace.map([...resources], (it) => describe(services, request, it)) }
+    const yielder = new Yielder(turns)
+    return { results: await yielder.map([...resources], (it) => describe(services, request, it)) }
   },
 })
 

@@ -2,7 +2,7 @@
  * DescribeProducers (61): the idempotent and transactional producers that a partition remembers
  * (KIP-664).
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { findLeader } from '../../leading/index.ts'
 import type { FoundPartition } from '../../leading/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
@@ -25,11 +25,11 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
     sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
   rights: gated((asking) => topicGate(asking, 'READ')),
   async handle(broker, request, { turns, useGate }) {
-    const pace = new Pace(turns)
+    const yielder = new Yielder(turns)
     const topics: TopicResponse[] = []
     const named = new NamedPartitions()
     for (const { name, partitionIndexes } of request.topics) {
-      const partitions = await pace.map(partitionIndexes, (index) => {
+      const partitions = await yielder.map(partitionIndexes, (index) => {
         // Refuse duplicates, because a partition may have a hundred thousand producers.
         if (!named.add(name, index)) return refusal(index, errorCodes.INVALID_REQUEST)
         // Tools ask about all topics that DescribeTopicPartitions shows, also those under restore.

@@ -102,7 +102,7 @@ function send(count: number, minBytes = 1, isNode = false, turns = new Turns(clo
     apiVersion: 12,
     turns,
     memory: memory,
-    onceGone: (handler: () => void) => {
+    onDisconnect: (handler: () => void) => {
       leave = handler
       return () => {}
     },
@@ -188,7 +188,7 @@ describe('the memory of a Fetch', () => {
 test('a woken Fetch that must wait for its turn reads within that turn', async () => {
   const turns = new Turns(clock, 'requests')
   const { sizes } = send(1, 1e6, false, turns)
-  turns.mayGoOn = () => false
+  turns.hasTimeLeft = () => false
   wake(1e6)
   await readOnce()
   expect(allowed).toHaveLength(1)

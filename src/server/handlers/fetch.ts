@@ -2,9 +2,9 @@
  * Fetch (1): reads whole batches. This file checks the rights and updates the sender's session
  * (KIP-227), in which only partitions with news are read. `../fetch/` reads, waits and responds.
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
-import { isQuestion } from '../../replication/index.ts'
+import { isLogEndProbe } from '../../replication/index.ts'
 import { noReservation } from '../response-sizes.ts'
 import { consumer } from '../fetch/consumer.ts'
 import { readFrom } from '../fetch/fetching.ts'
@@ -63,14 +63,14 @@ export const fetch = defineHandler(FetchApi, {
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
     plan.partitions?.arrive(session, nowMs, circumstancesOf(broker, request, apiVersion, follower))
-    const client = named.some(isQuestion) ? vetting : consumer
+    const client = named.some(isLogEndProbe) ? vetting : consumer
     const state = {
       broker,
       request,
       context,
       plan,
       reader: follower === null ? client : followerOf(follower),
-      pace: new Pace(context.turns),
+      yielder: new Yielder(context.turns),
       image: broker.image(),
       reads: (plan.partitions?.takeDue() ?? named).map((target) => new Read(target)),
       readBytes: 0,
@@ -85,7 +85,7 @@ export const fetch = defineHandler(FetchApi, {
 const vetting: Reader = {
   ...consumer,
   read: (state, read, led) =>
-    led === errorCodes.NOT_LEADER_OR_FOLLOWER && isQuestion(read.target)
+    led === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.target)
       ? state.broker.partitions.answer(read.target)
       : consumer.read(state, read, led),
 }
@@ -93,7 +93,7 @@ const vetting: Reader = {
 /** True if a broker only asks what this node's logs hold. It reads no record, so it needs no READ. */
 function isVetting({ topics, sessionEpoch }: Request): boolean {
   const asksOnly =
-    topics.length > 0 && topics.every(({ partitions }) => partitions.every(isQuestion))
+    topics.length > 0 && topics.every(({ partitions }) => partitions.every(isLogEndProbe))
   return asksOnly && sessionEpoch === -1
 }
 

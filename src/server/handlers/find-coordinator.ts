@@ -2,7 +2,7 @@
  * FindCoordinator (10): which broker serves a group, a transactional id or a share-partition. Until
  * version 3 one key, from 4 on many, each with its own error (KIP-699).
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { coordinatorTopics, endpointOf } from '../../metadata/index.ts'
 import { errorCodes, errorMessage, FindCoordinatorApi } from '../../protocol/index.ts'
 import type { FindCoordinatorResponse } from '../../protocol/index.ts'
@@ -35,7 +35,7 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
   },
   async handle(broker, request, { apiVersion, session, turns }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
-    const coordinators = await new Pace(turns).map(keys, (key) =>
+    const coordinators = await new Yielder(turns).map(keys, (key) =>
       request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
         ? refusal(key, errorCodes.INVALID_REQUEST, SHARE_KEY_WANTED)
         : find(broker, request.keyType, key, session.listenerName),

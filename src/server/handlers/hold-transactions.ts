@@ -1,6 +1,6 @@
 /** HoldTransactions: keeps `__transaction_state` still while a backup reads the ends of all logs. */
 import { HOLD_MS_MAX } from '../../coordinators/transactions/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { findPartition, findRecovered } from '../../leading/index.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -24,7 +24,7 @@ export const holdTransactions = defineHandler(HoldTransactionsApi, {
       hold.begin(request.holdMs)
       await awaitCommits(broker, request)
     }
-    const partitions = await new Pace(turns).map(request.partitions, (one) => endOf(broker, one))
+    const partitions = await new Yielder(turns).map(request.partitions, (one) => endOf(broker, one))
     if (request.holdMs <= 0) hold.end()
     return { partitions }
   },

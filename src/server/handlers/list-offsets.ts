@@ -1,7 +1,7 @@
 /**
  * ListOffsets (2): offsets by time, and the special timestamps (KIP-79, KIP-734, KIP-405).
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { findLeader, findPartition, findRecovered } from '../../leading/index.ts'
 import type { FoundPartition } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -56,11 +56,11 @@ async function listAll(
   request: Request,
   context: RequestContext,
 ): Promise<Draft<typeof ListOffsetsResponse>> {
-  const pace = new Pace(context.turns)
+  const yielder = new Yielder(context.turns)
   const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
   const named = new NamedPartitions()
   for (const { name, partitions } of request.topics) {
-    const answers = await pace.map(partitions, (asked) => {
+    const answers = await yielder.map(partitions, (asked) => {
       const { partitionIndex } = asked
       // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
       if (!named.add(name, partitionIndex))

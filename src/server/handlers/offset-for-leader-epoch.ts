@@ -2,7 +2,7 @@
  * OffsetForLeaderEpoch (23): where an epoch ended, so that a consumer or follower finds out what of
  * its log was truncated (KIP-101, KIP-279, KIP-320).
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { withPartition } from '../../leading/index.ts'
 import type { FoundPartition } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -28,10 +28,10 @@ export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
     asking.access.has('CLUSTER_ACTION', 'CLUSTER') ? () => 0 : topicGate(asking, 'DESCRIBE'),
   ),
   async handle(broker, request, { turns, useGate }) {
-    const pace = new Pace(turns)
+    const yielder = new Yielder(turns)
     const topics: Draft<typeof OffsetForLeaderEpochResponse>['topics'][number][] = []
     for (const { topic, partitions } of request.topics) {
-      const answers = await pace.map(partitions, (asked) =>
+      const answers = await yielder.map(partitions, (asked) =>
         withPartition(broker, { name: topic }, asked.partition, useGate, (found) =>
           lookUpEpochEnd(found, asked),
         ),

@@ -1,6 +1,6 @@
 /** The APIs for committed offsets. Each needs a right on the group and one on each topic. */
 import { groupRequests, vouchForTxnOffsets } from '../../coordinators/groups/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { findPartition, UNVERIFIED } from '../../leading/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import {
@@ -143,10 +143,10 @@ export const offsetHandlers: readonly Handler[] = [
       if (groups.length <= GROUPS_AT_ONCE) {
         return broker.groups.ask(groupRequests.offsetFetch, { ...request, groups }, context)
       }
-      const pace = new Pace(context.turns)
+      const yielder = new Yielder(context.turns)
       const answers: GroupResponses[number][] = []
       for (let from = 0; from < groups.length; from += GROUPS_AT_ONCE) {
-        while (!pace.mayGoOn()) await pace.rest()
+        while (!yielder.hasTimeLeft()) await yielder.yield()
         const some = { ...request, groups: groups.slice(from, from + GROUPS_AT_ONCE) }
         const answer = await broker.groups.ask(groupRequests.offsetFetch, some, context)
         answers.push(...(answer.groups ?? []))

@@ -1,7 +1,7 @@
 /**
  * Produce (0): validate each batch, append it, answer when `acks` is satisfied.
  *
- * `startSurveys` may first have other threads decompress the batches. For each partition,
+ * `summarizeInThreads` may first have other threads decompress the batches. For each partition,
  * `findWritable` then checks rights and leadership, and `#produceTo` has the other checks in their
  * order. `RefusedBatches.appendInOrder` leads through `Partition.append` to
  * `replication/leader/append.ts`, and the request waits in `replication/requests/acks.ts`.
@@ -9,7 +9,7 @@
  * acks=0 gets no response. acks=1 waits for the leader's write, and with `flush.before.ack` for its
  * flush. acks=all waits for the high watermark.
  */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { askGate, findTopic, findWritable } from '../../leading/index.ts'
 import type { FoundPartition, TopicRef } from '../../leading/index.ts'
 import { errorCodes, errorMessage, ProduceApi } from '../../protocol/index.ts'
@@ -20,7 +20,7 @@ import {
   isTransactional,
   readBatchHeader,
 } from '../../records/index.ts'
-import type { ProduceRules, Refusal, Survey } from '../../records/index.ts'
+import type { ProduceRules, Refusal, BatchSummary } from '../../records/index.ts'
 import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
@@ -31,8 +31,8 @@ import type { Handled, RequestContext } from '../handler.ts'
 import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
 import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
-import { startSurveys } from '../surveys/surveyor.ts'
-import type { Surveys } from '../surveys/surveyor.ts'
+import { summarizeInThreads } from '../summaries/summarizer.ts'
+import type { BatchSummaries } from '../summaries/summarizer.ts'
 import { isInternalTopic } from '../topic-names.ts'
 import { verifyProduce, withoutTransactionalId } from '../produce-verification.ts'
 
@@ -133,8 +133,8 @@ class ProduceCall {
   readonly #request: Request
   readonly #context: RequestContext
   readonly #responses: TopicResult[]
-  readonly #pace: Pace
-  #surveys: Surveys | null = null
+  readonly #yielder: Yielder
+  #summaries: BatchSummaries | null = null
   #pending: PendingAcks | null = null
   #topicIndex = 0
   #turnBytes = 0
@@ -149,14 +149,15 @@ class ProduceCall {
     this.#broker = broker
     this.#request = request
     this.#context = context
-    this.#pace = new Pace(context.turns)
+    this.#yielder = new Yielder(context.turns)
     this.#responses = request.topicData.map(emptyResult)
   }
 
   /** The usual request is appended at once, and needs a promise only to wait for its acks. */
   start(): Handled<Response> {
-    const surveying = startSurveys(this.#broker, this.#request, this.#context)
-    if (surveying !== null || !this.#context.order.isFirst) return this.#appendInOrder(surveying)
+    const summarizing = summarizeInThreads(this.#broker, this.#request, this.#context)
+    if (summarizing !== null || !this.#context.order.isFirst)
+      return this.#appendInOrder(summarizing)
     return this.#append()
   }
 
@@ -164,13 +165,13 @@ class ProduceCall {
    * Waits for the worker threads, then for the connection's earlier requests, and then for a time
    * slice of the event loop.
    */
-  async #appendInOrder(surveying: Promise<Surveys> | null): Promise<Response | null> {
+  async #appendInOrder(summarizing: Promise<BatchSummaries> | null): Promise<Response | null> {
     const { order, turns, chargeTime } = this.#context
-    if (surveying !== null) this.#surveys = await surveying
+    if (summarizing !== null) this.#summaries = await summarizing
     if (!order.isFirst) await order.whenFirst()
-    while (!turns.mayGoOn()) await this.#pace.rest()
+    while (!turns.hasTimeLeft()) await this.#yielder.yield()
     const handled = this.#isAbandoned ? null : this.#append()
-    chargeTime?.(this.#surveys?.spentMs ?? 0)
+    chargeTime?.(this.#summaries?.spentMs ?? 0)
     return handled
   }
 
@@ -194,7 +195,8 @@ class ProduceCall {
       const ref = this.#refOf(topic)
       const image = findTopic(this.#broker, ref)
       while (results.length < topic.partitionData.length) {
-        if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return this.#resumeLater(null)
+        if (this.#turnBytes >= TURN_BYTES || !this.#yielder.hasTimeLeft())
+          return this.#resumeLater(null)
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
           ? findWritable(this.#broker, ref, data.index, this.#context.useGate, image)
@@ -208,7 +210,7 @@ class ProduceCall {
 
   /** @param opening the next partition, whose log is being opened or moved. Null: the time is up. */
   async #resumeLater(opening: Promise<FoundPartition> | null): Promise<void> {
-    const found = await (opening ?? this.#pace.rest())
+    const found = await (opening ?? this.#yielder.yield())
     if (found !== undefined) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
@@ -235,7 +237,7 @@ class ProduceCall {
     context.order.tookEffect()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#response()
-    const stopWatching = context.onceGone(() => pending.giveUp())
+    const stopWatching = context.onDisconnect(() => pending.giveUp())
     return pending.settled(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       stopWatching()
       if (this.#hasTimedOutInDoubt) throw new LeaderInDoubt()
@@ -331,10 +333,10 @@ class ProduceCall {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
-    const survey = this.#surveys?.byRecords.get(data.records)
-    const checked = checkProduced(data.records, this.#rulesOf(found), survey)
+    const summary = this.#summaries?.byRecords.get(data.records)
+    const checked = checkProduced(data.records, this.#rulesOf(found), summary)
     this.#turnBytes += checked.decompressedBytes
-    this.#context.memory.decompressedBytes += decompressedSizeOf(checked, survey)
+    this.#context.memory.decompressedBytes += decompressedSizeOf(checked, summary)
     if (!checked.ok) {
       const { kind, message, recordErrors } = checked.refusal
       result.recordErrors = recordErrors.map((error) => ({
@@ -385,11 +387,14 @@ class ProduceCall {
 }
 
 /** Roughly what was decompressed for a batch, by this thread or by another. */
-function decompressedSizeOf(checked: ReturnType<typeof checkProduced>, survey?: Survey): number {
+function decompressedSizeOf(
+  checked: ReturnType<typeof checkProduced>,
+  summary?: BatchSummary,
+): number {
   if (!checked.ok)
     return checked.refusal.kind === 'messageTooLarge' ? Infinity : checked.decompressedBytes
-  if (survey === undefined) return checked.decompressedBytes
-  const [, , largestRecordBytes] = survey
+  if (summary === undefined) return checked.decompressedBytes
+  const [, , largestRecordBytes] = summary
   return largestRecordBytes * checked.batch.header.recordCount
 }
 

@@ -1,5 +1,5 @@
 /** RestoreAppend: appends archived batches as they are, and answers as for acks=all. */
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { findWritableLeader } from '../../leading/index.ts'
 import type { FoundPartition } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -60,9 +60,9 @@ class RestoreCall {
   async append(): Promise<void> {
     const { turns, useGate } = this.#context
     const { topicId, partitions } = this.#request
-    const pace = new Pace(turns)
+    const yielder = new Yielder(turns)
     for (const step of partitions) {
-      while (!pace.mayGoOn()) await pace.rest()
+      while (!yielder.hasTimeLeft()) await yielder.yield()
       const found = findWritableLeader(this.#broker, { topicId }, step.partitionIndex, useGate)
       if (found instanceof Promise) await found.then((late) => this.#appendStep(late, step))
       else this.#appendStep(found, step)
@@ -70,7 +70,7 @@ class RestoreCall {
   }
 
   async respond(): Promise<Draft<typeof RestoreAppendResponse>> {
-    const stopWatching = this.#context.onceGone(() => this.#pending.giveUp())
+    const stopWatching = this.#context.onDisconnect(() => this.#pending.giveUp())
     await this.#pending.settled(this.#broker.io.clock, this.#request.timeoutMs)
     stopWatching()
     const moves = this.#newStarts.map(async ({ partition, start, result }) => {

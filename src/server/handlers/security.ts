@@ -1,6 +1,6 @@
 /** The APIs that describe ACLs, quotas and SCRAM users. `controller-requests.ts` changes them. */
 import { errorResponse } from '../../controller/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { patternKey } from '../../metadata/index.ts'
 import type { ScramImage } from '../../metadata/index.ts'
 import {
@@ -46,7 +46,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
       return DescribeAclsApi.refuse(filter, errorCodes.INVALID_REQUEST, errorMessage)
     }
     const resources = new Map<string, Resource>()
-    await new Pace(turns).map(candidatesOf(services.image().acls, filter), (acl) => {
+    await new Yielder(turns).map(candidatesOf(services.image().acls, filter), (acl) => {
       if (!matchesAclFilter(acl, filter)) return
       const { resourceType, patternType, resourceName } = acl
       const key = patternKey(resourceType, patternType, resourceName)

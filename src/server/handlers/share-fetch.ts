@@ -2,7 +2,7 @@
  * ShareFetch (78) and ShareAcknowledge (79): a member of a share group acquires records at their
  * partition's leader, and says what became of them. `leading/share/` does the work.
  */
-import type { ShareAnswer } from '../../leading/index.ts'
+import type { SharePartitionResponse } from '../../leading/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
 import { ShareAcknowledgeApi, ShareFetchApi } from '../../protocol/index.ts'
 import { LoadSharePartitionsApi } from '../../protocol/own/index.ts'
@@ -54,7 +54,7 @@ const shareAcknowledge = defineHandler(ShareAcknowledgeApi, {
     if ('errorCode' in answers) {
       return ShareAcknowledgeApi.refuse(request, answers.errorCode, answers.errorMessage)
     }
-    const fieldsOf = ({ unacknowledged }: ShareAnswer) => unacknowledged ?? NO_ERROR
+    const fieldsOf = ({ unacknowledged }: SharePartitionResponse) => unacknowledged ?? NO_ERROR
     return responseOf(broker, request.groupId, context, answers, fieldsOf)
   },
 })
@@ -82,11 +82,11 @@ function responseOf<Fields extends object>(
   broker: Broker,
   groupId: string | null,
   { session }: RequestContext,
-  answers: readonly ShareAnswer[],
-  fieldsOf: (answer: ShareAnswer) => Fields,
+  answers: readonly SharePartitionResponse[],
+  fieldsOf: (answer: SharePartitionResponse) => Fields,
 ) {
   const hints = new LeaderHints(broker, session.listenerName)
-  const partitionOf = (answer: ShareAnswer) => {
+  const partitionOf = (answer: SharePartitionResponse) => {
     const { index, refused, unacknowledged } = answer
     const isMoved = [refused, unacknowledged].some((one) => one && needsLeaderHint(one.errorCode))
     const currentLeader = (isMoved ? hints.leaderOf(answer, index) : undefined) ?? UNKNOWN_LEADER

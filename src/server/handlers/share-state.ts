@@ -6,7 +6,7 @@ import type {
   StateRequest,
   StateResult,
 } from '../../coordinators/share-state/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import {
   DeleteShareGroupStateApi,
   InitializeShareGroupStateApi,
@@ -67,7 +67,7 @@ async function forEachPartition<Item extends { partition: number }, Result exten
   const calls = topics.flatMap(({ topicId, partitions }) =>
     partitions.map((item) => ({ ...item, groupId, topicId })),
   )
-  const answers = await new Pace(turns).all(calls, async (call) => ({
+  const answers = await new Yielder(turns).all(calls, async (call) => ({
     ...(await shareCoordinator.ask(request, call)),
     partition: call.partition,
   }))

@@ -2,7 +2,7 @@
 import { compileRe2, indexesByTopic } from '../../base/index.ts'
 import type { Re2Pattern } from '../../base/index.ts'
 import { STATES, transactionRequests } from '../../coordinators/transactions/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { DescribeTransactionsApi, errorCodes, ListTransactionsApi } from '../../protocol/index.ts'
 import { allTransactions } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
@@ -38,7 +38,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
     },
     async handle(broker, request, { turns }) {
       const ids = [...new Set(request.transactionalIds)]
-      const states = await new Pace(turns).all(ids, async (transactionalId) => {
+      const states = await new Yielder(turns).all(ids, async (transactionalId) => {
         const txn = await broker.transactions.ask(
           transactionRequests.describeTransaction,
           transactionalId,
@@ -84,8 +84,8 @@ export const transactionAdminHandlers: readonly Handler[] = [
       const producerIds = new Set(request.producerIdFilters)
       const { durationFilter } = request
       const nowMs = broker.io.clock.wallMs()
-      const pace = new Pace(turns)
-      const listed = await pace.map(all, ([transactionalId, { state, producerId, startMs }]) => {
+      const yielder = new Yielder(turns)
+      const listed = await yielder.map(all, ([transactionalId, { state, producerId, startMs }]) => {
         const isWanted =
           (states.size === 0 || states.has(state)) &&
           (producerIds.size === 0 || producerIds.has(producerId)) &&
@@ -93,7 +93,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
         return isWanted ? { transactionalId, producerId, transactionState: state } : null
       })
       const wanted = listed.filter((one) => one !== null)
-      const transactionStates = pattern ? await withMatchingIds(wanted, pattern, pace) : wanted
+      const transactionStates = pattern ? await withMatchingIds(wanted, pattern, yielder) : wanted
       if (transactionStates === null)
         return ListTransactionsApi.refuse(request, errorCodes.INVALID_REGULAR_EXPRESSION)
       return {
@@ -109,11 +109,11 @@ export const transactionAdminHandlers: readonly Handler[] = [
 async function withMatchingIds<T extends { readonly transactionalId: string }>(
   listings: readonly T[],
   pattern: Re2Pattern,
-  pace: Pace,
+  yielder: Yielder,
 ): Promise<T[] | null> {
   const matching: T[] = []
   for (const listing of listings) {
-    if (!pace.mayGoOn()) await pace.turn()
+    if (!yielder.hasTimeLeft()) await yielder.yieldUntilTimeLeft()
     const isMatch = pattern.matches(listing.transactionalId, MATCH_STEPS_MAX)
     if (isMatch === null) return null
     if (isMatch) matching.push(listing)

@@ -1,7 +1,7 @@
 /** The APIs with which producers and coordinators run transactions (KIP-98, KIP-679, KIP-890). */
 import { partitionName, partitionsOf } from '../../base/index.ts'
 import { transactionRequests } from '../../coordinators/transactions/index.ts'
-import { Pace } from '../../io/index.ts'
+import { Yielder } from '../../io/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import {
   AddOffsetsToTxnApi,
@@ -71,7 +71,7 @@ export const transactionHandlers: readonly Handler[] = [
     },
     async handle(broker, request, { apiVersion, turns }) {
       if (apiVersion >= BATCHED_SINCE) {
-        const resultsByTransaction = await new Pace(turns).all(request.transactions, (asked) =>
+        const resultsByTransaction = await new Yielder(turns).all(request.transactions, (asked) =>
           add(broker, asked, apiVersion),
         )
         return { resultsByTransaction }
@@ -144,7 +144,7 @@ export const transactionHandlers: readonly Handler[] = [
           partitions.map((result) => ({ marker, topic: name, result })),
         ),
       )
-      await new Pace(turns).all(writes, async ({ marker, topic, result }) => {
+      await new Yielder(turns).all(writes, async ({ marker, topic, result }) => {
         result.errorCode = await broker.markers.write(marker, {
           topic,
           partition: result.partitionIndex,

@@ -1,5 +1,5 @@
 /** Samples a broker's {@link LastHour} by the wall clock, and answers the routes from it. */
-import type { NodeHistory } from '../../http/index.ts'
+import type { MetricsHistory } from '../../http/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
@@ -9,11 +9,11 @@ import { STEP_MS } from './slots.ts'
 /** A later sample would not fit those of the other nodes. */
 const LATE_MS_MAX = 5_000
 
-export interface RunningHistory extends NodeHistory {
+export interface RunningMetricsHistory extends MetricsHistory {
   close(): void
 }
 
-export function startHistory(broker: Broker): RunningHistory {
+export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
   const { clock } = broker.io
   let hour = new LastHour(broker)
   let lastSlot: number | null = null
@@ -53,6 +53,6 @@ async function finish<T>(clock: Clock, steps: Iterator<void, T>): Promise<T> {
   for (;;) {
     const step = steps.next()
     if (step.done === true) return step.value
-    if (budget.isSpent()) await budget.rest()
+    if (budget.isSpent()) await budget.yield()
   }
 }

@@ -1,21 +1,21 @@
 /** Loads the history a moment after the broker's start, so that the start does not wait for it. */
-import type { NodeHistory } from '../../http/index.ts'
+import type { MetricsHistory } from '../../http/index.ts'
 import type { Broker } from '../services.ts'
-import type { RunningHistory } from './history-driver.ts'
+import type { RunningMetricsHistory } from './history-driver.ts'
 
 const LOAD_AFTER_MS = 1_000
 
 /** `get` loads it at once if need be. */
-export function startHistorySoon(broker: Broker): {
-  readonly get: () => Promise<NodeHistory>
+export function startMetricsHistorySoon(broker: Broker): {
+  readonly get: () => Promise<MetricsHistory>
   readonly close: () => void
 } {
-  let loading: Promise<RunningHistory> | undefined
-  let running: RunningHistory | undefined
+  let loading: Promise<RunningMetricsHistory> | undefined
+  let running: RunningMetricsHistory | undefined
   let isClosed = false
-  const get = (): Promise<RunningHistory> =>
-    (loading ??= import('./history-driver.ts').then(({ startHistory }) => {
-      running = startHistory(broker)
+  const get = (): Promise<RunningMetricsHistory> =>
+    (loading ??= import('./history-driver.ts').then(({ startMetricsHistory }) => {
+      running = startMetricsHistory(broker)
       if (isClosed) running.close()
       return running
     }))

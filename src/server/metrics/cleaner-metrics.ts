@@ -4,60 +4,60 @@ import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 import { byOpenLog } from './collecting.ts'
 
-type CleanerFigures = NonNullable<Broker['logs']['cleaner']>['figures']
+type CleanerStats = NonNullable<Broker['logs']['cleaner']>['stats']
 
 /** Registers them all. Call once. */
 export function registerCleanerMetrics(broker: Broker): void {
   const { io, logs } = broker
-  const figures = logs.cleaner?.figures
-  if (figures === undefined) return
+  const stats = logs.cleaner?.stats
+  if (stats === undefined) return
   const { metrics } = io.telemetry
-  registerBacklog(io, figures)
-  registerRounds(metrics, figures)
+  registerBacklog(io, stats)
+  registerRounds(metrics, stats)
   registerUncleanable(broker)
 }
 
-function registerBacklog(io: Broker['io'], figures: CleanerFigures): void {
+function registerBacklog(io: Broker['io'], stats: CleanerStats): void {
   const { metrics } = io.telemetry
   metrics.register({
     name: 'kafka_log_logcleanermanager_max_dirty_percent',
     help: 'Dirty share of the dirtiest log',
     kind: 'gauge',
-    collect: () => [{ value: 100 * figures.lastSearch.dirtyRatio }],
+    collect: () => [{ value: 100 * stats.lastSearch.dirtyRatio }],
   })
   metrics.register({
     name: 'kafka_log_logcleanermanager_time_since_last_run_ms',
     help: 'Time since the cleaner last looked for work',
     kind: 'gauge',
-    collect: () => [{ value: io.clock.monotonicMs() - figures.lastSearch.atMs }],
+    collect: () => [{ value: io.clock.monotonicMs() - stats.lastSearch.atMs }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_max_compaction_delay_secs',
     help: 'By how much a log has exceeded max.compaction.lag.ms',
     kind: 'gauge',
-    collect: () => [{ value: figures.lastSearch.overdueMs / 1000 }],
+    collect: () => [{ value: stats.lastSearch.overdueMs / 1000 }],
   })
 }
 
-function registerRounds(metrics: Metrics, figures: CleanerFigures): void {
+function registerRounds(metrics: Metrics, stats: CleanerStats): void {
   metrics.register({
     name: 'kafka_log_logcleaner_max_clean_time_secs',
     help: 'Duration of the last round',
     kind: 'gauge',
-    collect: () => [{ value: (figures.lastRound?.tookMs ?? 0) / 1000 }],
+    collect: () => [{ value: (stats.lastRound?.tookMs ?? 0) / 1000 }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_max_buffer_utilization_percent',
     help: 'Share of its key map that the last round used',
     kind: 'gauge',
-    collect: () => [{ value: 100 * (figures.lastRound?.mapUtilization ?? 0) }],
+    collect: () => [{ value: 100 * (stats.lastRound?.mapUtilization ?? 0) }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_cleaner_recopy_percent',
     help: 'Share of the bytes that the last round kept',
     kind: 'gauge',
     collect: () => {
-      const { bytesBefore = 0, bytesAfter = 0 } = figures.lastRound ?? {}
+      const { bytesBefore = 0, bytesAfter = 0 } = stats.lastRound ?? {}
       return [{ value: (100 * bytesAfter) / Math.max(bytesBefore, 1) }]
     },
   })
@@ -65,19 +65,19 @@ function registerRounds(metrics: Metrics, figures: CleanerFigures): void {
     name: 'highwater_log_cleaner_rounds_total',
     help: 'Completed rounds',
     kind: 'counter',
-    collect: () => [{ value: figures.rounds }],
+    collect: () => [{ value: stats.rounds }],
   })
   metrics.register({
     name: 'highwater_log_cleaner_input_bytes_total',
     help: 'Size of the segments that the cleaner has compacted',
     kind: 'counter',
-    collect: () => [{ value: figures.bytesBefore }],
+    collect: () => [{ value: stats.bytesBefore }],
   })
   metrics.register({
     name: 'highwater_log_cleaner_output_bytes_total',
     help: 'Size of those segments after their compaction',
     kind: 'counter',
-    collect: () => [{ value: figures.bytesAfter }],
+    collect: () => [{ value: stats.bytesAfter }],
   })
 }
 

@@ -2,7 +2,7 @@
  * What collectors share. The walks over partitions take one step for each (see `Samples`). They
  * follow one image of the metadata, which never changes, so they meet no partition twice.
  */
-import type { HistogramFigures, Sample, Samples } from '../../io/index.ts'
+import type { HistogramStats, Sample, Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import type { Partition } from '../../replication/index.ts'
@@ -71,7 +71,7 @@ export function* countPartitions(
 
 /** The series of one histogram, in seconds. They are taken at once, so that they add up. */
 export function histogramSamples(
-  { buckets, sumMs, count }: HistogramFigures,
+  { buckets, sumMs, count }: HistogramStats,
   boundsMs: readonly number[],
   labels: Sample['labels'] = {},
 ): Sample[] {

@@ -11,14 +11,14 @@ export function registerJournalMetrics(broker: Broker): void {
     help: 'Size of the commit journal. When it is full, partitions flush their own files',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => byDir(broker, (figures) => [{ value: figures.sizeBytes }]),
+    collect: () => byDir(broker, (stats) => [{ value: stats.sizeBytes }]),
   })
   metrics.register({
     name: 'highwater_journal_used_bytes',
     help: 'Bytes of the commit journal that recovery would read after a crash',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => byDir(broker, (figures) => [{ value: figures.usedBytes }]),
+    collect: () => byDir(broker, (stats) => [{ value: stats.usedBytes }]),
   })
   metrics.register({
     name: 'highwater_journal_flush_seconds',
@@ -26,9 +26,9 @@ export function registerJournalMetrics(broker: Broker): void {
     kind: 'summary',
     labels: ['logdirectory'],
     collect: () =>
-      byDir(broker, (figures) => [
-        { suffix: '_sum', value: figures.flushMs / 1000 },
-        { suffix: '_count', value: figures.flushes },
+      byDir(broker, (stats) => [
+        { suffix: '_sum', value: stats.flushMs / 1000 },
+        { suffix: '_count', value: stats.flushes },
       ]),
   })
   metrics.register({
@@ -36,14 +36,14 @@ export function registerJournalMetrics(broker: Broker): void {
     help: 'Commits of single partitions that the flushes of the journal covered',
     kind: 'counter',
     labels: ['logdirectory'],
-    collect: () => byDir(broker, (figures) => [{ value: figures.commits }]),
+    collect: () => byDir(broker, (stats) => [{ value: stats.commits }]),
   })
 }
 
-function byDir(broker: Broker, samplesOf: (figures: JournalStats) => readonly Sample[]): Sample[] {
-  return broker.logs.dirs.flatMap(({ path, journalFigures }) =>
-    journalFigures === null
+function byDir(broker: Broker, samplesOf: (stats: JournalStats) => readonly Sample[]): Sample[] {
+  return broker.logs.dirs.flatMap(({ path, journalStats }) =>
+    journalStats === null
       ? []
-      : samplesOf(journalFigures).map((sample) => ({ ...sample, labels: { logdirectory: path } })),
+      : samplesOf(journalStats).map((sample) => ({ ...sample, labels: { logdirectory: path } })),
   )
 }

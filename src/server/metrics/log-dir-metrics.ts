@@ -70,7 +70,7 @@ export function registerSpaceMetrics({ disk, telemetry }: Io, dirs: readonly Log
 
 async function spaceOf(disk: Disk, { path, failure }: LogDirStatus): Promise<DiskSpace | null> {
   try {
-    return failure === null ? await disk.spaceLater(path) : null
+    return failure === null ? await disk.spaceAsync(path) : null
   } catch (error) {
     if (error instanceof DiskError) return null
     throw error

@@ -22,7 +22,7 @@ function registerElection(metrics: Metrics, quorum: Quorum): void {
     help: "1, with this node's role in the quorum as a label",
     kind: 'gauge',
     labels: ['current_state'],
-    collect: () => [{ labels: { current_state: quorum.figures.role }, value: 1 }],
+    collect: () => [{ labels: { current_state: quorum.stats.role }, value: 1 }],
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_current_leader',
@@ -40,7 +40,7 @@ function registerElection(metrics: Metrics, quorum: Quorum): void {
     name: 'kafka_server_raftmetrics_current_vote',
     help: 'Node id for which this node has voted in this epoch; -1 for none',
     kind: 'gauge',
-    collect: () => single(quorum.figures.votedId ?? UNKNOWN),
+    collect: () => single(quorum.stats.votedId ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_number_of_voters',
@@ -55,7 +55,7 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
     name: 'kafka_server_raftmetrics_high_watermark',
     help: 'High watermark of the metadata log; -1 if this node knows none',
     kind: 'gauge',
-    collect: () => single(quorum.figures.highWatermark ?? UNKNOWN),
+    collect: () => single(quorum.stats.highWatermark ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_log_end_offset',
@@ -69,7 +69,7 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
     kind: 'gauge',
     labels: ['voter'],
     collect: () =>
-      Array.from(quorum.figures.voterLags, ([id, value]) => ({
+      Array.from(quorum.stats.voterLags, ([id, value]) => ({
         labels: { voter: String(id) },
         value,
       })),
@@ -77,7 +77,7 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
 }
 
 function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): void {
-  const { records } = quorum.figures
+  const { records } = quorum.stats
   const seconds = (): number => clock.monotonicMs() / MS_PER_SECOND
   const appendRate = new RecentQuotient(clock, () => [records.appended, seconds()])
   const fetchRate = new RecentQuotient(clock, () => [records.fetched, seconds()])
@@ -103,7 +103,7 @@ function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): v
 }
 
 function registerTraffic(metrics: Metrics, quorum: Quorum): void {
-  const { traffic } = quorum.figures
+  const { traffic } = quorum.stats
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_request_total',
     help: 'Requests that this node has sent to voters',

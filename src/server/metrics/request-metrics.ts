@@ -5,7 +5,7 @@ import type { Api } from '../../protocol/index.ts'
 import { histogramSamples } from './collecting.ts'
 import { ErrorCounts } from './error-counts.ts'
 
-interface ApiFigures {
+interface ApiStats {
   readonly labels: { readonly request: string }
   readonly times: Histogram
   readonly errors: ErrorCounts
@@ -13,7 +13,7 @@ interface ApiFigures {
 
 /** Times and errors of requests by API: plain numbers on the hot path, read during a scrape. */
 export class RequestMetrics {
-  readonly #figures = new Map<number, ApiFigures>()
+  readonly #stats = new Map<number, ApiStats>()
 
   constructor(metrics: Metrics) {
     metrics.register({
@@ -57,19 +57,19 @@ export class RequestMetrics {
    * @returns true if the response has an error
    */
   observe(api: Api, version: number, response: unknown, elapsedMs: number): boolean {
-    const figures = this.#figures.get(api.key) ?? this.#begin(api)
-    figures.times.add(elapsedMs)
-    return response !== null && figures.errors.add(response, version)
+    const stats = this.#stats.get(api.key) ?? this.#begin(api)
+    stats.times.add(elapsedMs)
+    return response !== null && stats.errors.add(response, version)
   }
 
-  #begin({ key, name, response }: Api): ApiFigures {
+  #begin({ key, name, response }: Api): ApiStats {
     const times = new Histogram(LATENCY_BUCKETS_MS)
-    const figures = { labels: { request: name }, times, errors: new ErrorCounts(response.shape) }
-    this.#figures.set(key, figures)
-    return figures
+    const stats = { labels: { request: name }, times, errors: new ErrorCounts(response.shape) }
+    this.#stats.set(key, stats)
+    return stats
   }
 
-  *#collect(samplesOf: (figures: ApiFigures) => readonly Sample[]): Samples {
-    for (const figures of this.#figures.values()) yield* samplesOf(figures)
+  *#collect(samplesOf: (stats: ApiStats) => readonly Sample[]): Samples {
+    for (const stats of this.#stats.values()) yield* samplesOf(stats)
   }
 }

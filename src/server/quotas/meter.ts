@@ -180,9 +180,9 @@ class RequestTime implements TurnSource {
     this.spentMs += spentMs
   }
 
-  mayGoOn(): boolean {
+  hasTimeLeft(): boolean {
     this.tick()
-    return this.turns.mayGoOn()
+    return this.turns.hasTimeLeft()
   }
 
   wait(resume: () => void, isPassedOver?: boolean): void {

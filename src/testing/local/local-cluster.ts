@@ -117,7 +117,7 @@ export class LocalCluster implements Backend {
       await this.administer((client) => committedOffsets(client, CLIENT_ID, null))
       if (users !== null) {
         await this.administer((client) => users.store(client))
-        await this.nodes.settle((image) => users.areStoredIn(image))
+        await this.nodes.waitForMetadata((image) => users.areStoredIn(image))
       }
       await this.registry?.open(users?.login() ?? null)
       if (dir !== undefined) this.dir = newFolderIn(dir)
@@ -172,7 +172,7 @@ export class LocalCluster implements Backend {
     const placing = this.#placeBroker(id, options.rack ?? rackOf(id, this.#options))
     this.#placing = placing.catch(() => {})
     await this.#formatAndStart([await placing])
-    await this.nodes.settle(({ cluster }) => cluster.isAlive(id))
+    await this.nodes.waitForMetadata(({ cluster }) => cluster.isAlive(id))
     return this.nodes.broker(id)
   }
 
@@ -184,7 +184,7 @@ export class LocalCluster implements Backend {
       if (broker.state !== 'stopped') await broker.stop()
       await this.administer((client) => unregisterBroker(client, broker.id))
       this.nodes.remove(broker)
-      await this.nodes.settle(({ cluster }) => cluster.broker(broker.id) === undefined)
+      await this.nodes.waitForMetadata(({ cluster }) => cluster.broker(broker.id) === undefined)
     })
     await this.gateway.remove(broker.id)
   }
@@ -221,7 +221,7 @@ export class LocalCluster implements Backend {
     await this.administer((client) =>
       alterConfigs(client, { kind: 'group', name: id }, changes, false),
     )
-    await this.nodes.settle(({ configs }) => {
+    await this.nodes.waitForMetadata(({ configs }) => {
       const stored = configs.of(configResourceTypes.GROUP, id)
       return changes.every(({ name, value }) => (stored.get(name) ?? null) === value)
     })

@@ -40,7 +40,7 @@ export async function moveLeader(
   if (replicas.includes(target.id) && !isr.includes(target.id)) {
     const isInSync = (image: MetadataImage | null): boolean =>
       stateOf(image, place)?.isr.includes(target.id) === true
-    await nodes.settle(isInSync)
+    await nodes.waitForMetadata(isInSync)
     if (!isInSync(nodes.image))
       throw nodes.failure(`Cannot ${action} to broker ${target.id}: it is not in sync`)
   }
@@ -54,7 +54,7 @@ export async function moveLeader(
       if (errorCode !== errorCodes.ELECTION_NOT_NEEDED) checkError(errorCode, action, errorMessage)
     }
   })
-  await nodes.settle((image) => stateOf(image, place)?.leader === target.id)
+  await nodes.waitForMetadata((image) => stateOf(image, place)?.leader === target.id)
   return target
 }
 
@@ -104,7 +104,7 @@ async function reassign(
   })
   const unfinishedIn = (image: MetadataImage | null): Move[] =>
     moves.filter((move) => stateOf(image, move)?.replicas.join() !== move.replicas.join())
-  await nodes.settle((image) => unfinishedIn(image).length === 0)
+  await nodes.waitForMetadata((image) => unfinishedIn(image).length === 0)
   const stuck = unfinishedIn(nodes.image)
   if (stuck.length === 0) return
   const cancellations = stuck.map((move) => ({ ...move, replicas: null }))

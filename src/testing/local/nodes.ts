@@ -168,7 +168,7 @@ export class Nodes {
       // As a service manager does when a clean stop takes too long.
       await stage.betweenEvents(() => processes.forEach((process) => process.kill()))
     }
-    await this.settle(({ cluster }) =>
+    await this.waitForMetadata(({ cluster }) =>
       processes.every((it) => !isStopped(it) || !cluster.isAlive(it.id)),
     )
     const end = async (): Promise<void> => {
@@ -198,15 +198,15 @@ export class Nodes {
       const advice = 'A node needs a majority of the controllers. heal() starts all nodes together'
       throw this.failure(`Cannot finish the start of ${namesOf(starting())}. ${advice}`)
     }
-    await this.settle((image) => processes.every(({ id }) => isInSync(image, id)))
+    await this.waitForMetadata((image) => processes.every(({ id }) => isInSync(image, id)))
   }
 
   /**
    * Fast-forwards until the metadata satisfies `holds` and has reached the brokers. Gives up
    * silently, because the test's other faults may make that impossible on purpose.
    */
-  async settle(holds: (image: MetadataImage) => boolean): Promise<void> {
-    const isSettled = (): boolean => {
+  async waitForMetadata(holds: (image: MetadataImage) => boolean): Promise<void> {
+    const holdsEverywhere = (): boolean => {
       const { image } = this
       if (image === null || this.controllers.every(({ state }) => state !== 'running')) return true
       const serving = this.all.filter(({ id }) => image.cluster.isAlive(id))
@@ -214,7 +214,7 @@ export class Nodes {
         holds(image) && serving.every(({ metadata }) => metadata === null || holds(metadata.image))
       )
     }
-    await this.#stage.runUntil(isSettled, REACTION_MS_MAX)
+    await this.#stage.runUntil(holdsEverywhere, REACTION_MS_MAX)
     await this.#stage.runFor(FOLLOW_MS)
   }
 

@@ -67,7 +67,7 @@ export class RegistryPort {
     const first = await this.#stage.pacer.fastForward(() => this.#forward(listSubjects(admin)))
     if (first.status !== 200)
       throw this.#nodes.failure(`Cannot start the schema registry: ${String(first.body)}`)
-    await this.#nodes.settle(({ topics }) => topics.byName(SCHEMAS_TOPIC) !== undefined)
+    await this.#nodes.waitForMetadata(({ topics }) => topics.byName(SCHEMAS_TOPIC) !== undefined)
   }
 
   async close(): Promise<void> {

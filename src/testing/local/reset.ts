@@ -69,7 +69,7 @@ function openQueues({ gateway, nodes }: LocalCluster): Map<Layout, number> {
 /** A queue is set up only when it is opened. Without its settings and its dead letters it loses jobs. */
 async function setUpAgain(local: LocalCluster, queues: ReadonlyMap<Layout, number>): Promise<void> {
   for (const [layout, partitions] of queues) {
-    await local.nodes.settle(({ topics }) =>
+    await local.nodes.waitForMetadata(({ topics }) =>
       Object.values(layout).every((it: string) => !topics.byName(it)),
     )
     await local.administer((client) => setUpQueue(client, layout, { partitions }))

@@ -27,7 +27,7 @@ export class LocalTopics {
         this.#given.set(name, options)
       }
     })
-    await this.#cluster.nodes.settle((image) =>
+    await this.#cluster.nodes.waitForMetadata((image) =>
       [...topics.keys()].every((name) => image.topics.byName(name)),
     )
   }

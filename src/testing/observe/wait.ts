@@ -1,6 +1,6 @@
 /** Runs a client operation with a time limit, and explains a failure. */
 import { retryDelayMs } from '../../base/index.ts'
-import { mayPass } from '../../client/index.ts'
+import { isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Backend, Subject } from '../backend.ts'
 import { messageOf, TestClusterError } from '../errors.ts'
@@ -46,7 +46,7 @@ export async function waitFor<T>(backend: Backend, wait: Wait, attempt: Attempt<
         if (!(result instanceof NotYet)) return result
         last = result
       } catch (error) {
-        if (isOver || isWrite || !mayPass(error)) throw error
+        if (isOver || isWrite || !isRetriable(error)) throw error
         last = new NotYet(problemOf(error))
         // The old client would ask the same broker again, which may be cut off.
         void client.close()

@@ -52,9 +52,9 @@ describe('work that takes time', () => {
       see('soon')
       io.clock.soon(() => see('soon'))
     })
-    void io.disk.statLater?.('/').then(async () => {
+    void io.disk.statAsync?.('/').then(async () => {
       see('disk')
-      await io.disk.statLater?.('/')
+      await io.disk.statAsync?.('/')
       see('disk')
     })
     const cancelled = io.clock.after(200, () => see('cancelled'))

@@ -206,7 +206,7 @@ describe('injected faults', () => {
     await world.settle(file.sync())
     expect(world.nowMs).toBeGreaterThan(5_000)
     machine.volume.stall(60_000)
-    await world.settle(file.readLater(Buffer.alloc(1), 0))
+    await world.settle(file.readAsync(Buffer.alloc(1), 0))
     expect(world.nowMs).toBeGreaterThan(65_000)
   })
 })
@@ -264,7 +264,7 @@ describe('a dead process', () => {
     const outcomes = new Set<string>()
     for (let seed = 1; seed <= 60; seed++) {
       const { machine, process, file } = await setup(seed)
-      void file.writeLater([Buffer.from('ab')], 0)
+      void file.writeAsync([Buffer.from('ab')], 0)
       process.kill()
       outcomes.add(read(machine.process('q').io.disk))
     }

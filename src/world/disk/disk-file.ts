@@ -38,7 +38,7 @@ export class SimDiskFile implements DiskFile, Owned {
     return this.#write(effect, bytes, position)
   }
 
-  writeLater(buffers: readonly Uint8Array[], position: number): Promise<number> {
+  writeAsync(buffers: readonly Uint8Array[], position: number): Promise<number> {
     const closed = this.#closedError('write to', true)
     if (closed !== null) return Promise.reject(closed)
     const bytes = Buffer.concat(buffers)
@@ -67,7 +67,7 @@ export class SimDiskFile implements DiskFile, Owned {
     return this.#gate.now('read', 'read', this.path, () => this.#read(target, position))
   }
 
-  readLater(target: Uint8Array, position: number): Promise<number> {
+  readAsync(target: Uint8Array, position: number): Promise<number> {
     const closed = this.#closedError('read')
     if (closed !== null) return Promise.reject(closed)
     return this.#gate.later('read', 'read', this.path, () => this.#read(target, position))
@@ -107,8 +107,8 @@ export class SimDiskFile implements DiskFile, Owned {
         file.write(pages(bytes, position), position)
         file.#syncNow(() => image.completeWrite(image.mark))
       },
-      writeLater: async (bytes, position) => {
-        await file.writeLater(pages(bytes, position), position)
+      writeAsync: async (bytes, position) => {
+        await file.writeAsync(pages(bytes, position), position)
         const { mark } = image
         await file.#syncLater(mark, false, () => image.completeWrite(mark))
       },
@@ -147,7 +147,7 @@ export class SimDiskFile implements DiskFile, Owned {
     })
   }
 
-  truncateLater(sizeBytes: number): Promise<void> {
+  truncateAsync(sizeBytes: number): Promise<void> {
     const closed = this.#closedError('truncate', true)
     if (closed !== null) return Promise.reject(closed)
     return this.#gate.later('truncate', 'truncate', this.path, () => {

@@ -45,7 +45,7 @@ class SimDisk implements Disk {
     return this.#gate.now('open', 'open', path, () => this.#open(path, mode))
   }
 
-  openLater(path: string, mode: OpenMode): Promise<DiskFile> {
+  openAsync(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.#gate.later('open', 'open', path, () => this.#open(path, mode))
   }
 
@@ -78,7 +78,7 @@ class SimDisk implements Disk {
     return this.#gate.now('stat', 'stat', path, () => this.#stat(path))
   }
 
-  statLater(path: string): Promise<FileStat | null> {
+  statAsync(path: string): Promise<FileStat | null> {
     return this.#gate.later('stat', 'stat', path, () => this.#stat(path))
   }
 
@@ -93,7 +93,7 @@ class SimDisk implements Disk {
     return this.#gate.now('list', 'list', path, () => this.#list(path))
   }
 
-  listLater(path: string): Promise<DirectoryEntry[]> {
+  listAsync(path: string): Promise<DirectoryEntry[]> {
     return this.#gate.later('list', 'list', path, () => this.#list(path))
   }
 
@@ -110,7 +110,7 @@ class SimDisk implements Disk {
     )
   }
 
-  makeDirectoryLater(path: string): Promise<void> {
+  makeDirectoryAsync(path: string): Promise<void> {
     return this.#gate.later('makeDirectory', 'create directory', path, () =>
       this.#volume.makeDirectory(path),
     )
@@ -120,7 +120,7 @@ class SimDisk implements Disk {
     this.#gate.now('rename', 'rename', from, () => this.#rename(from, to))
   }
 
-  renameLater(from: string, to: string): Promise<void> {
+  renameAsync(from: string, to: string): Promise<void> {
     return this.#gate.later('rename', 'rename', from, () => this.#rename(from, to))
   }
 
@@ -152,7 +152,7 @@ class SimDisk implements Disk {
     this.#gate.now('remove', 'remove', path, () => this.#remove(path))
   }
 
-  async removeLater(path: string): Promise<void> {
+  async removeAsync(path: string): Promise<void> {
     await this.#gate.later('remove', 'remove', path, () => this.#remove(path))
   }
 
@@ -197,7 +197,7 @@ class SimDisk implements Disk {
     return this.#gate.now('space', 'measure', path, () => this.#space())
   }
 
-  spaceLater(path: string): Promise<DiskSpace> {
+  spaceAsync(path: string): Promise<DiskSpace> {
     return this.#gate.later('space', 'measure', path, () => this.#space())
   }
 

@@ -145,8 +145,8 @@ describe('file content after a power cut', () => {
       await disk.syncDirectory('/d')
       file.write([Buffer.alloc(2 * PAGE_BYTES, 'w')], 0)
       const direct = await file.openDirect?.()
-      await direct?.writeLater(Buffer.from('d'), PAGE_BYTES)
-      void direct?.writeLater(Buffer.from('r'), 2 * PAGE_BYTES)
+      await direct?.writeAsync(Buffer.from('d'), PAGE_BYTES)
+      void direct?.writeAsync(Buffer.from('r'), 2 * PAGE_BYTES)
     }
     const firstBytes = (machine: Machine): string => {
       const text = diskOf(machine).readFile('/d/f').toString()

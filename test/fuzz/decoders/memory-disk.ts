@@ -15,7 +15,7 @@ export class MemoryDisk implements Disk {
     return new MemoryFile(this, path)
   }
 
-  async openLater(path: string, mode: OpenMode): Promise<DiskFile> {
+  async openAsync(path: string, mode: OpenMode): Promise<DiskFile> {
     return this.open(path, mode)
   }
 
@@ -47,14 +47,14 @@ export class MemoryDisk implements Disk {
 
   makeDirectory(): void {}
 
-  async makeDirectoryLater(): Promise<void> {}
+  async makeDirectoryAsync(): Promise<void> {}
 
   rename(from: string, to: string): void {
     this.files.set(to, this.readFile(from))
     this.files.delete(from)
   }
 
-  async renameLater(from: string, to: string): Promise<void> {
+  async renameAsync(from: string, to: string): Promise<void> {
     this.rename(from, to)
   }
 
@@ -66,7 +66,7 @@ export class MemoryDisk implements Disk {
     for (const { name } of this.list(path)) this.files.delete(`${path}/${name}`)
   }
 
-  async removeLater(path: string): Promise<void> {
+  async removeAsync(path: string): Promise<void> {
     this.files.delete(path)
     this.removeTree(path)
   }
@@ -81,7 +81,7 @@ export class MemoryDisk implements Disk {
     return { freeBytes: 2 ** 40, totalBytes: 2 ** 40 }
   }
 
-  async spaceLater(): ReturnType<Disk['spaceLater']> {
+  async spaceAsync(): ReturnType<Disk['spaceAsync']> {
     return this.space()
   }
 }
@@ -105,7 +105,7 @@ class MemoryFile implements DiskFile {
     return bytes.copy(this.#disk.readFile(this.path), position)
   }
 
-  async writeLater(buffers: readonly Uint8Array[], position: number): Promise<number> {
+  async writeAsync(buffers: readonly Uint8Array[], position: number): Promise<number> {
     return this.write(buffers, position)
   }
 
@@ -115,7 +115,7 @@ class MemoryFile implements DiskFile {
     return found.length
   }
 
-  async readLater(target: Uint8Array, position: number): Promise<number> {
+  async readAsync(target: Uint8Array, position: number): Promise<number> {
     return this.read(target, position)
   }
 
@@ -123,7 +123,7 @@ class MemoryFile implements DiskFile {
 
   syncNow(): void {}
 
-  async truncateLater(sizeBytes: number): Promise<void> {
+  async truncateAsync(sizeBytes: number): Promise<void> {
     this.truncate(sizeBytes)
   }
 

@@ -25,8 +25,8 @@ import {
   movesToCancel,
 } from '../../decommission/decommission-driver.ts'
 import type { Ending } from '../../decommission/decommission-driver.ts'
-import { isRunning, nextSteps, survey } from '../../decommission/survey.ts'
-import type { Steps, Survey } from '../../decommission/survey.ts'
+import { isRunning, nextSteps, describeLeavingBroker } from '../../decommission/leaving-broker.ts'
+import type { Steps, LeavingBroker } from '../../decommission/leaving-broker.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { planAsJson } from '../../reassign/plan-file.ts'
@@ -103,7 +103,7 @@ async function decommission(
   options: DecommissionOptions,
 ): Promise<void> {
   const balancesBytes = options.balance === 'bytes'
-  const found = await survey(client, id, balancesBytes)
+  const found = await describeLeavingBroker(client, id, balancesBytes)
   if (found.broker === undefined && found.held.length === 0) await checkUnfinished(client, found)
   const steps = nextSteps(found)
   const advice = await adviceOn(client, found)
@@ -135,7 +135,10 @@ async function decommission(
  * Refuses an id of which the cluster knows nothing. All that a finished run can leave is the rate
  * of a broker that was down at its end, or busy with other moves.
  */
-async function checkUnfinished(client: ClusterClient, { id, others }: Survey): Promise<void> {
+async function checkUnfinished(
+  client: ClusterClient,
+  { id, others }: LeavingBroker,
+): Promise<void> {
   if ((await heldRate(client, id)) !== null) return
   const registered = others.map((other) => other.id).join(', ')
   throw new UsageError(
@@ -153,7 +156,7 @@ function endingText(id: number, ending: Ending): string {
 }
 
 async function printDryRun(
-  found: Survey,
+  found: LeavingBroker,
   steps: Steps,
   advice: Advice,
   options: DecommissionOptions,
@@ -177,7 +180,7 @@ async function printDryRun(
 }
 
 function workText(
-  found: Survey,
+  found: LeavingBroker,
   { moves, underway }: Steps,
   { throttle }: DecommissionOptions,
 ): string {

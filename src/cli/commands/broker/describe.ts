@@ -10,7 +10,7 @@ import {
   rolesOn,
 } from '../../../client/admin/index.ts'
 import type { Broker, BrokerRoles, LogDir } from '../../../client/admin/index.ts'
-import { formatAddress, mayPass } from '../../../client/index.ts'
+import { formatAddress, isRetriable } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
@@ -90,7 +90,7 @@ async function logDirsOf(client: ClusterClient, broker: Broker): Promise<LogDir[
   try {
     return await describeLogDirs(client, broker.id)
   } catch (error) {
-    if (!mayPass(error)) throw error
+    if (!isRetriable(error)) throw error
     note((error as Error).message)
     failPartly()
     return null

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { describeLogDirs, isBrokerCordoned, listBrokers } from '../../../client/admin/index.ts'
 import type { Broker } from '../../../client/admin/index.ts'
-import { ClusterClient, KafkaError, mayPass, UnreachableError } from '../../../client/index.ts'
+import { ClusterClient, KafkaError, isRetriable, UnreachableError } from '../../../client/index.ts'
 import { RpcError } from '../../../rpc/index.ts'
 import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
@@ -70,7 +70,7 @@ async function withCordon(
     return { ...broker, isCordoned: isBrokerCordoned(dirs), cordonedLogDirs }
   } catch (error) {
     const isRefusal = [KafkaError, RpcError, UnreachableError].some((kind) => error instanceof kind)
-    if (isRefusal || mayPass(error)) return unknown
+    if (isRefusal || isRetriable(error)) return unknown
     throw error
   } finally {
     await client.close()

@@ -18,7 +18,7 @@ import { outlookOf, pauseWarning } from '../../grow/outlook.ts'
 import type { Outlook } from '../../grow/outlook.ts'
 import { planGrowth } from '../../grow/plan.ts'
 import type { GrowthPlan, SettingChange } from '../../grow/plan.ts'
-import { survey } from '../../grow/survey.ts'
+import { fetchClusterState } from '../../grow/cluster-state.ts'
 import { oneLine } from '../../output.ts'
 import { copyBytesOf } from '../../reassign/planner.ts'
 import type { Sizes } from '../../reassign/planner.ts'
@@ -60,7 +60,7 @@ export function register(cluster: Command): void {
 
 async function grow(client: ClusterClient, options: Options): Promise<void> {
   const isJson = options.format === 'json'
-  const found = await survey(client)
+  const found = await fetchClusterState(client)
   const plan = planGrowth(found)
   for (const warning of pauseWarning(found)) note(warning)
   if (!isJson) printText(planText(plan, found.sizes))

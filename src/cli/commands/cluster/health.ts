@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
 import type { Health } from '../../../client/admin/index.ts'
-import { mayPass } from '../../../client/index.ts'
+import { isRetriable } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   countArgument,
@@ -78,7 +78,7 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
   try {
     return healthOf(await lookAtCluster(client), nodes)
   } catch (error) {
-    if (isLast || !mayPass(error)) throw error
+    if (isLast || !isRetriable(error)) throw error
     // A missing login looks like a lost connection, but waiting does not help.
     const refusal = await missingLogin(error, client)
     if (refusal !== null) throw refusal

@@ -125,15 +125,15 @@ async function printLogDirMoves(moves: readonly LogDirMove[]): Promise<void> {
   )
 }
 
-/** @param unsettled the partitions that may still lack a replica that the plan names */
+/** @param unconfirmed the partitions that may still lack a replica that the plan names */
 async function inOtherDirs(
   client: ClusterClient,
   plan: readonly Placement[],
-  unsettled: readonly TopicPartition[],
+  unconfirmed: readonly TopicPartition[],
 ): Promise<Misplaced[]> {
   const wanted = namedDirs(plan)
   const ids = wanted.map(({ broker }) => broker)
-  const names = new Set(unsettled.map(partitionName))
+  const names = new Set(unconfirmed.map(partitionName))
   return misplacedOf(wanted, await logDirsOf(client, ids, wanted, () => {})).filter(
     (it) => it.found !== null || !names.has(partitionName(it)),
   )

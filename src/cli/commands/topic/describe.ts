@@ -9,7 +9,7 @@ import {
 import type { PartitionState, TopicState } from '../../../client/admin/index.ts'
 import { gatherReplicas } from '../../../client/http/index.ts'
 import type { ReplicaRow } from '../../../client/http/index.ts'
-import { mayPass } from '../../../client/index.ts'
+import { isRetriable } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { logEnds } from '../../../client/offsets/index.ts'
 import type { LogEnds } from '../../../client/offsets/index.ts'
@@ -208,7 +208,7 @@ async function knownEnds(
       try {
         return [...(await logEnds(client, group))]
       } catch (error) {
-        if (!mayPass(error)) throw error
+        if (!isRetriable(error)) throw error
         note((error as Error).message)
         return []
       }

@@ -74,7 +74,7 @@ export const consumerGroupHeartbeat = routed(api, async (groups, request, contex
   if (!outcome.ok) return api.refuse(call, outcome.errorCode)
   if (outcome.response.errorCode === 0) {
     const { groupId, memberId } = call
-    watchConnection(groups, context.onceGone, call, (step, closed) =>
+    watchConnection(groups, context.onDisconnect, call, (step, closed) =>
       awaitReconnect(step, groupId, memberId, closed),
     )
   }
@@ -215,7 +215,7 @@ function answer(
   held: CurrentAssignment,
 ): void {
   startSession(step, group.groupId, member)
-  member.connection = context.onceGone
+  member.connection = context.onDisconnect
   const { epoch, assigned } = member.current
   // After an error a client sends all fields, and needs to be told everything again.
   const isFull =

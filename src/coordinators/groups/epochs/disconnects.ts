@@ -11,7 +11,7 @@ export const RECONNECT_MS = 2_000
 const MEMBERS_MAX = 10_000
 
 /** The server makes one such function for each connection, so it also tells connections apart. */
-export type Connection = NonNullable<CallContext['onceGone']>
+export type Connection = NonNullable<CallContext['onDisconnect']>
 
 interface Group {
   readonly members: ReadonlyMap<string, { connection?: Connection | undefined }>

@@ -3,7 +3,7 @@
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
 import { INT64_MAX, partitionKey } from '../../../base/index.ts'
-import { Pace } from '../../../io/index.ts'
+import { Yielder } from '../../../io/index.ts'
 import { errorCodes, OffsetCommitApi } from '../../../protocol/index.ts'
 import type { OffsetCommitRequest, TxnOffsetCommitRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
@@ -62,7 +62,7 @@ export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVe
   const store = (): Promise<CommitAnswer> => commit(groups, call, apiVersion, null, known)
   // One response of a leader ends the wait of hundreds of commits. Together they would block the
   // event loop, and with it the replication that each of them then waits for.
-  return turns === undefined ? store() : new Pace(turns).inTurn(store)
+  return turns === undefined ? store() : new Yielder(turns).runInLaterTurn(store)
 })
 
 /** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */

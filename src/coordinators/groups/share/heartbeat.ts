@@ -35,7 +35,7 @@ import { startStateSync } from './state-sync-driver.ts'
 
 type Heartbeat = Decoded<typeof ShareGroupHeartbeatRequest>
 
-interface Answer {
+interface HeartbeatResult {
   readonly response: Draft<typeof ShareGroupHeartbeatResponse>
   readonly isStateSyncDue?: boolean
 }
@@ -55,7 +55,7 @@ export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups,
     const why = 'The offsets of the group are being changed.'
     return ShareGroupHeartbeatApi.refuse(call, errorCodes.COORDINATOR_LOAD_IN_PROGRESS, why)
   }
-  const outcome = await groups.handle<Answer>(groupId, (step, id) =>
+  const outcome = await groups.handle<HeartbeatResult>(groupId, (step, id) =>
     onHeartbeat(groups, step, { id, call, context }, ends),
   )
   if (!outcome.ok) return ShareGroupHeartbeatApi.refuse(call, outcome.errorCode)
@@ -63,14 +63,14 @@ export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups,
   const { response } = outcome.response
   if (response.errorCode === 0) {
     const { memberId } = call
-    watchConnection(groups, context.onceGone, call, (step, closed) =>
+    watchConnection(groups, context.onDisconnect, call, (step, closed) =>
       awaitReconnect(step, groupId, memberId, closed),
     )
   }
   return response
 })
 
-function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): Answer {
+function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): HeartbeatResult {
   return { response: ShareGroupHeartbeatApi.refuse(call, errorCode, errorMessage) }
 }
 
@@ -93,7 +93,7 @@ function checkForm(call: Heartbeat): Refusal | null {
 function onHeartbeat(
   groups: GroupCoordinator,
   step: GroupStep,
-  asked: Asked<Heartbeat, Answer>,
+  asked: Asked<Heartbeat, HeartbeatResult>,
   ends: Ends | null,
 ): void {
   const { id, call } = asked
@@ -151,7 +151,7 @@ function checkMember(step: GroupStep, group: ShareGroup | undefined, call: Heart
 function subscribe(
   step: GroupStep,
   group: ShareGroup,
-  { call, context }: Asked<Heartbeat, Answer>,
+  { call, context }: Asked<Heartbeat, HeartbeatResult>,
   ends: Ends | null,
 ): void {
   const { memberId, subscribedTopicNames: named } = call
@@ -189,11 +189,11 @@ function isSameClient(a: Subscription, b: Subscription | undefined): boolean {
 function reconcile(
   step: GroupStep,
   group: ShareGroup,
-  { call, context }: Asked<Heartbeat, Answer>,
-): Answer {
+  { call, context }: Asked<Heartbeat, HeartbeatResult>,
+): HeartbeatResult {
   const { memberId } = call
   const member = present(group.members.get(memberId), 'a stored member')
-  member.connection = context.onceGone
+  member.connection = context.onDisconnect
   const { current } = member
   const memberEpoch = group.epochs.assignmentEpoch
   const isNewEpoch = memberEpoch !== current.memberEpoch

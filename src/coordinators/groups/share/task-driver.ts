@@ -55,7 +55,7 @@ export class GroupTask {
     const budget = new Budget(this.groups.options.clock, 'urgent')
     const calls: Array<Promise<Result>> = []
     for (const item of items) {
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
       const called = call(item)
       // It may reject during a rest, before `Promise.all` is there to report that.
       called.catch(() => {})

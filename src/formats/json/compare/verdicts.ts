@@ -35,7 +35,7 @@ export function findIncompatibilities(
 ): Incompatibility[] {
   const verdicts = new Verdicts(comparison)
   const [writer, reader] = verdicts.isBackward ? [old, next] : [next, old]
-  verdicts.settle(writer, reader)
+  verdicts.decide(writer, reader)
   return report(verdicts, verdicts.findingsOf(writer, reader))
 }
 
@@ -54,7 +54,7 @@ class Verdicts implements Judge {
     this.isLenient = isLenient
   }
 
-  settle(writer: Subschema, reader: Subschema): void {
+  decide(writer: Subschema, reader: Subschema): void {
     this.accepts(writer, reader)
     for (const pair of this.#waiting) {
       this.#waiting.delete(pair)

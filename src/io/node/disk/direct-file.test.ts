@@ -32,7 +32,7 @@ test.each(FOLDERS)('%s has direct writes only if it is ext4 or XFS on Linux', as
     if (process.platform !== 'linux' || !isKnown) return expect(direct).toBeNull()
     expect(syncedDirectCount(path)).toBe(1)
     // A running write keeps the descriptor.
-    const writing = direct?.writeLater(Buffer.from('x'), 0)
+    const writing = direct?.writeAsync(Buffer.from('x'), 0)
     direct?.close()
     await writing
     expect([syncedDirectCount(path), fs.readFileSync(path, 'utf8')[0]]).toEqual([0, 'x'])

@@ -75,7 +75,7 @@ class NodeDirectFile implements DirectFile {
     }
   }
 
-  writeLater(bytes: Uint8Array, position: number): Promise<void> {
+  writeAsync(bytes: Uint8Array, position: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const sizeBytes = this.#align(bytes)
       this.#isWriting = true

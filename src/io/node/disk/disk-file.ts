@@ -49,7 +49,7 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  async writeLater(buffers: readonly Uint8Array[], position: number): Promise<number> {
+  async writeAsync(buffers: readonly Uint8Array[], position: number): Promise<number> {
     let rest = remaining(buffers, 0)
     let total = 0
     while (rest.length > 0) {
@@ -75,7 +75,7 @@ export class NodeDiskFile implements DiskFile {
     })
   }
 
-  readLater(target: Uint8Array, position: number): Promise<number> {
+  readAsync(target: Uint8Array, position: number): Promise<number> {
     return this.#later<number>('read', (fd, done) => {
       const readFrom = (total: number): void =>
         read(fd, target, total, target.length - total, position + total, (error, count) => {
@@ -98,7 +98,7 @@ export class NodeDiskFile implements DiskFile {
     this.#try('truncate', (fd) => ftruncateSync(fd, sizeBytes))
   }
 
-  async truncateLater(sizeBytes: number): Promise<void> {
+  async truncateAsync(sizeBytes: number): Promise<void> {
     await this.#later<undefined>('truncate', (fd, done) =>
       ftruncate(fd, sizeBytes, (error) => done(error, undefined)),
     )
@@ -110,7 +110,7 @@ export class NodeDiskFile implements DiskFile {
     if (this.#underWay === 0) closeSync(this.#fd)
   }
 
-  async closeLater(): Promise<void> {
+  async closeAsync(): Promise<void> {
     if (this.#isClosed || this.#underWay > 0) return this.close()
     this.#isClosed = true
     await new Promise<void>((resolve, reject) => {

@@ -108,7 +108,7 @@ describe('the disk', () => {
     } catch (error) {
       codes.push((error as DiskError).code)
     }
-    await file.writeLater([Buffer.from('x'), Buffer.from('y')], 0).catch((error: unknown) => {
+    await file.writeAsync([Buffer.from('x'), Buffer.from('y')], 0).catch((error: unknown) => {
       codes.push((error as DiskError).code)
     })
     file.close()

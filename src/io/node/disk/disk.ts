@@ -42,7 +42,7 @@ const FLAGS: Readonly<Record<OpenMode, number>> = {
 const plainDisk: Disk = {
   open: (path, mode): DiskFile =>
     attempt('open', path, () => new NodeDiskFile(path, openSync(path, FLAGS[mode], 0o644))),
-  openLater: async (path, mode) => {
+  openAsync: async (path, mode) => {
     const fd = await later<number>('open', path, (done) => open(path, FLAGS[mode], 0o644, done))
     return new NodeDiskFile(path, fd)
   },
@@ -50,8 +50,8 @@ const plainDisk: Disk = {
   writeFile: (path, data) => attempt('write', path, () => writeFileSync(path, data)),
   exists: (path) => existsSync(path),
   stat: (path) => attempt('stat', path, () => fileStat(path)),
-  statLater,
-  listLater,
+  statAsync,
+  listAsync,
   list: (path) =>
     attempt('list', path, () =>
       readdirSync(path, { withFileTypes: true }).map((entry) => directoryEntry(path, entry)),
@@ -59,20 +59,20 @@ const plainDisk: Disk = {
   makeDirectory: (path) => {
     attempt('create directory', path, () => makeDirectories(path))
   },
-  makeDirectoryLater: (path) => makeDirectoriesLater(path),
+  makeDirectoryAsync: (path) => makeDirectoriesAsync(path),
   rename: (from, to) => attempt('rename', from, () => renameChecked(from, to)),
-  renameLater: async (from, to, kind) => {
-    const isDirectory = kind !== 'file' && (await statLater(from, 'rename'))?.kind === 'directory'
-    if (isDirectory && (await existsLater(to))) throw targetExists(from, to)
+  renameAsync: async (from, to, kind) => {
+    const isDirectory = kind !== 'file' && (await statAsync(from, 'rename'))?.kind === 'directory'
+    if (isDirectory && (await existsAsync(to))) throw targetExists(from, to)
     await later('rename', from, (done) => rename(from, to, (error) => done(error, undefined)))
   },
   removeFile: (path) => attempt('remove', path, () => removeFileIfThere(path)),
   removeTree: (path) => attempt('remove', path, () => removeTree(path)),
-  removeLater,
+  removeAsync,
   syncDirectory,
   lock: (path) => lockFile(path),
   space: (path) => attempt('measure', path, () => spaceOf(statfsSync(path))),
-  spaceLater: (path) => later<StatsFs>('measure', path, (done) => statfs(path, done)).then(spaceOf),
+  spaceAsync: (path) => later<StatsFs>('measure', path, (done) => statfs(path, done)).then(spaceOf),
   get filesMax() {
     return logFilesMax()
   },
@@ -137,7 +137,7 @@ function fileStat(path: string): FileStat | null {
   }
 }
 
-function statLater(path: string, action = 'stat'): Promise<FileStat | null> {
+function statAsync(path: string, action = 'stat'): Promise<FileStat | null> {
   return later(action, path, (done) =>
     stat(path, (error, stats) => {
       if (error) done(isMissing(error) ? null : error, null)
@@ -147,8 +147,8 @@ function statLater(path: string, action = 'stat'): Promise<FileStat | null> {
 }
 
 /** Also false when the disk cannot tell. */
-async function existsLater(path: string): Promise<boolean> {
-  return (await statLater(path).catch(() => null)) !== null
+async function existsAsync(path: string): Promise<boolean> {
+  return (await statAsync(path).catch(() => null)) !== null
 }
 
 function fileStatOf(stats: Stats): FileStat {
@@ -160,13 +160,13 @@ function fileStatOf(stats: Stats): FileStat {
   }
 }
 
-async function listLater(path: string): Promise<DirectoryEntry[]> {
+async function listAsync(path: string): Promise<DirectoryEntry[]> {
   const found = await later<Dirent[]>('list', path, (done) =>
     readdir(path, { withFileTypes: true }, done),
   )
   const entries: DirectoryEntry[] = []
   for (const entry of found) {
-    const target = entry.isSymbolicLink() ? await statLater(join(path, entry.name), 'list') : null
+    const target = entry.isSymbolicLink() ? await statAsync(join(path, entry.name), 'list') : null
     entries.push({ name: entry.name, kind: target?.kind ?? kindOf(entry) })
   }
   return entries
@@ -199,14 +199,14 @@ function makeDirectories(path: string): void {
   }
 }
 
-async function makeDirectoriesLater(path: string): Promise<void> {
+async function makeDirectoriesAsync(path: string): Promise<void> {
   const parent = dirname(path)
-  if (parent !== path && !(await existsLater(parent))) await makeDirectoriesLater(parent)
+  if (parent !== path && !(await existsAsync(parent))) await makeDirectoriesAsync(parent)
   try {
     await later('create directory', path, (done) => mkdir(path, (error) => done(error, undefined)))
   } catch (error) {
     const isTaken = error instanceof DiskError && error.code === 'EXISTS'
-    if (!isTaken || (await statLater(path))?.kind !== 'directory') throw error
+    if (!isTaken || (await statAsync(path))?.kind !== 'directory') throw error
   }
 }
 
@@ -271,7 +271,7 @@ export function blockSize(figures: Pick<StatsFs, 'type' | 'bsize'> & Partial<Sta
   return type === FUSE ? Math.min(bsize, FUSE_BLOCK_BYTES) : bsize
 }
 
-function removeLater(path: string): Promise<void> {
+function removeAsync(path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     rm(path, { recursive: true, force: true }, (error) => {
       const failure = error ? diskError('remove', path, error) : null

@@ -17,13 +17,13 @@ import { S3Store } from './s3-store.ts'
 
 const KEYS = { accessKeyId: 'the-id', secretAccessKey: 'the/secret', sessionToken: 'the+token' }
 
-type Answer = (response: ServerResponse, request: IncomingMessage) => unknown
+type Responder = (response: ServerResponse, request: IncomingMessage) => unknown
 
 type Mocking = { silenceMs?: number; scheme?: string; s3?: S3Settings }
 
 /** A store whose server gives these answers in turn, and then the last one again. */
 async function mocked(
-  answers: Answer[],
+  answers: Responder[],
   { silenceMs = 60_000, scheme = 'http', s3 = KEYS }: Mocking = {},
 ) {
   const seen: Array<{ request: IncomingMessage; body: Buffer }> = []
@@ -45,7 +45,7 @@ async function mocked(
 }
 
 const reply =
-  (status: number, body = '', headers = {}): Answer =>
+  (status: number, body = '', headers = {}): Responder =>
   (response) =>
     response.writeHead(status, headers).end(body)
 const error = (code: string, rest = '') => `<Error><Code>${code}</Code>${rest}</Error>`

@@ -9,7 +9,7 @@ import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
 import type { Log } from '../contracts.ts'
-import { validateOpenArguments, insistOn, openForReading, openForWriting } from '../open-log.ts'
+import { validateOpenArguments, emitOrWarn, openForReading, openForWriting } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
 import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
 import { ReadOnlyMachine } from '../read-only/state-machine.ts'
@@ -165,7 +165,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
       const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
-      insistOn({ level: 'error', event: 'log.snapshot.failed', message }, this.#onEvent)
+      emitOrWarn({ level: 'error', event: 'log.snapshot.failed', message }, this.#onEvent)
     })
   }
 

@@ -171,7 +171,7 @@ export class LogFiles {
       const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
       return buffer.length === 0
         ? buffer
-        : buffer.subarray(0, await file.readLater(buffer, position))
+        : buffer.subarray(0, await file.readAsync(buffer, position))
     } finally {
       file.close()
     }

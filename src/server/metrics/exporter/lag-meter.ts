@@ -140,7 +140,7 @@ export class LagMeter {
     const isFull = atMs - this.#fullRoundMs >= FULL_SCAN_INTERVAL_MS
     if (isFull) this.#fullRoundMs = atMs
     for (const position of isFull ? allPositions(broker) : this.#listed()) {
-      if (budget.isSpent()) await budget.rest()
+      if (budget.isSpent()) await budget.yield()
       if (position === null) continue
       const { topic, partition } = position
       const { leader, leaderEpoch, index } = partition
@@ -200,7 +200,7 @@ export class LagMeter {
       const end = ends.get(partitionName(question))
       if (end === undefined) continue
       for (const position of question.positions) {
-        if (budget.isSpent()) await budget.rest()
+        if (budget.isSpent()) await budget.yield()
         this.#note(position, end, atMs)
       }
     }

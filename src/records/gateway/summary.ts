@@ -8,7 +8,7 @@ import { RecordsError } from '../error.ts'
 import { producedLimitBytes } from '../limits.ts'
 import { checkCrc } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
-import type { ProduceRules, Survey } from './check-rules.ts'
+import type { ProduceRules, BatchSummary } from './check-rules.ts'
 
 /** What every topic demands. */
 const LEAST_RULES: ProduceRules = {
@@ -23,7 +23,7 @@ const LEAST_RULES: ProduceRules = {
   zstdAllowed: true,
 }
 
-/** Looks only at the attributes. An uncompressed batch is not worth a survey. */
+/** Looks only at the attributes. An uncompressed batch is not worth a summary. */
 export function isCompressedBatch(batch: Buffer): boolean {
   return (
     batch.length >= BATCH_HEADER_SIZE && ((batch[AT.attributes + 1] as number) & CODEC_MASK) !== 0
@@ -31,10 +31,10 @@ export function isCompressedBatch(batch: Buffer): boolean {
 }
 
 /**
- * Surveys a compressed batch, which nobody needs to have checked. Returns null unless its CRC is right,
+ * Summarizes a compressed batch, which nobody needs to have checked. Returns null unless its CRC is right,
  * and its records are sound, in order, and fit the memory that the decoders keep. So it takes no more.
  */
-export function surveyProduced(batch: Buffer): Survey | null {
+export function summarizeBatch(batch: Buffer): BatchSummary | null {
   if (!isCompressedBatch(batch) || checkCrc(batch) !== null) return null
   const header = readBatchHeader(batch, 0)
   const limitBytes = producedLimitBytes(batch.length, LEAST_RULES.maxMessageBytes)
@@ -42,7 +42,7 @@ export function surveyProduced(batch: Buffer): Survey | null {
     const codec = codecOf(header) ?? 'uncompressed'
     const plain = tryKept(codec, batch.subarray(BATCH_HEADER_SIZE), limitBytes)
     const check = new RecordsCheck(header, LEAST_RULES)
-    return plain !== null && check.run(plain) === null && check.isInOrder ? check.survey : null
+    return plain !== null && check.run(plain) === null && check.isInOrder ? check.summary : null
   } catch (error) {
     if (error instanceof RecordsError) return null
     throw error

@@ -15,7 +15,7 @@ import { copyBytesOf, planEvacuation, targetsOf } from '../reassign/planner.ts'
 import type { Move, Sizes } from '../reassign/planner.ts'
 import { sizesIn } from '../reassign/sizes.ts'
 
-export interface Survey {
+export interface LeavingBroker {
   readonly id: number
   /** Undefined if it is not registered. It may have replicas all the same. */
   readonly broker: Broker | undefined
@@ -31,11 +31,11 @@ export interface Survey {
   readonly balancesBytes: boolean
 }
 
-export async function survey(
+export async function describeLeavingBroker(
   client: ClusterClient,
   id: number,
   balancesBytes: boolean,
-): Promise<Survey> {
+): Promise<LeavingBroker> {
   const brokers = await listBrokers(client)
   const reassignments = await listReassignments(client)
   const partitions = (await describeTopics(client, null)).flatMap((topic) => topic.partitions)
@@ -68,7 +68,7 @@ export async function survey(
   }
 }
 
-export function isRunning({ broker }: Survey): boolean {
+export function isRunning({ broker }: LeavingBroker): boolean {
   return broker?.isFenced === false
 }
 
@@ -80,7 +80,7 @@ export interface Steps {
 }
 
 /** Pure. Throws UsageError with the cause if the broker cannot be emptied. */
-export function nextSteps(found: Survey): Steps {
+export function nextSteps(found: LeavingBroker): Steps {
   const { id, others, logDirs } = found
   const moving = new Map(found.reassignments.map((it) => [partitionName(it), it]))
   // A partition that is moving counts where it will be.
@@ -139,7 +139,7 @@ function arriving(underway: readonly Reassignment[], id: number): string | null 
 
 /** A broker that is only restarting must not cost partitions a rack for good. */
 function rackLost(
-  { broker, others }: Survey,
+  { broker, others }: LeavingBroker,
   downId: number,
   moves: readonly Move[],
 ): string | null {
@@ -159,7 +159,7 @@ function rackLost(
 
 /** Says so if the broker has no room for the replicas that the moves bring it. */
 export function tooFull(
-  { logDirs, sizes }: Pick<Survey, 'logDirs' | 'sizes'>,
+  { logDirs, sizes }: Pick<LeavingBroker, 'logDirs' | 'sizes'>,
   id: number,
   moves: readonly Move[],
 ): string | null {

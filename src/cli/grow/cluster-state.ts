@@ -26,7 +26,7 @@ export interface RunningBroker extends Broker {
   readonly readOnlyKeys: ReadonlySet<string>
 }
 
-export interface Survey {
+export interface ClusterState {
   readonly running: readonly RunningBroker[]
   /** The brokers that are registered, but down. */
   readonly down: readonly Broker[]
@@ -39,7 +39,7 @@ export interface Survey {
 }
 
 /** Throws KafkaError, and the errors of a connection. */
-export async function survey(client: ClusterClient): Promise<Survey> {
+export async function fetchClusterState(client: ClusterClient): Promise<ClusterState> {
   const brokers = await listBrokers(client)
   const running = await Promise.all(
     brokers

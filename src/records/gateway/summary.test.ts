@@ -5,7 +5,7 @@ import { sealBatch } from '../batch/stamp.ts'
 import { buildBatch } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
 import type { ProduceRules } from './check-rules.ts'
-import { surveyProduced } from './survey.ts'
+import { summarizeBatch } from './summary.ts'
 
 const NOW = 1_700_000_000_000
 
@@ -37,14 +37,14 @@ function rulesOf(prng: Prng): ProduceRules {
   }
 }
 
-it('a survey spares the gateway the decompression, and changes none of its results', () => {
+it('a summary spares the gateway the decompression, and changes none of its results', () => {
   const prng = new Prng(firstSeed)
   const rounds = byDepth(400, 4_000, 100_000)
   let sparedCount = 0
   for (let round = 0; round < rounds; round++) {
     const [batch, rules] = [batchOf(prng), rulesOf(prng)]
-    const survey = surveyProduced(batch) ?? undefined
-    const { decompressedBytes, ...helped } = checkProduced(Buffer.from(batch), rules, survey)
+    const summary = summarizeBatch(batch) ?? undefined
+    const { decompressedBytes, ...helped } = checkProduced(Buffer.from(batch), rules, summary)
     const { decompressedBytes: _, ...alone } = checkProduced(Buffer.from(batch), rules)
     expect(helped).toEqual(alone)
     if (helped.ok && decompressedBytes === 0) sparedCount += 1
@@ -54,12 +54,12 @@ it('a survey spares the gateway the decompression, and changes none of its resul
 
 it('leaves records that are out of order to the gateway', () => {
   const records = [0, 2].map((offsetDelta) => ({ key: null, value: null, offsetDelta }))
-  expect(surveyProduced(buildBatch(records, { codec: 'lz4', lastOffsetDelta: 1 }))).toBeNull()
+  expect(summarizeBatch(buildBatch(records, { codec: 'lz4', lastOffsetDelta: 1 }))).toBeNull()
 })
 
-it('leaves a batch with a wrong CRC to the gateway, which trusts a survey', () => {
+it('leaves a batch with a wrong CRC to the gateway, which trusts a summary', () => {
   const batch = buildBatch([{ key: null, value: null }], { codec: 'lz4' })
-  expect(surveyProduced(batch)).not.toBeNull()
+  expect(summarizeBatch(batch)).not.toBeNull()
   batch[17] = (batch[17] as number) ^ 1
-  expect(surveyProduced(batch)).toBeNull()
+  expect(summarizeBatch(batch)).toBeNull()
 })

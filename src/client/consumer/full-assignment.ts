@@ -6,14 +6,14 @@ import { partitionName } from '../../base/index.ts'
 import { findGroup } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { mayPass } from '../errors.ts'
+import { isRetriable } from '../errors.ts'
 import type { Assignment, Membership, MembershipOptions } from './membership.ts'
 import { pause } from './timers.ts'
 
 const LOOK_EVERY_MS = 250
 
 /** Resolves with true when the assignment is all that the member gets, with false at the signal. */
-export async function untilSettled(
+export async function untilFullyAssigned(
   client: ClusterClient,
   member: Membership,
   assignment: Assignment,
@@ -25,11 +25,11 @@ export async function untilSettled(
       // Nobody gets partitions of a topic that was deleted.
       const found = (await client.metadata(topics)).topics.filter((it) => it.errorCode === 0)
       const names = found.map(({ name }) => name ?? '')
-      if (group !== null && isSettled(group, member.memberId, assignment, names))
+      if (group !== null && isFullyAssigned(group, member.memberId, assignment, names))
         return !signal.aborted
     } catch (error) {
       // If the coordinator stays away, the membership fails and aborts the signal.
-      if (!mayPass(error)) throw error
+      if (!isRetriable(error)) throw error
     }
     member.hurry()
     await pause(client.io.clock, LOOK_EVERY_MS, signal)
@@ -37,7 +37,7 @@ export async function untilSettled(
   return false
 }
 
-function isSettled(
+function isFullyAssigned(
   { members, groupEpoch, waits }: GroupDescription,
   memberId: string,
   { partitions }: Assignment,

@@ -1,42 +1,42 @@
 import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from './disk.ts'
 
 /** The part of {@link DiskFile} that never changes the file on the event loop. */
-export type AwaitedFile = Pick<
+export type AsyncFile = Pick<
   DiskFile,
-  'size' | 'read' | 'writeLater' | 'truncateLater' | 'sync' | 'close'
+  'size' | 'read' | 'writeAsync' | 'truncateAsync' | 'sync' | 'close'
 >
 
 /**
  * The part of {@link Disk} that never changes anything on the event loop. Code that writes into a
  * log dir gets this type, so the compiler keeps it from blocking on a stalled device.
  */
-export interface AwaitedDisk extends Pick<
+export interface AsyncDisk extends Pick<
   Disk,
   | 'exists'
   | 'stat'
   | 'list'
   | 'readFile'
   | 'space'
-  | 'makeDirectoryLater'
-  | 'renameLater'
-  | 'removeLater'
+  | 'makeDirectoryAsync'
+  | 'renameAsync'
+  | 'removeAsync'
   | 'syncDirectory'
 > {
-  open(path: string, mode: 'read' | 'write'): AwaitedFile
-  openLater(path: string, mode: OpenMode): Promise<AwaitedFile>
+  open(path: string, mode: 'read' | 'write'): AsyncFile
+  openAsync(path: string, mode: OpenMode): Promise<AsyncFile>
 }
 
 /** Creates or overwrites a file, and syncs its content if asked to. Rejects with DiskError. */
 export async function writeWholeFile(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   path: string,
   content: Uint8Array,
   { sync = false } = {},
 ): Promise<void> {
-  const file = await disk.openLater(path, 'create')
+  const file = await disk.openAsync(path, 'create')
   try {
-    if (file.size() > 0) await file.truncateLater(0)
-    await file.writeLater([content], 0)
+    if (file.size() > 0) await file.truncateAsync(0)
+    await file.writeAsync([content], 0)
     if (sync) await file.sync()
   } finally {
     file.close()
@@ -48,17 +48,17 @@ export async function writeWholeFile(
  * directory afterwards to make sure that it is the new one. Rejects with DiskError.
  */
 export async function replaceAtomically(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   path: string,
   content: Uint8Array,
 ): Promise<void> {
   await writeWholeFile(disk, `${path}.tmp`, content, { sync: true })
-  await disk.renameLater(`${path}.tmp`, path, 'file')
+  await disk.renameAsync(`${path}.tmp`, path, 'file')
 }
 
 /** {@link replaceAtomically}, and the new content survives a power cut when this resolves. */
 export async function writeDurably(
-  disk: AwaitedDisk,
+  disk: AsyncDisk,
   dirPath: string,
   name: string,
   content: string | Uint8Array,
@@ -69,11 +69,11 @@ export async function writeDurably(
 }
 
 /** Off the event loop, if the disk can. */
-export async function statLater(disk: Disk, path: string): Promise<FileStat | null> {
-  return disk.statLater === undefined ? disk.stat(path) : disk.statLater(path)
+export async function statAsync(disk: Disk, path: string): Promise<FileStat | null> {
+  return disk.statAsync === undefined ? disk.stat(path) : disk.statAsync(path)
 }
 
 /** Off the event loop, if the disk can. */
-export async function listLater(disk: Disk, path: string): Promise<DirectoryEntry[]> {
-  return disk.listLater === undefined ? disk.list(path) : disk.listLater(path)
+export async function listAsync(disk: Disk, path: string): Promise<DirectoryEntry[]> {
+  return disk.listAsync === undefined ? disk.list(path) : disk.listAsync(path)
 }

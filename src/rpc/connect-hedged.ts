@@ -10,7 +10,7 @@ import type { NodeConnection } from './node-connection.ts'
 const SPARES_AT_MS = [300, 600]
 
 /** Ends as the first attempt to end does. The connections of the others are closed. */
-export function connectSoon(
+export function connectHedged(
   clock: Pick<Clock, 'after'>,
   connect: () => Promise<NodeConnection>,
 ): Promise<NodeConnection> {

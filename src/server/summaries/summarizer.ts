@@ -1,70 +1,70 @@
 /**
  * Offloads the decompression and scanning of produced batches to worker threads. For each batch a
- * thread returns a survey: the few numbers that validation needs, such as the range of timestamps.
+ * thread returns a summary: the few numbers that validation needs, such as the range of timestamps.
  * The request waits for the threads and then runs like any other, so leadership, ACLs and the
- * topic's configuration are checked as of that moment. A survey is only an optimization: without
+ * topic's configuration are checked as of that moment. A summary is only an optimization: without
  * one, `checkProduced` does all the work on the event loop.
  */
 import { threadEntry } from '../../base/index.ts'
 import type { Io, JobDone, JobPool } from '../../io/index.ts'
 import { askGate } from '../../leading/index.ts'
 import type { ProduceRequest } from '../../protocol/index.ts'
-import { isCompressedBatch, surveyProduced } from '../../records/index.ts'
-import type { Survey } from '../../records/index.ts'
+import { isCompressedBatch, summarizeBatch } from '../../records/index.ts'
+import type { BatchSummary } from '../../records/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Broker } from '../services.ts'
 
 type Request = Decoded<typeof ProduceRequest>
 
-export interface Surveys {
+export interface BatchSummaries {
   /** By the `records` of the request. */
-  readonly byRecords: ReadonlyMap<Buffer | null, Survey>
+  readonly byRecords: ReadonlyMap<Buffer | null, BatchSummary>
   /** The time that the threads have used. */
   readonly spentMs: number
 }
 
-export function openSurveyPool({ openJobPool }: Io): JobPool | null {
-  return openJobPool?.({ job: surveyProduced, entry: threadEntry('surveys/worker') }) ?? null
+export function openSummaryPool({ openJobPool }: Io): JobPool | null {
+  return openJobPool?.({ job: summarizeBatch, entry: threadEntry('summaries/worker') }) ?? null
 }
 
 /** Offers the request's compressed batches to the threads. Null if they take none. */
-export function startSurveys(
+export function summarizeInThreads(
   broker: Broker,
   request: Request,
   { useGate }: RequestContext,
-): Promise<Surveys> | null {
-  const { surveyPool } = broker
-  if (!surveyPool) return null
-  let jobs: SurveyJobs | null = null
+): Promise<BatchSummaries> | null {
+  const { summaryPool } = broker
+  if (!summaryPool) return null
+  let jobs: SummaryJobs | null = null
   for (const { name, topicId, partitionData } of request.topicData) {
     for (const { records } of partitionData) {
       if (records === null || !isCompressedBatch(records)) continue
       // Only a topic's writers may occupy the threads.
       if (askGate(broker, name === '' ? { topicId } : { name }, useGate) !== 0) break
-      jobs ??= new SurveyJobs()
-      jobs.offer(surveyPool, records)
+      jobs ??= new SummaryJobs()
+      jobs.offer(summaryPool, records)
     }
   }
   return jobs?.whenDone() ?? null
 }
 
-class SurveyJobs implements Surveys {
-  readonly byRecords = new Map<Buffer | null, Survey>()
+class SummaryJobs implements BatchSummaries {
+  readonly byRecords = new Map<Buffer | null, BatchSummary>()
   spentMs = 0
   #openCount = 0
-  #resolve: ((surveys: Surveys) => void) | null = null
+  #resolve: ((summaries: BatchSummaries) => void) | null = null
 
   offer(pool: JobPool, records: Buffer): void {
     const done: JobDone = (result, spentMs) => {
-      if (result !== null) this.byRecords.set(records, result as Survey)
+      if (result !== null) this.byRecords.set(records, result as BatchSummary)
       this.spentMs += spentMs
       if (--this.#openCount === 0) this.#resolve?.(this)
     }
     if (pool.offer(records, done)) this.#openCount += 1
   }
 
-  whenDone(): Promise<Surveys> | null {
+  whenDone(): Promise<BatchSummaries> | null {
     return this.#openCount === 0 ? null : new Promise((resolve) => (this.#resolve = resolve))
   }
 }
