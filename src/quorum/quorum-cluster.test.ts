@@ -1,5 +1,5 @@
 /** @module-tag ci */
-import { describe, expect, it } from 'vitest'
+import { assert, describe, expect, it } from 'vitest'
 import type { Machine } from '../../sim/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { cutOff } from '../records/cut-off.fixture.ts'
@@ -32,7 +32,7 @@ describe.each([
     await cluster.propose('before')
     const first = await cluster.leader()
     const member = cluster.members.find(({ id }) => id === first.id)
-    if (member === undefined) return
+    assert(member !== undefined)
     cluster.kill(member)
     const killedMs = cluster.world.nowMs
     const second = await cluster.leader()
@@ -84,7 +84,7 @@ describe('a quorum of three', () => {
     await cluster.propose('before')
     const leader = await cluster.leader()
     const [deaf] = cluster.members.filter(({ id }) => id !== leader.id)
-    if (deaf === undefined) return
+    assert(deaf !== undefined)
     cut(cluster, leader.machine, deaf.machine, true)
     await cluster.world.run({ forMs: 15_000 })
     expect(leader.running.quorum.epoch).toBe(1)
@@ -100,7 +100,7 @@ describe('a quorum of three', () => {
     await cluster.propose('before')
     const leader = await cluster.leader()
     const [wiped, dead] = cluster.members.filter(({ id }) => id !== leader.id)
-    if (wiped === undefined || dead === undefined) return
+    assert(wiped !== undefined && dead !== undefined)
     cluster.kill(wiped)
     wiped.machine.process('wipe').io.disk.removeTree(LOG_DIR)
     await cluster.format(wiped, 'anotherDirectory____AA', false)

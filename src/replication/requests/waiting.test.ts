@@ -1,4 +1,6 @@
-import { queryObjects } from 'node:v8'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { CommitWaiters } from './waiting.ts'
 
@@ -15,18 +17,28 @@ class Request {
   }
 }
 
-function giveUp(list: CommitWaiters, offsetEnds: readonly number[]): void {
+function giveUp(list: CommitWaiters, offsetEnds: readonly number[]): WeakRef<Request>[] {
   const requests = offsetEnds.map((offsetEnd) => new Request(offsetEnd))
   for (const request of requests) list.insert(request)
   for (const request of requests) list.remove(request)
+  return requests.map((request) => new WeakRef(request))
 }
 
-test('a stalled partition keeps no reference to a request that has stopped waiting', () => {
+async function collectGarbage(): Promise<void> {
+  // A WeakRef keeps its target alive until the current turn of the event loop ends.
+  await nextTurn()
+  setFlagsFromString('--expose-gc')
+  runInNewContext('gc()')
+}
+
+test('a stalled partition keeps no reference to a request that has stopped waiting', async () => {
   const list = new CommitWaiters()
   const outcomes: string[] = []
   list.add(2, (outcome) => outcomes.push(outcome))
-  giveUp(list, [1, 2, 2, 3])
-  expect([queryObjects(Request, { format: 'count' }), list.count]).toEqual([0, 1])
+  const requests = giveUp(list, [1, 2, 2, 3])
+  await collectGarbage()
+  expect(requests.filter((request) => request.deref() !== undefined)).toEqual([])
+  expect(list.count).toBe(1)
   list.advance(3)
   expect([outcomes, list.count]).toEqual([['committed'], 0])
 })

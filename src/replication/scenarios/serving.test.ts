@@ -418,7 +418,8 @@ describe('a replica fetcher', () => {
   test("outside the ISR catches up under the leader's or the follower's throttle", async () => {
     for (const side of ['leader', 'follower']) {
       const key = `${side}.replication.throttled`
-      const bench = await new Bench({ properties: { [`${key}.rate`]: '1000' } }).start()
+      const properties = { [`${key}.rate`]: '1000', 'replica.fetch.max.bytes': '600' }
+      const bench = await new Bench({ properties }).start()
       const { world, brokers, controller } = bench.cluster
       bench.cluster.crash(brokers[2]!, false)
       await world.run({ forMs: 50 })
@@ -431,8 +432,9 @@ describe('a replica fetcher', () => {
       await world.settle(brokers[2]!.start())
       const begunMs = world.nowMs
       await world.run({ forMs: 60_000, until: () => controller.partition().isr.length === 3 })
-      // One fetch brings all records and overdraws the throttle, so the next must wait.
       expect(controller.partition().isr).toHaveLength(3)
+      // The follower fetches 11 KB, one batch at a time, at 1 KB a second.
+      expect(world.nowMs - begunMs).toBeGreaterThan(8_000)
       for (let i = 0; i < 3; i++) {
         await world.settle(bench.cluster.produce(brokers[0]!, 'y'))
       }
