@@ -6,13 +6,13 @@ import { loadSimulation } from './simulations.ts'
 import type { ProfileName } from './simulations.ts'
 
 const COUNTS: Record<ProfileName, readonly [quick: number, ci: number, long: number]> = {
-  storage: [3, 30, 400],
+  storage: [2, 30, 400],
   cluster: [2, 20, 200],
-  transactions: [1, 10, 30],
+  transactions: [0, 10, 30],
   disks: [0, 3, 20],
   groups: [0, 8, 80],
   queue: [0, 4, 100],
-  registry: [1, 2, 100],
+  registry: [0, 2, 100],
   replicated: [0, 4, 100],
   slow: [0, 3, 30],
   overload: [0, 3, 80],

@@ -1,5 +1,7 @@
 /**
  * The limits of the failure detector. `silent-node.test.ts` tests the faults that it handles.
+ *
+ * @module-tag ci
  */
 import { expect, test } from 'vitest'
 import * as kafka from '../../src/protocol/index.ts'

@@ -1,4 +1,8 @@
-/** Why a group lags, and the commands that get it going, on a cluster with ACLs. */
+/**
+ * Why a group lags, and the commands that get it going, on a cluster with ACLs.
+ *
+ * @module-tag ci
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -121,56 +125,48 @@ describe.concurrent('group', () => {
     expect(await follow(findings[1]?.commands?.[0])).toContain('Aborted')
   })
 
-  it(
-    'finds the record at which a group stands, and skips it once the member has stopped',
-    { tags: 'ci' },
-    async () => {
-      await prepare('stuck', 1)
-      const leave = await joinIdly(client, 'stuck', 'stuck')
-      expect((await teams.admin('group describe stuck')).stderr).toMatch(
-        /One look cannot tell[^]*consume stuck -p 0 -o 1 /,
-      )
-      const found = await diagnosisOf(teams.admin, 'stuck --commit-interval 20ms')
-      expect(found?.sentence).toContain('stuck-0 has stood still at offset 1')
-      const [read, ...others] = found?.findings[0]?.commands ?? []
-      expect(others).toEqual([])
-      const skip = 'highwater group skip stuck --topic=stuck:0 --offset 1'
-      expect((await teams.admin('doctor --commit-interval 20ms')).stdout).toMatch(
-        /groups-stalled[^]*stuck-0 has stood still at offset 1/,
-      )
-      expect(JSON.parse(await follow(read))).toMatchObject({ key: 'b' })
-      const refused = await teams.admin(skip.replace('highwater ', ''))
-      expect(refused.stderr).toMatch(/offset 1 of stuck-0 \(key 'b'.*stop its members first/)
-      await leave()
-      expect(await ok('group skip stuck -t stuck:0 --dry-run')).toContain('would skip')
-      expect(await follow(skip)).toContain('has skipped the record at offset 1')
-      expect((await teams.admin(skip.replace('highwater ', ''))).stderr).toContain(
-        'stands at offset 2',
-      )
-      expect(await offsetsOf('stuck')).toEqual([2, 0])
-      const cured = await teams.admin('group describe stuck')
-      expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
-      expect(cured.stderr).not.toContain('highwater')
-    },
-  )
+  it('finds the record at which a group stands, and skips it once the member has stopped', async () => {
+    await prepare('stuck', 1)
+    const leave = await joinIdly(client, 'stuck', 'stuck')
+    expect((await teams.admin('group describe stuck')).stderr).toMatch(
+      /One look cannot tell[^]*consume stuck -p 0 -o 1 /,
+    )
+    const found = await diagnosisOf(teams.admin, 'stuck --commit-interval 20ms')
+    expect(found?.sentence).toContain('stuck-0 has stood still at offset 1')
+    const [read, ...others] = found?.findings[0]?.commands ?? []
+    expect(others).toEqual([])
+    const skip = 'highwater group skip stuck --topic=stuck:0 --offset 1'
+    expect((await teams.admin('doctor --commit-interval 20ms')).stdout).toMatch(
+      /groups-stalled[^]*stuck-0 has stood still at offset 1/,
+    )
+    expect(JSON.parse(await follow(read))).toMatchObject({ key: 'b' })
+    const refused = await teams.admin(skip.replace('highwater ', ''))
+    expect(refused.stderr).toMatch(/offset 1 of stuck-0 \(key 'b'.*stop its members first/)
+    await leave()
+    expect(await ok('group skip stuck -t stuck:0 --dry-run')).toContain('would skip')
+    expect(await follow(skip)).toContain('has skipped the record at offset 1')
+    expect((await teams.admin(skip.replace('highwater ', ''))).stderr).toContain(
+      'stands at offset 2',
+    )
+    expect(await offsetsOf('stuck')).toEqual([2, 0])
+    const cured = await teams.admin('group describe stuck')
+    expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
+    expect(cured.stderr).not.toContain('highwater')
+  })
 
-  it(
-    'skips one record beyond a marker, also an uncommitted one, and never by an old plan',
-    { tags: 'ci' },
-    async () => {
-      const writer = await prepare('gap', 2)
-      await writer.send('c:3', 'd:4')
-      const old = await planSkip(client, 'gap', { topic: 'gap', partition: 0 }, null)
-      expect(await ok('group skip gap -t gap:0')).toContain("offset 3 of gap-0 (key 'c'")
-      expect(await offsetsOf('gap')).toEqual([4, 0])
-      await expect(skipRecord(client, old)).rejects.toThrow('no longer stands at offset 2')
-      // A group that stands inside a transaction does not wait for it.
-      await joinIdly(client, 'gap', 'gap')
-      const { stderr } = await teams.admin('group describe gap --commit-interval 20ms')
-      expect(stderr).toContain('gap-0 has stood still at offset 4')
-      expect(stderr).not.toContain('open transaction')
-    },
-  )
+  it('skips one record beyond a marker, also an uncommitted one, and never by an old plan', async () => {
+    const writer = await prepare('gap', 2)
+    await writer.send('c:3', 'd:4')
+    const old = await planSkip(client, 'gap', { topic: 'gap', partition: 0 }, null)
+    expect(await ok('group skip gap -t gap:0')).toContain("offset 3 of gap-0 (key 'c'")
+    expect(await offsetsOf('gap')).toEqual([4, 0])
+    await expect(skipRecord(client, old)).rejects.toThrow('no longer stands at offset 2')
+    // A group that stands inside a transaction does not wait for it.
+    await joinIdly(client, 'gap', 'gap')
+    const { stderr } = await teams.admin('group describe gap --commit-interval 20ms')
+    expect(stderr).toContain('gap-0 has stood still at offset 4')
+    expect(stderr).not.toContain('open transaction')
+  })
 
   it('skips the first record for a group that has never committed', async () => {
     await client.createTopic('first', { partitions: 1 })
@@ -203,29 +199,25 @@ describe.concurrent('group', () => {
     expect(stderr).toMatch(/rebalance has not ended.* to give up moving-\d\.\n.*member sleeper:/)
   })
 
-  it(
-    'calls a group too slow that finishes one record while twenty arrive',
-    { tags: 'ci' },
-    async () => {
-      const writer = await prepare('slow', 0)
-      const seen = new AbortController()
-      const work = async (): Promise<void> => {
-        for (let offset = 1; !seen.signal.aborted; offset++) {
-          await writer.send(...Array.from({ length: 20 }, () => 'a:1'))
-          await writer.end('commit')
-          const place = { topic: 'slow', partition: 0, offset }
-          await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
-          await client.pause(20)
-        }
+  it('calls a group too slow that finishes one record while twenty arrive', async () => {
+    const writer = await prepare('slow', 0)
+    const seen = new AbortController()
+    const work = async (): Promise<void> => {
+      for (let offset = 1; !seen.signal.aborted; offset++) {
+        await writer.send(...Array.from({ length: 20 }, () => 'a:1'))
+        await writer.end('commit')
+        const place = { topic: 'slow', partition: 0, offset }
+        await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
+        await client.pause(20)
       }
-      const watch = eventually('the verdict', async () => {
-        const { stderr } = await teams.admin('group describe slow --commit-interval 500ms')
-        expect(stderr).toMatch(/it is too slow, as [\d,.]+ records a second arrive/)
-        return true
-      })
-      await Promise.all([work(), watch.finally(() => seen.abort())])
-    },
-  )
+    }
+    const watch = eventually('the verdict', async () => {
+      const { stderr } = await teams.admin('group describe slow --commit-interval 500ms')
+      expect(stderr).toMatch(/it is too slow, as [\d,.]+ records a second arrive/)
+      return true
+    })
+    await Promise.all([work(), watch.finally(() => seen.abort())])
+  })
 
   it('blames a transaction for the backlog of a queue only if that reads committed records', async () => {
     const writer = await prepare('jobs', 0)

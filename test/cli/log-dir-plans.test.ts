@@ -1,4 +1,8 @@
-/** Plans that name log dirs, with the real commands. test/deploy/decommission.e2e.ts has a plan for several brokers. */
+/**
+ * Plans that name log dirs, with the real commands. test/deploy/decommission.e2e.ts has a plan for several brokers.
+ *
+ * @module-tag ci
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'

@@ -1,4 +1,8 @@
-/** `highwater log move`. The moves themselves are tested in src/replicated/move. */
+/**
+ * `highwater log move`. The moves themselves are tested in src/replicated/move.
+ *
+ * @module-tag ci
+ */
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { openLog } from '../../src/log/embedded/index.ts'

@@ -1,4 +1,8 @@
-/** A command changes only what it was asked to change. */
+/**
+ * A command changes only what it was asked to change.
+ *
+ * @module-tag ci
+ */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'

@@ -1,4 +1,8 @@
-/** What `doctor` and `group` say about the dead and the delayed jobs of a queue. */
+/**
+ * What `doctor` and `group` say about the dead and the delayed jobs of a queue.
+ *
+ * @module-tag ci
+ */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { FinalError, openQueue } from '../../src/queue/package/index.ts'
 import { highwater } from '../harness/cli.ts'

@@ -1,4 +1,8 @@
-/** `highwater schema copy`. Each test has its own two registries. */
+/**
+ * `highwater schema copy`. Each test has its own two registries.
+ *
+ * @module-tag ci
+ */
 import { expect, it, onTestFinished } from 'vitest'
 import {
   copySubjects,
@@ -62,7 +66,7 @@ it('copies ids, references, deletions and levels, and catches up', async () => {
   )
 })
 
-it('writes nothing if an id or a version is taken', { tags: 'ci' }, async () => {
+it('writes nothing if an id or a version is taken', async () => {
   const [source, target] = await startPair()
   for (const name of ['A', 'B', 'C']) await source.ok(`schema register ${name} -`, avro(name))
   await target.ok('schema register A -', avro('A', 'other'))
@@ -76,60 +80,52 @@ it('writes nothing if an id or a version is taken', { tags: 'ci' }, async () => 
   expect([code, await target.ask(ALL)]).toEqual([1, before])
 })
 
-it(
-  "keeps another registry's text with its GUID, and knows it again without one",
-  { tags: 'ci' },
-  async () => {
-    const [source, target] = await startPair()
-    for (const [id, subject, schema, guid] of [
-      [7, 'a', '{"type": "string"}', '346cd666-f150-9ac3-d9df-73bb80271146'],
-      [8, 'b', '{"type": "int"}', '2a09f513-6709-71c9-f439-b4179dd21393'],
-    ] as const) {
-      await source.ask(`/mode/${subject}`, 'PUT', { mode: 'IMPORT' })
-      expect(
-        await source.ask(`/subjects/${subject}/versions`, 'POST', { id, version: 3, schema, guid }),
-      ).toMatchObject({ schema })
-    }
-    await target.ok(`schema copy a --from ${source.url}`)
-    expect(await target.ask(ALL)).toEqual(await source.ask(`${ALL}&subjectPrefix=a`))
-    const copy = `schema copy --from ${(await asConfluent(source.url)).url}`
-    expect(await target.ok(copy)).toContain('Copied 1 version')
-    expect(await target.ask('/subjects/b/versions/3')).toMatchObject({ id: 8, schema: '"int"' })
-    expect(await target.ok(copy)).toContain('Copied 0 versions')
-  },
-)
+it("keeps another registry's text with its GUID, and knows it again without one", async () => {
+  const [source, target] = await startPair()
+  for (const [id, subject, schema, guid] of [
+    [7, 'a', '{"type": "string"}', '346cd666-f150-9ac3-d9df-73bb80271146'],
+    [8, 'b', '{"type": "int"}', '2a09f513-6709-71c9-f439-b4179dd21393'],
+  ] as const) {
+    await source.ask(`/mode/${subject}`, 'PUT', { mode: 'IMPORT' })
+    expect(
+      await source.ask(`/subjects/${subject}/versions`, 'POST', { id, version: 3, schema, guid }),
+    ).toMatchObject({ schema })
+  }
+  await target.ok(`schema copy a --from ${source.url}`)
+  expect(await target.ask(ALL)).toEqual(await source.ask(`${ALL}&subjectPrefix=a`))
+  const copy = `schema copy --from ${(await asConfluent(source.url)).url}`
+  expect(await target.ok(copy)).toContain('Copied 1 version')
+  expect(await target.ask('/subjects/b/versions/3')).toMatchObject({ id: 8, schema: '"int"' })
+  expect(await target.ok(copy)).toContain('Copied 0 versions')
+})
 
-it(
-  'gives each side its own login, and takes along what the named subjects need',
-  { tags: 'ci' },
-  async () => {
-    const [source, target] = await startPair()
-    await source.ok('schema config --level FULL')
-    for (const name of ['Left', 'Part']) await source.ok(`schema register ${name} -`, avro(name))
-    await source.ok('schema register whole - -r Part=Part', holderOf('Part'))
-    const from = await asConfluent(source.url, { login: 'ann:one' })
-    const to = await asConfluent(target.url, { login: 'bob:two' })
-    const fromFile = save(
-      'from.properties',
-      `schema.registry.url=${from.url}\nbasic.auth.user.info=ann:one`,
-    )
-    const toFile = save('to.properties', 'basic.auth.user.info=bob:two')
-    const refused = await target.run(
-      `schema copy --from ${from.url} --schema-registry ${to.url} --command-config ${toFile}`,
-    )
-    expect(refused.stderr).toMatch(/wants a login.*--from-config/)
-    await target.ok(
-      `schema copy whole --from-config ${fromFile} --to ${to.url} --to-config ${toFile}`,
-    )
-    expect(await target.ask(ALL)).toMatchObject([
-      { subject: 'Part', id: 2, config: { compatibilityLevel: 'FULL' } },
-      { subject: 'whole', id: 3, config: { compatibilityLevel: 'FULL' } },
-    ])
-    expect(await target.ask('/config')).toEqual({ compatibilityLevel: 'BACKWARD' })
-  },
-)
+it('gives each side its own login, and takes along what the named subjects need', async () => {
+  const [source, target] = await startPair()
+  await source.ok('schema config --level FULL')
+  for (const name of ['Left', 'Part']) await source.ok(`schema register ${name} -`, avro(name))
+  await source.ok('schema register whole - -r Part=Part', holderOf('Part'))
+  const from = await asConfluent(source.url, { login: 'ann:one' })
+  const to = await asConfluent(target.url, { login: 'bob:two' })
+  const fromFile = save(
+    'from.properties',
+    `schema.registry.url=${from.url}\nbasic.auth.user.info=ann:one`,
+  )
+  const toFile = save('to.properties', 'basic.auth.user.info=bob:two')
+  const refused = await target.run(
+    `schema copy --from ${from.url} --schema-registry ${to.url} --command-config ${toFile}`,
+  )
+  expect(refused.stderr).toMatch(/wants a login.*--from-config/)
+  await target.ok(
+    `schema copy whole --from-config ${fromFile} --to ${to.url} --to-config ${toFile}`,
+  )
+  expect(await target.ask(ALL)).toMatchObject([
+    { subject: 'Part', id: 2, config: { compatibilityLevel: 'FULL' } },
+    { subject: 'whole', id: 3, config: { compatibilityLevel: 'FULL' } },
+  ])
+  expect(await target.ask('/config')).toEqual({ compatibilityLevel: 'BACKWARD' })
+})
 
-it('puts the mode back after a refusal, a failure and a signal', { tags: 'ci' }, async () => {
+it('puts the mode back after a refusal, a failure and a signal', async () => {
   const [source, target] = await startPair()
   for (const name of ['a', 'b', 'c']) await source.ok(`schema register ${name} -`, avro(name))
   const copyWith = async (subject: string, status: number) => {

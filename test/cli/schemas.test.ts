@@ -1,4 +1,8 @@
-/** `produce` and `consume` with schemas, numbers and internal topics. The bytes are written out from the formats' specifications. */
+/**
+ * `produce` and `consume` with schemas, numbers and internal topics. The bytes are written out from the formats' specifications.
+ *
+ * @module-tag ci
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'

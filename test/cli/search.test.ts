@@ -1,4 +1,8 @@
-/** `consume` finds records by key, header, field, text and time. */
+/**
+ * `consume` finds records by key, header, field, text and time.
+ *
+ * @module-tag ci
+ */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -100,7 +104,7 @@ function onTerminal(line: string, file: string): Child {
 
 const ERASE = '\u001b[K\r'
 
-it('shows on a terminal how far it is, and erases that at its end', { tags: 'ci' }, async () => {
+it('shows on a terminal how far it is, and erases that at its end', async () => {
   const child = onTerminal('--key nobody', '/dev/null')
   await child.ended
   expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
@@ -108,18 +112,14 @@ it('shows on a terminal how far it is, and erases that at its end', { tags: 'ci'
   )
 })
 
-it(
-  'keeps its progress in view during an export, and Ctrl-C leaves what was found',
-  { tags: 'ci' },
-  async () => {
-    const file = join(temporaryFolder('export'), 'found')
-    const child = onTerminal('--key order-0 --follow', file)
-    await eventually('the record', () => readFileSync(file, 'utf8') === 'order-0,' || undefined)
-    await child.waitForOutput(/1 found/, WAIT_MS)
-    child.write('\u0003')
-    await child.ended
-    expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
-      /^(1 found in \d+ records?\|)+\^C.*stopped: 1 found in \d+ records?\s+exit 0/,
-    )
-  },
-)
+it('keeps its progress in view during an export, and Ctrl-C leaves what was found', async () => {
+  const file = join(temporaryFolder('export'), 'found')
+  const child = onTerminal('--key order-0 --follow', file)
+  await eventually('the record', () => readFileSync(file, 'utf8') === 'order-0,' || undefined)
+  await child.waitForOutput(/1 found/, WAIT_MS)
+  child.write('\u0003')
+  await child.ended
+  expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
+    /^(1 found in \d+ records?\|)+\^C.*stopped: 1 found in \d+ records?\s+exit 0/,
+  )
+})

@@ -1,4 +1,8 @@
-/** `highwater txn`, `doctor` and `consume` on logs with transactions. */
+/**
+ * `highwater txn`, `doctor` and `consume` on logs with transactions.
+ *
+ * @module-tag ci
+ */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { waitTeller } from '../../src/cli/commands/consume/waits.ts'
 import { FetchLoop } from '../../src/client/consumer/index.ts'
@@ -188,24 +192,20 @@ describe('consume', () => {
     expect(await ok('group describe ends')).toContain('lag 0')
   })
 
-  it(
-    'does not start at an offset that an open transaction is about to replace',
-    { tags: 'ci' },
-    async () => {
-      const writer = await writerOf('pending')
-      await writer.send('k:a', 'k:b')
-      await writer.end('commit')
-      await commitInTransaction(client, writer, 'pending', {
-        topic: 'pending',
-        partition: 0,
-        offset: 1,
-      })
-      const reading = ok('consume pending -e -G pending --timeout 5m')
-      await eventually('the member', async () =>
-        (await ok('group describe pending')).includes('Stable') ? true : undefined,
-      )
-      await writer.end('commit')
-      expect(await reading).toBe('b\n')
-    },
-  )
+  it('does not start at an offset that an open transaction is about to replace', async () => {
+    const writer = await writerOf('pending')
+    await writer.send('k:a', 'k:b')
+    await writer.end('commit')
+    await commitInTransaction(client, writer, 'pending', {
+      topic: 'pending',
+      partition: 0,
+      offset: 1,
+    })
+    const reading = ok('consume pending -e -G pending --timeout 5m')
+    await eventually('the member', async () =>
+      (await ok('group describe pending')).includes('Stable') ? true : undefined,
+    )
+    await writer.end('commit')
+    expect(await reading).toBe('b\n')
+  })
 })

@@ -1,4 +1,8 @@
-/** kafka_exporter's metrics, as a dashboard sees them that adds up all nodes. */
+/**
+ * kafka_exporter's metrics, as a dashboard sees them that adds up all nodes.
+ *
+ * @module-tag ci
+ */
 import { text as textOf } from 'node:stream/consumers'
 import { afterEach, expect, test, vi } from 'vitest'
 
@@ -345,34 +349,30 @@ test('members are counted, and the name of a group stays text', () =>
     ])
   }))
 
-test(
-  'neither a scrape nor a round visits all partitions in one turn of the event loop',
-  { tags: 'ci' },
-  () =>
-    play(async (scene) => {
-      const count = 2_500
-      await scene.begin([1])
-      await scene.create(
-        'orders',
-        Array.from({ length: count }, () => [1]),
-      )
-      await scene.commit(Array.from({ length: count }, () => 0))
-      // Each call is one partition whose offsets are looked up.
-      const visits: number[] = []
-      let isNewTurn = true
-      vi.spyOn(Partitions.prototype, 'peek').mockImplementation(() => {
-        if (isNewTurn) {
-          visits.push(0)
-          scene.node(1).io.clock.soon(() => (isNewTurn = true))
-        }
-        isNewTurn = false
-        visits.push((visits.pop() ?? 0) + 1)
-        return undefined
-      })
-      expect(await scene.scrape(1)).toContain('_lag_sum{consumergroup="billing",topic="orders"} 0')
-      await scene.sleep(400)
-      // The end, the start, the lag, its sum, and a round.
-      expect(visits.reduce((sum, one) => sum + one)).toBeGreaterThanOrEqual(5 * count)
-      expect(Math.max(...visits)).toBeLessThan(count)
-    }),
-)
+test('neither a scrape nor a round visits all partitions in one turn of the event loop', () =>
+  play(async (scene) => {
+    const count = 2_500
+    await scene.begin([1])
+    await scene.create(
+      'orders',
+      Array.from({ length: count }, () => [1]),
+    )
+    await scene.commit(Array.from({ length: count }, () => 0))
+    // Each call is one partition whose offsets are looked up.
+    const visits: number[] = []
+    let isNewTurn = true
+    vi.spyOn(Partitions.prototype, 'peek').mockImplementation(() => {
+      if (isNewTurn) {
+        visits.push(0)
+        scene.node(1).io.clock.soon(() => (isNewTurn = true))
+      }
+      isNewTurn = false
+      visits.push((visits.pop() ?? 0) + 1)
+      return undefined
+    })
+    expect(await scene.scrape(1)).toContain('_lag_sum{consumergroup="billing",topic="orders"} 0')
+    await scene.sleep(400)
+    // The end, the start, the lag, its sum, and a round.
+    expect(visits.reduce((sum, one) => sum + one)).toBeGreaterThanOrEqual(5 * count)
+    expect(Math.max(...visits)).toBeLessThan(count)
+  }))

@@ -1,4 +1,8 @@
-/** Whole nodes in simulated time, with clients that ask for too much. */
+/**
+ * Whole nodes in simulated time, with clients that ask for too much.
+ *
+ * @module-tag ci
+ */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { createTopic } from '../../src/client/admin/index.ts'
@@ -143,27 +147,23 @@ test('a leader takes records no faster than its follower copies them, and serves
   })
 })
 
-test(
-  'producers that give up and send again do not push a leader ever further ahead',
-  { tags: 'ci' },
-  async () => {
-    const scene = new Scene(16 * MIB)
-    await scene.run(async () => {
-      const topic = await scene.open([1, 2])
-      scene.node(2).process.freeze()
-      const node = await scene.connectTo(1)
-      const write = (timeoutMs: number) =>
-        produce(node, topic, Buffer.alloc(1_000_000), { timeoutMs })
-      for (let count = 0; count < 34; count++)
-        expect(await write(1)).toBe(errorCodes.REQUEST_TIMED_OUT)
-      expect([await write(1), scene.logEndOn(1)]).toEqual([errorCodes.NOT_ENOUGH_REPLICAS, 34])
-      scene.node(2).process.thaw()
-      await scene.until(() => scene.logEndOn(2) === 34)
-      await scene.sleep(1_000)
-      expect(await write(10_000)).toBe(0)
-    })
-  },
-)
+test('producers that give up and send again do not push a leader ever further ahead', async () => {
+  const scene = new Scene(16 * MIB)
+  await scene.run(async () => {
+    const topic = await scene.open([1, 2])
+    scene.node(2).process.freeze()
+    const node = await scene.connectTo(1)
+    const write = (timeoutMs: number) =>
+      produce(node, topic, Buffer.alloc(1_000_000), { timeoutMs })
+    for (let count = 0; count < 34; count++)
+      expect(await write(1)).toBe(errorCodes.REQUEST_TIMED_OUT)
+    expect([await write(1), scene.logEndOn(1)]).toEqual([errorCodes.NOT_ENOUGH_REPLICAS, 34])
+    scene.node(2).process.thaw()
+    await scene.until(() => scene.logEndOn(2) === 34)
+    await scene.sleep(1_000)
+    expect(await write(10_000)).toBe(0)
+  })
+})
 
 test('slow readers of a large record take turns, and only one that stands still is cut', async () => {
   const scene = new Scene(MIB)

@@ -1,4 +1,8 @@
-/** A topic comes back from an archive into simulated brokers. */
+/**
+ * A topic comes back from an archive into simulated brokers.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, test } from 'vitest'
 
 import { present } from '../../src/base/index.ts'
@@ -86,7 +90,7 @@ async function boundsOf({ client }: RestoreScene, partition: number): Promise<un
   return [...starts.values(), ...ends.values()]
 }
 
-describe('the records', { tags: 'ci' }, () => {
+describe('the records', () => {
   scenario('come back around damage, if that is asked for', 2, async (scene) => {
     const inTxn = { producerId: 5, producerEpoch: 0, baseSequence: 0, transactional: true }
     const values = ['a', 'b', 'c', 'd', 'e'].map((value) => Buffer.alloc(600_000, value))

@@ -1,4 +1,8 @@
-/** Positions that outlive the records behind them. Node 1 coordinates, and never fails. */
+/**
+ * Positions that outlive the records behind them. Node 1 coordinates, and never fails.
+ *
+ * @module-tag ci
+ */
 import { describe, expect, it, vi } from 'vitest'
 import { deleteRecords } from '../../src/client/admin/index.ts'
 import { PeerCalls } from '../../src/leading/peer-calls.ts'
@@ -263,59 +267,51 @@ async function join(queue: Queue, protocol: 'classic' | 'consumer') {
   return { heartbeat, commit }
 }
 
-describe.each(['classic', 'consumer'] as const)(
-  'a member of a %s group',
-  { tags: 'ci' },
-  (protocol) => {
-    type Member = Awaited<ReturnType<typeof join>>
-    it.each([
-      ['sends a heartbeat', (member: Member) => member.heartbeat()],
-      ['commits what it has read since', (member: Member) => member.commit(24)],
-      ['commits a reset, as kafkajs does beyond the end', (member: Member) => member.commit(-1)],
-    ])('that has lived through a cut must join again, once, when it %s', (_, act) =>
-      Queue.play(async (queue) => {
-        await leaveBehind(queue)
-        const member = await join(queue, protocol)
-        expect(await member.commit(10)).toBe(0)
-        await loseTail(queue)
-        await queue.produce(20)
-        expect(await act(member)).toBe(UNKNOWN_MEMBER_ID)
-        const again = await join(queue, protocol)
-        expect(await committed(queue, 'g')).toBe('4/-1')
-        expect([await again.heartbeat(), await again.commit(24)]).toEqual([0, 0])
-        expect(await committed(queue, 'g')).toBe('24/-1')
-      }, LAYOUT),
-    )
-
-    it('stays if the partition has lost only records that the group had not read', () =>
-      Queue.play(async (queue) => {
-        await leaveBehind(queue)
-        const member = await join(queue, protocol)
-        await member.commit(4)
-        await loseTail(queue)
-        await queue.produce(20)
-        expect([await member.heartbeat(), await member.commit(24)]).toEqual([0, 0])
-      }, LAYOUT))
-  },
-)
-
-it(
-  'a producer that names no member cannot commit for a consumer from before a cut',
-  { tags: 'ci' },
-  () =>
+describe.each(['classic', 'consumer'] as const)('a member of a %s group', (protocol) => {
+  type Member = Awaited<ReturnType<typeof join>>
+  it.each([
+    ['sends a heartbeat', (member: Member) => member.heartbeat()],
+    ['commits what it has read since', (member: Member) => member.commit(24)],
+    ['commits a reset, as kafkajs does beyond the end', (member: Member) => member.commit(-1)],
+  ])('that has lived through a cut must join again, once, when it %s', (_, act) =>
     Queue.play(async (queue) => {
       await leaveBehind(queue)
-      await (await join(queue, 'classic')).commit(10)
+      const member = await join(queue, protocol)
+      expect(await member.commit(10)).toBe(0)
       await loseTail(queue)
       await queue.produce(20)
-      await commitInTransaction(queue, 'g', 24)
+      expect(await act(member)).toBe(UNKNOWN_MEMBER_ID)
+      const again = await join(queue, protocol)
       expect(await committed(queue, 'g')).toBe('4/-1')
-      await commitInTransaction(queue, 'g', 24)
+      expect([await again.heartbeat(), await again.commit(24)]).toEqual([0, 0])
       expect(await committed(queue, 'g')).toBe('24/-1')
     }, LAYOUT),
-)
+  )
 
-describe('while a leader does not answer', { tags: 'ci' }, () => {
+  it('stays if the partition has lost only records that the group had not read', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      const member = await join(queue, protocol)
+      await member.commit(4)
+      await loseTail(queue)
+      await queue.produce(20)
+      expect([await member.heartbeat(), await member.commit(24)]).toEqual([0, 0])
+    }, LAYOUT))
+})
+
+it('a producer that names no member cannot commit for a consumer from before a cut', () =>
+  Queue.play(async (queue) => {
+    await leaveBehind(queue)
+    await (await join(queue, 'classic')).commit(10)
+    await loseTail(queue)
+    await queue.produce(20)
+    await commitInTransaction(queue, 'g', 24)
+    expect(await committed(queue, 'g')).toBe('4/-1')
+    await commitInTransaction(queue, 'g', 24)
+    expect(await committed(queue, 'g')).toBe('24/-1')
+  }, LAYOUT))
+
+describe('while a leader does not answer', () => {
   it('a consumer waits for it only once and briefly, and anew in the next outage', () =>
     Queue.play(async (queue) => {
       await leaveBehind(queue)
@@ -367,7 +363,7 @@ describe('while a leader does not answer', { tags: 'ci' }, () => {
     }, LAYOUT))
 })
 
-describe('after a failover', { tags: 'ci' }, () => {
+describe('after a failover', () => {
   it('tools that list offsets cost the new leader one question', () =>
     Queue.play(async (queue) => {
       await queue.produce(4)

@@ -1,3 +1,4 @@
+/** @module-tag ci */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
 import { ReadCache } from '../../src/log/index.ts'
@@ -492,7 +493,7 @@ describe('dead letters', () => {
       { nodeCount: 3, jobs: [[2, 3]] },
     ))
 
-  it('keep an idle share-partition in memory, until its group is deleted', { tags: 'ci' }, () =>
+  it('keep an idle share-partition in memory, until its group is deleted', () =>
     Queue.play(async (queue) => {
       await queue.set({ [DEAD_LETTER_TOPIC]: 'dlq.jobs' })
       await queue.produce(1)
@@ -511,8 +512,7 @@ describe('dead letters', () => {
       )
       await queue.sleep(IDLE_MS)
       expect(queue.census()).toBeUndefined()
-    }),
-  )
+    }))
 
   it('go only to a topic that the user who names it may write to', () =>
     Queue.play(async (queue) => {

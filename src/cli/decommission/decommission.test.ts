@@ -1,4 +1,8 @@
-/** Decommissions brokers of whole clusters in simulated time. test/deploy has the real command. */
+/**
+ * Decommissions brokers of whole clusters in simulated time. test/deploy has the real command.
+ *
+ * @module-tag ci
+ */
 import { expect, it } from 'vitest'
 import { present } from '../../base/index.ts'
 import {
@@ -128,49 +132,45 @@ function cutOff(node: TestNode, from: TestNode): { end(): void } {
   return { end: () => network.heal() }
 }
 
-it(
-  'goes on after a kill behind any of its changes, and leaves the throttles as they were',
-  { tags: 'ci' },
-  async () => {
-    const { first, leaving, client, connect, run, decommission, replicas, brokers } = await start()
-    await first.create('t', [3, 1], [2, 3], [1, 2])
-    await leaving.produce('t')
-    const before = await run(withOperatorsThrottles(client))
-    expect(before).toHaveLength(2)
+it('goes on after a kill behind any of its changes, and leaves the throttles as they were', async () => {
+  const { first, leaving, client, connect, run, decommission, replicas, brokers } = await start()
+  await first.create('t', [3, 1], [2, 3], [1, 2])
+  await leaving.produce('t')
+  const before = await run(withOperatorsThrottles(client))
+  expect(before).toHaveLength(2)
 
-    const seen = new Set<string>()
-    /** Lets each run make one change more than the last, and gives each another rate. */
-    const untilItEnds = async (): Promise<Ending> => {
-      for (let limit = 1; limit < 50; limit++) {
-        const mortal = connect()
-        let changes = 0
-        mortal.before = (request) => {
-          if (changes >= limit) throw new Killed()
-          if (request.includes('Alter')) changes += 1
-        }
-        try {
-          return await decommission({ throttle: 1_000_000 + limit }, mortal)
-        } catch (error) {
-          if (!(error instanceof Killed)) throw error
-          for (const line of await run(settingsOf(client))) seen.add(line)
-        } finally {
-          await run(mortal.close())
-        }
+  const seen = new Set<string>()
+  /** Lets each run make one change more than the last, and gives each another rate. */
+  const untilItEnds = async (): Promise<Ending> => {
+    for (let limit = 1; limit < 50; limit++) {
+      const mortal = connect()
+      let changes = 0
+      mortal.before = (request) => {
+        if (changes >= limit) throw new Killed()
+        if (request.includes('Alter')) changes += 1
       }
-      throw new Error('It never ends')
+      try {
+        return await decommission({ throttle: 1_000_000 + limit }, mortal)
+      } catch (error) {
+        if (!(error instanceof Killed)) throw error
+        for (const line of await run(settingsOf(client))) seen.add(line)
+      } finally {
+        await run(mortal.close())
+      }
     }
-    expect(await untilItEnds()).toBe('empty')
-    expect(await replicas()).toEqual(['1,2', '1,2', '1,2'])
-    expect([...seen].filter((line) => line.startsWith(`1 ${RATE}=1000`)).length).toBeGreaterThan(1)
-    expect([...seen]).toContain(`t ${LIST}=0:3,1:1,2147483646:3,0:1,1:2,1:3,2147483647:3`)
-    expect(await run(settingsOf(client))).toEqual(before)
-    expect(await brokers()).toEqual([1, 2, 3])
+    throw new Error('It never ends')
+  }
+  expect(await untilItEnds()).toBe('empty')
+  expect(await replicas()).toEqual(['1,2', '1,2', '1,2'])
+  expect([...seen].filter((line) => line.startsWith(`1 ${RATE}=1000`)).length).toBeGreaterThan(1)
+  expect([...seen]).toContain(`t ${LIST}=0:3,1:1,2147483646:3,0:1,1:2,1:3,2147483647:3`)
+  expect(await run(settingsOf(client))).toEqual(before)
+  expect(await brokers()).toEqual([1, 2, 3])
 
-    await leaving.stop()
-    expect(await decommission()).toBe('unregistered')
-    expect(await brokers()).toEqual([1, 2])
-  },
-)
+  await leaving.stop()
+  expect(await decommission()).toBe('unregistered')
+  expect(await brokers()).toEqual([1, 2])
+})
 
 it('unregisters a dead broker first, and then moves all that has landed on it', async () => {
   const { first, leaving, client, connect, decommission, replicas, brokers } = await start()

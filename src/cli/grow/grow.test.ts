@@ -1,4 +1,8 @@
-/** Grows whole clusters in simulated time. test/soak/grow.ts has real processes. */
+/**
+ * Grows whole clusters in simulated time. test/soak/grow.ts has real processes.
+ *
+ * @module-tag ci
+ */
 import { expect, it } from 'vitest'
 import { present, ZERO_UUID } from '../../base/index.ts'
 import {
@@ -75,50 +79,44 @@ function layoutOf({ topics }: ClusterState): string[] {
   )
 }
 
-it(
-  'a command that is killed after every change still grows the cluster, and its later topics',
-  { tags: 'ci' },
-  () => {
-    const world = new JoiningWorld()
-    return world.run(async () => {
-      const client = await joined(world)
-      client.isMortal = true
-      let kills = 0
-      const growOnce = () =>
-        grow(client).catch((error: unknown) => {
-          if (!(error instanceof Killed) || ++kills > 20) throw error
-          return null
-        })
-      while ((await growOnce()) === null) {
-        await world.sleep(500)
-        const [old] = (await fetchClusterState(client)).topics
-        const inSync = old?.partitions[0]?.inSync.length
-        expect(inSync, 'it takes writes').toBeGreaterThanOrEqual(
-          Number(old?.minInsyncReplicas.value),
-        )
-      }
-      expect(kills).toBeGreaterThanOrEqual(6)
+it('a command that is killed after every change still grows the cluster, and its later topics', () => {
+  const world = new JoiningWorld()
+  return world.run(async () => {
+    const client = await joined(world)
+    client.isMortal = true
+    let kills = 0
+    const growOnce = () =>
+      grow(client).catch((error: unknown) => {
+        if (!(error instanceof Killed) || ++kills > 20) throw error
+        return null
+      })
+    while ((await growOnce()) === null) {
+      await world.sleep(500)
+      const [old] = (await fetchClusterState(client)).topics
+      const inSync = old?.partitions[0]?.inSync.length
+      expect(inSync, 'it takes writes').toBeGreaterThanOrEqual(Number(old?.minInsyncReplicas.value))
+    }
+    expect(kills).toBeGreaterThanOrEqual(6)
 
-      client.isMortal = false
-      await createTopic(client, { name: 'new' })
-      for (const { keyType } of Object.values(coordinatorTopics)) {
-        const key = `group:${ZERO_UUID}:0`
-        const request = { key, keyType, coordinatorKeys: [key] }
-        await client.send(FindCoordinatorRequest, FindCoordinatorResponse, request)
-      }
-      await world.sleep(1_000)
-      const found = await fetchClusterState(client)
-      expect(layoutOf(found)).toEqual([
-        '__consumer_offsets 3 2 true',
-        '__share_group_state 3 2 true',
-        '__transaction_state 3 2 true',
-        'new 3 2 true',
-        'old 3 2 true',
-      ])
-      expect(outlookOf(found)).toMatchObject({ survivesMachineLoss: true, missing: [] })
-    })
-  },
-)
+    client.isMortal = false
+    await createTopic(client, { name: 'new' })
+    for (const { keyType } of Object.values(coordinatorTopics)) {
+      const key = `group:${ZERO_UUID}:0`
+      const request = { key, keyType, coordinatorKeys: [key] }
+      await client.send(FindCoordinatorRequest, FindCoordinatorResponse, request)
+    }
+    await world.sleep(1_000)
+    const found = await fetchClusterState(client)
+    expect(layoutOf(found)).toEqual([
+      '__consumer_offsets 3 2 true',
+      '__share_group_state 3 2 true',
+      '__transaction_state 3 2 true',
+      'new 3 2 true',
+      'old 3 2 true',
+    ])
+    expect(outlookOf(found)).toMatchObject({ survivesMachineLoss: true, missing: [] })
+  })
+})
 
 it('the first machine loses its disk, and its unchanged command gets replicas and vote back', () => {
   const world = new JoiningWorld()

@@ -1,4 +1,8 @@
-/** The `highwater` command against one node with TLS, SASL and an authorizer. */
+/**
+ * The `highwater` command against one node with TLS, SASL and an authorizer.
+ *
+ * @module-tag ci
+ */
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka } from 'kafkajs'
@@ -154,7 +158,7 @@ test('kafkajs connects with its client settings as they are written', async () =
   expect(topics).toContain('orders')
 })
 
-test('kcat connects with its client settings from another directory', { tags: 'ci' }, async () => {
+test('kcat connects with its client settings from another directory', async () => {
   await required(installFromDebian('kcat', ['kcat']))
   const create = 'user create cat --consume orders --client-format librdkafka --client-config'
   expect(await hw(`${create} cat.conf --password-stdin`, 'canary ', folder)).toMatch(
