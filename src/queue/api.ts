@@ -5,7 +5,10 @@ import type { QueueError } from './errors.ts'
 export type { SaslOptions, TlsOptions } from '../client/options/index.ts'
 
 export interface QueueOptions<T = unknown> extends ConnectionOptions {
-  /** An existing topic whose records are jobs too. The queue only reads it. */
+  /**
+   * An existing topic whose records are jobs too. The queue only reads it. A record that is too large
+   * for the queue's own topics is a dead letter at its first failure or interruption.
+   */
   readonly topic?: string | undefined
   /** Accepts that retention or compaction of `topic` may delete records before they have run. */
   readonly allowRetention?: boolean | undefined
@@ -14,8 +17,8 @@ export interface QueueOptions<T = unknown> extends ConnectionOptions {
   /** Default: JSON, which refuses what it would destroy, such as a Map. `richJson` keeps more. */
   readonly codec?: Codec<T> | undefined
   /**
-   * Is told of failed jobs, and of trouble that the queue goes on retrying. Default: a warning of
-   * the process, at most one a minute for each code.
+   * Is told of failed jobs, and of trouble with the cluster that lasts over 5 s. Default: a warning
+   * of the process, at most one a minute for each code.
    */
   readonly onError?: ((error: QueueError) => void) | undefined
   /** The clock by which delays and pauses end, for tests. Default: the brokers' clocks. */
@@ -35,7 +38,14 @@ export interface Queue<T = unknown> {
    * minutes. After the errors `UNAVAILABLE` and `REFUSED` the job may run all the same.
    */
   add(value: T, options?: AddOptions): Promise<string>
-  /** Runs jobs until {@link close}. To return means done, and to throw means again later. */
+  /**
+   * Runs jobs until {@link close}. A job is done when the handler returns, and retried if it throws.
+   * The worker takes no job while the queue's topics cannot be written, and creates them again if
+   * the broker comes back empty.
+   *
+   * A handler that blocks the event loop for over 30 s loses its lock, so other workers may run the
+   * job too. If it returns within a minute, the job is done and becomes no dead letter.
+   */
   work(handler: Handler<T>, options?: WorkOptions): void
   /**
    * Adds a job with this value at each due time, while the queue has workers. Every copy of a program
@@ -48,7 +58,10 @@ export interface Queue<T = unknown> {
   /** Sorted by name. */
   schedules(): Promise<Array<Schedule<T>>>
   counts(): Promise<JobCounts>
-  /** The jobs that wait for a worker, oldest first, or those that wait for their time. */
+  /**
+   * The jobs that wait for a worker, oldest first, or those that wait for their time. The first list
+   * can include jobs that workers have just taken.
+   */
   jobs(state: 'waiting' | 'delayed'): AsyncIterable<ListedJob<T>>
   /**
    * Resolves with true if the job was waiting or delayed: it will not start, and its own id is free
@@ -61,11 +74,18 @@ export interface Queue<T = unknown> {
   isPaused(): Promise<boolean>
   /** The jobs that have failed for good, oldest first. Taking out some moves older ones to the end. */
   deadLetters(): AsyncIterable<DeadLetter<T>>
-  /** Runs the dead letters with these ids again, or all. Resolves with their number. */
+  /**
+   * Runs the dead letters with these ids again, or all. Resolves with their number. Calls from
+   * several processes take turns, so each dead letter runs once. If a caller crashes, the next one
+   * waits 15 s.
+   */
   retryDeadLetters(ids?: readonly string[]): Promise<number>
   /** Deletes the dead letters with these ids, or all. Resolves with their number. */
   deleteDeadLetters(ids?: readonly string[]): Promise<number>
-  /** Starts no more jobs, lets the running ones finish, and disconnects. No handler may await it. */
+  /**
+   * Starts no more jobs, lets the running ones finish, gives the cluster 30 s to answer open
+   * requests, and disconnects. No handler may await it.
+   */
   close(options?: CloseOptions): Promise<void>
 }
 
@@ -175,8 +195,12 @@ export interface DeadLetter<T = unknown> {
   readonly id: string
   /** Undefined if `bytes` cannot be decoded. */
   readonly value: T | undefined
+  /** A dead letter lacks a value above 8 MB, or one from a damaged batch. */
   readonly bytes: Buffer | null
-  /** Why the job was given up. */
+  /**
+   * Why the job was given up, with all causes. A thrown object appears as JSON, without the values
+   * of keys such as `password`.
+   */
   readonly error: string
   readonly stack: string | null
   /** How often its handler has failed. */

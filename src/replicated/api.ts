@@ -23,7 +23,10 @@ export interface LogSettings extends CallOptions {
    * commits is stored any more. Writers without the option are not affected. Needs Highwater.
    */
   readonly exclusive?: boolean | undefined
-  /** How long a call goes on retrying before it rejects with UNAVAILABLE. Default 30,000. */
+  /**
+   * How long a call goes on retrying before it rejects with UNAVAILABLE. Default 30,000. A request in
+   * flight may add ten seconds. Opening waits 15 s for a first broker to answer.
+   */
   readonly timeoutMs?: number | undefined
   /**
    * Maximum size of one commit, including the records' overhead. Default 8 MiB. It becomes the
@@ -166,7 +169,8 @@ export interface StateMachine<State extends object, Change, Result = void> exten
   waitFor(condition: (state: Readonly<State>) => boolean, options?: CallOptions): Promise<void>
   /**
    * Stores the state, with at least the changes that were applied before the call. Then removes the
-   * records that the previous snapshot covers. Commits go on meanwhile.
+   * records that the previous snapshot covers. Commits go on meanwhile. Other copies do not compare
+   * their state with this snapshot; a difference shows at the next one that is due.
    */
   snapshot(options?: CallOptions): Promise<void>
   /** Finishes the commits and snapshots that have begun, and disconnects. */

@@ -9,7 +9,10 @@ export interface StoreOptions {
   readonly s3?: S3Settings
   /** 32 bytes, as base64 or hex. Without it, nothing is encrypted. */
   readonly encryptionKey?: string
-  /** Receives events for the operator. Without it, warnings and errors become the process's warnings. */
+  /**
+   * Receives `backup.failing`, `backup.resumed`, `backup.damaged`, `backup.gap`, `backup.forked` and
+   * `backup.warning`. Without it, warnings and errors become the process's warnings.
+   */
   readonly onEvent?: (event: LogEvent) => void
 }
 
@@ -45,14 +48,25 @@ export interface RestoreOptions extends ArchiveOptions {
   readonly time?: Date | number
   /** Also takes a point that lacks records, because they were still being copied or could not be read. */
   readonly allowInexact?: boolean
-  /** Leaves out the records and snapshots that are damaged or missing in the store. The result names them. */
+  /**
+   * Leaves out the records and snapshots that are damaged or missing in the store. The result names
+   * them. `openStateMachine` does not replay across such a gap: restore an earlier point, or read the
+   * log with `openLog`.
+   */
   readonly skipDamaged?: boolean
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   /** For the restored directory, as in `openLog`. */
   readonly io?: LogIo
 }
 
-/** A running backup. It does not keep the process alive, except while one of its promises is open. */
+/**
+ * A running backup. It does not keep the process alive, except while one of its promises is open. It
+ * runs on the program's event loop, reads each snapshot into memory, and uploads it again after each
+ * start.
+ *
+ * If a batch is damaged in the log, points list it as a gap. `archiveNow()` and `close()` then write
+ * their point and reject, and `restoreLog` needs `skipDamaged`.
+ */
 export interface Backup extends AsyncDisposable {
   /**
    * The archive's id, which is its folder in the store. A log that was rolled back or cloned has

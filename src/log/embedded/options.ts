@@ -38,6 +38,7 @@ export interface LogEvent {
   readonly message: string
 }
 
+/** An unknown option causes the event `log.option.unknown`, or without `onEvent` a warning. */
 export interface OpenLogOptions {
   /** A segment file never grows beyond this. Default 64 MiB. */
   readonly segmentBytes?: number
@@ -48,11 +49,14 @@ export interface OpenLogOptions {
   readonly segmentMs?: number
   /** Delete the oldest segments once their newest record is older than this. Default: never. */
   readonly retentionMs?: number
-  /** Delete the oldest segments as long as at least this many bytes remain. Default: never. */
+  /**
+   * Delete the oldest segments as long as at least this many bytes remain. Default: never. A size
+   * below `segmentBytes` causes the event `config.ignored`.
+   */
   readonly retentionBytes?: number
   /** How often retention runs. Default one minute. */
   readonly retentionCheckMs?: number
-  /** Maximum size of one append, including the records' overhead. Default 8 MiB. */
+  /** Maximum size of one append, including overhead. Default 8 MiB, at most `segmentBytes`. */
   readonly batchBytesMax?: number
   /**
    * When a record has been unflushed for this long, a flush begins within 250 ms, whether anybody
@@ -66,9 +70,9 @@ export interface OpenLogOptions {
    */
   readonly blockingFlush?: boolean
   /**
-   * The largest size of the commit journal: a file that is written in advance, so that small commits
-   * flush faster. It exists from the first few commits until the log is closed. From 64 KiB to 2 GiB,
-   * or 0 for none. Default 4 MiB.
+   * The largest size of the commit journal: a file that is written in advance, so that commits of
+   * up to 128 KiB flush faster. It exists from the first few commits until the log is closed. From
+   * 64 KiB to 2 GiB, or 0 for none. Default 4 MiB.
    */
   readonly journalBytes?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */

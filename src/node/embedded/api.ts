@@ -11,13 +11,18 @@ export interface NodeOptions {
   /**
    * Lets several processes, or several calls in one, use the same directory. One of them runs the
    * node, and the others get its addresses. When it ends, another takes over on the same ports.
+   *
+   * A call whose settings or version differ from the running node's gets that node, and the warning
+   * `node.shared.differs`. The settings of a node without `shared` cannot be compared. After all have
+   * ended, the next node takes the same ports if they are free; a copy of the directory takes others.
    */
   readonly shared?: boolean | undefined
   /** Gets the node's log, from the level `info` up. Without it, the node writes nothing. */
   readonly onLog?: ((line: LogLine) => void) | undefined
   /**
    * Is told of a failure after the start: `FAILED` or `LOG_DIR_FAILED`, and with `shared` also
-   * `ADDRESS_CHANGED` and the failure of a takeover. Without it, that error is an uncaught exception.
+   * `ADDRESS_CHANGED` and the failure of a takeover, after which this call is no guest any more.
+   * Without it, that error is an uncaught exception.
    */
   readonly onError?: ((error: NodeError) => void) | undefined
   /** Gives up a start that still waits, as for the other nodes of a cluster. It stops no running node. */

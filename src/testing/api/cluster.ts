@@ -19,15 +19,19 @@ export interface TopicOptions {
 export type Topics = readonly string[] | Readonly<Record<string, TopicOptions>>
 
 export interface ClusterOptions {
-  /** Default 3. Their ids are 1, 2, 3 and so on. */
+  /** Default 3, at most 26. Their ids are 1, 2, 3 and so on. */
   readonly brokers?: number
-  /** Default 1. Controllers are separate nodes with the ids 101, 102 and so on. */
+  /** Default 1, at most 9. They are separate nodes, with the ids 101, 102 and so on. */
   readonly controllers?: number
   /** Given to the brokers in turn. Default: each has its own rack, `a`, `b`, `c` and so on. */
   readonly racks?: readonly string[]
   /** Created at the start, and again by `reset()`. */
   readonly topics?: Topics
-  /** The configuration of every node, or a function that returns it for a node id. */
+  /**
+   * The configuration of every node, or a function that returns it for a node id. It cannot set ids,
+   * roles, listeners, racks or directories. By default, internal topics have one partition, dead
+   * letters are on, brokers time out after 2 s, and groups rebalance without delay.
+   */
   readonly config?: Config | ((nodeId: number) => Config)
   /** `close()` copies the nodes' files from memory into a new folder in this directory. */
   readonly dir?: string
@@ -37,13 +41,16 @@ export interface ClusterOptions {
   readonly port?: number
   /** Clients must log in. `true` makes only the user `admin`. See `settingsFor()`. */
   readonly sasl?: boolean | SaslOptions
-  /** Clients must use TLS, and trust `ca`. See `settingsFor()`. */
+  /**
+   * Clients must use TLS, and trust `ca`. See `settingsFor()`. The certificate is for 127.0.0.1 and
+   * localhost. It cannot be combined with `http` or `transport: 'memory'`.
+   */
   readonly tls?: boolean
   /** Users other than `admin` may do only what these rules, or later ACLs, allow. Turns on `sasl`. */
   readonly acls?: boolean | readonly AclRule[]
   /** Gives each broker an HTTP port, with metrics and the web console. Default false. */
   readonly http?: boolean
-  /** Runs the schema registry, at `schemaRegistryUrl`. Default false. */
+  /** Runs the schema registry, at `schemaRegistryUrl`. Needs `transport: 'tcp'`. Default false. */
   readonly schemaRegistry?: boolean
   /** The limit of every wait. Default: 4 s; 30 s on an existing Kafka; 60 s in a simulation. */
   readonly timeoutMs?: number
@@ -52,6 +59,10 @@ export interface ClusterOptions {
   /**
    * The bootstrap servers of an existing Kafka to use, or false to always start a cluster.
    * Default: the environment variable HIGHWATER_TEST_BOOTSTRAP.
+   *
+   * There, `brokers`, `controllers` and `racks` have no effect, and clients must disconnect before a
+   * `reset()`. A group is deleted only if the test has named it in `group()`, it did not exist at the
+   * start, and it reads only this run's topics.
    */
   readonly existing?: string | false
 }
@@ -74,6 +85,12 @@ export interface ClusterTime {
   /**
    * Moves the brokers' time forward. Resolves when retention, compaction, and the expiry of
    * offsets, sessions, locks and transactions have run. Connected consumers stay in their groups.
+   *
+   * - Compaction includes the newest records if one skip is as long as the topic's `segment.ms` or
+   *   `max.compaction.lag.ms`.
+   * - Clients' clocks do not skip, so a batch that is stamped within five minutes of the real time
+   *   gets the skipped time added.
+   * - A skip closes no idle connection, and may miss an expiry whose check interval you have raised.
    */
   skip(duration: Duration): Promise<void>
 }
@@ -118,7 +135,11 @@ export interface TestCluster extends AsyncDisposable {
   /**
    * Ends all faults, deletes the topics, the groups and their settings, and creates the initial topics
    * again. Clients may stay connected: it resolves when their consumers read the new, empty topics.
-   * The schema registry keeps its schemas, because serializers remember their ids.
+   * The schema registry keeps its schemas, because serializers remember their ids. Brokers, their
+   * settings, users, ACLs, transactional ids and skipped time stay too.
+   *
+   * A consumer that assigns its own partitions must seek to the start. With `groupProtocol:
+   * 'consumer'`, give each client of `@platformatic/kafka` its own `clientId`, or one may stop reading.
    */
   reset(): Promise<void>
   /** Ends the cluster and its faults. Further calls return the same result. */
@@ -142,13 +163,25 @@ export interface TestCluster extends AsyncDisposable {
   removeBroker(broker: Broker | number): Promise<void>
   /** The last 10,000 requests of clients, oldest first. The library's own are left out. */
   requests(filter?: RequestFilter): ClientRequest[]
-  /** Lets no bytes pass between the two sides. Connections stay open and silent. */
+  /**
+   * Lets no bytes pass between the two sides. Connections stay open and silent. A follower stays in
+   * sync until it misses a record. The library's own reads and writes are not affected.
+   */
   cut(one: CutSide, other: CutSide): Fault
-  /** Cuts the power of some nodes, by default of all. They lose what they have not flushed. */
+  /**
+   * Cuts the power of some nodes, by default of all. They lose what they have not flushed. Unlike a
+   * real power cut, it closes the clients' connections.
+   */
   powerCut(
     target?: ClusterNode | readonly ClusterNode[] | { readonly rack: string },
   ): Promise<Outage>
-  /** Answers the next matching requests of an API, such as `Produce`, with an error, late or never. */
+  /**
+   * Answers the next matching requests of an API, such as `Produce`, with an error, late or never.
+   *
+   * Errors work for the requests of producers, consumers and transactions, and for CreateTopics and
+   * DeleteTopics. Except for Produce and Metadata, they refuse the whole request. To make a member
+   * of a consumer or share group rejoin, answer its heartbeat with `FENCED_MEMBER_EPOCH`.
+   */
   answer(api: string, filter: AnswerFilter, answer: Answer): Fault
   /** Ends all faults, starts all stopped nodes, and lets the replicas catch up. */
   heal(): Promise<void>

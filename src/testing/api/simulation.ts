@@ -11,7 +11,10 @@ export interface SimulationOptions extends Omit<
   readonly limit?: Duration
 }
 
-/** Virtual time. The timer functions can replace the global ones. */
+/**
+ * Virtual time. The timer functions can replace the global ones. `kafka.time.skip` moves `now()`,
+ * but use `sleep` to let the program's own timers fire.
+ */
 export interface SimulationClock {
   /** Milliseconds since 1970. Every run starts on 1 January 2026. */
   readonly now: () => number
@@ -23,6 +26,7 @@ export interface SimulationClock {
 }
 
 export interface Simulation {
+  /** With `sasl`, use PLAIN: kafkajs computes SCRAM's keys on a real thread. */
   readonly kafka: TestCluster
   readonly clock: SimulationClock
   /** Like `Math.random`, but decided by the seed. */

@@ -19,7 +19,13 @@ export interface ReadOnlyMachineOptions<State extends object, Change, Result>
  * yet, which a power cut can take back.
  *
  * If the writer removes records from the end that this log has seen, every later call rejects with
- * LogError OUT_OF_RANGE: open it again. Other errors are CORRUPT, FAILED (the disk) and CLOSED.
+ * LogError OUT_OF_RANGE: open it again. It can miss this only if the writer has also deleted that
+ * segment from the front since the last call. Other errors are CORRUPT, FAILED (the disk) and CLOSED.
+ * There is no `onDamage`: damage also makes the later records of its segment unreadable.
+ *
+ * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment is
+ * damaged. After a power cut, commits may be only in the journal: opening then rejects with BUSY until
+ * a writer has opened the log.
  */
 export interface ReadOnlyLog extends AsyncDisposable {
   readonly path: string
