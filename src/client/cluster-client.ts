@@ -2,6 +2,7 @@
  * Opens and caches connections to the nodes of any Kafka cluster: to any broker, a given broker,
  * the controller, or a coordinator.
  */
+import { sleep } from '../io/index.ts'
 import type { FetchJson, Io } from '../io/index.ts'
 import {
   errorCodes,
@@ -240,9 +241,7 @@ export class ClusterClient {
 
   pause(durationMs: number): Promise<void> {
     if (this.#ended !== null) return Promise.reject(this.#ended)
-    return new Promise((resolve) => {
-      this.io.clock.after(durationMs, resolve)
-    })
+    return sleep(this.io.clock, durationMs)
   }
 
   /** Closes the connections that no other client uses. A later request opens new ones. */

@@ -6,6 +6,7 @@
  * A call takes as long as the file system does. Giving up on one that hangs would free no thread,
  * and each new attempt would take another from the pool that also flushes the logs.
  */
+import { Semaphore } from '../base/index.ts'
 import { listAsync, statAsync } from './async-disk.ts'
 import { DiskError } from './disk.ts'
 import type { DirectoryEntry, Disk, DiskErrorCode, DiskFile } from './disk.ts'
@@ -49,8 +50,7 @@ class FolderStore implements ObjectStore {
   readonly #calls: StoreCalls
   /** By folder. A folder that is listed here survives a power cut. */
   readonly #putCounts = new Map<string, number>()
-  readonly #waiting: Array<() => void> = []
-  #freePlaces = CALLS_AT_ONCE
+  readonly #permits = new Semaphore(CALLS_AT_ONCE)
 
   constructor(disk: Disk, entropy: Entropy, root: string) {
     this.url = `file://${root.startsWith('/') ? '' : '/'}${root}`
@@ -147,8 +147,8 @@ class FolderStore implements ObjectStore {
     work: () => Promise<T>,
   ): Promise<T> {
     return this.#calls.run(action, key, async () => {
-      if (this.#freePlaces > 0) this.#freePlaces -= 1
-      else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+      const waiting = this.#permits.acquire()
+      if (waiting !== null) await waiting
       try {
         if (this.#calls.isClosed) throw new StoreError('CLOSED', 'the store is closed')
         return await work()
@@ -157,9 +157,7 @@ class FolderStore implements ObjectStore {
         const cause = error.cause instanceof Error ? error.cause.message : error.code
         throw new StoreError(CODES[error.code] ?? 'UNAVAILABLE', cause)
       } finally {
-        const next = this.#waiting.shift()
-        if (next === undefined) this.#freePlaces += 1
-        else next()
+        this.#permits.release()
       }
     })
   }

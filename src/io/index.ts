@@ -61,6 +61,7 @@ export type { LogFields, Metric, Metrics, Sample, Samples, Telemetry } from './t
 export { Budget, Yielder, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
 export type { Usage } from './usage.ts'
+export { aborted, pause, repeat, unlessAborted, Wakeup } from './waiting.ts'
 export {
   fileIdOf,
   isFileLocked,

@@ -2,12 +2,11 @@
  * Manages all logs of a node, like Kafka's LogManager: opens and closes the log dirs, and runs the
  * background work.
  */
-import { partitionName } from '../base/index.ts'
+import { partitionName, Semaphore } from '../base/index.ts'
 import type { TopicPartition, Uuid } from '../base/index.ts'
 import type { AsyncDisk } from '../io/index.ts'
 import { Catalog } from './dirs/catalog.ts'
 import type { LogConfig } from './config.ts'
-import { Semaphore } from './tasks/semaphore.ts'
 import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { LogDir } from './dirs/log-dir.ts'

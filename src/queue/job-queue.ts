@@ -2,7 +2,7 @@
 import { present, randomUuid } from '../base/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { within } from '../io/index.ts'
+import { unlessAborted, within } from '../io/index.ts'
 import { QueueAdmin } from './admin/queue-admin.ts'
 import { takeOutInTurn } from './admin/take-out-letters.ts'
 import type {
@@ -125,7 +125,7 @@ export class JobQueue<T> implements Queue<T> {
     try {
       const job = newJob(id, this.#encode(value, action), dueMs)
       if (options?.id === undefined) await this.#store.add(job, options?.signal)
-      else await unlessAborted(this.#track(this.#addOnce(job, options)), options.signal)
+      else await unlessAborted(options.signal, () => this.#track(this.#addOnce(job, options)))
     } catch (error) {
       if (options?.signal?.aborted && error === options.signal.reason) throw error
       throw asQueueError(error, action, this.#store.layout)
@@ -343,15 +343,4 @@ function closed(action: string): QueueError {
 function warnOf(type: string, name: string): void {
   const message = `A job of queue '${name}' holds a ${type}, which its handler gets in the form that JSON gives it. To keep the type, open the queue with the codec richJson`
   process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })
-}
-
-/** Rejects with the signal's reason, and lets the call go on. */
-function unlessAborted(call: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
-  if (signal === undefined) return call
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason)
-    if (signal.aborted) abort()
-    signal.addEventListener('abort', abort)
-    void call.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
-  })
 }

@@ -6,6 +6,7 @@ import {
   isRetriable,
   AuthenticationError,
 } from '../client/index.ts'
+import { unlessAborted } from '../io/index.ts'
 import { LogError } from '../log/embedded/machine/index.ts'
 import type { LogErrorCode } from '../log/embedded/machine/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -72,13 +73,6 @@ export function aborted(signal: AbortSignal): LogError {
 
 /** Rejects with LogError ABORTED when the signal fires. Work that has begun goes on. */
 export function abortable<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
-  if (signal === undefined) return work()
-  if (signal.aborted) return Promise.reject(aborted(signal))
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(aborted(signal))
-    signal.addEventListener('abort', abort)
-    void work()
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener('abort', abort))
-  })
+  if (signal?.aborted) return Promise.reject(aborted(signal))
+  return unlessAborted(signal, work, aborted)
 }

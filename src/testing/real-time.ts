@@ -71,10 +71,6 @@ export const realClock = clockWith(true)
 /** For a job queue, whose timers must not outlast its end. */
 export const queueClock = clockWith(false)
 
-export function sleep(clock: Clock, durationMs: number): Promise<void> {
-  return new Promise((resolve) => clock.after(durationMs, resolve))
-}
-
 /** Throws if Node's own sockets stand still. Jest's fake `nextTick` does not reach them; sinon's does. */
 export async function checkSocketsWork(): Promise<void> {
   if (!Object.hasOwn(Reflect.get(process, 'nextTick'), 'clock')) return

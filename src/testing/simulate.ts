@@ -1,4 +1,5 @@
 /** The body of `simulate`. */
+import { sleep } from '../io/index.ts'
 import type { Clock, Timer } from '../io/index.ts'
 import type {
   Simulation,
@@ -11,7 +12,6 @@ import { ClusterHandle } from './cluster-handle.ts'
 import { messageOf, TestClusterError } from './errors.ts'
 import { LocalCluster } from './local/local-cluster.ts'
 import { SHARED_RULES } from './options.ts'
-import { sleep } from './real-time.ts'
 
 export async function runSimulation<T>(
   options: SimulationOptions,

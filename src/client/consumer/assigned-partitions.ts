@@ -1,6 +1,7 @@
 /** Reads the partitions that a consumer group of either protocol has assigned, and commits. */
 import { partitionName, present } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import { repeat } from '../../io/index.ts'
 import { committedOffsets } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { Commit } from '../offsets/commit.ts'
@@ -8,7 +9,6 @@ import type { OffsetSpec } from '../offsets/offset-spec.ts'
 import { logEnds, resolveOffsets } from '../offsets/resolve.ts'
 import { FetchLoop } from './fetch-loop.ts'
 import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
-import { repeat } from './timers.ts'
 
 /** The default of Apache Kafka's `auto.commit.interval.ms`. */
 const COMMIT_INTERVAL_MS = 5_000

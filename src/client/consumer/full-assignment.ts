@@ -3,12 +3,12 @@
  * heartbeat does not say so: an empty assignment may mean "none for you" or "not yet".
  */
 import { partitionName } from '../../base/index.ts'
+import { pause } from '../../io/index.ts'
 import { findGroup } from '../admin/group-description.ts'
 import type { GroupDescription } from '../admin/group-description.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { isRetriable } from '../errors.ts'
 import type { Assignment, Membership, MembershipOptions } from './membership.ts'
-import { pause } from './timers.ts'
 
 const LOOK_EVERY_MS = 250
 

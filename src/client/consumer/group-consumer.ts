@@ -1,10 +1,10 @@
 /** Consumes as a member of a classic group: runs one fetch loop per generation. */
 import type { TopicPartition } from '../../base/index.ts'
+import { aborted } from '../../io/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { planAssigned, readAndCommit } from './assigned-partitions.ts'
 import type { GroupConsumerOptions } from './assigned-partitions.ts'
 import { GroupMember } from './group-member.ts'
-import { aborted } from './timers.ts'
 
 export async function consumeAsGroup(
   client: ClusterClient,

@@ -3,6 +3,7 @@
  * sends heartbeats, commits, leaves.
  */
 import type { TopicPartition } from '../../base/index.ts'
+import { repeat } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import {
   ConsumerProtocolAssignment,
@@ -28,7 +29,6 @@ import { checkError, KafkaError, isRetriable } from '../errors.ts'
 import { commitOffsets } from '../offsets/commit.ts'
 import type { Commit } from '../offsets/commit.ts'
 import { assignRange } from './range-assignor.ts'
-import { repeat } from './timers.ts'
 
 const SESSION_MS = 45_000
 const REBALANCE_MS = 60_000

@@ -4,6 +4,7 @@
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import { aborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -16,7 +17,6 @@ import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 import { Membership } from './membership.ts'
 import type { Assignment } from './membership.ts'
 import { untilFullyAssigned } from './full-assignment.ts'
-import { aborted } from './timers.ts'
 
 /** The member gives up after failing to commit, or to read offsets, for this long. */
 const FAILING_MS_MAX = 60_000

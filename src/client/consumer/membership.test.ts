@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { expect, it, vi } from 'vitest'
+import { aborted } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { Membership } from './membership.ts'
-import { aborted } from './timers.ts'
 
 interface Heartbeat {
   readonly memberEpoch: number

@@ -5,6 +5,7 @@
  */
 import { comparePartitions, partitionName, randomUuid, retryDelayMs } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
+import { pause } from '../../io/index.ts'
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -19,7 +20,6 @@ import type { NewGroupKind } from '../admin/group-features.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError, isRetriable } from '../errors.ts'
-import { pause } from './timers.ts'
 
 const JOIN = 0
 const LEAVE = -1

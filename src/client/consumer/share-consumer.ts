@@ -4,6 +4,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import { aborted, pause } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -20,7 +21,6 @@ import type { AssignedPartition, MembershipOptions } from './membership.ts'
 import { untilFullyAssigned } from './full-assignment.ts'
 import { ShareSession } from './share-session.ts'
 import type { PartitionAcknowledgements, SharedPartition } from './share-session.ts'
-import { aborted, pause } from './timers.ts'
 
 /** The default of Apache Kafka's `max.poll.records`. */
 const RECORDS_PER_FETCH = 500

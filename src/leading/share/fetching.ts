@@ -5,7 +5,7 @@
  * Partitions are served strictly in turn, and so are the fetches that wait for one partition. A
  * partition that is loading, failing or stalled holds up no other.
  */
-import { Yielder } from '../../io/index.ts'
+import { Wakeup, Yielder } from '../../io/index.ts'
 import type { TurnSource } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ShareFetchRequest } from '../../protocol/index.ts'
@@ -83,8 +83,7 @@ export class Fetching {
   /** The client should hear of an error at once. */
   #isUrgent = false
   #isInterrupted = false
-  #isWoken = false
-  #resume: (() => void) | null = null
+  readonly #wakeup: Wakeup
 
   constructor(
     node: LeadingNode,
@@ -99,6 +98,7 @@ export class Fetching {
     this.#request = request
     this.#caller = caller
     this.#arrivedMs = node.io.clock.monotonicMs()
+    this.#wakeup = new Wakeup(node.io.clock)
     this.#yielder = new Yielder(caller.turns)
     this.#recordsMax = Math.min(request.maxRecords, RECORDS_MAX)
     const brokerBytesMax = node.brokerSettings().get('fetch.max.bytes')
@@ -116,7 +116,7 @@ export class Fetching {
   async run(acknowledged: Promise<unknown> | null): Promise<Map<string, Fetched>> {
     const interrupt = (): void => {
       this.#isInterrupted = true
-      this.#wake()
+      this.#wakeup.wake()
     }
     this.#session.interrupt = interrupt
     const stopWatching = this.#caller.onDisconnect(interrupt)
@@ -130,7 +130,7 @@ export class Fetching {
     } finally {
       stopWatching()
       if (this.#session.interrupt === interrupt) this.#session.interrupt = null
-      for (const { watchers } of this.#watched.values()) watchers.delete(this.#wake)
+      for (const { watchers } of this.#watched.values()) watchers.delete(this.#wakeup.wake)
     }
     if (this.#blocking !== null) this.#sendToBack(this.#blocking)
     return this.#results
@@ -141,7 +141,7 @@ export class Fetching {
     const { maxWaitMs, minBytes } = this.#request
     const dueMs = this.#arrivedMs + maxWaitMs
     while (!this.#isInterrupted) {
-      this.#isWoken = false
+      this.#wakeup.clear()
       const isDue = clock.monotonicMs() >= dueMs
       const { candidates, readyBytes } = this.#look()
       const mayServe = isDue || this.#isUrgent || readyBytes >= minBytes
@@ -154,7 +154,7 @@ export class Fetching {
       const endMs = this.#isPreparing ? Math.max(dueMs, this.#arrivedMs + PATIENCE_MS) : dueMs
       const nowMs = clock.monotonicMs()
       if (isDue && nowMs >= endMs) return
-      if (!this.#isWoken) {
+      if (!this.#wakeup.isPending) {
         // Another member may have taken the batch for which this fetch has reserved memory.
         this.#caller.memory.hold(NO_RECORDS)
         await this.#sleep((isDue ? endMs : dueMs) - nowMs)
@@ -196,7 +196,7 @@ export class Fetching {
       this.#isPreparing = true
       void found.then((opened) => {
         if (typeof opened === 'number') this.#refuse(place, refusal(opened), true)
-        this.#wake()
+        this.#wakeup.wake()
       })
       return null
     }
@@ -206,7 +206,7 @@ export class Fetching {
     const share =
       this.#shares.find(groupId, place.key) ?? this.#shares.load(groupId, found, found.leader)
     this.#watched.set(place.key, share)
-    share.watchers.add(this.#wake)
+    share.watchers.add(this.#wakeup.wake)
     // The metadata names this node, so a client that heard of these at once would be back at once.
     if (found.isInDoubt) return this.#refuse(place, NOT_LEADER, false)
     if (share.failure !== null) return this.#refuse(place, share.failure, false)
@@ -224,7 +224,7 @@ export class Fetching {
       const wanted = this.#wanted()
       if (wanted === null) break
       // Another fetch has been quicker. Other partitions than the candidates may have records.
-      this.#isWoken ||= driver.backlog === 0
+      if (driver.backlog === 0) this.#wakeup.wake()
       if (driver.backlog === 0) continue
       if (!driver.mayAcquire(this.#arrivedMs)) {
         this.#isPreparing = true
@@ -234,7 +234,7 @@ export class Fetching {
       const roomBytes = memory.reserve(Math.min(wanted.bytesMax, READ_BYTES_MAX))
       const bytesMax = Math.min(wanted.bytesMax, roomBytes)
       const result = await driver.acquire({ ...wanted, bytesMax, roomBytes }, isWanted)
-      this.#isWoken = true
+      this.#wakeup.wake()
       this.#blocking = null
       if (typeof result === 'number') return result
       memory.hold(result !== null && 'records' in result ? result.records : NO_RECORDS)
@@ -283,18 +283,8 @@ export class Fetching {
     partitions.set(place.key, place)
   }
 
-  readonly #wake = (): void => {
-    this.#isWoken = true
-    this.#resume?.()
-  }
-
   async #sleep(delayMs: number): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = this.#node.io.clock.after(Math.max(0, Math.ceil(delayMs)), resolve)
-    this.#resume = resolve
-    await promise
-    this.#resume = null
-    timer.cancel()
+    await this.#wakeup.sleep(Math.max(0, Math.ceil(delayMs)))
   }
 }
 

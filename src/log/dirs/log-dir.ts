@@ -1,6 +1,6 @@
 /** One of `log.dirs`: its lock and identity, and the services that its logs share. */
 import { dirname } from 'node:path'
-import { randomUuid } from '../../base/index.ts'
+import { randomUuid, Semaphore } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
@@ -21,7 +21,6 @@ import type { JournalStats, LogDeps, LogDirStatus, LogManagerOptions } from '../
 import { METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
 import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
-import { Semaphore } from '../tasks/semaphore.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 import { Checkpoints } from './checkpoints.ts'
 import { lockLogDir } from './dir-lock.ts'

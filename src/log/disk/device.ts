@@ -9,8 +9,8 @@
  * starts by itself or for other processes. A writer with `writesNow` (the embedded log) does not
  * ask.
  */
+import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
-import { Semaphore } from '../tasks/semaphore.ts'
 
 /** An in-place sync makes the device busy only after it has run this long. */
 const LATE_MS = 8

@@ -3,11 +3,10 @@
  * of a log (an index search, a walk over batches, recovery) is a generator that yields read
  * requests. The caller chooses a `run…` function, which performs the reads.
  */
-import type { BufferPool } from '../../base/index.ts'
+import type { BufferPool, Semaphore } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import type { Semaphore } from '../tasks/semaphore.ts'
 
 /** A file that a {@link ReadStep} can read. */
 export type ReadableFile = Pick<DiskFile, 'read' | 'readAsync'>

@@ -20,12 +20,11 @@
  * - One change of the file runs at a time (`#permit`): a frame, the growth or the removal.
  * - No frame follows one that has failed, because nobody knows what that has left in the file.
  */
-import { assert, present, randomUuid } from '../../base/index.ts'
+import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
 import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogEnv, LogState } from '../log-state.ts'
 import type { JournalStats, LogManagerOptions } from '../manager-options.ts'
-import { Semaphore } from '../tasks/semaphore.ts'
 import { isJournalable, JournalDraft } from './draft.ts'
 import { JournalFile, removeJournal, removeLargerJournal } from './file.ts'
 import { encodeFrame, frameBytes, PAGE_BYTES } from './format.ts'

@@ -3,7 +3,7 @@
  * switches over.
  */
 import type { Uuid } from '../../base/index.ts'
-import type { Timer } from '../../io/index.ts'
+import { Wakeup } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
@@ -46,13 +46,14 @@ export class Move {
   #switch: SwitchOver | null = null
   /** `stop`: the next startup begins the move again. */
   #interruption: 'cancel' | 'stop' | null = null
-  #sleep: { readonly timer: Timer; readonly wake: () => void } | null = null
+  readonly #wakeup: Wakeup
   /** When the throttle allows the next chunk (monotonic). */
   #dueMs = 0
 
   constructor(host: MoveHost, stored: StoredLog, log: PartitionLog, target: LogDir) {
     this.stored = stored
     this.target = target
+    this.#wakeup = new Wakeup(target.clock)
     this.#host = host
     this.#log = log
     this.#source = stored.home
@@ -96,8 +97,7 @@ export class Move {
   /** Makes {@link run} end soon. It has no effect once the directories are being renamed. */
   interrupt(why: 'cancel' | 'stop'): void {
     this.#interruption ??= why
-    this.#sleep?.timer.cancel()
-    this.#sleep?.wake()
+    this.#wakeup.wake()
   }
 
   /** Copies the log and switches to the copy, or removes it. Never rejects. */
@@ -191,10 +191,7 @@ export class Move {
 
   async #wait(delayMs: number): Promise<void> {
     this.#throwIfCancelled()
-    const { promise, resolve: wake } = Promise.withResolvers<void>()
-    this.#sleep = { timer: this.target.clock.after(delayMs, wake), wake }
-    await promise
-    this.#sleep = null
+    await this.#wakeup.sleep(delayMs)
   }
 
   #throwIfCancelled(): void {

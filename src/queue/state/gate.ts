@@ -7,14 +7,13 @@
  * One that has lost its coordinator may be out of the group, so it reads the state before each.
  */
 import { partitionName } from '../../base/index.ts'
-import { pause } from '../../client/consumer/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
 import { isRetriable } from '../../client/index.ts'
+import { pause, Wakeup } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { Retries } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
-import { Wakeup } from '../worker/wakeup.ts'
 import { Batcher } from './batcher.ts'
 import { finishedRefOf, isFinished, refOf, WINNERS_MAX } from './machine.ts'
 import type { JobRef, TakenEnds, Verdict } from './machine.ts'

@@ -1,6 +1,6 @@
 /** Lets one caller at a time, of all processes, take dead letters out. */
 import { randomUuid } from '../../base/index.ts'
-import { repeat } from '../../client/consumer/index.ts'
+import { repeat } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
 import type { SharedState } from './shared-state.ts'
 

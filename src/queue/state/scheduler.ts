@@ -4,11 +4,11 @@
  * A worker reserves a due time, writes its job, and then moves the schedule on. If it dies in between,
  * another writes the job again. Both jobs claim the same key, so only one of them runs.
  */
+import { Wakeup } from '../../io/index.ts'
 import { newClaim, newJob } from '../storage/job-record.ts'
 import { LeaderClocks } from '../worker/leader-clocks.ts'
 import { Retries } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
-import { Wakeup } from '../worker/wakeup.ts'
 import { refOf } from './machine.ts'
 import type { StoredSchedule } from './machine.ts'
 import type { SharedState } from './shared-state.ts'

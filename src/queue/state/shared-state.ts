@@ -4,9 +4,8 @@
  * machine's log and never loads the state.
  */
 import type { Uuid } from '../../base/index.ts'
-import { repeat } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { within } from '../../io/index.ts'
+import { repeat, within } from '../../io/index.ts'
 import type {
   LogError,
   LogSettings,

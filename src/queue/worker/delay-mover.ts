@@ -14,13 +14,13 @@ import {
   commitAsMember,
   fetchOnce,
   Membership,
-  pause,
   untilLogsChange,
 } from '../../client/consumer/index.ts'
 import type { Assignment, FetchedBatch, FetchedPartition } from '../../client/consumer/index.ts'
 import { checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import { logEnds } from '../../client/offsets/index.ts'
 import type { Commit } from '../../client/offsets/index.ts'
+import { pause, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { leavingMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts'
 import { isClockProbe, jobOf, waitMsOf } from '../storage/job-record.ts'
@@ -29,7 +29,6 @@ import { LeaderClocks } from './leader-clocks.ts'
 import { Retries } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Trimmer } from './trimmer.ts'
-import { Wakeup } from './wakeup.ts'
 
 /** The pause after a failed fetch, and between two looks at a clock that the program has given. */
 const ROUND_MS = 2 * PRECISION_MS

@@ -19,12 +19,11 @@ import type {
 } from '../../client/consumer/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
-import { nextTurn, sleep } from '../../io/index.ts'
+import { nextTurn, sleep, Wakeup } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Fetcher, Reservation, Slots } from './slots.ts'
-import { Wakeup } from './wakeup.ts'
 
 /** How long Apache Kafka may hold a fetch. Nothing can end that wait, so a close waits for it. */
 const LONG_WAIT_MS = 500

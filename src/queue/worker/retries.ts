@@ -1,7 +1,7 @@
 /** How the parts of a worker go on after failures, for as long as those last. */
 import { retryDelayMs } from '../../base/index.ts'
-import { pause } from '../../client/consumer/index.ts'
 import { KafkaError, isRetriable } from '../../client/index.ts'
+import { pause } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { QueueError } from '../errors.ts'
 import { asQueueError } from '../explain.ts'

@@ -3,16 +3,16 @@
  * assigned partitions. Each topic has its own member, so that every worker gets a share of each.
  */
 import { partitionName } from '../../base/index.ts'
-import { Membership, pause } from '../../client/consumer/index.ts'
+import { Membership } from '../../client/consumer/index.ts'
 import type { AssignedPartition, Assignment } from '../../client/consumer/index.ts'
 import { findLeaders, KafkaError } from '../../client/index.ts'
+import { pause, Wakeup } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { SessionOptions } from './leader-session.ts'
 import { Retries } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
-import { Wakeup } from './wakeup.ts'
 
 /** A member that has no partition for this long says so. */
 const UNASSIGNED_MS = 30_000

@@ -2,8 +2,7 @@
  * Says whether a worker could store a copy of a job. While it cannot, it takes none: each job that it
  * took and lost would be one delivery nearer to the broker's limit.
  */
-import { pause } from '../../client/consumer/index.ts'
-import { sleep } from '../../io/index.ts'
+import { pause, sleep } from '../../io/index.ts'
 import { checkWritable, isTopicMissing, setUpQueue } from '../storage/setup.ts'
 import type { SetupOptions } from '../storage/setup.ts'
 import { Retries } from './retries.ts'

@@ -10,7 +10,7 @@
  */
 import { partitionKey, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
-import { NetworkError } from '../../io/index.ts'
+import { NetworkError, Wakeup } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, errorName, FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import { connectHedged, offsetTimestamps, RpcError, sendListOffsets } from '../../rpc/index.ts'
@@ -81,8 +81,7 @@ export class Fetcher implements FollowerListener {
   #connection: NodeConnection | null = null
   #isInFlight = false
   #isStopped = false
-  #wakeUp: (() => void) | null = null
-  #isWoken = false
+  readonly #wakeup: Wakeup
   #cancelTimer: Timer | null = null
   #wasCancelled = false
   readonly #done: Promise<void>
@@ -90,6 +89,7 @@ export class Fetcher implements FollowerListener {
   constructor(leaderId: number, env: FetcherEnv) {
     this.leaderId = leaderId
     this.#env = env
+    this.#wakeup = new Wakeup(env.clock)
     this.#done = this.#run()
   }
 
@@ -133,14 +133,14 @@ export class Fetcher implements FollowerListener {
     this.#isStopped = true
     this.#cancelTimer?.cancel()
     this.#connection?.close()
-    this.#wake()
+    this.#wakeup.wake()
     return this.#done
   }
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
       const delayMs = await this.#round()
-      if (delayMs > 0 && !this.#isStopped) await this.#sleep(delayMs)
+      if (delayMs > 0 && !this.#isStopped) await this.#wakeup.sleep(delayMs)
     }
   }
 
@@ -172,7 +172,7 @@ export class Fetcher implements FollowerListener {
 
   /** Returns how long until a partition may be fetched; 0 if one may be fetched now. */
   #idleMs(): number {
-    this.#isWoken = false
+    this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const isExceeded = this.#env.throttle.isExceeded(nowMs)
     let dueMs = Infinity
@@ -208,7 +208,7 @@ export class Fetcher implements FollowerListener {
 
   /** What to ask for each unsettled partition. Null if no partition at all is to be fetched. */
   #takeChanges(): Map<string, FetchTarget | null> | null {
-    this.#isWoken = false
+    this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const { partitionBytesMax } = this.#env.settings()
     const isExceeded = this.#env.throttle.isExceeded(nowMs)
@@ -393,7 +393,7 @@ export class Fetcher implements FollowerListener {
 
   /** A partition has become ready: wakes the loop, or cancels the fetch in flight that lacks it. */
   #onPartitionReady(): void {
-    if (!this.#isInFlight) return this.#wake()
+    if (!this.#isInFlight) return this.#wakeup.wake()
     const delayMs = CANCEL_DELAY_MS + Math.floor(this.count * CANCEL_DELAY_MS_PER_PARTITION)
     // A fetch that takes longer than its wait is transferring records, and cancelling it would only
     // repeat that.
@@ -402,28 +402,6 @@ export class Fetcher implements FollowerListener {
       if (!this.#isInFlight) return
       this.#wasCancelled = true
       this.#connection?.close()
-    })
-  }
-
-  #wake(): void {
-    this.#isWoken = true
-    this.#wakeUp?.()
-  }
-
-  #sleep(delayMs: number): Promise<void> {
-    if (this.#isWoken) {
-      this.#isWoken = false
-      return Promise.resolve()
-    }
-    return new Promise((resolve) => {
-      const done = (): void => {
-        timer?.cancel()
-        this.#wakeUp = null
-        this.#isWoken = false
-        resolve()
-      }
-      const timer = delayMs === Infinity ? null : this.#env.clock.after(delayMs, done)
-      this.#wakeUp = done
     })
   }
 }

@@ -9,6 +9,7 @@
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { sleep } from '../../io/index.ts'
 import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/index.ts'
 import type {
   FetchRequest,
@@ -19,7 +20,6 @@ import type {
 } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClientRequest } from '../api/observing.ts'
-import { sleep } from '../real-time.ts'
 import type { Stage } from '../stage/stage.ts'
 import type { TopicNames } from './request-log.ts'
 

@@ -2,9 +2,9 @@
 import { retryDelayMs } from '../../base/index.ts'
 import { isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { sleep } from '../../io/index.ts'
 import type { Backend, Subject } from '../backend.ts'
 import { messageOf, TestClusterError } from '../errors.ts'
-import { sleep } from '../real-time.ts'
 
 const POLL_MS_MIN = 2
 const POLL_MS_MAX = 50

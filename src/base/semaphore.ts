@@ -1,4 +1,4 @@
-import { assert } from '../../base/index.ts'
+import { assert } from './assert.ts'
 
 interface Waiter {
   readonly start: () => void
