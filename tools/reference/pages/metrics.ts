@@ -127,7 +127,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'The scrape',
-    text: 'On every node. The series of groups and quotas have [a limit](../operations/monitoring.md#many-groups-or-clients).',
+    text: 'On every node. The series of groups and quotas have [a limit](limits.md#metrics).',
     files: ['server/metrics/shortlist.ts'],
   },
   {

@@ -89,7 +89,7 @@ const MISSING: readonly Missing[] = [
   {
     feature: 'tiered storage',
     outcome:
-      '`remote.storage.enable=true` is refused. A broker leaves [an existing tiered topic](../operations/apache-kafka.md#tiered-topics) alone.',
+      '`remote.storage.enable=true` is refused. A broker leaves [an existing tiered topic](compatibility.md#tiered-topics) alone.',
   },
   {
     feature: 'changing listeners at run time',
