@@ -1,5 +1,5 @@
 /** An earlier commit of Highwater, taken from this repository's history. */
-import { mkdirSync, rmSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
@@ -10,23 +10,34 @@ import { cachedFolder } from '../harness/shared-folders.ts'
 import type { Installed } from '../harness/install.ts'
 import { freePorts, hasProgram, run, runOk, temporaryFolder } from '../harness/processes.ts'
 
+/** The package bundles these, so they are development dependencies. Its sources need them to run. */
+const BUNDLED =
+  /^(@bufbuild\/protobuf|ajv|ajv-draft-04|avsc|jsonc-parser|lossless-json|protobufjs)$/
+
 /** Installs its sources, with the dependencies of its own lock file. The command is Node's argument. */
 export async function installCommit(commit: string): Promise<Installed> {
   if (!(await hasProgram('git'))) return { missing: 'no git here' }
   if ((await run('git', ['cat-file', '-e', `${commit}^{commit}`])).code !== 0) {
     return { missing: `the history of this checkout lacks commit ${commit}` }
   }
-  const folder = await cachedFolder(`highwater-${commit}`, async (cwd) => {
+  const folder = await cachedFolder(`commit-${commit}`, async (cwd) => {
     mkdirSync(cwd, { recursive: true })
     const archive = join(cwd, 'sources.tar')
     const paths = ['src', 'package.json', 'package-lock.json']
     await runOk('git', ['archive', '--output', archive, commit, ...paths])
     await runOk('tar', ['-xf', archive], { cwd })
     rmSync(archive)
-    const flags = ['--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund']
-    await runOk('npm', ['ci', ...flags], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
+    dropDevelopmentTools(join(cwd, 'package.json'))
+    const flags = ['--ignore-scripts', '--no-audit', '--no-fund']
+    await runOk('npm', ['install', ...flags], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
   })
   return { command: [join(folder, 'src', 'cli', 'main.ts')] }
+}
+
+function dropDevelopmentTools(file: string): void {
+  const manifest = JSON.parse(readFileSync(file, 'utf8')) as { devDependencies: object }
+  const bundled = Object.entries(manifest.devDependencies).filter(([name]) => BUNDLED.test(name))
+  writeFileSync(file, JSON.stringify({ ...manifest, devDependencies: Object.fromEntries(bundled) }))
 }
 
 /** Starts nodes that `program` has formatted, each with an HTTP port and two log dirs. */
@@ -34,6 +45,7 @@ export async function startEarlier(
   program: string,
   nodes: number,
   settings: Settings,
+  settingsOf: (id: number) => Settings = () => ({}),
 ): Promise<HighwaterCluster> {
   const dataDir = temporaryFolder('upgrade')
   const httpPorts = await freePorts(nodes)
@@ -45,6 +57,7 @@ export async function startEarlier(
     settingsOf: (id) => ({
       'http.listener': `127.0.0.1:${httpPorts[id - 1]}`,
       'log.dirs': `${dataDir}/node-${id},${dataDir}/second-${id}`,
+      ...settingsOf(id),
     }),
   })
   const formats = cluster.nodes.map(({ logDir, properties }) => {

@@ -1,45 +1,67 @@
 /**
- * Three nodes of Highwater 0.1 get this version one by one, and then 0.1 again, under the load of
- * exactly-once-load.py and with a backup. In each mix of versions, the commands of both restore the
- * load's topics from a new point. So each side of `protocol/own/older-forms.ts` meets the real other.
+ * Three nodes of an earlier commit get this version one by one, and then the earlier one again, under
+ * the load of exactly-once-load.py and with a backup. In each mix of versions, the commands of both
+ * restore the load's topics from a new point. At the end this version restores the whole cluster onto
+ * empty disks, where the load's checks must pass once more.
+ *
+ * With 0.1, each side of `protocol/own/older-forms.ts` meets the real other. With 0.2, a job queue and
+ * the schema registry are under load too.
+ *
+ * @module-tag long
  */
 import assert from 'node:assert/strict'
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { test } from 'vitest'
 
-import { ArchivingCluster } from '../backup/archiving-cluster.ts'
-import type { HighwaterCluster } from '../harness/cluster.ts'
+import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
+import type { ArchiverReport } from '../../src/http/index.ts'
+import { ArchivingCluster, asFlags } from '../backup/archiving-cluster.ts'
+import { TestClient } from '../harness/client.ts'
+import type { ClusterNode, HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { firstSeed } from '../harness/depth.ts'
 import { required } from '../harness/install.ts'
-import { projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
 import { Load } from '../soak/kill-load.ts'
 import { runRounds } from '../soak/rounds.ts'
 import type { CreateScene, Scene } from '../soak/rounds.ts'
 import { installCommit, startEarlier } from './earlier-version.ts'
+import { JobWorkload, TRIMMED_TOPICS } from './job-workload.ts'
+import { SchemaWorkload } from './schema-workload.ts'
+import { Repeater } from './workload.ts'
+import type { Workload } from './workload.ts'
 
-const COMMIT = 'bd6eeabc'
 const NODES = 3
+const SETTINGS = {
+  ...fewCoordinators,
+  'share.coordinator.state.topic.num.partitions': '3',
+  'group.initial.rebalance.delay.ms': '500',
+  'backup.interval.ms': '1000',
+}
 
-test(
-  `a rolling upgrade from ${COMMIT} with a backup and restores loses and repeats nothing`,
-  { tags: 'long' },
-  async ({ annotate }) => {
-    const [earlier = ''] = await required(installCommit(COMMIT))
+test.for([
+  { commit: 'bd6eeabc', what: 'a backup', hasQueueAndRegistry: false },
+  { commit: 'c93a9008', what: 'a queue, a registry and a backup', hasQueueAndRegistry: true },
+])(
+  'a rolling upgrade from $commit with $what, and the way back, lose and repeat nothing',
+  async ({ commit, hasQueueAndRegistry }, { annotate }) => {
+    const [earlier = ''] = await required(installCommit(commit))
     const url = pathToFileURL(temporaryFolder('backup')).href
     const figures = { rate: 500, seed: firstSeed }
     const create: CreateScene = async (python) => {
-      const cluster = await startEarlier(earlier, NODES, {
-        ...fewCoordinators,
-        'group.initial.rebalance.delay.ms': '500',
-        'backup.url': url,
-        'backup.interval.ms': '1000',
-      })
+      const ports = await freePorts(NODES)
+      const cluster = await startEarlier(earlier, NODES, { ...SETTINGS, 'backup.url': url }, (id) =>
+        hasQueueAndRegistry ? { 'schema.registry.listener': `127.0.0.1:${ports[id - 1]}` } : {},
+      )
       const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
       const load = new Load(python, cluster.bootstrap, { ...figures, script })
-      return new ThereAndBack(cluster, load, earlier, url)
+      const workloads = hasQueueAndRegistry
+        ? [new JobWorkload(cluster.bootstrap, earlier), new SchemaWorkload(cluster)]
+        : []
+      return new ThereAndBack(cluster, load, workloads, earlier, url)
     }
     await runRounds({ rounds: 2 * NODES, ...figures }, create, annotate)
   },
@@ -61,15 +83,23 @@ class ThereAndBack implements Scene {
   readonly calmMsMax = 200
   readonly load: Load
   readonly #cluster: HighwaterCluster
+  readonly #workloads: readonly Workload[]
   readonly #backup: ArchivingCluster
   readonly #earlier: string
   readonly #url: string
   readonly #restored: Restored[] = []
   readonly #notes: string[] = []
 
-  constructor(cluster: HighwaterCluster, load: Load, earlier: string, url: string) {
+  constructor(
+    cluster: HighwaterCluster,
+    load: Load,
+    workloads: readonly Workload[],
+    earlier: string,
+    url: string,
+  ) {
     this.load = load
     this.#cluster = cluster
+    this.#workloads = workloads
     this.#backup = new ArchivingCluster(cluster)
     this.#earlier = earlier
     this.#url = url
@@ -84,24 +114,30 @@ class ThereAndBack implements Scene {
     const round = this.#restored.length
     const isUpgrade = round < NODES
     const node = this.#cluster.node(1 + (round % NODES))
+    await Promise.all(this.#workloads.map((it) => it.resume()))
     await node.stop()
+    const stoppedMs = Date.now()
     node.launch(isUpgrade ? MAIN : this.#earlier)
     await node.ready()
     await this.#backup.whenInSync(node)
     // Every worker commits a transaction in every mix of versions.
     await this.load.nextAck()
+    const areAllUpgraded = round === NODES - 1
+    if (areAllUpgraded) for (const workload of this.#workloads) await workload.upgradePrograms?.()
 
     const inputsMin = Number((await this.#ask('counts'))['acknowledged'])
-    // The reading of the first may have begun before the count.
-    await this.#backup.nextPoint()
-    const { point, archiverId } = await this.#backup.nextPoint()
+    const { point, archiverId, gaps } = await this.#pointWithAllSoFar()
     assert(point)
+    // The archiver of 0.2 takes finished jobs for gaps. That of this version must report none.
+    const newGaps = gaps.filter(({ noticedMs }) => noticedMs > stoppedMs)
+    if (areAllUpgraded) assert.deepEqual(newGaps, [])
     const name = String(round)
     const [first, second] = round % 2 === 0 ? [MAIN, this.#earlier] : [this.#earlier, MAIN]
     await Promise.all([
-      this.#restore(first, 'input', name, point.id),
-      this.#restore(second, 'output', name, point.id),
+      this.#restoreTopic(first, 'input', name, point.id),
+      this.#restoreTopic(second, 'output', name, point.id),
     ])
+    await Promise.all(this.#workloads.map((it) => it.pauseAndCheck()))
     const circumstances = `node ${node.id} ${isUpgrade ? 'upgraded' : 'back'}, node ${archiverId} archives`
     this.#restored.push({ name, inputsMin, circumstances })
   }
@@ -119,7 +155,26 @@ class ThereAndBack implements Scene {
     assert.equal(counts['acknowledged'], counts['sent'], 'every write is acknowledged')
     assert(Number(counts['aborts']) > 0, 'some transactions are aborted')
     this.#notes.push(JSON.stringify(counts))
+    await Promise.all(this.#workloads.map((it) => it.close()))
+
+    const { point, gaps } = await this.#lastPoint()
+    assert(point)
+    assert.deepEqual(
+      gaps.filter(({ topic }) => !TRIMMED_TOPICS.includes(topic)),
+      [],
+    )
     await runOk(process.execPath, [MAIN, 'backup', 'verify', '--from', this.#url])
+    await this.#cluster.stop()
+    assert.deepEqual(readdirSync(fileURLToPath(this.#url)), [CLUSTER_ID], 'the backup has one line')
+
+    await this.#restoreCluster(point.id)
+    await this.load.verify('finish')
+    for (const workload of this.#workloads) {
+      await workload.resume()
+      await workload.pauseAndCheck()
+      await workload.close()
+      this.#notes.push(workload.summary)
+    }
     await this.#cluster.stop()
   }
 
@@ -131,8 +186,9 @@ class ThereAndBack implements Scene {
     return this.#cluster.lastWords()
   }
 
-  close(): Promise<void> {
-    return this.#backup.killAll()
+  async close(): Promise<void> {
+    await Promise.allSettled(this.#workloads.map((it) => it.close()))
+    await this.#backup.killAll()
   }
 
   #ask(command: string): Promise<Record<string, unknown>> {
@@ -140,7 +196,43 @@ class ThereAndBack implements Scene {
     return this.load.answer()
   }
 
-  #restore(program: string, topic: string, name: string, pointId: string): Promise<unknown> {
+  /** Waits for two points, because the archiver may have begun the first before this call. */
+  async #pointWithAllSoFar(): Promise<ArchiverReport> {
+    await this.#backup.nextPoint()
+    return this.#backup.nextPoint()
+  }
+
+  /** The load has ended, and an idle cluster writes no points. So this writes records meanwhile. */
+  async #lastPoint(): Promise<ArchiverReport> {
+    const client = new TestClient(this.#cluster.bootstrap)
+    const writer = new Repeater(() => client.mustWrite('ticks', 'tick'))
+    try {
+      await client.createTopic('ticks')
+      await writer.start()
+      return await this.#pointWithAllSoFar()
+    } finally {
+      await writer.stop()
+      await client.close()
+    }
+  }
+
+  /** Empties all disks, restores them with this version, and starts it on the same ports. */
+  async #restoreCluster(pointId: string): Promise<void> {
+    const restoreNode = ({ properties }: ClusterNode, ...more: string[]) => {
+      for (const dir of properties.get('log.dirs')?.split(',') ?? [])
+        rmSync(dir, { recursive: true })
+      const args = ['--point', pointId, ...more, ...asFlags(properties)]
+      return this.#backup.json<{ clusterId: string }>(['backup', 'restore', ...args])
+    }
+    const { nodes } = this.#cluster
+    const { clusterId } = await restoreNode(this.#cluster.node(1))
+    await Promise.all(nodes.slice(1).map((node) => restoreNode(node, `--cluster-id=${clusterId}`)))
+    for (const node of nodes) node.launch(MAIN)
+    await Promise.all(nodes.map((node) => node.ready()))
+    for (const node of nodes) await this.#backup.whenInSync(node)
+  }
+
+  #restoreTopic(program: string, topic: string, name: string, pointId: string): Promise<unknown> {
     const source = ['--from', this.#url, '--point', pointId, '--topic', topic]
     const target = ['--as', `${topic}-${name}`, '--bootstrap', this.#cluster.bootstrap]
     return runOk(process.execPath, [program, 'backup', 'restore', ...source, ...target])
