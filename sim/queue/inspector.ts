@@ -5,7 +5,7 @@ import type { ClusterClient } from '../../src/client/index.ts'
 import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
 import type { LogEnds } from '../../src/client/offsets/index.ts'
 import { readDeadLetters } from '../../src/queue/index.ts'
-import type { StoredLetter } from '../../src/queue/index.ts'
+import type { StoredDeadLetter } from '../../src/queue/index.ts'
 import { LAYOUT } from './scene.ts'
 
 /** By {@link partitionName}. */
@@ -32,8 +32,8 @@ export async function whatWaits(
   return null
 }
 
-export async function lettersOf(client: ClusterClient): Promise<StoredLetter[]> {
-  const letters: StoredLetter[] = []
+export async function lettersOf(client: ClusterClient): Promise<StoredDeadLetter[]> {
+  const letters: StoredDeadLetter[] = []
   for await (const letter of readDeadLetters(client, LAYOUT)) letters.push(letter)
   return letters
 }

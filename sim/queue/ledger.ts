@@ -1,6 +1,6 @@
 /** The shadow of the queue profile: every job, what its handlers have seen, and what must hold. */
 import type { Prng } from '../../src/base/index.ts'
-import type { Job, StoredLetter } from '../../src/queue/index.ts'
+import type { Job, StoredDeadLetter } from '../../src/queue/index.ts'
 import { Violation } from '../violation.ts'
 import { Cancellations } from './cancellations.ts'
 import { DueTimes } from './due-times.ts'
@@ -195,7 +195,7 @@ export class Ledger {
   }
 
   /** Call it when the queue is empty. A job that the trimmer has deleted too early is lost, too. */
-  checkEnd(letters: readonly StoredLetter[]): void {
+  checkEnd(letters: readonly StoredDeadLetter[]): void {
     const dead = new Set(letters.map((letter) => this.checkLetter(letter)))
     this.#scene.count('dead letters', letters.length)
     this.dueTimes.checkEnd()
@@ -209,7 +209,7 @@ export class Ledger {
   }
 
   /** Checks that the job was given up for a reason, and returns it. */
-  checkLetter({ job, error }: StoredLetter): Entry {
+  checkLetter({ job, error }: StoredDeadLetter): Entry {
     const entry = this.entryOf(job.value)
     this.#found(entry, job.id)
     if (this.#hasFailedForGood(entry, job.attempts)) return entry

@@ -1,4 +1,7 @@
-/** Checks what a program passes. A misspelt option is refused, because it could lose or repeat jobs. */
+/**
+ * Validates the application's arguments. An unknown option is rejected, because a misspelt one
+ * could lose or repeat jobs.
+ */
 import { CONNECTION_OPTIONS, isText, ofType, whole } from '../client/options/index.ts'
 import type { Rule, Rules } from '../client/options/index.ts'
 import type { AddOptions, CloseOptions, QueueOptions, Timing, WorkOptions } from './api.ts'
@@ -39,7 +42,8 @@ export const TIMING_OPTIONS: Rules<Record<keyof Timing, unknown>> = {
 export const ADD_OPTIONS: Rules<AddOptions> = {
   id: JOB_ID,
   uniqueForMs: whole(1, 10 * YEAR_MS),
-  // A time that has just passed gives a negative delay.
+  // Negative values are allowed: a caller gets one from `dueMs - Date.now()` when the job is
+  // overdue.
   delayMs: {
     wanted: 'a number of milliseconds, up to ten years',
     allows: (value) => Number.isFinite(value) && Number(value) <= 10 * YEAR_MS,
@@ -67,7 +71,7 @@ export const WORK_OPTIONS: Rules<WorkOptions> = {
 
 export const CLOSE_OPTIONS: Rules<CloseOptions> = { timeoutMs: whole(0, YEAR_MS) }
 
-/** Throws QueueError. It quotes no value but a number, because one may be a secret. */
+/** Throws QueueError. The message quotes only numbers, because another value may be a secret. */
 export function checkOptions(call: string, options: unknown, rules: Rules<object>): void {
   if (typeof options !== 'object' || options === null) {
     throw invalid(`Cannot ${call}: its options must be an object`)
@@ -89,7 +93,7 @@ export function checkArgument(call: string, name: string, value: unknown, rule: 
   if (!rule.allows(value)) throw invalid(`Cannot ${call} with this ${name}: wanted ${rule.wanted}`)
 }
 
-/** Half of a surrogate pair would come back from a record as another character. */
+/** Rejects a lone surrogate, which would not survive the round trip through UTF-8. */
 function text(lengthMax: number): Rule {
   return {
     wanted: `a text of 1 to ${lengthMax} characters`,

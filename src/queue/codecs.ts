@@ -2,21 +2,22 @@
 import { types } from 'node:util'
 import type { Codec } from './api.ts'
 
-/** Finds out what JSON would make of a value's parts. */
-interface Inspector {
-  /** Is told of each object with a `toJSON`. */
+/** Tells {@link stringify} how to report values that do not survive a JSON round trip. */
+interface StringifyOptions {
+  /** Called for each object that has a `toJSON`. */
   readonly onConverted: (value: object) => void
-  /** Ends the message of a refusal. */
+  /** Appended to the error message when a value is rejected. */
   readonly advice: string
 }
 
 /**
- * JSON, which refuses a value whose contents it would destroy. Programs rely on the JSON forms of a
- * Date and a Buffer, so those pass, and `warn` is called once for each of the two types.
+ * The default codec: JSON, but it throws on a value that would lose data, such as a Map.
+ * Applications rely on the JSON forms of a Date and a Buffer, so those are allowed, and `warn` is
+ * called once for each of the two types.
  */
 export function plainJson(warn: (type: 'Date' | 'Buffer') => void): Codec<unknown> {
   const warned = new Set<string>()
-  const inspector: Inspector = {
+  const options: StringifyOptions = {
     advice: '. Convert it, or open the queue with the codec richJson',
     onConverted(value) {
       const type = types.isDate(value) ? 'Date' : Buffer.isBuffer(value) ? 'Buffer' : null
@@ -26,39 +27,42 @@ export function plainJson(warn: (type: 'Date' | 'Buffer') => void): Codec<unknow
     },
   }
   return {
-    encode: (value) => stringify(value, inspector),
+    encode: (value) => stringify(value, options),
     decode: (bytes) => JSON.parse(bytes.toString()) as unknown,
   }
 }
 
-function stringify(value: unknown, inspector: Inspector): string {
-  // First, because it refuses cycles.
+function stringify(value: unknown, options: StringifyOptions): string {
+  // Stringify first: it throws on a cycle, on which `findLossyValue` would recurse forever.
   const text = JSON.stringify(value)
-  const [type, ...path] = findDestroyed(value, inspector) ?? []
+  const [type, ...path] = findLossyValue(value, options) ?? []
   if (type === undefined) return text
   const where = path.length === 0 ? '' : ` at ${path.toReversed().join('.')}`
-  throw new TypeError(`JSON would destroy the ${type}${where}${inspector.advice}`)
+  throw new TypeError(`JSON would destroy the ${type}${where}${options.advice}`)
 }
 
-/** Returns the type of the first part that JSON destroys, and then its path from the inside out. */
-function findDestroyed(value: unknown, inspector: Inspector): string[] | null {
+/**
+ * Finds the first nested value that JSON cannot represent. Returns its type followed by its path,
+ * innermost key first, or null if there is none.
+ */
+function findLossyValue(value: unknown, options: StringifyOptions): string[] | null {
   if (typeof value === 'number') return Number.isFinite(value) ? null : [`number ${value}`]
   if (typeof value !== 'object' || value === null) return null
   if (hasToJson(value)) {
     if (types.isDate(value) && Number.isNaN(value.getTime())) return ['invalid Date']
-    inspector.onConverted(value)
+    options.onConverted(value)
     return null
   }
   if (Array.isArray(value)) {
     for (let index = 0; index < value.length; index++) {
-      const found = findDestroyed(value[index], inspector)
+      const found = findLossyValue(value[index], options)
       if (found !== null) return [...found, String(index)]
     }
     return null
   }
-  if (hidesContents(value)) return [tagOf(value)]
+  if (hasInternalData(value)) return [tagOf(value)]
   for (const key of Object.keys(value)) {
-    const found = findDestroyed((value as Record<string, unknown>)[key], inspector)
+    const found = findLossyValue((value as Record<string, unknown>)[key], options)
     if (found !== null) return [...found, key]
   }
   return null
@@ -68,8 +72,11 @@ function hasToJson(value: object): boolean {
   return typeof (value as { toJSON?: unknown }).toJSON === 'function'
 }
 
-/** True for a Map, a RegExp, a Promise and the like. A program's own classes have properties. */
-function hidesContents(value: object): boolean {
+/**
+ * True for an object whose data is not in enumerable properties, such as a Map, a RegExp or a
+ * Promise. False for instances of ordinary user classes.
+ */
+function hasInternalData(value: object): boolean {
   if (Object.getPrototypeOf(value) === Object.prototype) return false
   if (types.isNativeError(value) || types.isMap(value) || types.isSet(value)) return true
   if (ArrayBuffer.isView(value)) return true
@@ -82,7 +89,7 @@ function tagOf(value: object): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-/** `richJson` writes what JSON lacks as `{ "$hw": [type, contents] }`. */
+/** `richJson` encodes a type that JSON lacks as a tagged object: `{ "$hw": [type, contents] }`. */
 const MARK = '$hw'
 
 const REVIVERS: Readonly<Record<string, (contents: never) => unknown>> = {
@@ -96,7 +103,7 @@ const REVIVERS: Readonly<Record<string, (contents: never) => unknown>> = {
   Object: (entries: Array<[string, unknown]>) => Object.fromEntries(entries),
 }
 
-const RICH_INSPECTOR: Inspector = { advice: '. Convert it', onConverted: () => {} }
+const RICH_OPTIONS: StringifyOptions = { advice: '. Convert it', onConverted: () => {} }
 
 /**
  * A codec that keeps Date, Buffer, Uint8Array, Map, Set, BigInt, NaN and Infinity. All else is plain
@@ -104,14 +111,18 @@ const RICH_INSPECTOR: Inspector = { advice: '. Convert it', onConverted: () => {
  */
 // oxlint-disable-next-line no-explicit-any -- so that it fits a queue of any type
 export const richJson: Codec<any> = {
-  encode: (value) => stringify(marked(value, []), RICH_INSPECTOR),
+  encode: (value) => stringify(marked(value, []), RICH_OPTIONS),
   decode(bytes) {
     const text = bytes.toString()
     return JSON.parse(text, text.includes(`"${MARK}"`) ? revive : undefined) as unknown
   },
 }
 
-/** @param parents the objects around `value` */
+/**
+ * Replaces the types that JSON lacks with tagged objects.
+ *
+ * @param parents the ancestors of `value`, to detect a cycle
+ */
 function marked(value: unknown, parents: object[]): unknown {
   if (typeof value === 'bigint') return mark('BigInt', String(value))
   if (typeof value === 'number') return Number.isFinite(value) ? value : mark('Number', `${value}`)
@@ -133,9 +144,9 @@ function markedObject(value: object, markPart: (part: unknown) => unknown): unkn
   if (types.isMap(value) || types.isSet(value)) {
     return mark(types.isMap(value) ? 'Map' : 'Set', [...value].map(markPart))
   }
-  if (hasToJson(value) || hidesContents(value) || types.isBoxedPrimitive(value)) return value
+  if (hasToJson(value) || hasInternalData(value) || types.isBoxedPrimitive(value)) return value
   const entries = Object.entries(value).map(([key, part]) => [key, markPart(part)])
-  // The program's own property of that name must not be taken for a mark.
+  // Escape an object that has its own `$hw` property, so that it is not decoded as a tag.
   return Object.hasOwn(value, MARK) ? mark('Object', entries) : Object.fromEntries(entries)
 }
 

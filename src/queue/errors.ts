@@ -2,13 +2,13 @@
 
 /**
  * - `INVALID_ARGUMENT`, `TOO_LARGE`, `CLOSED`: the call has changed nothing.
- * - `NOT_ALLOWED`: a login has failed, or a right is missing.
+ * - `NOT_ALLOWED`: a login has failed, or an ACL denies the operation.
  * - `UNSUITABLE`: a setting or the version of the cluster could lose jobs.
  * - `UNAVAILABLE`: the cluster does not answer, or cannot serve for now.
  * - `REFUSED`: the cluster has refused for another reason.
  * - `JOB_FAILED`, `JOB_DEAD`: only for `onError`. The first will be tried again.
  * - `HELD_UP`: only for `onError`. On Apache Kafka, one long job keeps others from running.
- * - `TIMED_OUT`, `LOCK_LOST`: the reasons of a job's signal, beside `CLOSED`.
+ * - `TIMED_OUT`, `LOCK_LOST`: the abort reasons of a job's signal, as is `CLOSED`.
  */
 export type QueueErrorCode =
   | 'INVALID_ARGUMENT'
@@ -46,10 +46,10 @@ export class FinalError extends Error {
   override readonly name = 'FinalError'
 }
 
-/** A handler throws this to name the pause before its next attempt, as for a `Retry-After`. */
+/** A handler throws this to set the delay before its next attempt, as for a `Retry-After`. */
 export class RetryError extends Error {
   override readonly name = 'RetryError'
-  /** Up to a year. If it is no number, the worker takes its usual pause. */
+  /** Up to a year. If it is not a number, the worker uses its usual backoff. */
   readonly delayMs: number
 
   constructor(message: string, options: { readonly delayMs: number; readonly cause?: unknown }) {

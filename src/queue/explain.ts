@@ -1,4 +1,4 @@
-/** Words an error of the client for the user of a queue: what has failed, and what would help. */
+/** Wraps an error of the Kafka client in a QueueError that says what failed and what would help. */
 import {
   errorsPerAddress,
   isAuthenticationFailure,
@@ -10,12 +10,12 @@ import { QueueError } from './errors.ts'
 import type { QueueErrorCode } from './errors.ts'
 import type { Layout } from './storage/layout.ts'
 
-/** @param action follows "Cannot" */
+/** @param action what failed; the message begins with "Cannot <action>" */
 export function asQueueError(cause: unknown, action: string, layout: Layout): QueueError {
   if (cause instanceof QueueError) return cause
-  // The client's own message about unreachable servers gives advice for the command line.
+  // Use the underlying errors: the client's own message has advice meant for the CLI.
   const reasons = errorsPerAddress(cause).map(({ message }) => message)
-  const advice = isDenied(cause) ? `. ${neededRights(layout)}` : ''
+  const advice = isDenied(cause) ? `. ${describeRequiredAcls(layout)}` : ''
   return new QueueError(codeOf(cause), `Cannot ${action}: ${reasons.join('; ')}${advice}`, {
     cause,
   })
@@ -32,7 +32,7 @@ function isDenied(error: unknown): boolean {
   return error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
 
-function neededRights({ name, delayed, dead }: Layout): string {
+function describeRequiredAcls({ name, delayed, dead }: Layout): string {
   return (
     `Full use of the queue needs READ, WRITE, DELETE and DESCRIBE_CONFIGS on the topics '${name}', '${delayed}' and '${dead}', ` +
     `READ on the groups '${name}' and '${delayed}', DESCRIBE_CONFIGS on group '${name}', and READ and DESCRIBE_CONFIGS on the option topic, if any. ` +

@@ -1,10 +1,10 @@
-/** The object that a program holds. `api.ts` documents its members. */
+/** Implements the public `Queue` interface. `api.ts` documents its members. */
 import { present, randomUuid } from '../base/index.ts'
 import { CONNECT_MS } from '../client/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { unlessAborted, within } from '../io/index.ts'
 import { QueueAdmin } from './admin/queue-admin.ts'
-import { takeOutInTurn } from './admin/take-out-letters.ts'
+import { removeUnderLock } from './admin/remove-dead-letters.ts'
 import type {
   AddOptions,
   CloseOptions,
@@ -35,7 +35,7 @@ import { QueueError } from './errors.ts'
 import { asQueueError } from './explain.ts'
 import { SharedState } from './state/shared-state.ts'
 import { readDeadLetters } from './storage/dead-letters.ts'
-import { newClaim, newJob } from './storage/job-record.ts'
+import { newDedupClaim, newJob } from './storage/job-record.ts'
 import type { JobRecord } from './storage/job-record.ts'
 import { JobStore } from './storage/job-store.ts'
 import { layoutOf, topicsOf } from './storage/layout.ts'
@@ -51,7 +51,7 @@ export interface JobQueueOptions<T> extends SetupOptions, Pick<QueueOptions<T>, 
 
 /** How long a close waits for the cluster, after the handlers have ended. */
 const CLOSING_MS = 30_000
-/** The same after the deadline of a close. */
+/** How long a close waits for the running jobs to be requeued, after its timeout. */
 const HANDING_BACK_MS = 5_000
 
 export class JobQueue<T> implements Queue<T> {
@@ -65,15 +65,15 @@ export class JobQueue<T> implements Queue<T> {
   readonly #closed = Promise.withResolvers<void>()
   /** Resolves when a close with a deadline waits no longer. */
   readonly #overdue = Promise.withResolvers<void>()
-  /** Ids are this and a count, which is cheaper than a random one for each job. */
+  /** Job ids are this prefix and a counter, which is cheaper than a random id for each job. */
   readonly #idPrefix: string
   #addedCount = 0
-  /** Calls of several steps, for which a close waits. */
+  /** The calls in flight that take several requests. A close waits for them. */
   readonly #calls = new Set<Promise<unknown>>()
   /** Resolves when the retries and deletions of dead letters so far have ended. */
   #removed: Promise<unknown> = Promise.resolve()
   #isClosing = false
-  /** False from when a close has seen the last handler end. Until then those may add jobs. */
+  /** Stays true during a close until the last handler has ended, because handlers may add jobs. */
   #isOpen = true
 
   private constructor(store: JobStore, options: JobQueueOptions<T>) {
@@ -86,7 +86,7 @@ export class JobQueue<T> implements Queue<T> {
     this.#idPrefix = randomUuid((size) => store.client.io.entropy.randomBytes(size))
   }
 
-  /** Takes over the client, and ends it after a failure. Throws QueueError. */
+  /** Takes ownership of the client, and closes it after a failure. Throws QueueError. */
   static async open<T>(
     client: ClusterClient,
     name: string,
@@ -233,7 +233,7 @@ export class JobQueue<T> implements Queue<T> {
   }
 
   async close(options?: CloseOptions): Promise<void> {
-    // As the listener of a signal, it gets the signal's name.
+    // Ignore a non-object: as a listener for SIGTERM, this method gets the name of the signal.
     const given = typeof options === 'object' && options !== null ? options : {}
     checkOptions(`close queue '${this.name}'`, given, CLOSE_OPTIONS)
     if (!this.#isClosing) this.#closed.resolve(Promise.race([this.#close(), this.#overdue.promise]))
@@ -266,10 +266,13 @@ export class JobQueue<T> implements Queue<T> {
     await finished
   }
 
-  /** The claim comes last, because one without its job would keep the next call from making it. */
+  /**
+   * Adds a job with a caller-chosen id. The deduplication claim is recorded after the job is
+   * stored: a claim without its job would make the caller's retry count as a duplicate.
+   */
   async #addOnce(job: JobRecord, { uniqueForMs, signal }: AddOptions): Promise<void> {
     const { entropy, clock } = this.#store.client.io
-    const claimed = { ...job, claim: newClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
+    const claimed = { ...job, claim: newDedupClaim(entropy, job.id, clock.wallMs(), uniqueForMs) }
     await this.#shared.prepareClaims()
     await this.#store.add(claimed, signal)
     await this.#shared.claim(claimed)
@@ -281,16 +284,16 @@ export class JobQueue<T> implements Queue<T> {
         throw invalid(`Cannot ${action}: wanted an array of ids, or nothing for all`)
       }
       const choice = { ids: ids === undefined ? null : [...ids] }
-      // In the order of the calls, also for a program that may not use the shared state.
+      // Serialize the calls here too, because ACLs may deny the lock in the shared state.
       const removing = this.#removed.then(() =>
-        takeOutInTurn(this.#store, this.#shared, purpose, choice),
+        removeUnderLock(this.#store, this.#shared, purpose, choice),
       )
       this.#removed = removing.catch(() => {})
       return (await removing).count
     })
   }
 
-  /** @param verb stands between "Cannot" and the queue in errors */
+  /** @param verb for error messages: "Cannot <verb> queue 'NAME'" */
   async #call<R>(verb: string, work: (action: string) => Promise<R>): Promise<R> {
     const action = `${verb} queue '${this.name}'`
     if (!this.#isOpen) throw closed(action)
@@ -339,7 +342,7 @@ function closed(action: string): QueueError {
   return new QueueError('CLOSED', `Cannot ${action}: it is closed`)
 }
 
-/** Not through `onError`, which a program may take for a failure. */
+/** Uses a process warning, because an application may treat a call of `onError` as a failure. */
 function warnOf(type: string, name: string): void {
   const message = `A job of queue '${name}' holds a ${type}, which its handler gets in the form that JSON gives it. To keep the type, open the queue with the codec richJson`
   process.emitWarning(message, { type: 'QueueWarning', code: 'VALUE_CHANGED' })

@@ -1,7 +1,12 @@
 /** `highwater queue`, and what `group` and `doctor` say about a job queue. */
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
-import { countDeadLetters, JobStore, layoutOf, takeOutLetters } from '../../src/queue/index.ts'
+import {
+  countDeadLetters,
+  JobStore,
+  layoutOf,
+  retryOrDeleteDeadLetters,
+} from '../../src/queue/index.ts'
 import { FinalError, openQueue } from '../../src/queue/package/index.ts'
 import type { Queue } from '../../src/queue/package/index.ts'
 import { newJob } from '../../src/queue/storage/job-record.ts'
@@ -140,7 +145,7 @@ test('a deletion spares the letters that have come since they were counted', asy
   await bury('spared', ['old'])
   const { ends } = await countDeadLetters(client, layoutOf('spared'))
   await bury('spared', ['new'])
-  await takeOutLetters(client, layoutOf('spared'), 'delete', { ids: null, ends })
+  await retryOrDeleteDeadLetters(client, layoutOf('spared'), 'delete', { ids: null, ends })
   expect(await deadIds('spared')).toEqual(['new'])
 })
 

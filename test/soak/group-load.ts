@@ -151,7 +151,7 @@ export class GroupLoad {
     const client = this.#client()
     const member = new Membership(client, 'consumer', this.#membership(CONSUMER_GROUP))
     while (!this.#stop.signal.aborted) {
-      const { partitions, outdated } = member.takeUp()
+      const { partitions, outdated } = member.acceptAssignment()
       while (!outdated.aborted && !this.#stop.signal.aborted) {
         for (const { partition } of partitions) {
           await this.#try(() => this.#commitNext(client, member, partition))

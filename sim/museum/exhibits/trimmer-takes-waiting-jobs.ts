@@ -11,8 +11,8 @@ export const trimmerTakesWaitingJobs: Exhibit = {
   patches: [
     {
       file: 'src/queue/worker/trimmer.ts',
-      find: 'await deleteRecords(client, cuts)',
-      replace: 'await deleteRecords(client, cuts.map((cut) => ({ ...cut, newStart: -1 })))',
+      find: 'await deleteRecords(client, deletions)',
+      replace: 'await deleteRecords(client, deletions.map((cut) => ({ ...cut, newStart: -1 })))',
     },
   ],
 }

@@ -31,7 +31,7 @@ export async function untilFullyAssigned(
       // If the coordinator stays away, the membership fails and aborts the signal.
       if (!isRetriable(error)) throw error
     }
-    member.hurry()
+    member.heartbeatNow()
     await pause(client.io.clock, LOOK_EVERY_MS, signal)
   }
   return false

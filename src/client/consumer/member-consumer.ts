@@ -58,7 +58,7 @@ class MemberConsumer {
 
   async run(): Promise<void> {
     while (!this.#isStopped && !this.#options.signal.aborted) {
-      const assignment = this.#member.takeUp()
+      const assignment = this.#member.acceptAssignment()
       const signal = AbortSignal.any([this.#options.signal, assignment.outdated])
       const options = { ...this.#options, signal }
       options.onOwned?.(assignment.partitions)
@@ -132,7 +132,7 @@ async function patiently<T>(
       return await ask()
     } catch (error) {
       const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
-      if (isBehind) member.hurry()
+      if (isBehind) member.heartbeatNow()
       if (!(isBehind || isRetriable(error)) || !(await backoff.pause())) throw error
     }
   }

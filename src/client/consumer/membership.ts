@@ -85,7 +85,7 @@ export class Membership {
   #held: readonly AssignedPartition[] = []
   #outdated = new AbortController()
   #lost = new AbortController()
-  #hurry = new AbortController()
+  #heartbeatNow = new AbortController()
   #isLeaving = false
   #failure: Error | null = null
 
@@ -117,24 +117,24 @@ export class Membership {
    * Returns the newest assignment. With this call the consumer says that it has stopped reading the
    * one before, and has committed. Throws the error that has ended the membership.
    */
-  takeUp(): Assignment {
+  acceptAssignment(): Assignment {
     if (this.#failure !== null) throw this.#failure
     const kept = new Set(this.#assigned.map((it) => partitionName(it)))
     // Another member waits for these.
-    if (this.#held.some((it) => !kept.has(partitionName(it)))) this.hurry()
+    if (this.#held.some((it) => !kept.has(partitionName(it)))) this.heartbeatNow()
     this.#held = this.#assigned
     return { partitions: this.#held, outdated: this.#outdated.signal, lost: this.#lost.signal }
   }
 
   /** Sends the next heartbeat at once. */
-  hurry(): void {
-    this.#hurry.abort()
+  heartbeatNow(): void {
+    this.#heartbeatNow.abort()
   }
 
   /** Leaves the group. If the coordinator cannot be reached, the session expires instead. */
   async leave(): Promise<void> {
     this.#isLeaving = true
-    this.hurry()
+    this.heartbeatNow()
     // A join that arrived after the leave would bring the member back.
     await this.#running
     try {
@@ -150,7 +150,7 @@ export class Membership {
     const backoff = new Backoff(this.#client, FAILING_MS_MAX)
     let idleCount = 0
     while (!this.#isLeaving) {
-      this.#hurry = new AbortController()
+      this.#heartbeatNow = new AbortController()
       try {
         const intervalMs = await this.#heartbeat()
         backoff.reset()
@@ -161,7 +161,7 @@ export class Membership {
           this.#options.intervalMsMin?.(this.#assigned.length) ?? 0,
         )
         const delayMs = idleCount === 0 ? fullMs : retryDelayMs(idleCount - 1, fullMs, EAGER_MS)
-        await pause(this.#client.io.clock, delayMs, this.#hurry.signal)
+        await pause(this.#client.io.clock, delayMs, this.#heartbeatNow.signal)
       } catch (error) {
         if (this.#wasDropped(error)) continue
         this.#useCoordinator(null)
@@ -223,7 +223,7 @@ export class Membership {
     this.#stopWatching()
     this.#coordinator = node
     this.#connectedMs = null
-    this.#stopWatching = node?.onClosed(() => this.hurry()) ?? (() => {})
+    this.#stopWatching = node?.onClosed(() => this.heartbeatNow()) ?? (() => {})
   }
 
   /**

@@ -99,7 +99,7 @@ class QueueConsumer {
     const stopped = AbortSignal.any([this.#options.signal, this.#stop.signal])
     try {
       while (!stopped.aborted && this.#leftCount > 0) {
-        const assignment = this.#member.takeUp()
+        const assignment = this.#member.acceptAssignment()
         const signal = AbortSignal.any([stopped, assignment.outdated])
         await this.#read(assignment.partitions, signal)
         const options = { ...this.#options, signal }

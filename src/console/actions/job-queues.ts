@@ -22,7 +22,12 @@ function takingOut(
       // A letter moves to the end of its topic when a newer one is taken out.
       const choice = id === null ? { ids: null, ends } : { ids: [id] }
       const layout = queues.layoutOf(queue)
-      const { count, notFound } = await queues.takeOutLetters(client, layout, purpose, choice)
+      const { count, notFound } = await queues.retryOrDeleteDeadLetters(
+        client,
+        layout,
+        purpose,
+        choice,
+      )
       if (notFound.length > 0)
         throw new BadRequest(
           `Cannot ${purpose} the dead letter: the queue has no such job any more`,

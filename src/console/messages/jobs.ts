@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { toHex, toText } from '../../client/decoding/index.ts'
 import { layoutOf, readDeadLetters } from '../../queue/index.ts'
-import type { StoredJob, StoredLetter } from '../../queue/index.ts'
+import type { StoredJob, StoredDeadLetter } from '../../queue/index.ts'
 import type { JobState, JobValue, ListedJob, MessageCalls } from '../contract/index.ts'
 import { firstOf, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -15,7 +15,7 @@ const ERROR_LENGTH_MAX = 100_000
 const LIST_LENGTH_MAX = 16_000_000
 
 /** A job in any state. Only a dead letter has a failure. */
-type AnyJob = Pick<StoredJob, 'job' | 'timestampMs'> & Partial<StoredLetter>
+type AnyJob = Pick<StoredJob, 'job' | 'timestampMs'> & Partial<StoredDeadLetter>
 
 /** Reads one job more than it lists, and so a search ends as soon as it has found enough. */
 export const jobs: Endpoint<MessageCalls['jobs']> = {

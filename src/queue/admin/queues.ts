@@ -21,7 +21,9 @@ export async function listQueues(client: ClusterClient): Promise<Layout[]> {
     .map(layoutOf)
 }
 
-/** Throws KafkaError if one of the queue's topics is missing. One that is hidden may exist. */
+/**
+ * Throws KafkaError if one of the queue's topics is missing. One that ACLs hide counts as existing.
+ */
 export async function checkQueueExists(
   client: ClusterClient,
   { name, delayed, dead }: Layout,
@@ -37,17 +39,17 @@ export async function checkQueueExists(
 /**
  * Deletes a queue's topics, groups and settings. Resolves with false if there is no such queue. After
  * a failure it can be called again. Throws QueueError REFUSED while the queue has workers, which
- * would create it anew, and the client's errors.
+ * would recreate it, and the client's errors.
  */
 export async function deleteQueue(client: ClusterClient, layout: Layout): Promise<boolean> {
   const { topics } = await client.metadata(topicsOf(layout))
   const visible = topics.filter(({ errorCode }) => errorCode === 0).map(({ name }) => name)
-  // The topic of delayed jobs marks the others as a queue's, so it goes last.
+  // `NAME.delayed` marks the other topics as a queue's, so it is deleted last.
   const mark = topics.find(({ name }) => name === layout.delayed)?.errorCode ?? -1
   if (mark === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return false
   checkError(mark, `describe topic '${layout.delayed}'`)
   const groups = await idleGroupsOf(client, layout)
-  // Before the groups: without their offsets, the jobs that are done would run again.
+  // Delete the topics before the groups: without the offsets, finished jobs would run again.
   for (const name of topicsOf(layout)) {
     if (name !== layout.delayed && visible.includes(name)) await deleteTopic(client, name)
   }
@@ -61,10 +63,10 @@ export async function deleteQueue(client: ClusterClient, layout: Layout): Promis
   return true
 }
 
-/** Throws if one has members. */
+/** The names of the queue's groups that exist. Throws if one has members. */
 async function idleGroupsOf(client: ClusterClient, { name, delayed }: Layout): Promise<string[]> {
   const [running, moving] = [await findGroup(client, name), await findGroup(client, delayed)]
-  // A group of another kind has only the queue's name.
+  // A group of that name but of another type does not belong to the queue.
   const groups = [running?.kind === 'share' ? running : null, moving].filter((it) => it !== null)
   const hosts = new Set(groups.flatMap(({ members }) => members.map(({ host }) => host)))
   if (hosts.size === 0) return groups.map(({ group }) => group)
@@ -72,7 +74,7 @@ async function idleGroupsOf(client: ClusterClient, { name, delayed }: Layout): P
   throw new QueueError('REFUSED', message)
 }
 
-/** A group's settings outlive it. */
+/** Resets the group's configs, which Kafka keeps after the group is deleted. */
 async function resetSettings(client: ClusterClient, name: string): Promise<void> {
   const group = { kind: 'group', name } as const
   const changes = (await describeConfigsAt(await client.any(), group))

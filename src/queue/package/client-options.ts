@@ -1,4 +1,4 @@
-/** Makes the client that the options of `openQueue` describe, on the real clock and network. */
+/** Builds the Kafka client from the options of `openQueue`, with the real clock and network. */
 import {
   ClusterClient,
   ConnectionPool,
@@ -20,7 +20,7 @@ type ClientOptions = Pick<QueueOptions, 'brokers' | 'tls' | 'sasl' | 'properties
 /** The queues of a process share their connections, if they name the same brokers and login. */
 const pools = new Map<string, ConnectionPool>()
 
-/** Connects to nothing yet. Throws QueueError. */
+/** Does not connect yet. Throws QueueError. */
 export function clientFor(options: ClientOptions & WithTestClock): ClusterClient {
   const { brokers, now } = options
   if (brokers === undefined) {
@@ -28,8 +28,8 @@ export function clientFor(options: ClientOptions & WithTestClock): ClusterClient
   }
   const io = nodeClientIo()
   const base = options[TEST_CLOCK] ?? io.clock
-  const clock = now === undefined ? base : { ...base, wallMs: () => timeBy(now) }
-  // A clock that does not work shows here, and not at the first job.
+  const clock = now === undefined ? base : { ...base, wallMs: () => readCustomClock(now) }
+  // Call `now` once, so that a broken one fails here and not at the first job.
   clock.wallMs()
   try {
     const addresses = parseBootstrap([brokers].flat().join(','))
@@ -58,8 +58,11 @@ function poolFor(options: ClientOptions & WithTestClock): ConnectionPool {
   return pool
 }
 
-/** Throws QueueError, because a job with a wrong time might wait for ever. */
-function timeBy(now: () => number): number {
+/**
+ * Calls the application's `now`. Throws QueueError for an invalid time, with which a job might
+ * never run.
+ */
+function readCustomClock(now: () => number): number {
   let nowMs: number
   try {
     nowMs = Math.floor(now())

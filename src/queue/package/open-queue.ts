@@ -1,4 +1,4 @@
-/** Puts a queue on the real clock and network of the program that opens it. */
+/** The public entry points. They run a queue with the real clock and network. */
 import { CONNECTION_OPTIONS } from '../../client/options/index.ts'
 import type { ConnectionOptions } from '../../client/options/index.ts'
 import { keepingAlive } from '../../io/index.ts'
@@ -17,7 +17,7 @@ const WARNING_INTERVAL_MS = 60_000
 /**
  * Opens a queue, and creates it if it is new. It keeps the process alive until it is closed.
  *
- * @throws QueueError if the cluster cannot be reached, or its rights or settings could lose jobs
+ * @throws QueueError if the cluster cannot be reached, or its ACLs or settings could lose jobs
  */
 // oxlint-disable-next-line no-explicit-any -- as from `JSON.parse`, so that a handler needs no cast
 export async function openQueue<T = any>(
@@ -26,7 +26,7 @@ export async function openQueue<T = any>(
 ): Promise<Queue<T>> {
   checkOptions('open a queue', options, QUEUE_OPTIONS)
   const client = clientFor(options)
-  const report = contained(options.onError ?? warnings(client.io.clock))
+  const report = deferred(options.onError ?? throttledWarnings(client.io.clock))
   const queue = await keepingAlive(() => JobQueue.open(client, name, { ...options, report }))
   void keepingAlive(() => queue.closed)
   return queue
@@ -50,18 +50,21 @@ export async function deleteQueue(name: string, options: ConnectionOptions): Pro
   }
 }
 
-function warnings(clock: Clock): (error: QueueError) => void {
+function throttledWarnings(clock: Clock): (error: QueueError) => void {
   const warnedMs = new Map<QueueErrorCode, number>()
   return ({ code, message }) => {
     const nowMs = clock.monotonicMs()
     if (nowMs - (warnedMs.get(code) ?? -Infinity) < WARNING_INTERVAL_MS) return
     warnedMs.set(code, nowMs)
-    // The text of a job's error may come from anybody.
+    // Escape control characters: the message may contain untrusted text from a job.
     process.emitWarning(JSON.stringify(message).slice(1, -1), { type: 'QueueWarning', code })
   }
 }
 
-/** What the program's function throws is an uncaught exception, as in any callback, and no job's. */
-function contained(onError: (error: QueueError) => void): (error: QueueError) => void {
+/**
+ * Calls `onError` in a microtask. If it throws, that is an uncaught exception, as in any callback,
+ * and does not fail a job.
+ */
+function deferred(onError: (error: QueueError) => void): (error: QueueError) => void {
   return (error) => queueMicrotask(() => onError(error))
 }

@@ -1,8 +1,8 @@
-/** Collects the calls of one turn of the event loop into one. */
+/** Batches the items that are added in one turn of the event loop into one call of `send`. */
 import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
-/** So many jobs with the longest ids still fit into one commit. */
+/** This many jobs, with ids of the maximum length, still fit into one commit. */
 const ITEMS_MAX = 1_000
 
 export class Batcher<Item, Outcome> {
@@ -15,7 +15,7 @@ export class Batcher<Item, Outcome> {
     this.#send = send
   }
 
-  /** Returns the item's place in its batch, and the outcome of the whole batch. */
+  /** Returns the item's index in its batch, and the outcome of the whole batch. */
   add(item: Item): { index: number; outcome: Promise<Outcome> } {
     if (this.#open === null || this.#open.items.length >= ITEMS_MAX) {
       const items: Item[] = []

@@ -12,7 +12,7 @@ import { isRetriable } from '../../client/index.ts'
 import { pause, Wakeup } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
 import type { JobRecord } from '../storage/job-record.ts'
-import { Retries } from '../worker/retries.ts'
+import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { Batcher } from './batcher.ts'
 import { finishedRefOf, isFinished, refOf, WINNERS_MAX } from './machine.ts'
@@ -33,11 +33,11 @@ interface Place {
   readonly record: { readonly offset: number }
 }
 
-export class Gate {
+export class AdmissionGate {
   readonly #context: WorkerContext
   readonly #shared: SharedState
   readonly #onPausedOrResumed: () => void
-  readonly #retries: Retries
+  readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
   readonly #requests: Batcher<JobRef, Verdict[] | null>
   /** By topic: the worker's current members. */
@@ -61,7 +61,7 @@ export class Gate {
     this.#context = context
     this.#shared = shared
     this.#onPausedOrResumed = onPausedOrResumed
-    this.#retries = new Retries(context, `read the shared state of queue '${layout.name}'`)
+    this.#retries = new RetryTracker(context, `read the shared state of queue '${layout.name}'`)
     this.#wakeup = new Wakeup(client.io.clock)
     this.#requests = new Batcher(client.io.clock, (jobs) => {
       const nowMs = client.io.clock.wallMs()
@@ -74,7 +74,7 @@ export class Gate {
   }
 
   /** Call it for each member of the share group that the worker makes. */
-  readonly noteMember = (topic: string, member: Membership): void => {
+  readonly addMember = (topic: string, member: Membership): void => {
     this.#members.set(topic, member)
     if (this.#unenrolled().length > 0) this.#wakeup.wake()
   }
@@ -96,7 +96,7 @@ export class Gate {
         await this.#enrol()
       } catch (error) {
         // This only reports: the next turn is soon enough. The worker's other parts tell of outages.
-        if (!stopping.aborted && !isRetriable(error)) this.#retries.pauseMsAfter(error)
+        if (!stopping.aborted && !isRetriable(error)) this.#retries.onFailure(error)
       }
       refreshedTurn = turn
       await this.#wakeup.sleep(Math.max(1, (turn + 1) * intervalMs - client.nowMs()))
@@ -133,7 +133,7 @@ export class Gate {
         if (verdict !== null) return verdict
       } catch (error) {
         if (stopping.aborted) break
-        await pause(this.#shared.client.io.clock, this.#retries.pauseMsAfter(error), stopping)
+        await pause(this.#shared.client.io.clock, this.#retries.onFailure(error), stopping)
       }
     }
     return 'return'

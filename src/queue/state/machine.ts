@@ -1,19 +1,20 @@
 /**
- * What all programs of one queue must agree on, and the changes to it. Pure: every copy applies the
- * same changes in the same order. README.md says how the features use them.
+ * The state that all clients of a queue share, and the changes to it: deduplication, cancellation,
+ * pausing, schedules and the dead-letter lock. It is a deterministic state machine: every client
+ * applies the same changes in the same order. ../README.md says how the features use them.
  *
  * Changes and snapshots are stored, so their fields keep their names and meanings.
  */
 import { crc32c, present } from '../../base/index.ts'
-import type { Claim, JobRecord } from '../storage/job-record.ts'
+import type { DedupClaim, JobRecord } from '../storage/job-record.ts'
 
-/** All copies of one job have the same id and claim. */
+/** Identifies a job. All its copies have the same id and deduplication claim. */
 export type JobRef = Pick<JobRecord, 'id' | 'claim' | 'dueMs'>
 
-/** It names the value too, because another producer may give the id to a new job. */
+/** Includes a CRC of the value, because another producer may reuse the id for a new job. */
 type FinishedJob = JobRef & { readonly valueCrc: number }
 
-/** What a worker does with a delivered job. A job that it returns goes back into the queue. */
+/** What a worker does with a delivered job. `return` means to requeue it without running it. */
 export type Verdict = 'run' | 'drop' | 'return'
 
 /** By partition, named with its topic's id: the offset after the last job that a worker has taken. */
@@ -23,18 +24,25 @@ export type Timing =
   | { readonly cron: string; readonly timeZone: string; readonly everyMs: null }
   | { readonly cron: null; readonly timeZone: null; readonly everyMs: number }
 
-/** The job whose claim to a key has won. */
-interface Winner extends Omit<Claim, 'key'> {
-  /** Null until the job has started. A duplicate may wait just as long as it does. */
+/** The first job with a deduplication key. Later ones within its time window are duplicates. */
+interface Winner extends Omit<DedupClaim, 'key'> {
+  /**
+   * When this entry expires. Null until the job has started: a duplicate may be queued just as
+   * long.
+   */
   forgetMs: number | null
 }
 
 /** A job that must not start, because it is cancelled or a duplicate. */
 interface Discard {
-  /** `cancelling`: the caller has yet to find out whether the job still waits. */
+  /**
+   * - `cancelling`: the caller of `cancel` has yet to find out whether the job has started.
+   * - `waiting`: the job is still in a topic.
+   * - `dropped`: a worker has received and skipped it.
+   */
   readonly status: 'cancelling' | 'waiting' | 'dropped'
   readonly dueMs: number
-  /** Null: not before a worker has dropped it. */
+  /** When this entry expires. Null: not before a worker has dropped the job. */
   readonly forgetMs: number | null
 }
 
@@ -45,9 +53,12 @@ export interface StoredSchedule {
   /** Null if the timing has no more due times. */
   nextDueMs: number | null
   lastDueMs: number | null
-  /** A worker has set out to add the job for `nextDueMs`. */
+  /** A worker has begun to add the job for `nextDueMs`. */
   isReserved: boolean
-  /** The offsets of the changes that have set the timing, and that have last moved or reserved it. */
+  /**
+   * The log offsets of the change that set the timing, and of the last change to `nextDueMs` or
+   * `isReserved`.
+   */
   readonly timingVersion: number
   version: number
 }
@@ -60,26 +71,26 @@ export interface QueueState {
   readonly schedules: Map<string, StoredSchedule>
   /** Members of the share group that have seen `asksForAll`, oldest first. */
   readonly members: Set<string>
-  /** Workers ask before every job, and not only before those with a claim. Never reset. */
+  /** Workers commit `take` before every job, not only before deduplicated ones. Never reset. */
   asksForAll: boolean
   isPaused: boolean
   /** The offset of the last change to a schedule or to `isPaused`. */
   schedulesVersion: number
-  /** Who takes dead letters out, and the offset of its last sign of life. */
+  /** Who is retrying or deleting dead letters, and the offset of the lock's last renewal. */
   letterLock: { readonly owner: string; readonly version: number } | null
   sweptMs: number
-  /** How many winners were forgotten early, because there were too many. */
+  /** How many entries of `winners` were evicted early, because there were too many. */
   overflowCount: number
 }
 
 /** About 200 MB in each worker. */
 export const WINNERS_MAX = 1_000_000
 export const SCHEDULES_MAX = 10_000
-/** A group has at most 1,000 members. One that misses itself enrols again. */
+/** A group has at most 1,000 members. One that is evicted from the set enrols again. */
 const MEMBERS_MAX = 2_000
 const SWEEP_INTERVAL_MS = 600_000
-/** A crash may have doubled a discarded job, so it is remembered beyond its first copy. */
-const DISCARD_MEMORY_MS = 86_400_000
+/** A crash may have duplicated a discarded job, so its entry is kept after one copy was dropped. */
+const DISCARD_RETENTION_MS = 86_400_000
 
 export function initialState(): QueueState {
   return {
@@ -97,14 +108,17 @@ export function initialState(): QueueState {
   }
 }
 
-/** Each may be applied twice, because a caller whose answer was lost commits it again. */
+/**
+ * Each must tolerate being applied twice, because a caller retries a commit whose response was
+ * lost.
+ */
 const CHANGES = {
-  /** These jobs are stored. */
+  /** Records the deduplication claims of jobs that have been written. */
   claim(state: QueueState, { jobs }: { jobs: readonly JobRef[] }): void {
     for (const job of jobs) claim(state, job)
   },
 
-  /** A worker wants to start these jobs. */
+  /** A worker asks whether it may start these jobs. */
   take(
     state: QueueState,
     { jobs, ends, nowMs }: { jobs: readonly JobRef[]; ends: TakenEnds; nowMs: number },
@@ -116,9 +130,9 @@ const CHANGES = {
     return verdicts
   },
 
-  /** A handler has returned after its job's lock had ended, so other workers may have copies. */
+  /** A handler has succeeded after its job's lock had expired, so other workers may have copies. */
   finish(state: QueueState, { job, nowMs }: { job: FinishedJob; nowMs: number }): void {
-    const forgetMs = nowMs + DISCARD_MEMORY_MS
+    const forgetMs = nowMs + DISCARD_RETENTION_MS
     state.discards.set(finishedKey(job), { status: 'dropped', dueMs: 0, forgetMs })
     sweep(state, nowMs)
   },
@@ -127,7 +141,7 @@ const CHANGES = {
     state.asksForAll = true
   },
 
-  /** A worker asks before every job from now on. `ends` covers those that it has taken without. */
+  /** These members check every job from now on. `ends` covers the jobs that they took unchecked. */
   enrol(state: QueueState, { members, ends }: { members: readonly string[]; ends: TakenEnds }) {
     noteTaken(state, ends)
     for (const member of members) state.members.add(member)
@@ -146,7 +160,7 @@ const CHANGES = {
   beginCancel(state: QueueState, { jobs, nowMs }: { jobs: readonly JobRef[]; nowMs: number }) {
     for (const job of jobs) {
       if (state.discards.has(discardKey(job))) continue
-      const forgetMs = nowMs + DISCARD_MEMORY_MS
+      const forgetMs = nowMs + DISCARD_RETENTION_MS
       state.discards.set(discardKey(job), { status: 'cancelling', dueMs: job.dueMs, forgetMs })
     }
   },
@@ -164,7 +178,10 @@ const CHANGES = {
     return isCancelled
   },
 
-  /** Returns false if there are too many. The same timing keeps its next due time, even a missed one. */
+  /**
+   * Returns false if there are too many schedules. An unchanged timing keeps its next due time,
+   * even a missed one.
+   */
   setSchedule(
     state: QueueState,
     change: { name: string; timing: Timing; value: string; nextDueMs: number },
@@ -210,7 +227,7 @@ const CHANGES = {
     return true
   },
 
-  /** The job for this due time is stored. */
+  /** Advances a schedule, after the job for this due time has been written. */
   passDueTime(
     state: QueueState,
     change: {
@@ -232,7 +249,7 @@ const CHANGES = {
     schedule.version = state.schedulesVersion = offset
   },
 
-  /** @param change `version` is that of a lock whose owner has gone silent; null for none */
+  /** @param change `version` is that of an expired lock to take over, or null */
   lockLetters(
     state: QueueState,
     change: { owner: string; version: number | null },
@@ -267,7 +284,7 @@ export function apply(state: QueueState, change: Change, offset: number): unknow
   return CHANGES[change.type](state, change as never, offset)
 }
 
-/** Leaves the job's contents out. */
+/** Strips the job's key, value and headers. */
 export function refOf({ id, claim, dueMs }: JobRef): JobRef {
   return { id, claim, dueMs }
 }
@@ -286,7 +303,10 @@ export function isFinished(state: Readonly<QueueState>, job: JobRecord): boolean
   return state.discards.has(finishedKey(finishedRefOf(job)))
 }
 
-/** Not the job's own key, which would drop every later job of that id from another producer. */
+/**
+ * Differs from {@link discardKey}, which would also drop later jobs of another producer with that
+ * id.
+ */
 function finishedKey(job: FinishedJob): string {
   return `finished ${job.valueCrc} ${discardKey(job)}`
 }
@@ -301,18 +321,21 @@ function isDuplicate({ winners }: Readonly<QueueState>, { claim }: JobRef): bool
   return claim.fromMs < winner.untilMs && winner.fromMs < claim.untilMs
 }
 
-/** The first claim to a key wins. The same claim may come again, from its writer and from workers. */
+/**
+ * Records a job's deduplication claim, or marks the job as a duplicate if an earlier one overlaps.
+ * Idempotent: both the producer and the workers record the same claim.
+ */
 function claim(state: QueueState, job: JobRef): void {
   if (job.claim === null || state.discards.has(discardKey(job))) return
   const { key, token, fromMs, untilMs } = job.claim
   if (isDuplicate(state, job)) {
-    const forgetMs = Math.max(untilMs, job.dueMs) + DISCARD_MEMORY_MS
+    const forgetMs = Math.max(untilMs, job.dueMs) + DISCARD_RETENTION_MS
     state.discards.set(discardKey(job), { status: 'waiting', dueMs: job.dueMs, forgetMs })
   } else if (fromMs > (state.winners.get(key)?.fromMs ?? -Infinity)) {
-    // The map stays in the order of the claims.
+    // Delete first, so that the map's insertion order stays oldest first.
     state.winners.delete(key)
     state.winners.set(key, { token, fromMs, untilMs, forgetMs: null })
-    if (state.winners.size > WINNERS_MAX) forgetOldestWinners(state)
+    if (state.winners.size > WINNERS_MAX) evictOldestWinners(state)
   }
 }
 
@@ -321,7 +344,7 @@ function take(state: QueueState, job: JobRef, nowMs: number): Verdict {
   if (state.discards.has(discardKey(job))) {
     // The caller of `cancel` may have died before its last step.
     cancel(state, job)
-    const forgetMs = nowMs + DISCARD_MEMORY_MS
+    const forgetMs = nowMs + DISCARD_RETENTION_MS
     state.discards.set(discardKey(job), { status: 'dropped', dueMs: 0, forgetMs })
     return 'drop'
   }
@@ -336,12 +359,12 @@ function cancel(state: QueueState, job: JobRef): void {
   }
   const winner = winnerOf(state, job)
   if (winner === null) return
-  // A program may use its own id again. A due time or a dead letter still makes no second job.
+  // A caller-chosen id is free again. The key of a scheduled run or a dead letter stays taken.
   if (present(job.claim, 'A winner has a claim').key === job.id) state.winners.delete(job.id)
-  else winner.forgetMs ??= winner.untilMs + DISCARD_MEMORY_MS
+  else winner.forgetMs ??= winner.untilMs + DISCARD_RETENTION_MS
 }
 
-/** Null unless this very job has won its key. */
+/** The entry for the job's deduplication key, or null unless it belongs to this job. */
 function winnerOf({ winners }: QueueState, { claim }: JobRef): Winner | null {
   const winner = claim === null ? undefined : winners.get(claim.key)
   return winner !== undefined && winner.token === claim?.token ? winner : null
@@ -367,8 +390,8 @@ function sweep(state: QueueState, nowMs: number): void {
   }
 }
 
-/** Many at once, because each walk from the start of a map passes the entries that were deleted. */
-function forgetOldestWinners(state: QueueState): void {
+/** Evicts 1 % at once, because iterating a Map from its start has to skip the deleted entries. */
+function evictOldestWinners(state: QueueState): void {
   for (const key of state.winners.keys()) {
     if (state.winners.size <= WINNERS_MAX * 0.99) break
     state.winners.delete(key)

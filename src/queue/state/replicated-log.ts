@@ -3,12 +3,12 @@ import type * as Replicated from '../../replicated/client/index.ts'
 
 let loading: Promise<typeof Replicated> | undefined
 
-/** On a simulated world, await it beforehand: simulated time does not wait for a real file. */
+/** In the simulator, await this before the run: simulated time does not wait for a real import. */
 export function loadReplicatedLog(): Promise<typeof Replicated> {
   return (loading ??= import('../../replicated/client/index.ts'))
 }
 
-/** Goes by the name, because the class is not loaded before the log is. */
+/** Checks the name instead of `instanceof`, because the class may not be loaded yet. */
 export function isLogError(error: unknown): error is Replicated.LogError {
   return error instanceof Error && error.name === 'LogError'
 }

@@ -1,35 +1,36 @@
 /**
- * Adds the jobs of a queue's schedules. Every worker runs one.
+ * Adds the jobs of a queue's schedules. Every worker runs a scheduler.
  *
- * A worker reserves a due time, writes its job, and then moves the schedule on. If it dies in between,
- * another writes the job again. Both jobs claim the same key, so only one of them runs.
+ * A worker reserves a due time, writes its job, and then advances the schedule. If it dies in
+ * between, another writes the job again. Both jobs have the same deduplication key, so only one
+ * runs.
  */
 import { Wakeup } from '../../io/index.ts'
-import { newClaim, newJob } from '../storage/job-record.ts'
+import { newDedupClaim, newJob } from '../storage/job-record.ts'
 import { LeaderClocks } from '../worker/leader-clocks.ts'
-import { Retries } from '../worker/retries.ts'
+import { RetryTracker } from '../worker/retries.ts'
 import type { WorkerContext } from '../worker/retries.ts'
 import { refOf } from './machine.ts'
 import type { StoredSchedule } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 import { dueTimeAfter, latestDueTime } from './timing.ts'
 
-/** How long a worker leaves a reserved due time to another. */
+/** How long a worker waits before it takes over a due time that another has reserved. */
 const TAKEOVER_MS = 5_000
-/** The longest time between two looks at the clock, which may jump. */
+/** The longest sleep between two reads of the clock, which may jump. */
 const ROUND_MS = 1_000
 /** How often it reads the brokers' clock while nothing is due. */
-const READING_MS = 600_000
+const CLOCK_SYNC_INTERVAL_MS = 600_000
 
 export class Scheduler {
   readonly #context: WorkerContext
   readonly #shared: SharedState
-  readonly #retries: Retries
+  readonly #retries: RetryTracker
   readonly #wakeup: Wakeup
-  /** By name: schedules that this worker leaves alone for now, unless they change. */
+  /** By name: schedules that this worker skips until `endMs`, unless their version changes. */
   readonly #waits = new Map<string, { readonly version: number; readonly endMs: number }>()
   #seenVersion: number | undefined
-  /** Null if the program has given the queue a clock. */
+  /** Null if the application has set the option `now`. */
   #clocks: LeaderClocks | null
   #reading = { aheadMs: 0, readMs: -Infinity }
 
@@ -37,7 +38,10 @@ export class Scheduler {
     this.#clocks = hasOwnClock ? null : new LeaderClocks(context.store)
     this.#context = context
     this.#shared = shared
-    this.#retries = new Retries(context, `add a scheduled job to queue '${shared.layout.name}'`)
+    this.#retries = new RetryTracker(
+      context,
+      `add a scheduled job to queue '${shared.layout.name}'`,
+    )
     this.#wakeup = new Wakeup(shared.client.io.clock)
   }
 
@@ -74,35 +78,35 @@ export class Scheduler {
     for (const [name, schedule] of state.schedules) {
       const dueMs = schedule.nextDueMs ?? Infinity
       if (dueMs > nowMs) sleepMs = Math.min(sleepMs, dueMs - nowMs)
-      else if (this.#isMyTurn(name, schedule)) adding.push(this.#add(name, schedule, dueMs, nowMs))
+      else if (this.#mayAddJob(name, schedule)) adding.push(this.#add(name, schedule, dueMs, nowMs))
     }
     await Promise.all(adding)
     return adding.length > 0 ? 0 : sleepMs
   }
 
   /**
-   * The time by a broker's clock. A worker whose own is ahead would add jobs early, and then leave the
-   * schedule silent until the others have caught up.
+   * The time by a broker's clock. A worker whose own clock is ahead would add jobs early, and the
+   * schedule would then fire no more until the real time has caught up.
    *
-   * @param dueMs no job is added by an old reading
+   * @param dueMs once it is reached, the broker's clock is checked again before a job is added
    */
   async #nowMs(dueMs: number): Promise<number> {
     const { client, layout } = this.#shared
     const estimate = (): number => client.io.clock.wallMs() + this.#reading.aheadMs
     if (this.#clocks === null) return estimate()
-    const isOld = client.nowMs() - this.#reading.readMs > READING_MS
-    if (this.#clocks.hasOwnJumped) this.#clocks = new LeaderClocks(this.#context.store)
+    const isOld = client.nowMs() - this.#reading.readMs > CLOCK_SYNC_INTERVAL_MS
+    if (this.#clocks.hasLocalClockJumped) this.#clocks = new LeaderClocks(this.#context.store)
     else if (!isOld && estimate() < dueMs) return estimate()
     const { partitions } = await client.topic(layout.delayed)
-    const led = partitions.filter(({ leaderId }) => leaderId >= 0)
-    // The lowest level, where the probe stays shortest.
-    const [lowest] = led.sort((one, other) => one.partitionIndex - other.partitionIndex)
+    const withLeader = partitions.filter(({ leaderId }) => leaderId >= 0)
+    // Use the leader of the lowest delay level, from which the probe record is removed soonest.
+    const [lowest] = withLeader.sort((one, other) => one.partitionIndex - other.partitionIndex)
     const aheadMs = (await this.#clocks.aheadMs(lowest?.leaderId ?? -1)) ?? 0
     this.#reading = { aheadMs, readMs: client.nowMs() }
     return estimate()
   }
 
-  #isMyTurn(name: string, { isReserved, version }: StoredSchedule): boolean {
+  #mayAddJob(name: string, { isReserved, version }: StoredSchedule): boolean {
     if (isReserved && !this.#waits.has(name)) this.#wait(name, version, TAKEOVER_MS)
     return (this.#waits.get(name)?.endMs ?? -Infinity) <= this.#shared.client.nowMs()
   }
@@ -121,18 +125,18 @@ export class Scheduler {
     const { store, stopping } = this.#context
     const { timing, timingVersion, version, isReserved, value } = schedule
     try {
-      // The job of a reserved time may be stored already, so that time stays.
+      // Keep a reserved due time, because its job may be stored already. Else skip to the latest.
       const dueMs = isReserved ? firstMs : latestDueTime(timing, firstMs, nowMs)
       const nextDueMs = dueTimeAfter(timing, dueMs)
       if (!(await this.#shared.commitIfOpen('reserveDueTime', { name, version, dueMs }))) return
       const id = `${name}@${new Date(dueMs).toISOString()}`
-      const claim = newClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
+      const claim = newDedupClaim(store.client.io.entropy, `schedule ${id}`, dueMs)
       const job = { ...newJob(id, Buffer.from(value, 'base64')), claim }
       await store.requeue(job)
       const passed = { name, timingVersion, job: refOf(job), dueMs, nextDueMs }
       await this.#shared.commitIfOpen('passDueTime', passed)
     } catch (error) {
-      if (!stopping.aborted) this.#wait(name, version, this.#retries.pauseMsAfter(error))
+      if (!stopping.aborted) this.#wait(name, version, this.#retries.onFailure(error))
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A program's way to the shared state of a queue (machine.ts), which is a replicated state machine.
- * Nothing is opened or created before it is needed. A program that only adds jobs writes to the
- * machine's log and never loads the state.
+ * The client of a queue's shared state (machine.ts), which is a replicated state machine. Nothing
+ * is opened or created before it is needed. A process that only adds jobs appends to the machine's
+ * log, and never loads the state.
  */
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -20,7 +20,7 @@ import type { Change, ChangeType, FieldsOf, JobRef, QueueState, ResultOf } from 
 import { isLogError, loadReplicatedLog } from './replicated-log.ts'
 import { SNAPSHOT_FORMAT } from './snapshot-format.ts'
 import { TopicFinder } from './topic-finder.ts'
-import type { Finding } from './topic-finder.ts'
+import type { TopicPresence } from './topic-finder.ts'
 
 type Machine = ReplicatedMachine<QueueState, Change, unknown>
 
@@ -37,25 +37,25 @@ const CHANGE_FORMAT = {
 export class SharedState {
   readonly client: ClusterClient
   readonly layout: Layout
-  /** Are called when the state has changed, or has been opened or dropped. They must not throw. */
+  /** Called when the state has changed, or was loaded or unloaded. They must not throw. */
   readonly listeners = new Set<() => void>()
   readonly #finder: TopicFinder
-  readonly #machine: Handle<Machine>
-  readonly #log: Handle<ReplicatedLog>
+  readonly #machine: LazyHandle<Machine>
+  readonly #log: LazyHandle<ReplicatedLog>
   readonly #claims: Batcher<JobRef, unknown>
   #isClosed = false
 
-  /** @param report is told of trouble with snapshots */
+  /** @param report called with errors that concern snapshots */
   constructor(client: ClusterClient, layout: Layout, report?: (error: QueueError) => void) {
     this.client = client
     this.layout = layout
     this.#finder = new TopicFinder(client, layout.state)
     const onEvent: LogSettings['onEvent'] = ({ event, message }) => {
-      // A machine that has stopped is opened again, and that reports what persists.
+      // Skip a stopped machine: it is reopened, which fails if the problem persists.
       if (event !== 'log.machine.stopped') report?.(new QueueError('REFUSED', message))
     }
-    this.#machine = new Handle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
-    this.#log = new Handle(client, async (fork) => {
+    this.#machine = new LazyHandle(client, (fork) => this.#openMachine(fork, onEvent), this.#notify)
+    this.#log = new LazyHandle(client, async (fork) => {
       const { ReplicatedLog } = await loadReplicatedLog()
       return ReplicatedLog.open(fork, layout.state, { onEvent })
     })
@@ -77,15 +77,16 @@ export class SharedState {
   }
 
   /**
-   * Brings {@link current} up to date, and creates nothing. Resolves with false if the user may not
-   * know whether there is any state. Throws QueueError and the client's errors.
+   * Brings {@link current} up to date, and creates nothing. Resolves with false if ACLs hide the
+   * state's topic. Throws QueueError and the client's errors.
    *
-   * @param turn lets one broker's word count that there is none; it picks that broker
+   * @param round for a periodic check: while the state is not loaded, only one broker is asked
+   * whether its topic exists, chosen round-robin by this number
    */
-  async refresh(turn?: number): Promise<boolean> {
-    const isQuick = turn !== undefined && this.#machine.value === null
-    const finding = isQuick ? await this.#finder.askOne(turn) : await this.#dropIfDeleted()
-    if (typeof finding === 'string') return finding === 'absent'
+  async refresh(round?: number): Promise<boolean> {
+    const isQuick = round !== undefined && this.#machine.value === null
+    const presence = isQuick ? await this.#finder.askOne(round) : await this.#dropIfDeleted()
+    if (typeof presence === 'string') return presence === 'absent'
     await this.#use(this.#machine, (machine) => machine.sync())
     return true
   }
@@ -111,12 +112,12 @@ export class SharedState {
     )
   }
 
-  /** Makes sure that {@link claim} has its topics and its rights. Throws QueueError. */
+  /** Creates the topics that {@link claim} needs, and checks the ACLs. Throws QueueError. */
   async prepareClaims(): Promise<void> {
     if (this.#log.value === null) await this.#use(this.#log, () => Promise.resolve())
   }
 
-  /** Records the claim of a job that is stored. Throws QueueError. */
+  /** Records the deduplication claim of a job that has been written. Throws QueueError. */
   claim(job: JobRef): Promise<unknown> {
     return this.#claims.add(refOf(job)).outcome
   }
@@ -140,27 +141,27 @@ export class SharedState {
       stateFormat: SNAPSHOT_FORMAT,
       onEvent,
     })
-    const never = (): boolean => {
+    const notifyAndKeepWaiting = (): boolean => {
       this.#notify()
       return false
     }
-    machine.waitFor(never).catch(() => this.#machine.drop(machine))
+    machine.waitFor(notifyAndKeepWaiting).catch(() => this.#machine.drop(machine))
     return machine
   }
 
   /** A machine cannot tell a deleted topic from an outage, and would wait for ever. */
-  async #dropIfDeleted(): Promise<Finding> {
+  async #dropIfDeleted(): Promise<TopicPresence> {
     const [machine, log] = [this.#machine.value, this.#log.value]
-    const finding = await this.#finder.askAll()
-    const isGone = (topicId: Uuid) => typeof finding === 'string' || finding.topicId !== topicId
+    const presence = await this.#finder.askAll()
+    const isGone = (topicId: Uuid) => typeof presence === 'string' || presence.topicId !== topicId
     if (machine !== null && isGone(machine.log.topicId)) this.#machine.drop(machine)
     if (log !== null && isGone(log.topicId)) this.#log.drop(log)
-    return finding
+    return presence
   }
 
   /** Tries once more if the state was deleted or has failed. Every change may be applied twice. */
   async #useCreating<T extends Closable, R>(
-    handle: Handle<T>,
+    handle: LazyHandle<T>,
     call: (opened: T) => Promise<R>,
   ): Promise<R> {
     const before = handle.value
@@ -173,12 +174,12 @@ export class SharedState {
   }
 
   async #use<T extends Closable, R>(
-    handle: Handle<T>,
+    handle: LazyHandle<T>,
     call: (opened: T) => Promise<R>,
   ): Promise<R> {
     const action = `use the shared state of queue '${this.layout.name}'`
     if (this.#isClosed) throw new QueueError('UNAVAILABLE', `Cannot ${action}: it is closed`)
-    // Its failure leaves the call to its own timeout.
+    // If this check fails, the call ends by its own timeout.
     const checkDeleted = (): void => void this.#dropIfDeleted().catch(() => {})
     const timer = repeat(this.client.io.clock, DELETION_CHECK_MS, checkDeleted)
     let opened = handle.value
@@ -204,13 +205,13 @@ interface Closable {
   close(): Promise<void>
 }
 
-/** A log or a machine that opens at its first use, and again after it was dropped. */
-class Handle<T extends Closable> {
+/** Holds a log or a state machine that is opened lazily, and reopened after {@link drop}. */
+class LazyHandle<T extends Closable> {
   value: T | null = null
   readonly #parent: ClusterClient
   readonly #open: (client: ClusterClient) => Promise<T>
   readonly #onChange: (() => void) | undefined
-  /** Its own, because to end the client is the only way to end all calls at once. */
+  /** A separate client, because closing it is the only way to abort all calls in flight. */
   #client: ClusterClient | null = null
   #opening: Promise<T> | null = null
 
@@ -234,7 +235,7 @@ class Handle<T extends Closable> {
       .finally(() => (this.#opening = null)))
   }
 
-  /** Does nothing if another has taken its place. */
+  /** Closes `value`. Does nothing if it has already been replaced. */
   drop(value: T): void {
     if (this.value !== value) return
     this.value = null

@@ -1,6 +1,7 @@
 /**
- * A snapshot is lines of JSON. The first has the state without its maps. Each other line has the name
- * of a map and some of its entries, because one text for all could exceed the length of a string.
+ * A snapshot is newline-delimited JSON. The first line has the state without its maps. Each other
+ * line has the name of a map and some of its entries, because a single JSON text could exceed V8's
+ * maximum string length.
  */
 import { slices } from '../../base/index.ts'
 import { initialState } from './machine.ts'

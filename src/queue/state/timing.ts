@@ -1,4 +1,4 @@
-/** When a schedule is due. Pure: the caller names the time. */
+/** Computes when a schedule is due. Pure: the caller passes the time. */
 import type * as Croner from 'croner'
 import { loadPackage } from '../../base/index.ts'
 import type { Timing } from './machine.ts'
@@ -18,7 +18,7 @@ export function dueTimeAfter(timing: Timing, afterMs: number): number | null {
 /** The last due time up to `nowMs`. `dueMs` is an earlier one, which may be years ago. */
 export function latestDueTime(timing: Timing, dueMs: number, nowMs: number): number {
   let latestMs = dueMs
-  // No due time lies after `endMs` and up to `nowMs`.
+  // Binary search. Invariant: there is no due time in (endMs, nowMs].
   for (let endMs = nowMs; ;) {
     const nextMs = dueTimeAfter(timing, latestMs) ?? Infinity
     if (nextMs > endMs) return latestMs

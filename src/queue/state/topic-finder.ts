@@ -1,4 +1,7 @@
-/** Asks brokers whether a queue has shared state. The queues of a process share these requests. */
+/**
+ * Checks whether the topic of a queue's shared state exists. All queues of a process share the
+ * Metadata requests.
+ */
 import type { Uuid } from '../../base/index.ts'
 import { checkError, KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -8,11 +11,11 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { Batcher } from './batcher.ts'
 
-/** A broker hides a topic from a user without rights, whether it exists or not. */
-export type Finding = { readonly topicId: Uuid } | 'absent' | 'hidden'
+/** `hidden`: TOPIC_AUTHORIZATION_FAILED, which a broker returns whether or not the topic exists. */
+export type TopicPresence = { readonly topicId: Uuid } | 'absent' | 'hidden'
 
-/** How long the answer of one broker waits for those of the others. */
-const OTHER_ANSWERS_MS = 500
+/** How long to wait for the other brokers after the first has reported the topic as absent. */
+const OTHER_RESPONSES_MS = 500
 
 const batchers = new WeakMap<NodeConnection, Batcher<string, Decoded<typeof MetadataResponse>>>()
 
@@ -26,14 +29,17 @@ export class TopicFinder {
     this.#topic = topic
   }
 
-  /** @param turn picks the broker. Throws the client's errors. */
-  async askOne(turn: number): Promise<Finding> {
+  /** Asks one broker, chosen round-robin by `round`. Throws the client's errors. */
+  async askOne(round: number): Promise<TopicPresence> {
     const ids = await this.#knownBrokers()
-    return this.#ask(ids[turn % ids.length] ?? -1)
+    return this.#ask(ids[round % ids.length] ?? -1)
   }
 
-  /** One broker may not have heard of a new topic. Throws the client's errors if none answers. */
-  async askAll(): Promise<Finding> {
+  /**
+   * Asks all brokers, because one may have stale metadata. Throws the client's errors if none
+   * responds.
+   */
+  async askAll(): Promise<TopicPresence> {
     const asked = (await this.#knownBrokers()).map((id) => this.#ask(id))
     const first = await Promise.any(asked).catch(({ errors }: AggregateError) => {
       this.#brokerIds = []
@@ -41,7 +47,7 @@ export class TopicFinder {
     })
     if (first !== 'absent') return first
     const all = await Promise.all(
-      asked.map((it) => within(this.#client.io.clock, OTHER_ANSWERS_MS, it)),
+      asked.map((it) => within(this.#client.io.clock, OTHER_RESPONSES_MS, it)),
     )
     return all.find((it) => it !== null && it !== 'absent') ?? 'absent'
   }
@@ -55,11 +61,11 @@ export class TopicFinder {
     this.#brokerIds = brokers.map(({ nodeId }) => nodeId).sort((one, other) => one - other)
   }
 
-  async #ask(brokerId: number): Promise<Finding> {
+  async #ask(brokerId: number): Promise<TopicPresence> {
     const node = await this.#client.node(brokerId)
-    const answer = await this.#batcherOf(node).add(this.#topic).outcome
-    this.#noteBrokers(answer)
-    const topic = answer.topics.find(({ name }) => name === this.#topic)
+    const response = await this.#batcherOf(node).add(this.#topic).outcome
+    this.#noteBrokers(response)
+    const topic = response.topics.find(({ name }) => name === this.#topic)
     if (topic === undefined || topic.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
       return 'absent'
     }

@@ -1,6 +1,6 @@
 /**
- * Reads a queue's dead letters, and takes them out. Their topic holds exactly the letters that
- * nobody has dealt with, so that no second record of state is needed.
+ * Reads, retries and deletes a queue's dead letters. The dead-letter topic holds exactly those that
+ * are neither retried nor deleted, so no other state is needed.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -8,32 +8,35 @@ import { deleteRecords } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient, ConsumedRecord } from '../../client/index.ts'
 import { logEnds, partitionsOf } from '../../client/offsets/index.ts'
-import { failureOf, jobOf, newClaim, originOf } from './job-record.ts'
+import { failureOf, jobOf, newDedupClaim, originOf } from './job-record.ts'
 import type { Failure, JobRecord } from './job-record.ts'
 import type { JobStore } from './job-store.ts'
 import type { Layout } from './layout.ts'
 import { pagesOf } from './pages.ts'
 import type { Range } from './pages.ts'
 
-export interface StoredLetter extends Failure {
+export interface StoredDeadLetter extends Failure {
   readonly job: JobRecord
   readonly timestampMs: number
   readonly offset: number
+  /** The partition, offset and timestamp that it had before it was ever copied. */
   readonly origin: string
-  /** A broker has written it for another group, whose members may have no right to add jobs. */
+  /** A broker wrote it for another share group, whose members may not be authorized to add jobs. */
   readonly isForeign: boolean
 }
 
-/** A broker adds this header to its letters (KIP-1191), after any of the record's own. */
+/**
+ * A broker adds this header to the dead letters that it writes (KIP-1191), after the record's own.
+ */
 const GROUP_HEADER = '__dlq.errors.group'
 
-/** The letters that exist at the call, oldest first. Throws the client's errors. */
+/** Yields the dead letters that exist at the call, oldest first. Throws the client's errors. */
 export async function* readDeadLetters(
   client: ClusterClient,
   layout: Layout,
-): AsyncGenerator<StoredLetter> {
+): AsyncGenerator<StoredDeadLetter> {
   for (const range of await rangesOf(client, layout)) {
-    for await (const page of lettersIn(client, layout, range)) yield* page
+    for await (const page of deadLettersIn(client, layout, range)) yield* page
   }
 }
 
@@ -48,18 +51,18 @@ export async function countDeadLetters(
 }
 
 interface RemovalOptions {
-  /** From {@link countDeadLetters}. Letters that have come since then stay. */
+  /** End offsets from {@link countDeadLetters}. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
   readonly onRemoved: (id: string) => void
-  /** Null if the caller may not use the queue's shared state. */
+  /** The lock that excludes other callers. Null if ACLs deny access to the queue's shared state. */
   readonly lock: { check(): Promise<void> } | null
 }
 
 /**
- * Takes letters out of their topic, and returns their number. A log loses records only at its
- * start, so older letters that stay are written to its end first. A failure in between leaves
- * letters twice, and loses none. The job of a retried letter claims the letter's origin, so that it
- * runs once even if it is written twice.
+ * Removes dead letters from their topic, and returns their number. DeleteRecords can only remove a
+ * prefix of a log, so older dead letters that must be kept are first copied to its end. A failure
+ * in between duplicates them, and loses none. A retried job uses the dead letter's `origin` as its
+ * deduplication key, so it runs once even if it is written twice.
  *
  * @param ids null: all
  */
@@ -71,22 +74,24 @@ export async function removeDeadLetters(
 ): Promise<number> {
   const { client, layout } = store
   const wanted = ids === null ? null : new Set(ids)
-  const isChosen = ({ job, isForeign }: StoredLetter): boolean =>
+  const isChosen = ({ job, isForeign }: StoredDeadLetter): boolean =>
     (wanted?.has(job.id) ?? true) && !(isForeign && purpose === 'retry')
-  const move = async (letter: StoredLetter): Promise<void> => {
+  const move = async (letter: StoredDeadLetter): Promise<void> => {
     const { job, origin, timestampMs } = letter
     if (!isChosen(letter)) return store.writeDeadLetter(job, letter, timestampMs)
     if (purpose === 'delete') return
-    const claim = lock && newClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
+    const claim =
+      lock && newDedupClaim(client.io.entropy, `letter ${origin}`, Math.max(timestampMs, 0))
     await store.requeue({ ...job, attempts: 0, interruptions: 0, claim })
   }
   let count = 0
   for (const whole of await rangesOf(client, layout, ends)) {
     const to = wanted === null ? whole.to : await endOfChosen(store, whole, isChosen)
     if (to === whole.from) continue
-    // This deletes nothing. Without the right to delete, each call would run the jobs once more.
+    // This deletes nothing, and only checks the DELETE permission. Without it, each call would
+    // requeue the jobs again.
     await deleteBefore(client, whole, whole.from)
-    for await (const page of lettersIn(client, layout, { ...whole, to })) {
+    for await (const page of deadLettersIn(client, layout, { ...whole, to })) {
       await lock?.check()
       await Promise.all(page.map(move))
       await deleteBefore(client, whole, (page.at(-1)?.offset ?? -1) + 1)
@@ -101,10 +106,10 @@ export async function removeDeadLetters(
 async function endOfChosen(
   { client, layout }: JobStore,
   range: Range,
-  isChosen: (letter: StoredLetter) => boolean,
+  isChosen: (letter: StoredDeadLetter) => boolean,
 ): Promise<number> {
   let end = range.from
-  for await (const page of lettersIn(client, layout, range)) {
+  for await (const page of deadLettersIn(client, layout, range)) {
     const last = page.findLast(isChosen)
     if (last !== undefined) end = last.offset + 1
   }
@@ -120,7 +125,7 @@ async function deleteBefore(
   checkError(answer?.errorCode ?? -1, `delete records of topic '${topic}'`)
 }
 
-/** @param endsMax by partition */
+/** @param endsMax upper bounds for the end offsets, by partition */
 async function rangesOf(
   client: ClusterClient,
   { dead }: Layout,
@@ -136,25 +141,29 @@ async function rangesOf(
 }
 
 /** Yields no empty page. */
-async function* lettersIn(
+async function* deadLettersIn(
   client: ClusterClient,
   { name }: Layout,
   range: Range,
-): AsyncGenerator<StoredLetter[]> {
+): AsyncGenerator<StoredDeadLetter[]> {
   for await (const page of pagesOf(client, range)) {
-    yield page.map((record) => letterOf(record, range, name))
+    yield page.map((record) => deadLetterOf(record, range, name))
   }
 }
 
-function letterOf(record: ConsumedRecord, partition: TopicPartition, queue: string): StoredLetter {
+function deadLetterOf(
+  record: ConsumedRecord,
+  partition: TopicPartition,
+  queue: string,
+): StoredDeadLetter {
   const { offset, timestampMs } = record
-  // With its time, because a topic that is made anew or restored has the same offsets again.
+  // Include the timestamp, because a recreated or restored topic reuses offsets.
   const origin = originOf(record) ?? `${partition.partition}@${offset}/${timestampMs}`
   const job = jobOf(record, partitionName(partition))
   const letter = { ...failureOf(record), job, origin, offset, timestampMs, isForeign: false }
   const group = record.headers.findLast(({ key }) => key === GROUP_HEADER)
   if (group === undefined || group.value?.toString() === queue) return letter
   const error = `This is no job of the queue, and cannot be retried. The group '${group.value?.toString()}' has named the topic for its own dead letters`
-  // A copy of the letter must say so too.
+  // Keep the group header, so that a copy of this dead letter is recognized as foreign too.
   return { ...letter, error, job: { ...job, headers: [...job.headers, group] }, isForeign: true }
 }

@@ -1,22 +1,23 @@
 /**
- * A log can only be read in order, so a job that waits for an hour must not lie before one that
- * waits for a second. Each partition of the topic of delayed jobs is therefore a *level*, in which
- * every job stays equally long, and each level's stay is twice that of the one below. A job goes
- * through the levels whose stays add up to its delay. So only the first job of a level needs watching.
+ * Sorts delayed jobs into partitions, much like the levels of a hierarchical timing wheel. A log
+ * can only be read in order, so a job that waits for an hour must not come before one that waits
+ * for a second. Each partition of `NAME.delayed` is therefore a delay level with a fixed hold time,
+ * twice that of the level below. A job passes through the levels whose hold times add up to its
+ * delay. So a worker only needs to watch the first job of each level.
  */
 
 /** The highest level holds a job for 18 hours. One that must wait longer enters it again. */
 export const LEVEL_COUNT = 20
-/** The stay in level 0, and how late a job may leave the last of its levels. */
+/** The hold time of level 0, and how late a job may leave its last level. */
 export const PRECISION_MS = 125
 
-function stayMs(level: number): number {
+function holdMs(level: number): number {
   return PRECISION_MS * 2 ** level
 }
 
 /**
- * The highest level that does not keep the job too long. The allowance saves a job that is a few
- * milliseconds short of a level from going through all those below.
+ * The highest level whose hold time fits the remaining delay. It rounds up by the precision, so
+ * that a job which is a few milliseconds short of a level does not pass through all lower ones.
  */
 export function levelFor(remainingMs: number): number {
   const level = Math.floor(Math.log2((remainingMs + PRECISION_MS - 1) / PRECISION_MS))
@@ -25,5 +26,5 @@ export function levelFor(remainingMs: number): number {
 
 /** When a job leaves the level that it has entered. */
 export function leavingMs(level: number, enteredMs: number, dueMs: number): number {
-  return Math.min(enteredMs + stayMs(level), dueMs)
+  return Math.min(enteredMs + holdMs(level), dueMs)
 }

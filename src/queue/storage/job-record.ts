@@ -1,6 +1,6 @@
 /**
- * A job as a record. Its value is the user's bytes, and its state travels in headers, as text. So
- * any Kafka producer can add a job, and any consumer can read one.
+ * Encodes a job as a Kafka record, and decodes it. The value is the user's bytes, and the job's
+ * state is in text headers. So any Kafka producer can add a job, and any consumer can read one.
  */
 import type { ConsumedRecord, ProducedRecord } from '../../client/index.ts'
 import type { Entropy } from '../../io/index.ts'
@@ -11,23 +11,28 @@ export interface JobRecord {
   readonly id: string
   readonly key: Buffer | null
   readonly value: Buffer | null
-  /** Those that are not the queue's own. */
+  /** The user's headers, without the `highwater.job.*` ones. */
   readonly headers: readonly RecordHeader[]
   /** How often its handler has failed. */
   readonly attempts: number
-  /** How often a worker has had it and never answered, as after a crash. */
+  /** How often it was delivered to a worker that never acknowledged it, as after a crash. */
   readonly interruptions: number
   /** The wall time before which it must not run; 0 for none. */
   readonly dueMs: number
-  /** Null unless other jobs may be duplicates of this one. */
-  readonly claim: Claim | null
+  /** Null unless the job is deduplicated. */
+  readonly claim: DedupClaim | null
 }
 
-/** Of the jobs that claim one key for times that overlap, only one runs (state/machine.ts). */
-export interface Claim {
-  /** The job's own id, or the name of the due time or the dead letter that it stands for. */
+/**
+ * A deduplication key with a time window. Of the jobs with the same key and overlapping windows,
+ * only the first runs (state/machine.ts).
+ */
+export interface DedupClaim {
+  /**
+   * The job id that the caller chose, or the id of a scheduled run, or of a retried dead letter.
+   */
   readonly key: string
-  /** Random. It tells the copies of one job from those of another. */
+  /** Random. All copies of one job have the same token, and a duplicate has another. */
   readonly token: number
   readonly fromMs: number
   readonly untilMs: number
@@ -37,47 +42,64 @@ export interface Claim {
 export interface Failure {
   readonly error: string
   readonly stack: string | null
-  /** Names a letter that has been copied to the end of its topic, by its first place. */
+  /**
+   * The original partition, offset and timestamp of a dead letter that was copied within its topic.
+   */
   readonly origin?: string
 }
 
 const PREFIX = 'highwater.job.'
-/** The headers of a letter that a broker has written (KIP-1191). It has none of the job's. */
+/**
+ * The header prefix in dead letters that a broker writes (KIP-1191). They lack the job's headers.
+ */
 const BROKER_PREFIX = '__dlq.errors.'
-/** An id must fit into a dead letter and into a message. */
+/** Bounded, because the id is copied into dead letters and error messages. */
 export const ID_LENGTH_MAX = 500
 const DAY_MS = 86_400_000
-/** The most that the lengths and other numbers of a record, or of a header, can take. */
+/** Upper bounds for the varint fields of a record and of a header, in bytes. */
 const RECORD_OVERHEAD = 24
 const HEADER_OVERHEAD = 10
 
-type Fact = 'id' | 'attempts' | 'interruptions' | 'due' | 'error' | 'stack' | 'claim' | 'origin'
+type JobHeaderName =
+  | 'id'
+  | 'attempts'
+  | 'interruptions'
+  | 'due'
+  | 'error'
+  | 'stack'
+  | 'claim'
+  | 'origin'
 
 export function newJob(id: string, value: Buffer | null, dueMs = 0): JobRecord {
   return { id, key: null, value, headers: [], attempts: 0, interruptions: 0, dueMs, claim: null }
 }
 
-export function newClaim(entropy: Entropy, key: string, fromMs: number, forMs = DAY_MS): Claim {
+export function newDedupClaim(
+  entropy: Entropy,
+  key: string,
+  fromMs: number,
+  forMs = DAY_MS,
+): DedupClaim {
   return { key, token: Math.floor(entropy.random() * 2 ** 31), fromMs, untilMs: fromMs + forMs }
 }
 
 export function recordOf(job: JobRecord, failure?: Failure): ProducedRecord {
   const headers = [...job.headers]
-  const note = (name: Fact, fact: string | number | null | undefined): void => {
-    if (fact) headers.push({ key: PREFIX + name, value: Buffer.from(String(fact)) })
+  const addHeader = (name: JobHeaderName, value: string | number | null | undefined): void => {
+    if (value) headers.push({ key: PREFIX + name, value: Buffer.from(String(value)) })
   }
-  note('id', job.id)
-  note('attempts', job.attempts)
-  note('interruptions', job.interruptions)
-  note('due', job.dueMs)
-  note('claim', job.claim && claimText(job.claim, job.id))
-  note('origin', failure?.origin)
-  note('error', failure?.error)
-  note('stack', failure?.stack)
+  addHeader('id', job.id)
+  addHeader('attempts', job.attempts)
+  addHeader('interruptions', job.interruptions)
+  addHeader('due', job.dueMs)
+  addHeader('claim', job.claim && formatClaim(job.claim, job.id))
+  addHeader('origin', failure?.origin)
+  addHeader('error', failure?.error)
+  addHeader('stack', failure?.stack)
   return { key: job.key, value: job.value, headers }
 }
 
-/** For a record of a level: adds how long after its append the job is due. */
+/** For a record in the topic of delayed jobs: adds how long after its append the job is due. */
 export function withWait(record: ProducedRecord, waitMs: number): ProducedRecord {
   const header = { key: `${PREFIX}wait`, value: Buffer.from(String(waitMs)) }
   return { ...record, headers: [...record.headers, header] }
@@ -88,14 +110,17 @@ export function waitMsOf(record: ConsumedRecord): number | null {
   return Number.isSafeInteger(waitMs) && waitMs > 0 ? waitMs : null
 }
 
-/** No job: see worker/leader-clocks.ts. It is never due, so an older worker never runs it. */
+/**
+ * Not a real job: a record that is written to read a leader's clock (worker/leader-clocks.ts). It
+ * is never due, so a worker of an older version never runs it.
+ */
 export const CLOCK_PROBE = newJob('clock-probe', null, Number.MAX_SAFE_INTEGER)
 
 export function isClockProbe({ dueMs, value }: JobRecord): boolean {
   return dueMs === CLOCK_PROBE.dueMs && value === null
 }
 
-/** Never less than the size of a batch with only this record, to which `max.message.bytes` applies. */
+/** An upper bound for the size of a batch with only this record, to check `max.message.bytes`. */
 export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
   let sizeBytes = BATCH_HEADER_SIZE + RECORD_OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) {
@@ -105,17 +130,18 @@ export function batchBytesOf({ key, value, headers }: ProducedRecord): number {
 }
 
 /**
- * Takes any record. A header that is missing or makes no sense counts as that of a new job.
+ * Decodes any record as a job. Missing or invalid headers get the defaults of a new job.
  *
- * @param place names the record's partition; with the offset it is the id of a job that has none
+ * @param partitionLabel identifies the record's partition. A job without an id header gets the id
+ * `partitionLabel@offset`.
  */
-export function jobOf(record: ConsumedRecord, place: string): JobRecord {
-  const count = (name: Fact): number => {
+export function jobOf(record: ConsumedRecord, partitionLabel: string): JobRecord {
+  const count = (name: JobHeaderName): number => {
     const number = Number(headerText(record, PREFIX + name) ?? 0)
     return Number.isSafeInteger(number) && number > 0 ? number : 0
   }
   const named = headerText(record, `${PREFIX}id`)
-  const id = named && named.length <= ID_LENGTH_MAX ? named : `${place}@${record.offset}`
+  const id = named && named.length <= ID_LENGTH_MAX ? named : `${partitionLabel}@${record.offset}`
   return {
     id,
     key: record.key,
@@ -126,7 +152,7 @@ export function jobOf(record: ConsumedRecord, place: string): JobRecord {
     attempts: count('attempts'),
     interruptions: count('interruptions'),
     dueMs: count('due'),
-    claim: claimIn(headerText(record, `${PREFIX}claim`), id),
+    claim: parseClaim(headerText(record, `${PREFIX}claim`), id),
   }
 }
 
@@ -144,16 +170,16 @@ export function failureOf(record: ConsumedRecord): Failure {
   }
 }
 
-/** Null if the letter is in its first place. */
+/** The original position of a dead letter. Null if it has never been copied. */
 export function originOf(record: ConsumedRecord): string | null {
   return headerText(record, `${PREFIX}origin`)?.slice(0, ID_LENGTH_MAX / 2) ?? null
 }
 
-function claimText({ key, token, fromMs, untilMs }: Claim, id: string): string {
+function formatClaim({ key, token, fromMs, untilMs }: DedupClaim, id: string): string {
   return `${token} ${fromMs} ${untilMs}${key === id ? '' : ` ${key}`}`
 }
 
-function claimIn(text: string | null, id: string): Claim | null {
+function parseClaim(text: string | null, id: string): DedupClaim | null {
   const found =
     text === null ? null : /^(\d{1,15}) (\d{1,15}) (\d{1,15})(?: (.{1,500}))?$/s.exec(text)
   if (found === null) return null

@@ -1,4 +1,7 @@
-/** Writes a job to the topic where it belongs now. A record never changes: a new state is a copy. */
+/**
+ * Writes a job to the topic for its state: due, delayed or dead. Records are immutable, so each
+ * change of state writes a new copy.
+ */
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 import { levelFor } from './delay-levels.ts'
@@ -25,7 +28,7 @@ export class JobStore {
     this.limits = limits
     this.#due = new TopicWriter(client, layout.name, limits.jobBytesMax)
     this.#delayed = new TopicWriter(client, layout.delayed, limits.jobBytesMax)
-    this.#dead = new TopicWriter(client, layout.dead, limits.letterBytesMax)
+    this.#dead = new TopicWriter(client, layout.dead, limits.deadLetterBytesMax)
   }
 
   /** Rejects with TOO_LARGE, with the client's error, or with the reason of the signal. */
@@ -33,7 +36,10 @@ export class JobStore {
     return this.#enqueue(job, GROWTH_BYTES, signal)
   }
 
-  /** Whether the job can be written back, with any pause. One of another producer may be too large. */
+  /**
+   * Whether the job fits `max.message.bytes` with the headers of a retry. A job from another
+   * producer may not.
+   */
   fits(job: JobRecord): boolean {
     const longestMs = Number.MAX_SAFE_INTEGER
     const record = withWait(recordOf({ ...job, dueMs: longestMs }), longestMs)
@@ -41,8 +47,8 @@ export class JobStore {
   }
 
   /**
-   * Writes a job that the queue has taken already, so it cannot be refused. One that another
-   * producer has made too large for a copy becomes a dead letter.
+   * Writes a new copy of a job that is already in the queue, and so must not be rejected. If it is
+   * too large for that, which happens only to jobs of other producers, it becomes a dead letter.
    */
   async requeue(job: JobRecord): Promise<void> {
     try {
@@ -60,12 +66,15 @@ export class JobStore {
       await this.#dead.write({ ...recordOf({ ...job, dueMs: 0 }, failure), ...time })
     } catch (error) {
       if (!isTooLarge(error)) throw error
-      const cut = { ...failure, error: `${failure.error}. Its value is left out: ${error.message}` }
-      await this.#dead.write({ ...recordOf(newJob(job.id, null), cut), ...time })
+      const withoutValue = {
+        ...failure,
+        error: `${failure.error}. Its value is left out: ${error.message}`,
+      }
+      await this.#dead.write({ ...recordOf(newJob(job.id, null), withoutValue), ...time })
     }
   }
 
-  /** Resolves when the writes so far have ended, in whichever way. */
+  /** Resolves when all writes so far have succeeded or failed. */
   async settled(): Promise<void> {
     await Promise.all([this.#due.settled(), this.#delayed.settled(), this.#dead.settled()])
   }

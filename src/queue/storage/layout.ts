@@ -1,15 +1,17 @@
-/** The topics and groups of which a queue is made. Other programs rely on these names. */
+/** The names of a queue's topics and groups. External tools rely on them. */
 import { DELAYED_SUFFIX } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
 
 export interface Layout {
   /** The topic of the jobs that are due, and the share group that runs them. */
   readonly name: string
-  /** The topic of the jobs that wait for their time, and the consumer group that moves them. */
+  /** The topic of the delayed jobs, and the consumer group that moves them when they are due. */
   readonly delayed: string
-  /** The topic of the dead letters. Brokers write theirs only to a name with this prefix. */
+  /** The dead-letter topic. Brokers write dead letters (KIP-1191) only to topics named `dlq.*`. */
   readonly dead: string
-  /** The replicated log of what all programs of the queue agree on. Created at its first use. */
+  /**
+   * The replicated log with the state that all clients of the queue share. Created at first use.
+   */
   readonly state: string
 }
 

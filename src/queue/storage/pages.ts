@@ -1,4 +1,4 @@
-/** Reads a stretch of a partition with bounded memory. */
+/** Reads an offset range of a partition page by page, with bounded memory. */
 import type { TopicPartition } from '../../base/index.ts'
 import { FetchLoop } from '../../client/consumer/index.ts'
 import type { FetchedBatch } from '../../client/consumer/index.ts'
@@ -10,11 +10,13 @@ export interface Range extends TopicPartition {
   readonly to: number
 }
 
-/** So many records, or bytes of them, are in memory at a time. */
+/** The limits of one page. */
 const PAGE_RECORDS = 5_000
 const PAGE_BYTES = 4 * 1024 * 1024
 
-/** Yields no empty page, and leaves out what is deleted meanwhile. Throws the client's errors. */
+/**
+ * Yields no empty page, and skips records that are deleted meanwhile. Throws the client's errors.
+ */
 export async function* pagesOf(
   client: ClusterClient,
   range: Range,

@@ -1,7 +1,8 @@
 /**
- * Creates what a queue needs, and proves that no setting can lose a job. Kafka's defaults would: a
- * new share group begins at the end of a topic, and retention deletes jobs that still wait.
- * A queue that is set up needs no right to create or alter anything.
+ * Creates and configures a queue's topics and groups, and verifies that no setting can lose a job.
+ * Kafka's defaults would: a new share group starts at the end of a topic, and retention deletes
+ * jobs that still wait. Opening a queue that is already set up needs no CREATE or ALTER_CONFIGS
+ * ACL.
  */
 import {
   alterConfigs,
@@ -43,7 +44,7 @@ export interface SetupOptions {
 export interface QueueLimits {
   /** The `max.message.bytes` of the topics. */
   readonly jobBytesMax: number
-  readonly letterBytesMax: number
+  readonly deadLetterBytesMax: number
   /** A member that waits this long between heartbeats stays in its group. */
   readonly heartbeatMsMax?: number
 }
@@ -51,13 +52,15 @@ export interface QueueLimits {
 type Settings = Readonly<Record<string, string>>
 
 const MIB = 1024 * 1024
-/** Workers delete the jobs that are done instead (worker/trimmer.ts). */
+/** Retention is off. Workers delete finished jobs with DeleteRecords (worker/trimmer.ts). */
 const NO_RETENTION = { 'retention.ms': '-1', 'retention.bytes': '-1', 'cleanup.policy': 'delete' }
 
 /** Delays are measured by the leaders' clocks (worker/leader-clocks.ts). */
-const LEADER_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
+const LOG_APPEND_TIME = { name: 'message.timestamp.type', value: 'LogAppendTime' }
 /** By default a broker refuses the records of a machine whose clock is an hour ahead. */
-const ANY_TIME = { 'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER) }
+const ALLOW_FUTURE_TIMESTAMPS = {
+  'message.timestamp.after.max.ms': String(Number.MAX_SAFE_INTEGER),
+}
 
 const GROUP_SETTINGS: Settings = {
   'share.auto.offset.reset': 'earliest',
@@ -65,13 +68,20 @@ const GROUP_SETTINGS: Settings = {
   'share.renew.acknowledge.enable': 'true',
 }
 const DELIVERY_LIMIT = 'share.delivery.count.limit'
-/** A job's first delivery runs it, and each other is a chance to write it anew. Kafka's default. */
+/**
+ * Kafka's default. A job runs at its first delivery. Each redelivery is a chance to write a new
+ * copy of it, which starts with a fresh delivery count.
+ */
 const DELIVERIES_MIN = 5
 /** The most that a broker with default settings allows. */
 const DELIVERIES_WANTED = 10
 
-/** The first stands for that of the movers' group, whose settings a worker need not be allowed to read. */
-const SESSIONS = ['consumer.session.timeout.ms', 'share.session.timeout.ms']
+/**
+ * The session timeouts, as the share group's configuration reports them. The first is used as an
+ * estimate for the consumer group `NAME.delayed`, whose configuration a worker may not be allowed
+ * to read.
+ */
+const SESSION_TIMEOUT_KEYS = ['consumer.session.timeout.ms', 'share.session.timeout.ms']
 const HEARTBEATS_PER_SESSION = 5
 
 /** The bits of READ and WRITE among a topic's authorized operations (KIP-430). */
@@ -97,11 +107,14 @@ export async function setUpQueue(
         const shareVersion = await checkVersions(client, layout)
         const found = await findOwnTopics(client, layout, options)
         await checkGroupKinds(client, layout)
-        // Before the topics: a worker that outlives them would start the group at their end.
+        // Configure the group before creating topics. Otherwise a worker that is still running from
+        // before the queue was deleted would start the group at the latest offset.
         const group = await setUpGroup(client, layout)
         const limits = await setUpTopics(client, layout, options, found)
-        await unlessRefused(() => setUpBrokerLetters(client, layout, group, shareVersion))
-        const sessionMs = Math.min(...SESSIONS.map((key) => Number(settingOf(group, key))))
+        await unlessRefused(() => enableBrokerDeadLetters(client, layout, group, shareVersion))
+        const sessionMs = Math.min(
+          ...SESSION_TIMEOUT_KEYS.map((key) => Number(settingOf(group, key))),
+        )
         return { ...limits, heartbeatMsMax: sessionMs / HEARTBEATS_PER_SESSION }
       } catch (error) {
         if (!isRetriable(error) || !(await backoff.pause())) throw error
@@ -140,7 +153,7 @@ function topicNames({ name, delayed, dead }: Layout, { topic }: SetupOptions): s
   return [name, delayed, dead, ...(topic === undefined ? [] : [topic])]
 }
 
-/** Those of the queue's topics that exist. Refuses a name that somebody else uses. */
+/** Returns the queue's topics that exist. Throws if a topic of its name belongs to no queue. */
 async function findOwnTopics(
   client: ClusterClient,
   layout: Layout,
@@ -152,7 +165,7 @@ async function findOwnTopics(
   if (other !== undefined && !found.has(other)) {
     throw unsuitable(layout, `there is no topic '${other}'`)
   }
-  // Workers add to a queue's topic and delete from it, which must not happen to another's.
+  // Workers write to the queue's topic and delete from it, so never adopt an unrelated topic.
   if (found.has(name) && !found.has(delayed)) {
     throw unsuitable(
       layout,
@@ -162,11 +175,14 @@ async function findOwnTopics(
   return found
 }
 
-/** A group has one kind, so no worker could join. A user who may not describe a group is not stopped. */
+/**
+ * Throws if a group of the queue's name has the wrong type, because no worker could join it. Skips
+ * a group that the user may not describe.
+ */
 async function checkGroupKinds(client: ClusterClient, layout: Layout): Promise<void> {
   const allowed = [
     [layout.name, ['share']],
-    // A commit of an administrator makes a classic group, which becomes a consumer group.
+    // An admin's offset commit creates a classic group, which converts when a consumer joins.
     [layout.delayed, ['consumer', 'classic']],
   ] as const
   for (const [name, kinds] of allowed) {
@@ -188,7 +204,7 @@ async function setUpTopics(
   let found = existing
   if (found.size < names.length) {
     for (const topic of topicsOf(layout, options)) {
-      if (!found.has(topic.name)) await createOnce(client, topic)
+      if (!found.has(topic.name)) await createIfAbsent(client, topic)
     }
     for (const topic of names) await waitForTopic(client, topic)
     found = await findTopics(client, names)
@@ -208,17 +224,17 @@ async function setUpTopics(
       )
     }
   }
-  if (valueOf(layout.delayed, LEADER_TIME.name) !== LEADER_TIME.value) {
-    // An older program has created the queue.
+  if (valueOf(layout.delayed, LOG_APPEND_TIME.name) !== LOG_APPEND_TIME.value) {
+    // An older version of this library created the queue.
     const topic = { kind: 'topic', name: layout.delayed } as const
-    await unlessRefused(() => alterConfigs(client, topic, [LEADER_TIME], false))
+    await unlessRefused(() => alterConfigs(client, topic, [LOG_APPEND_TIME], false))
   }
   return sizeLimitsIn(configs, layout)
 }
 
 /**
  * Throws the KafkaError that a write to one of the queue's topics would get, as far as the metadata
- * shows it: for a missing topic, right or leader, or for too few in-sync replicas.
+ * shows it: for a missing topic, ACL or leader, or for too few in-sync replicas.
  */
 export async function checkWritable(client: ClusterClient, layout: Layout): Promise<void> {
   const names = topicNames(layout, {})
@@ -263,19 +279,19 @@ function sizeLimitsIn(
     Number(settingOf(configs.get(topic), 'max.message.bytes'))
   return {
     jobBytesMax: Math.min(bytesMaxOf(name), bytesMaxOf(delayed)),
-    letterBytesMax: bytesMaxOf(dead),
+    deadLetterBytesMax: bytesMaxOf(dead),
   }
 }
 
-/** In the order of their creation: the topic of delayed jobs marks that of the jobs as a queue's. */
+/** In creation order. `NAME.delayed` comes first, because it marks `NAME` as a queue's topic. */
 function topicsOf({ name, delayed, dead }: Layout, { partitions = 1 }: SetupOptions): NewTopic[] {
-  // A broker frees the disk by whole segments.
-  const configs = { ...NO_RETENTION, ...ANY_TIME, 'segment.bytes': String(16 * MIB) }
+  // Small segments, because a broker frees disk space only by deleting whole segments.
+  const configs = { ...NO_RETENTION, ...ALLOW_FUTURE_TIMESTAMPS, 'segment.bytes': String(16 * MIB) }
   return [
     {
       name: delayed,
       partitions: LEVEL_COUNT,
-      configs: { ...configs, [LEADER_TIME.name]: LEADER_TIME.value },
+      configs: { ...configs, [LOG_APPEND_TIME.name]: LOG_APPEND_TIME.value },
     },
     { name: dead, partitions: 1, configs: { ...configs, 'max.message.bytes': String(8 * MIB) } },
     { name, partitions, configs },
@@ -297,15 +313,15 @@ async function findTopics(
   return new Map(known.map((topic) => [topic.name ?? '', topic]))
 }
 
-/** Several programs may open a new queue at once. */
-async function createOnce(client: ClusterClient, topic: NewTopic): Promise<void> {
+/** Ignores TOPIC_ALREADY_EXISTS, because several processes may open a new queue at once. */
+async function createIfAbsent(client: ClusterClient, topic: NewTopic): Promise<void> {
   const [result] = await createTopics(client, [topic])
   const { errorCode = -1, errorMessage } = result ?? {}
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) return
   checkError(errorCode, `create topic '${topic.name}'`, errorMessage)
 }
 
-/** A broker hears of a new topic a little after the controller. */
+/** Waits until the metadata of a new topic has propagated to the broker. */
 async function waitForTopic(client: ClusterClient, topic: string): Promise<void> {
   const backoff = new Backoff(client, client.timeoutMs)
   while ((await findTopics(client, [topic])).size === 0) {
@@ -326,7 +342,8 @@ function checkTopics(
     throw unsuitable(layout, why)
   }
   const may = (operation: number, topic: string): boolean => allows(found.get(topic), operation)
-  // A worker that can take a job, and cannot write it back, would use up the job's deliveries.
+  // A user who can consume jobs also needs WRITE. A worker that cannot requeue a job would use up
+  // its delivery limit.
   if (!may(READ, name) && (other === undefined || !may(READ, other))) return
   for (const topic of [name, delayed, dead]) {
     if (may(WRITE, topic)) continue
@@ -335,15 +352,15 @@ function checkTopics(
 }
 
 /**
- * Replaces the group's defaults. A value that somebody has chosen stays, or is refused. Returns the
- * settings that it has found.
+ * Sets the share group's configs that still have their default. An explicit value is never
+ * overwritten: it is kept, or rejected if it is unsafe. Returns the configs from before the change.
  */
 async function setUpGroup(client: ClusterClient, layout: Layout): Promise<ConfigValue[]> {
   const group = { kind: 'group', name: layout.name } as const
   const current = await describeConfigsAt(await client.any(), group)
-  const needed = unsetAmong(GROUP_SETTINGS, current)
+  const needed = defaultsToOverride(GROUP_SETTINGS, current)
   if (needed.length > 0) await alterConfigs(client, group, needed, false)
-  const more = unsetAmong({ [DELIVERY_LIMIT]: String(DELIVERIES_WANTED) }, current)
+  const more = defaultsToOverride({ [DELIVERY_LIMIT]: String(DELIVERIES_WANTED) }, current)
   if (more.length > 0) await unlessRefused(() => alterConfigs(client, group, more, false))
   await checkGroup(client, layout)
   return current
@@ -353,7 +370,7 @@ async function setUpGroup(client: ClusterClient, layout: Layout): Promise<Config
  * Lets the broker write a dead letter for a record that has used up its deliveries, which it would
  * otherwise drop. That needs `share.version` 2, which every cluster that can run a queue supports.
  */
-async function setUpBrokerLetters(
+async function enableBrokerDeadLetters(
   client: ClusterClient,
   { name, dead }: Layout,
   group: readonly ConfigValue[],
@@ -366,22 +383,24 @@ async function setUpBrokerLetters(
     'errors.deadletterqueue.topic.name': dead,
     'errors.deadletterqueue.copy.record.enable': 'true',
   }
-  const letters = unsetAmong(wanted, group)
-  if (letters.length === 0) return
-  const consent = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
-  await alterConfigs(client, { kind: 'topic', name: dead }, [consent], false)
-  await alterConfigs(client, { kind: 'group', name }, letters, false)
+  const changes = defaultsToOverride(wanted, group)
+  if (changes.length === 0) return
+  const enable = { name: 'errors.deadletterqueue.group.enable', value: 'true' }
+  await alterConfigs(client, { kind: 'topic', name: dead }, [enable], false)
+  await alterConfigs(client, { kind: 'group', name }, changes, false)
 }
 
-/** Those of the settings for which the group has another value, and only by default. */
-function unsetAmong(settings: Settings, current: readonly ConfigValue[]) {
+/** The wanted settings that differ from the group's value, where that value is only a default. */
+function defaultsToOverride(settings: Settings, current: readonly ConfigValue[]) {
   return Object.entries(settings)
     .filter(([name, value]) => settingOf(current, name) !== value)
     .filter(([name]) => current.some((it) => it.name === name && it.source !== 'group'))
     .map(([name, value]) => ({ name, value }))
 }
 
-/** For what adds to the safety of a queue, and what the user or the cluster may not allow. */
+/**
+ * Runs an optional request. Returns null if it fails with a non-retriable error, as from an ACL.
+ */
 async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
   try {
     return await request()
@@ -391,7 +410,10 @@ async function unlessRefused<T>(request: () => Promise<T>): Promise<T | null> {
   }
 }
 
-/** Asks every broker, because one that has not heard of the settings would start the group at the end. */
+/**
+ * Verifies the group's configs on every broker. One that has not received them yet would start the
+ * group at the latest offset.
+ */
 async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> {
   const { name } = layout
   const wrong = (key: string, found: string | null, wanted: string | number): QueueError =>
@@ -410,8 +432,9 @@ async function checkGroup(client: ClusterClient, layout: Layout): Promise<void> 
         if (Number(limit) < DELIVERIES_MIN) throw wrong(DELIVERY_LIMIT, limit, DELIVERIES_WANTED)
         break
       }
-      const mayCome = values.some((it) => it.name === key && it.source !== 'group')
-      if (!mayCome || !(await backoff.pause())) throw wrong(key, settingOf(values, key), wanted)
+      const mayBePropagating = values.some((it) => it.name === key && it.source !== 'group')
+      if (!mayBePropagating || !(await backoff.pause()))
+        throw wrong(key, settingOf(values, key), wanted)
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Writes records to one topic, with a promise for each. The records of one turn of the event loop,
- * and those that come while others are on their way, share their batches and their outcome.
+ * Writes records to one topic, with a promise for each. Records that are written in the same turn
+ * of the event loop, or while an earlier write is in flight, are sent together and succeed or fail
+ * together.
  */
 import { Backoff, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient, ProducedRecord } from '../../client/index.ts'
@@ -10,26 +11,31 @@ import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { batchBytesOf } from './job-record.ts'
 
-/** A broker sends a worker whole batches, even for one job. */
+/** Small, because a broker sends a worker the whole batch even if it acquires only one job. */
 const BATCH_BYTES = 32 * 1024
-/** As long as a producer tries to deliver a record. */
-const OPENING_MS = 120_000
-/** How soon new partitions get records. */
+/** How long to retry opening a producer. The default of Kafka's `delivery.timeout.ms`. */
+const OPEN_TIMEOUT_MS = 120_000
+/** How often to refresh the metadata, to find new partitions. */
 const REFRESH_MS = 60_000
 
-/** The leader has forgotten the producer, or has lost its last records or the whole topic. */
+/**
+ * With these errors the leader has lost the producer's state, its last records, or the whole topic.
+ */
 const NEEDS_NEW_PRODUCER = new Set<number>([
   errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER,
   errorCodes.UNKNOWN_PRODUCER_ID,
 ])
 
-interface Group extends PromiseWithResolvers<void> {
+interface PendingWrite extends PromiseWithResolvers<void> {
   readonly records: Set<ProducedRecord>
-  /** One listener for each signal, because Node warns of more than ten. */
-  readonly bySignal: Map<AbortSignal, Part>
+  /**
+   * The records by their abort signal. They share one listener, because Node warns of more than
+   * ten.
+   */
+  readonly bySignal: Map<AbortSignal, AbortablePart>
 }
 
-interface Part {
+interface AbortablePart {
   readonly records: ProducedRecord[]
   readonly promise: Promise<void>
 }
@@ -38,13 +44,13 @@ export class TopicWriter {
   readonly #client: ClusterClient
   readonly #topic: string
   readonly #batchBytesMax: number
-  /** Null before the first write, and after a failure, which ends a producer. */
+  /** Null before the first write, and after a failure, which makes a producer unusable. */
   #producer: Producer | null = null
   #refreshedMs = 0
   #nextPartition: number
-  /** The group that still takes records. */
-  #open: Group | null = null
-  /** Resolves when all groups are written or have failed. */
+  /** The write that has not been sent yet, and so can take more records. */
+  #open: PendingWrite | null = null
+  /** Resolves when all writes so far have succeeded or failed. */
   #written: Promise<void> = Promise.resolve()
 
   /** @param batchBytesMax the topic's `max.message.bytes` */
@@ -56,37 +62,38 @@ export class TopicWriter {
   }
 
   /**
-   * Resolves when all in-sync replicas have the record. Records without a partition take turns.
-   * Rejects with TOO_LARGE if nothing was sent, and else with the client's error.
+   * Resolves when all in-sync replicas have the record. Records without a partition are spread
+   * round-robin. Rejects with TOO_LARGE before sending anything, or with the client's error.
    *
-   * @param spareBytes how much the record must stay below the topic's limit
-   * @param signal rejects the write with its reason. A record that the producer has taken is still sent.
+   * @param spareBytes how far the record must stay below the topic's limit
+   * @param signal rejects the write with its reason. A record that was handed to the producer is
+   * still sent.
    */
   write(record: ProducedRecord, spareBytes = 0, signal?: AbortSignal): Promise<void> {
     const sizeBytes = batchBytesOf(record)
     const sizeBytesMax = this.#batchBytesMax - spareBytes
-    // The broker's refusal would fail the whole group.
+    // Check here, because the broker's error would fail all records that are sent with this one.
     if (sizeBytes > sizeBytesMax) {
       const message = `Cannot write a job of ${sizeBytes} bytes to topic '${this.#topic}': max.message.bytes allows ${sizeBytesMax}`
       return Promise.reject(new QueueError('TOO_LARGE', message))
     }
     if (signal?.aborted) return Promise.reject(signal.reason)
-    const group = (this.#open ??= this.#openGroup())
-    group.records.add(record)
-    if (signal === undefined) return group.promise
-    const part = group.bySignal.get(signal) ?? abortablePart(group, signal)
-    group.bySignal.set(signal, part)
+    const pending = (this.#open ??= this.#startWrite())
+    pending.records.add(record)
+    if (signal === undefined) return pending.promise
+    const part = pending.bySignal.get(signal) ?? abortablePart(pending, signal)
+    pending.bySignal.set(signal, part)
     part.records.push(record)
     return part.promise
   }
 
-  /** Resolves when the writes so far have ended, in whichever way. */
+  /** Resolves when all writes so far have succeeded or failed. */
   settled(): Promise<void> {
     return this.#written
   }
 
-  #openGroup(): Group {
-    const group: Group = {
+  #startWrite(): PendingWrite {
+    const pending: PendingWrite = {
       ...Promise.withResolvers<void>(),
       records: new Set(),
       bySignal: new Map(),
@@ -94,18 +101,18 @@ export class TopicWriter {
     this.#written = this.#written.then(async () => {
       await nextTurn(this.#client.io.clock)
       this.#open = null
-      await this.#sendWithRetries(group.records).then(group.resolve, group.reject)
+      await this.#sendWithRetries(pending.records).then(pending.resolve, pending.reject)
     })
-    return group
+    return pending
   }
 
   async #sendWithRetries(records: ReadonlySet<ProducedRecord>): Promise<void> {
-    const backoff = new Backoff(this.#client, OPENING_MS)
+    const backoff = new Backoff(this.#client, OPEN_TIMEOUT_MS)
     while (records.size > 0) {
       try {
         return await this.#send((this.#producer ??= await this.#openProducer()), records)
       } catch (error) {
-        // An open producer has done its own retries.
+        // An open producer has already retried, so retry only if a new producer could succeed.
         const mayRetry =
           this.#producer === null
             ? isRetriable(error)
@@ -136,22 +143,26 @@ export class TopicWriter {
       compressionLevel: null,
       idempotence: 'auto',
       batchBytes: BATCH_BYTES,
-      // A topic that the broker creates has a retention.
+      // An auto-created topic would have the default retention, which deletes waiting jobs.
       mayCreateTopic: false,
       endsWithTopic: true,
     })
   }
 }
 
-/** At the signal, the part's records leave the group and its promise rejects. */
-function abortablePart(group: Group, signal: AbortSignal): Part {
+/**
+ * When the signal is aborted, removes its records from the pending write and rejects their promise.
+ */
+function abortablePart(pending: PendingWrite, signal: AbortSignal): AbortablePart {
   const records: ProducedRecord[] = []
   const { promise, resolve, reject } = Promise.withResolvers<void>()
   const abort = (): void => {
-    for (const record of records) group.records.delete(record)
+    for (const record of records) pending.records.delete(record)
     reject(signal.reason)
   }
   signal.addEventListener('abort', abort)
-  void group.promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort))
+  void pending.promise
+    .then(resolve, reject)
+    .finally(() => signal.removeEventListener('abort', abort))
   return { records, promise }
 }

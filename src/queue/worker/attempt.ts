@@ -14,21 +14,29 @@ export interface AttemptOptions<T> {
 }
 
 /**
- * - `aborted`: the handler has returned after it could see that its lock was lost, perhaps early.
- * - `handed back`: the queue's close has reached its deadline.
+ * How an attempt has ended.
+ *
+ * - `aborted`: the handler returned after its signal was aborted for a lost lock, so maybe early.
+ * - `handed back`: `close` reached its deadline, and the job goes back into the queue.
  */
 export type Outcome =
   | { readonly kind: 'done' | 'aborted' | 'handed back' }
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 export class Attempt<T> {
-  /** At the time limit, and after {@link handBack}, it does not wait for the handler. */
+  /**
+   * Resolves when the handler ends, or without waiting for it at the timeout or at {@link
+   * handBack}.
+   */
   readonly outcome: Promise<Outcome>
   readonly #jobId: string
   readonly #resolve: (outcome: Outcome) => void
   #job: RunningJob<T> | null = null
 
-  /** The handler begins in a microtask: it may close the queue, which must know the attempt by then. */
+  /**
+   * Starts the handler in a microtask, so that the worker has registered the attempt if the handler
+   * calls `close`.
+   */
   constructor(record: JobRecord, delivery: Delivery, options: AttemptOptions<T>) {
     const { clock, timeoutMs } = options
     const { promise, resolve } = Promise.withResolvers<Outcome>()
@@ -86,7 +94,7 @@ class RunningJob<T> implements Job<T> {
   readonly attempt: number
   readonly key: Job['key']
   readonly headers: Job['headers']
-  /** Made when the handler asks for the signal: it costs more than the rest of a short job. */
+  /** Created lazily, because an AbortController costs more than the rest of a short job. */
   #controller: AbortController | null = null
   #reason: QueueError | null = null
 

@@ -1,10 +1,12 @@
 /**
- * Moves delayed jobs on when their time in a level is over (storage/delay-levels.ts). The workers
- * share the levels as an ordinary consumer group, because waiting in a share group costs deliveries.
- * A mover commits after it has written, so a crash between the two doubles jobs and loses none.
+ * Moves a delayed job when its hold time in a delay level is over (storage/delay-levels.ts): to a
+ * lower level, or to the main topic if it is due. The workers share the levels as an ordinary
+ * consumer group, because waiting in a share group would use up deliveries. A mover commits its
+ * offset after it has written, so a crash in between duplicates jobs and loses none.
  *
- * A new leader may have lost the end of a log, and gives those offsets to new jobs. So a mover lasts
- * only as long as its leaders. The next begins at the commits, which the coordinator has set back.
+ * A new leader may have lost the end of a log, and reuses those offsets for new jobs. So a mover
+ * ends at any leader change. The next one starts from the committed offsets, which the coordinator
+ * has rewound.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -26,14 +28,14 @@ import { leavingMs, LEVEL_COUNT, PRECISION_MS } from '../storage/delay-levels.ts
 import { isClockProbe, jobOf, waitMsOf } from '../storage/job-record.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import { LeaderClocks } from './leader-clocks.ts'
-import { Retries } from './retries.ts'
+import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 import { Trimmer } from './trimmer.ts'
 
-/** The pause after a failed fetch, and between two looks at a clock that the program has given. */
+/** The backoff after a failed fetch, and the polling interval of a clock from the option `now`. */
 const ROUND_MS = 2 * PRECISION_MS
-/** The time between two looks at the machine's clock, which jumps when the machine wakes up. */
-const LOOK_MS = 5_000
+/** How often to read the system clock, which jumps when the machine resumes from sleep. */
+const CLOCK_CHECK_MS = 5_000
 /** Highwater gives a member's levels to others this long after its connection has closed. */
 const REBALANCE_MS = 2_000
 
@@ -44,12 +46,12 @@ interface DelayedJob {
   readonly leavingMs: number
 }
 
-interface Level extends TopicPartition {
+interface DelayLevel extends TopicPartition {
   readonly leaderId: number
   readonly currentLeaderEpoch: number
   /** The log's start when the mover began. */
   readonly start: number
-  /** The first jobs of the level. Nothing more is fetched until all of them have left. */
+  /** The fetched jobs that are still in the level. Nothing more is fetched until all have left. */
   head: readonly DelayedJob[]
   /** The offset to fetch next. */
   position: number
@@ -58,7 +60,7 @@ interface Level extends TopicPartition {
 /**
  * Runs until the queue closes, or throws.
  *
- * @param hasOwnClock the program has given the clock by which delays end. Otherwise the leaders' count.
+ * @param hasOwnClock the application has set the option `now`. Otherwise the leaders' clocks count.
  */
 export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boolean): Promise<void> {
   const { store, stopping } = context
@@ -67,12 +69,12 @@ export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boole
     groupId: layout.delayed,
     topics: [layout.delayed],
     rebalanceMs: REBALANCE_MS,
-    // A mover that has all levels can only be told to give some up, which is never urgent.
+    // A mover that has all levels can heartbeat rarely: revoking some is never urgent.
     intervalMsMin: (count) =>
       Math.min(limits.heartbeatMsMax ?? 0, count < LEVEL_COUNT ? REBALANCE_MS : Infinity),
     warn: () => {},
   })
-  const retries = new Retries(context, `move the delayed jobs of queue '${layout.name}'`)
+  const retries = new RetryTracker(context, `move the delayed jobs of queue '${layout.name}'`)
   try {
     while (!stopping.aborted) {
       try {
@@ -80,10 +82,10 @@ export async function moveDelayedJobs(context: WorkerContext, hasOwnClock: boole
         await new DelayMover(context, member, clocks).run()
       } catch (error) {
         // This throws if the membership has ended. Otherwise the next mover begins at the commits.
-        member.takeUp()
-        // A level has lost records, or its topic is a new one. The next mover finds its place.
+        member.acceptAssignment()
+        // The log was truncated, or the topic recreated. The next mover resets its position.
         const isLost = error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE'
-        await pause(client.io.clock, isLost ? ROUND_MS : retries.pauseMsAfter(error), stopping)
+        await pause(client.io.clock, isLost ? ROUND_MS : retries.onFailure(error), stopping)
       }
     }
   } finally {
@@ -95,35 +97,38 @@ class DelayMover {
   readonly #context: WorkerContext
   readonly #member: Membership
   readonly #assignment: Assignment
-  /** Null if the program has given a clock. */
+  /** Null if the application has set the option `now`. */
   readonly #clocks: LeaderClocks | null
   readonly #wakeup: Wakeup
 
   constructor(context: WorkerContext, member: Membership, clocks: LeaderClocks | null) {
     this.#context = context
     this.#member = member
-    this.#assignment = member.takeUp()
+    this.#assignment = member.acceptAssignment()
     this.#clocks = clocks
     this.#wakeup = new Wakeup(context.store.client.io.clock)
   }
 
-  /** Resolves when the assignment or a leader has changed or the queue closes, with all that has moved committed. */
+  /**
+   * Resolves when the assignment or a leader has changed, or the queue closes. The offsets of all
+   * moved jobs are committed by then.
+   */
   async run(): Promise<void> {
     const { stopping } = this.#context
     const levels = await this.#findLevels()
-    // One worker is enough for that.
+    // Only one worker needs to trim: the owner of partition 0.
     const trims = levels.some(({ partition }) => partition === 0)
     const trimmer = trims ? new Trimmer(this.#context) : null
     const signals = [stopping, this.#assignment.outdated]
     for (const signal of signals) signal.addEventListener('abort', this.#wakeup.wake)
     try {
-      while (!this.#isOver) {
+      while (!this.#mustStop) {
         await this.#move(levels)
         const empty = levels.filter(({ head }) => head.length === 0)
-        const isServed = await this.#fetch(empty)
-        if (!isServed && !(await this.#hasSameLeaders(levels))) return
+        const isFetched = await this.#fetch(empty)
+        if (!isFetched && !(await this.#hasSameLeaders(levels))) return
         if (empty.some(({ head }) => head.length > 0)) continue
-        if (isServed) await this.#waitForWork(levels, empty)
+        if (isFetched) await this.#waitForWork(levels, empty)
         else await this.#wakeup.sleep(Math.min(this.#msUntilLeaving(levels), ROUND_MS))
       }
     } finally {
@@ -133,19 +138,21 @@ class DelayMover {
     if (stopping.aborted) await this.#deleteMoved(levels)
   }
 
-  /** After a jump of this machine's clock, the times of the levels' heads are wrong. */
-  get #isOver(): boolean {
-    const hasJumped = this.#clocks?.hasOwnJumped === true
+  /**
+   * A jump of the system clock also ends it, because the times of the fetched jobs are then wrong.
+   */
+  get #mustStop(): boolean {
+    const hasJumped = this.#clocks?.hasLocalClockJumped === true
     return hasJumped || this.#assignment.outdated.aborted || this.#context.stopping.aborted
   }
 
-  #msUntilLeaving(levels: readonly Level[]): number {
+  #msUntilLeaving(levels: readonly DelayLevel[]): number {
     const nextMs = Math.min(...levels.map(({ head }) => head[0]?.leavingMs ?? Infinity))
     return Math.max(0, nextMs - this.#context.store.client.io.clock.wallMs())
   }
 
   /** Sends no request of its own until a job must leave, or an empty level has changed. */
-  async #waitForWork(levels: readonly Level[], empty: readonly Level[]): Promise<void> {
+  async #waitForWork(levels: readonly DelayLevel[], empty: readonly DelayLevel[]): Promise<void> {
     if (this.#msUntilLeaving(levels) === 0) return
     const waiting = new AbortController()
     let hasChanged = false
@@ -156,9 +163,9 @@ class DelayMover {
     try {
       for (;;) {
         const leftMs = this.#msUntilLeaving(levels)
-        if (leftMs === 0 || hasChanged || this.#isOver) return
-        const lookMs = this.#clocks === null ? ROUND_MS : LOOK_MS
-        await this.#wakeup.sleep(leftMs === Infinity ? leftMs : Math.min(leftMs, lookMs))
+        if (leftMs === 0 || hasChanged || this.#mustStop) return
+        const checkMs = this.#clocks === null ? ROUND_MS : CLOCK_CHECK_MS
+        await this.#wakeup.sleep(leftMs === Infinity ? leftMs : Math.min(leftMs, checkMs))
       }
     } finally {
       waiting.abort()
@@ -169,24 +176,24 @@ class DelayMover {
    * The offsets of a group without members expire after a week. A later worker would then move the
    * jobs again that the trimmer has not yet deleted.
    */
-  async #deleteMoved(levels: readonly Level[]): Promise<void> {
-    const cuts = levels
+  async #deleteMoved(levels: readonly DelayLevel[]): Promise<void> {
+    const deletions = levels
       .filter((level) => firstUnmoved(level) > level.start)
       .map((level) => ({ ...level, newStart: firstUnmoved(level) }))
-    if (cuts.length === 0 || !(await this.#hasSameLeaders(levels))) return
-    await deleteRecords(this.#context.store.client, cuts)
+    if (deletions.length === 0 || !(await this.#hasSameLeaders(levels))) return
+    await deleteRecords(this.#context.store.client, deletions)
   }
 
-  async #findLevels(): Promise<Level[]> {
+  async #findLevels(): Promise<DelayLevel[]> {
     const { client, layout } = this.#context.store
     const { partitions } = this.#assignment
     if (partitions.length === 0) return []
-    // First, so that the commits are no older than these epochs.
+    // Read the leaders first, so that the committed offsets are no older than these leader epochs.
     const leaders = await this.#findLeaders()
     const commits = await committedOffsets(client, layout.delayed, partitions)
-    // A level without a leader holds up no other. Its election ends this mover.
-    const led = partitions.filter(({ partition }) => leaders.get(partition)?.leaderId !== -1)
-    const ends = await logEnds(client, led)
+    // Skip leaderless levels, so that they do not block the others. An election restarts the mover.
+    const withLeader = partitions.filter(({ partition }) => leaders.get(partition)?.leaderId !== -1)
+    const ends = await logEnds(client, withLeader)
     return partitions.map(({ topic, partition }) => {
       const { start = 0, end = 0 } = ends.get(partitionName(topic, partition)) ?? {}
       const offset = commits.find((it) => it.partition === partition)?.offset ?? start
@@ -205,14 +212,14 @@ class DelayMover {
     const { errorCode = -1, topicId, partitions = [] } = topics[0] ?? {}
     checkError(errorCode, action)
     if (this.#assignment.partitions.some((it) => it.topicId !== topicId)) {
-      this.#member.hurry()
+      this.#member.heartbeatNow()
       throw new KafkaError(errorCodes.UNKNOWN_TOPIC_ID, action)
     }
     return new Map(partitions.map((it) => [it.partitionIndex, it]))
   }
 
   /** False once a level has had an election. Its position may then lie beyond new jobs. */
-  async #hasSameLeaders(levels: readonly Level[]): Promise<boolean> {
+  async #hasSameLeaders(levels: readonly DelayLevel[]): Promise<boolean> {
     const leaders = await this.#findLeaders()
     return levels.every(({ partition, leaderId, currentLeaderEpoch }) => {
       const leader = leaders.get(partition)
@@ -220,7 +227,7 @@ class DelayMover {
     })
   }
 
-  async #move(levels: readonly Level[]): Promise<void> {
+  async #move(levels: readonly DelayLevel[]): Promise<void> {
     const { store } = this.#context
     const { client, layout } = store
     const nowMs = client.io.clock.wallMs()
@@ -240,16 +247,24 @@ class DelayMover {
     await commitAsMember(client, this.#member, layout.delayed, commits, this.#assignment.lost)
   }
 
-  /** Fills the empty levels with what they have now. Returns false if a leader has not served it. */
-  async #fetch(empty: readonly Level[]): Promise<boolean> {
+  /**
+   * Fetches the next jobs of the empty levels, without waiting. False if a leader's fetch failed.
+   */
+  async #fetch(empty: readonly DelayLevel[]): Promise<boolean> {
     const { client, limits } = this.#context.store
     const byLeader = Map.groupBy(empty, ({ leaderId }) => leaderId)
-    const fetches = Array.from(byLeader, async ([leaderId, led]) => {
+    const fetches = Array.from(byLeader, async ([leaderId, leaderLevels]) => {
       try {
         const node = await client.node(leaderId)
-        const fetched = await fetchOnce(node, led, 'read_uncommitted', limits.jobBytesMax, 0)
+        const fetched = await fetchOnce(
+          node,
+          leaderLevels,
+          'read_uncommitted',
+          limits.jobBytesMax,
+          0,
+        )
         checkError(fetched.errorCode, `fetch from node ${leaderId}`)
-        for (const partition of fetched.partitions) await this.#fill(led, partition)
+        for (const partition of fetched.partitions) await this.#fill(leaderLevels, partition)
         return true
       } catch (error) {
         if (!isRetriable(error)) throw error
@@ -260,7 +275,7 @@ class DelayMover {
     return (await Promise.all(fetches)).every(Boolean)
   }
 
-  async #fill(levels: readonly Level[], fetched: FetchedPartition): Promise<void> {
+  async #fill(levels: readonly DelayLevel[], fetched: FetchedPartition): Promise<void> {
     const level = levels.find(({ partition }) => partition === fetched.partitionIndex)
     if (level === undefined) return
     checkError(fetched.errorCode, `fetch ${partitionName(level)}`)
@@ -277,9 +292,9 @@ class DelayMover {
 }
 
 /**
- * Puts the times of a batch's jobs on this worker's clock.
+ * Converts the times of a batch's jobs to this worker's clock.
  *
- * @param aheadMs how far the leader's clock is ahead of it; null to go by the writer's clock
+ * @param aheadMs how far the leader's clock is ahead of it; null to use the producer's times
  */
 function delayedJobsOf(
   { records, source }: FetchedBatch,
@@ -292,10 +307,10 @@ function delayedJobsOf(
     const { offset, timestampMs } = record
     const job = jobOf(record, partitionName(source))
     if (isClockProbe(job)) return { job, offset, leaderEpoch, leavingMs: -Infinity }
-    // Older programs write no wait.
+    // Older versions of this library write no `wait` header.
     const waitMs = waitMsOf(record)
     const writtenMs = waitMs === null ? timestampMs : job.dueMs - waitMs
-    // A time that lies ahead must not hold up the jobs behind this one.
+    // Clamp a timestamp in the future, which would block the jobs behind this one.
     const enteredMs = Math.min(isByLeader ? timestampMs - aheadMs : writtenMs, nowMs)
     const dueMs = isByLeader && waitMs !== null ? enteredMs + waitMs : job.dueMs
     return {
@@ -307,6 +322,6 @@ function delayedJobsOf(
   })
 }
 
-function firstUnmoved({ head, position }: Level): number {
+function firstUnmoved({ head, position }: DelayLevel): number {
   return head[0]?.offset ?? position
 }

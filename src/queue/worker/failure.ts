@@ -1,11 +1,15 @@
-/** Reads what a program's function has thrown. That can be any value, even one whose getters throw. */
+/**
+ * Turns what user code has thrown into text. That can be any value, even one whose getters throw.
+ */
 import type { Failure } from '../storage/job-record.ts'
 
-/** Each error has its own limits, so that a long message does not push its causes out. */
+/**
+ * The limits apply to each error of a chain, so that a long message does not crowd out its causes.
+ */
 const TEXT_LENGTH_MAX = 2_000
 const STACK_LENGTH_MAX = 4_000
 const ERRORS_MAX = 20
-/** The properties of a thrown object whose values stay out of a dead letter. */
+/** Properties of a thrown object whose values are redacted in a dead letter. */
 const SECRET = /pass|secret|token|key|auth|cookie|credential|session/i
 const UNREADABLE = 'An object was thrown'
 const DELAY_MS_MAX = 366 * 86_400_000
@@ -39,12 +43,17 @@ export function describeFailure(thrown: unknown): Failure {
   return { error, stack: stacks.length === 0 ? null : stacks.join('\nCaused by: ') }
 }
 
-/** Goes by the name, because a program may hold both the ESM and the CommonJS copy of the class. */
+/**
+ * Checks the name instead of `instanceof`: an application may load both the ESM and the CommonJS
+ * build.
+ */
 export function isFinal(thrown: unknown): boolean {
   return propertyOf(thrown, 'name') === 'FinalError'
 }
 
-/** The pause that a RetryError asks for. Null for any other error, and for a delay that is no number. */
+/**
+ * The delay that a RetryError asks for. Null for any other error, and if the delay is not a number.
+ */
 export function delayMsOf(thrown: unknown): number | null {
   const delayMs = propertyOf(thrown, 'delayMs')
   if (propertyOf(thrown, 'name') !== 'RetryError') return null
@@ -80,7 +89,7 @@ function jsonOf(thrown: unknown): string | null {
 function errorsOf(thrown: unknown): readonly unknown[] {
   const errors = propertyOf(thrown, 'errors')
   try {
-    // JSON has shown those of a plain object.
+    // Only for real errors: a plain object's `errors` are already part of its JSON text.
     return Array.isArray(errors) && propertyOf(thrown, 'stack') !== undefined ? [...errors] : []
   } catch {
     return []
@@ -91,7 +100,7 @@ function propertyOf(thrown: unknown, key: string): unknown {
   try {
     return (Object(thrown) as Record<string, unknown>)[key]
   } catch {
-    // A getter or a proxy. The job has failed all the same.
+    // A getter or a proxy has thrown. Treat the property as missing.
     return undefined
   }
 }

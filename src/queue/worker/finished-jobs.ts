@@ -1,14 +1,15 @@
 /**
- * Remembers the jobs that a worker has finished, until their leader has confirmed the acceptance.
- * A handler that blocks the event loop outlasts its lock, so its job comes again. To run it again
- * would block again, until the job is a dead letter.
+ * Remembers the jobs that a worker has finished, until the partition's leader confirms their
+ * acknowledgement. If a handler blocks the event loop for longer than the acquisition lock, its job
+ * is redelivered although it is done. Running it again would block again, until the job becomes a
+ * dead letter.
  */
 import type { Clock } from '../../io/index.ts'
 import type { JobRecord } from '../storage/job-record.ts'
 import type { Delivery } from './leader-session.ts'
 
-/** Meanwhile another worker may have run the job, and has blocked for just as long. */
-const MEMORY_MS = 15 * 60_000
+/** How long to remember a job. Another worker may get it first, and block for just as long. */
+const RETENTION_MS = 15 * 60_000
 
 export interface Task {
   readonly job: JobRecord
@@ -17,7 +18,7 @@ export interface Task {
 
 interface Entry {
   readonly task: Task
-  /** False if the attempt has failed, and its copy is stored. */
+  /** False if the attempt failed, and the job was requeued for a retry or made a dead letter. */
   readonly isDone: boolean
   readonly finishedMs: number
 }
@@ -36,32 +37,37 @@ export class FinishedJobs {
     this.#entries.set(task.job.id, { task, isDone, finishedMs: this.#clock.monotonicMs() })
   }
 
-  /** The leader has stored the acceptance of this delivery. */
+  /** Call it when the leader has confirmed the ACCEPT of this delivery. */
   confirm(task: Task): void {
     const entry = this.#entries.get(task.job.id)
     if (entry?.task === task || this.has(task)) this.#entries.delete(task.job.id)
   }
 
-  /** True if the handler has returned in this very delivery. */
+  /**
+   * True if the handler has succeeded for this delivery, and not just for another of the same job.
+   */
   isDone(task: Task): boolean {
     const entry = this.#entries.get(task.job.id)
     return entry?.task === task && entry.isDone
   }
 
-  /** True if the delivery needs only to be accepted. */
+  /**
+   * True if this is a redelivery of a finished attempt, which must be acknowledged without running.
+   */
   has({ job, delivery }: Task): boolean {
     this.#dropExpired()
     const entry = this.#entries.get(job.id)
     if (entry === undefined || !isSameAttempt(entry.task.job, job)) return false
     const isRedelivered = delivery.deliveryCount > 1
-    // A job that has failed may be back in the same attempt, as a dead letter that was retried.
+    // For a failed job require the same record: a retried dead letter has the same id, value and
+    // attempt count, and must run.
     if (!entry.isDone) return isRedelivered && isSameRecord(entry.task.delivery, delivery)
     return isRedelivered || job.interruptions > entry.task.job.interruptions
   }
 
   #dropExpired(): void {
     for (const [id, { finishedMs }] of this.#entries) {
-      if (this.#clock.monotonicMs() - finishedMs < MEMORY_MS) return
+      if (this.#clock.monotonicMs() - finishedMs < RETENTION_MS) return
       this.#entries.delete(id)
     }
   }

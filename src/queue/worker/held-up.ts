@@ -1,6 +1,6 @@
 /**
- * Tells a program when one long job keeps the others from running. Apache Kafka delivers only records
- * within `share.partition.max.record.locks` offsets of a partition's oldest unfinished one.
+ * Warns of head-of-line blocking by one long job. Apache Kafka delivers only records within
+ * `share.partition.max.record.locks` offsets of a partition's oldest unacknowledged one.
  */
 import { partitionName } from '../../base/index.ts'
 import { describeConfigsAt } from '../../client/admin/index.ts'
@@ -12,8 +12,8 @@ import type { WorkerContext } from './retries.ts'
 const WINDOW = 'share.partition.max.record.locks'
 
 /**
- * For a long job beside which a fetch has found nothing. Resolves with true if it has reported, and
- * throws the client's errors.
+ * Call it when a fetch returns nothing while a long job runs. Resolves with true if it has reported
+ * HELD_UP. Throws the client's errors.
  */
 export async function reportIfHeldUp(
   { store: { client, layout }, report }: WorkerContext,

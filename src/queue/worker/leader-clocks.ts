@@ -1,9 +1,10 @@
 /**
- * Compares a worker's clock with those of the leaders, which stamp each delayed job with the time of
- * its append. So a delay is measured on one clock, whatever the adder's and the worker's show.
+ * Measures the skew between a worker's clock and those of the partition leaders, which stamp each
+ * delayed job with LogAppendTime. So a delay is measured on one clock, whatever the producer's and
+ * the worker's show.
  *
- * Kafka's protocol tells a broker's time only in the answer to a write. So this writes a *clock
- * probe* to the leader's lowest level, where a mover drops it.
+ * Kafka's protocol reveals a broker's time only in a Produce response. So this writes a probe
+ * record to the lowest delay level that the broker leads, from which the delay mover drops it.
  */
 import { checkError } from '../../client/index.ts'
 import { sendBatches } from '../../client/producer/index.ts'
@@ -12,10 +13,10 @@ import { buildBatch } from '../../records/index.ts'
 import { CLOCK_PROBE, recordOf } from '../storage/job-record.ts'
 import type { JobStore } from '../storage/job-store.ts'
 
-/** A leader's clock may jump too. A worker without new delayed jobs asks for no reading. */
-const READING_MS = 10_000
-/** The time of an answer that took longer is too uncertain, so the probe is repeated once. */
-const SLOW_ANSWER_MS = 250
+/** How long a reading is cached: a leader's clock may jump too. It is only refreshed on demand. */
+const READING_TTL_MS = 10_000
+/** A slower response makes the reading too imprecise, so the probe is repeated once. */
+const SLOW_RESPONSE_MS = 250
 const JUMP_MS = 100
 
 export class LeaderClocks {
@@ -30,7 +31,7 @@ export class LeaderClocks {
   }
 
   /** This machine's clock was set, or the machine has slept. All readings so far are then wrong. */
-  get hasOwnJumped(): boolean {
+  get hasLocalClockJumped(): boolean {
     return Math.abs(this.#originMs() - this.#ownOriginMs) > JUMP_MS
   }
 
@@ -42,9 +43,9 @@ export class LeaderClocks {
     const { client } = this.#store
     const askedMs = client.nowMs()
     const known = this.#readings.get(leaderId)
-    if (known !== undefined && askedMs - known.readMs < READING_MS) return known.aheadMs
+    if (known !== undefined && askedMs - known.readMs < READING_TTL_MS) return known.aheadMs
     let aheadMs = await this.#probe(leaderId)
-    if (client.nowMs() - askedMs > SLOW_ANSWER_MS) aheadMs = await this.#probe(leaderId)
+    if (client.nowMs() - askedMs > SLOW_RESPONSE_MS) aheadMs = await this.#probe(leaderId)
     this.#readings.set(leaderId, { aheadMs, readMs: client.nowMs() })
     return aheadMs
   }

@@ -1,9 +1,10 @@
 /**
- * A worker's share session with one broker. It acquires jobs for free slots, renews their locks, and
- * acknowledges those that are done. The protocol allows one request at a time, so one loop does it all.
+ * A worker's share session (KIP-932) with one broker. It acquires jobs for free slots, renews their
+ * acquisition locks, and acknowledges those that are done. The protocol allows one request at a
+ * time in a session, so one loop does all three.
  *
- * It only ever accepts. A release would deliver the job again at once, and a reject would lose it
- * where the broker writes no dead letters.
+ * It never sends RELEASE or REJECT. A release would redeliver the job without a backoff, and a
+ * reject would lose it on a broker that writes no dead letters.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import {
@@ -23,20 +24,28 @@ import { nextTurn, sleep, Wakeup } from '../../io/index.ts'
 import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import type { Fetcher, Reservation, Slots } from './slots.ts'
+import type { Fetcher, SlotReservation, Slots } from './slots.ts'
 
-/** How long Apache Kafka may hold a fetch. Nothing can end that wait, so a close waits for it. */
+/** The fetch's max wait on Apache Kafka. It cannot be interrupted there, so it delays a close. */
 const LONG_WAIT_MS = 500
-/** The same while jobs run, whose acknowledgements wait behind the fetch. */
+/** The max wait while jobs run, because their acknowledgements queue behind the fetch. */
 const SHORT_WAIT_MS = 100
-/** The pause after an empty fetch that could not wait, and after an interruption that came early. */
+/**
+ * The delay after an empty fetch with a max wait of 0, and before repeating an interrupt that
+ * reached the broker before the fetch did.
+ */
 const IDLE_MS = 50
-/** Locks are renewed after this share of their time, which leaves room for a slow answer. */
+/**
+ * Locks are renewed after this fraction of their duration, which leaves room for a slow response.
+ */
 const RENEWAL_SHARE = 1 / 3
-/** The time for a renewal after a handler has blocked the event loop beyond the end of the locks. */
+/**
+ * The grace period for a renewal, after a handler has blocked the event loop past the locks'
+ * expiry.
+ */
 const LATE_RENEWAL_MS = 2_000
 
-/** With these a leader says that the partition's locks are gone. */
+/** These errors mean that the leader has dropped all locks of the partition. */
 const ENDS_LOCKS = new Set<number>([
   errorCodes.NOT_LEADER_OR_FOLLOWER,
   errorCodes.FENCED_LEADER_EPOCH,
@@ -46,15 +55,18 @@ const ENDS_LOCKS = new Set<number>([
 /** A record that is locked for this worker. It takes one slot. */
 export interface Delivery {
   readonly partition: AssignedPartition
-  /** Without its contents if it is `unreadable`. */
+  /** Has no key, value or headers if `unreadable` is set. */
   readonly record: ConsumedRecord
   readonly unreadable: Error | null
-  /** 1 unless a member has had it before, and has not accepted it. */
+  /** 1 at the first delivery, more if a member acquired it before and did not accept it. */
   readonly deliveryCount: number
-  /** The lock has ended, or may have. The broker will then deliver the record again. */
+  /** The lock has expired, or may have. The broker will then redeliver the record. */
   isLost: boolean
   onLost: (() => void) | null
-  /** Resolves when the leader has answered, or cannot: with true if it has surely ended the lock. */
+  /**
+   * Acknowledges the record with ACCEPT. Resolves with true if the leader confirmed that before the
+   * lock expired, and with false if it failed or is uncertain.
+   */
   accept(): Promise<boolean>
 }
 
@@ -65,8 +77,11 @@ export interface SessionOptions {
   readonly leaderId: number
   readonly slots: Slots
   readonly receive: (deliveries: readonly Delivery[]) => void
-  /** The oldest running job of a partition is a long one, and Apache Kafka delivers no other. */
-  readonly onIdleBehind: (delivery: Delivery) => void
+  /**
+   * Called on Apache Kafka if fetches return nothing while this job, a partition's oldest, runs
+   * long.
+   */
+  readonly onBlockedByLongJob: (delivery: Delivery) => void
   /** The session has stopped fetching a partition, whose leader may have changed. */
   readonly onPartitionFailed: (error: Error) => void
 }
@@ -88,14 +103,14 @@ export class LeaderSession implements Fetcher {
   #node: NodeConnection | null = null
   #assigned: readonly AssignedPartition[] = []
   #hasFoundJobs = false
-  /** Settles with the request that carries what is in `done`. */
+  /** Resolves with whether the request that carries the entries of `done` has succeeded. */
   #acknowledged = Promise.withResolvers<boolean>()
-  /** No lock of a running job began before this. */
+  /** A lower bound for when the locks of the running jobs were acquired or last renewed. */
   #lockedMs = 0
   #lockTimer: Timer | null = null
   #idleUntilMs = 0
-  #foundNothingMs = -Infinity
-  /** The session, while its fetch waits for long. */
+  #emptyFetchMs = -Infinity
+  /** The session while it has a long poll in flight, otherwise null. */
   #longPolling: ShareSession | null = null
   #interruption: Promise<void> | null = null
 
@@ -113,7 +128,8 @@ export class LeaderSession implements Fetcher {
   }
 
   interrupt(): void {
-    if (this.#longPolling !== null) this.#interruption ??= this.#endWait(this.#longPolling)
+    if (this.#longPolling !== null)
+      this.#interruption ??= this.#interruptLongPoll(this.#longPolling)
   }
 
   wake(): void {
@@ -141,7 +157,7 @@ export class LeaderSession implements Fetcher {
         await this.#step(session)
         await this.#interruption
         this.#interruption = null
-        // Jobs that end in this turn share the next request.
+        // Yield, so that jobs which end in this turn of the event loop share the next request.
         await nextTurn(client.io.clock)
       }
     } finally {
@@ -160,7 +176,7 @@ export class LeaderSession implements Fetcher {
     const isRenewing = nowMs >= renewalMs
     const isIdle = nowMs < this.#idleUntilMs
     const done = [...this.#locks.values()].filter((locks) => locks.done.size > 0)
-    // A fetch would add the partitions of its acknowledgements to the session.
+    // Acknowledge revoked partitions separately: a ShareFetch would add them to the session again.
     const mayFetch =
       !isRenewing &&
       !isIdle &&
@@ -178,7 +194,7 @@ export class LeaderSession implements Fetcher {
     return [...this.#locks.values()].some(({ running }) => running.size > 0)
   }
 
-  async #fetch(session: ShareSession, reservation: Reservation): Promise<void> {
+  async #fetch(session: ShareSession, reservation: SlotReservation): Promise<void> {
     const { client, slots, receive } = this.#options
     const { count, mayWait } = reservation
     const sentMs = client.nowMs()
@@ -192,14 +208,14 @@ export class LeaderSession implements Fetcher {
       answered(fetched.every(({ acknowledgeErrorCode }) => acknowledgeErrorCode === 0))
       for (const partition of fetched) this.#checkFetched(partition)
       const wasRunning = this.#isRunning
-      deliveries = fetched.flatMap((partition) => this.#lock(session, partition))
+      deliveries = fetched.flatMap((partition) => this.#addDeliveries(session, partition))
       this.#hasFoundJobs = deliveries.length > 0
       if (!this.#hasFoundJobs) {
-        this.#foundNothingMs = client.nowMs()
-        if (!mayWait) this.#idleUntilMs = this.#foundNothingMs + IDLE_MS
+        this.#emptyFetchMs = client.nowMs()
+        if (!mayWait) this.#idleUntilMs = this.#emptyFetchMs + IDLE_MS
         return
       }
-      // The locks of a long poll have begun at the end of its wait.
+      // A long poll acquires its locks just before it returns, not when it is sent.
       const lockedMs = waitMs > LONG_WAIT_MS ? client.nowMs() - SHORT_WAIT_MS : sentMs
       if (!wasRunning) this.#watchLocks(session, Math.max(sentMs, lockedMs))
       receive(deliveries)
@@ -210,14 +226,14 @@ export class LeaderSession implements Fetcher {
     }
   }
 
-  #waitMsFor({ mayWait, isAlone }: Reservation, isAcknowledging: boolean): number {
+  #waitMsFor({ mayWait, mayLongPoll }: SlotReservation, isAcknowledging: boolean): number {
     if (!mayWait) return 0
-    if (!isAlone || this.#isRunning) return SHORT_WAIT_MS
+    if (!mayLongPoll || this.#isRunning) return SHORT_WAIT_MS
     if (this.#node?.isHighwater !== true) return LONG_WAIT_MS
     return isAcknowledging ? SHORT_WAIT_MS : this.#options.client.timeoutMs / 2
   }
 
-  async #endWait(session: ShareSession): Promise<void> {
+  async #interruptLongPoll(session: ShareSession): Promise<void> {
     const { client, leaderId } = this.#options
     try {
       const other = await client.node(leaderId, 'interrupt')
@@ -241,18 +257,18 @@ export class LeaderSession implements Fetcher {
         if (error !== null) this.#fail(partition, error, true)
       }
       if (!isRenewing) return
-      if (this.#foundNothingMs > this.#lockedMs) this.#noteIdleBehindLongJobs()
+      if (this.#emptyFetchMs > this.#lockedMs) this.#reportBlockingJobs()
       this.#watchLocks(session, sentMs)
     } finally {
       answered(false)
     }
   }
 
-  #noteIdleBehindLongJobs(): void {
+  #reportBlockingJobs(): void {
     if (this.#node?.isHighwater === true) return
     for (const { running } of this.#locks.values()) {
       const oldest = running.get(Math.min(...running.keys()))
-      if (oldest !== undefined) this.#options.onIdleBehind(oldest)
+      if (oldest !== undefined) this.#options.onBlockedByLongJob(oldest)
     }
   }
 
@@ -283,7 +299,7 @@ export class LeaderSession implements Fetcher {
     this.#lockedMs = lockedMs
     this.#lockTimer?.cancel()
     this.#lockTimer = clock.after(endMs - client.nowMs(), () => {
-      // Highwater takes a late renewal, unless another member has acquired the record since.
+      // Highwater accepts a late renewal, unless another member has acquired the record since.
       const wasBlocked = client.nowMs() - endMs > SHORT_WAIT_MS
       if (wasBlocked && this.#node?.isHighwater)
         this.#lockTimer = clock.after(LATE_RENEWAL_MS, giveUp)
@@ -310,20 +326,23 @@ export class LeaderSession implements Fetcher {
     this.#options.onPartitionFailed(error)
   }
 
-  /** A leader takes all acknowledgements of a partition or none, so one lost lock spoils the others. */
+  /**
+   * Marks all locks of a partition as lost. A leader applies a partition's acknowledgements all or
+   * none, so one expired lock would fail the others too.
+   */
   #lose(partition: AssignedPartition): void {
     const locks = this.#locks.get(keyOf(partition))
     if (locks === undefined) return
     this.#locks.delete(keyOf(partition))
     for (const delivery of locks.running.values()) lose(delivery)
-    // No request may follow that would answer those who wait for these.
+    // No acknowledgement is left to send, so fail the callers of `accept` now, or they could hang.
     if (locks.done.size > 0 && ![...this.#locks.values()].some(({ done }) => done.size > 0)) {
       this.#acknowledged.resolve(false)
       this.#acknowledged = Promise.withResolvers()
     }
   }
 
-  #lock(session: ShareSession, fetched: SharedPartition): Delivery[] {
+  #addDeliveries(session: ShareSession, fetched: SharedPartition): Delivery[] {
     if (fetched.acquiredRecords.length === 0) return []
     const { topic, topicId, partition: index } = fetched
     const partition = { topic, topicId, partition: index }
@@ -336,7 +355,7 @@ export class LeaderSession implements Fetcher {
     const deliveries: Delivery[] = []
     for (const acquired of acquiredOffsets(fetched, this.#options.leaderId)) {
       const { offset, deliveryCount, unreadable } = acquired
-      // The leader has ended the earlier lock without telling.
+      // If the offset is still running here, its earlier lock has expired unnoticed.
       const earlier = locks.running.get(offset)
       if (earlier !== undefined) lose(earlier)
       locks.running.delete(offset)
@@ -351,7 +370,8 @@ export class LeaderSession implements Fetcher {
         locks.running.delete(offset)
         locks.done.set(offset, 'accept')
         this.wake()
-        // A late acceptance also succeeds if another member has made a copy of the job.
+        // An ACCEPT after the lock's expiry proves nothing: it also succeeds if another member has
+        // meanwhile requeued the job.
         const { client } = this.#options
         const endMs = this.#lockedMs + session.lockMs
         return this.#acknowledged.promise.then((isStored) => isStored && client.nowMs() < endMs)

@@ -1,4 +1,4 @@
-/** How the parts of a worker go on after failures, for as long as those last. */
+/** Backoff and error reporting for a worker's background loops, which retry forever. */
 import { retryDelayMs } from '../../base/index.ts'
 import { KafkaError, isRetriable } from '../../client/index.ts'
 import { pause } from '../../io/index.ts'
@@ -18,20 +18,29 @@ export interface WorkerContext {
 
 const FIRST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 1_000
-/** After an error that only a person can end, such as a missing right. */
-const REFUSED_PAUSE_MS = 5_000
-/** An election or a restart makes attempts fail for less than this, which is worth no report. */
+/** The delay after a non-retriable error, such as a missing ACL. */
+const NON_RETRIABLE_PAUSE_MS = 5_000
+/** Outages shorter than this, such as an election or a restart, are not reported. */
 const QUIET_MS = 5_000
-/** An attempt that waits for a timeout looks like an outage of its own. So many in a row are reported. */
+/**
+ * Attempts that each fail by a long timeout look like separate short outages. So more than this
+ * many outages in a row are reported too.
+ */
 const QUIET_OUTAGES = 5
-/** Longer than any one attempt takes to fail. */
-const FORGETTING_MS = 180_000
+/** The outage count restarts after this long without a failure. No single attempt takes as long. */
+const OUTAGE_RESET_MS = 180_000
 
-/** Kafka calls these final, as they are for one request. They say that a worker's locks have ended. */
-const OUTDATED = new Set<number>([errorCodes.INVALID_RECORD_STATE, errorCodes.FENCED_STATE_EPOCH])
+/**
+ * Not retriable in Kafka, but they only mean that the worker's acquisition locks have expired. So
+ * the worker retries at once, and reports nothing.
+ */
+const LOCK_EXPIRED_ERRORS = new Set<number>([
+  errorCodes.INVALID_RECORD_STATE,
+  errorCodes.FENCED_STATE_EPOCH,
+])
 
 /** Counts the failures of one activity, and reports them if they persist. */
-export class Retries {
+export class RetryTracker {
   readonly #context: WorkerContext
   readonly #action: string
   /** The failures of the present outage, which ends after {@link QUIET_MS} without one. */
@@ -40,48 +49,49 @@ export class Retries {
   #outageStartMs = 0
   #failedMs = -Infinity
 
-  /** @param action follows "Cannot" in the reports */
+  /** @param action what is retried; reported errors begin with "Cannot <action>" */
   constructor(context: WorkerContext, action: string) {
     this.#context = context
     this.#action = action
   }
 
-  /** Notes a failure, and returns how long to wait before the next attempt. */
-  pauseMsAfter(error: unknown): number {
-    if (error instanceof KafkaError && OUTDATED.has(error.errorCode)) return FIRST_PAUSE_MS
+  /** Records a failure, and returns how long to back off before the next attempt. */
+  onFailure(error: unknown): number {
+    if (error instanceof KafkaError && LOCK_EXPIRED_ERRORS.has(error.errorCode))
+      return FIRST_PAUSE_MS
     const { store, report } = this.#context
     const nowMs = store.client.nowMs()
     if (nowMs - this.#failedMs > QUIET_MS) {
-      this.#outageCount = nowMs - this.#failedMs > FORGETTING_MS ? 1 : this.#outageCount + 1
+      this.#outageCount = nowMs - this.#failedMs > OUTAGE_RESET_MS ? 1 : this.#outageCount + 1
       this.#outageStartMs = nowMs
       this.#count = 0
     }
     this.#count += 1
     this.#failedMs = nowMs
-    const isPassing = isRetriable(error)
+    const isTransient = isRetriable(error)
     const persists = nowMs - this.#outageStartMs >= QUIET_MS || this.#outageCount > QUIET_OUTAGES
-    if (!isPassing || persists) {
+    if (!isTransient || persists) {
       report(asQueueError(error, this.#action, store.layout))
     }
-    if (!isPassing) return REFUSED_PAUSE_MS
+    if (!isTransient) return NON_RETRIABLE_PAUSE_MS
     return retryDelayMs(this.#count - 1, LONGEST_PAUSE_MS, FIRST_PAUSE_MS)
   }
 }
 
-/** Starts `run` anew after each failure, until the queue closes. Never rejects. */
+/** Restarts `run` after each failure, until the queue closes. Never rejects. */
 export async function keepRunning(
   context: WorkerContext,
   action: string,
   run: () => Promise<void>,
 ): Promise<void> {
   const { store, stopping } = context
-  const retries = new Retries(context, action)
+  const retries = new RetryTracker(context, action)
   while (!stopping.aborted) {
     try {
       await run()
     } catch (error) {
       if (stopping.aborted) return
-      await pause(store.client.io.clock, retries.pauseMsAfter(error), stopping)
+      await pause(store.client.io.clock, retries.onFailure(error), stopping)
     }
   }
 }

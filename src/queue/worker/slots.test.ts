@@ -98,12 +98,12 @@ it('gives nothing while it is closed, and passes on the turn of a session that h
   slots.setOpen(true)
   slots.leave(first)
   expect(second.isAwake).toBe(true)
-  expect(slots.reserve(second)).toEqual({ count: 4, mayWait: true, isAlone: true })
+  expect(slots.reserve(second)).toEqual({ count: 4, mayWait: true, mayLongPoll: true })
 })
 
 it('lets no idle session wait with slots that a busy one could use', () => {
   const { slots, sessions } = new Model(4, 2)
   const [idle, busy] = sessions as [Session, Session]
   busy.isBusy = true
-  expect(slots.reserve(idle)).toEqual({ count: 2, mayWait: false, isAlone: false })
+  expect(slots.reserve(idle)).toEqual({ count: 2, mayWait: false, mayLongPoll: false })
 })

@@ -1,25 +1,26 @@
 /**
- * Shares a worker's free slots among its sessions with the leaders. Every acquisition counts towards
- * a record's delivery limit, so a session asks a broker only for as many jobs as can start at once.
+ * Divides a worker's concurrency among its share sessions, one per leader. A slot is the capacity
+ * to run one job. Every acquisition counts towards a record's delivery limit, so a session fetches
+ * only as many jobs as can start at once.
  */
 
 export interface Fetcher {
-  /** Its last fetch has brought jobs. */
+  /** Its last fetch returned jobs. */
   readonly isBusy: boolean
-  /** Its fetch waits for a long time, unless it is interrupted. */
+  /** It has a long poll in flight. */
   readonly isLongPolling: boolean
-  /** Ends the wait of a long poll, whose slots then come back. */
+  /** Makes its long poll return early, which releases the slots that it has reserved. */
   interrupt(): void
   /** Asks it to call {@link Slots.reserve} again. */
   wake(): void
 }
 
-export interface Reservation {
+export interface SlotReservation {
   readonly count: number
   /** False if another session could use the slots, so that the fetch must not wait for jobs. */
   readonly mayWait: boolean
-  /** Every other session has slots or can get some, so that a long wait holds up none. */
-  readonly isAlone: boolean
+  /** Every other session has slots or can get some, so a long poll starves none of them. */
+  readonly mayLongPoll: boolean
 }
 
 export class Slots {
@@ -29,7 +30,7 @@ export class Slots {
   #permits: number
   #isOpen = true
   readonly #fetchers = new Set<Fetcher>()
-  /** Those that have found no slot, in the order in which they get the next. */
+  /** The fetchers that wait for a slot, in FIFO order. */
   readonly #waiting = new Set<Fetcher>()
 
   constructor(total: number, permits = Infinity) {
@@ -54,8 +55,11 @@ export class Slots {
     this.withdraw(fetcher)
   }
 
-  /** Null if the fetcher must wait. It is woken at its turn, and must then reserve or withdraw. */
-  reserve(fetcher: Fetcher): Reservation | null {
+  /**
+   * Null if the fetcher must wait. It is woken when it is first in line, and must then call
+   * `reserve` or `withdraw`.
+   */
+  reserve(fetcher: Fetcher): SlotReservation | null {
     const [first] = this.#waiting.add(fetcher)
     const mayReserve = this.#isOpen && this.#available > 0 && first === fetcher
     if (!mayReserve || fetcher.isBusy) this.#interruptAll()
@@ -67,11 +71,12 @@ export class Slots {
     this.#wakeNext()
     const others = [...this.#fetchers].filter((it) => it !== fetcher)
     const mayWait = this.#waiting.size === 0 && !others.some(({ isBusy }) => isBusy)
-    const isAlone = mayWait && this.#available >= others.filter((it) => !it.isLongPolling).length
-    return { count, mayWait, isAlone }
+    const mayLongPoll =
+      mayWait && this.#available >= others.filter((it) => !it.isLongPolling).length
+    return { count, mayWait, mayLongPoll }
   }
 
-  /** The fetcher has other work, and gives up its turn. */
+  /** Removes a fetcher that has other work from the line of waiters. */
   withdraw(fetcher: Fetcher): void {
     if (this.#waiting.delete(fetcher)) this.#wakeNext()
   }
@@ -79,7 +84,8 @@ export class Slots {
   /**
    * Returns reserved slots that got no job, or the slot of a job that has ended.
    *
-   * @param permitCount the permit of a job that has started comes back only after the rate's period
+   * @param permitCount how many rate-limit permits to return. That of a job which has started is
+   * returned separately, after the limit's period.
    */
   release(count: number, permitCount = count): void {
     this.#free += count

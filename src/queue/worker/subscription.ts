@@ -11,50 +11,55 @@ import { errorCodes } from '../../protocol/index.ts'
 import { QueueError } from '../errors.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { SessionOptions } from './leader-session.ts'
-import { Retries } from './retries.ts'
+import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 
-/** A member that has no partition for this long says so. */
+/** A member that has no assignment for this long reports an error. */
 const UNASSIGNED_MS = 30_000
 
-interface Sink extends Pick<SessionOptions, 'slots' | 'receive' | 'onIdleBehind'> {
-  /** The member has no partitions, or a session has failed. The queue's topics may be affected. */
-  readonly onTrouble: () => void
+interface SubscriptionCallbacks extends Pick<
+  SessionOptions,
+  'slots' | 'receive' | 'onBlockedByLongJob'
+> {
+  /**
+   * The member has no partitions, or a session has failed. The queue's topics may be unwritable.
+   */
+  readonly onFailure: () => void
   readonly onJoining: (topic: string, member: Membership) => void
 }
 
 export class Subscription {
   readonly #context: WorkerContext
   readonly #topic: string
-  readonly #sink: Sink
+  readonly #callbacks: SubscriptionCallbacks
   readonly #member: Membership
   readonly #wakeup: Wakeup
-  readonly #retries: Retries
+  readonly #retries: RetryTracker
   /** By the id of the leader. A session stays until it has closed its connection. */
   readonly #sessions = new Map<number, { session: LeaderSession; ended: Promise<void> }>()
   /** The latest failure since the leaders were looked up. */
   #failure: unknown = null
-  /** Of the topic, when the leaders were last looked up. */
+  /** The topic's partition count at the last metadata lookup. */
   #partitionCount = Infinity
 
   /** Begins to join. The caller must call {@link run}. */
-  constructor(context: WorkerContext, topic: string, sink: Sink) {
+  constructor(context: WorkerContext, topic: string, callbacks: SubscriptionCallbacks) {
     const { client, layout, limits } = context.store
     this.#context = context
     this.#topic = topic
-    this.#sink = sink
+    this.#callbacks = callbacks
     this.#wakeup = new Wakeup(client.io.clock)
-    this.#retries = new Retries(context, `take jobs from topic '${topic}'`)
-    // A member that has all partitions misses no job by hearing late of a new assignment.
+    this.#retries = new RetryTracker(context, `take jobs from topic '${topic}'`)
+    // A member that has all partitions can heartbeat rarely: a late reassignment costs it no job.
     const intervalMsMin = (count: number): number =>
       count >= this.#partitionCount ? (limits.heartbeatMsMax ?? 0) : 0
-    // A share member that was dropped joins again, and keeps its locks.
+    // A fenced share group member rejoins and keeps its locks, so that needs no warning.
     const options = { groupId: layout.name, topics: [topic], intervalMsMin, warn: () => {} }
     this.#member = new Membership(client, 'share', options)
-    sink.onJoining(topic, this.#member)
+    callbacks.onJoining(topic, this.#member)
   }
 
-  /** Ends when the queue closes or the membership fails, but only after the jobs that it has taken. */
+  /** Ends when the queue closes or the membership fails, after the acquired jobs have finished. */
   async run(): Promise<void> {
     const { stopping } = this.#context
     const stop = (): void => {
@@ -63,7 +68,7 @@ export class Subscription {
     }
     stopping.addEventListener('abort', stop)
     try {
-      while (!stopping.aborted) await this.#follow(this.#member.takeUp())
+      while (!stopping.aborted) await this.#follow(this.#member.acceptAssignment())
     } finally {
       stopping.removeEventListener('abort', stop)
       stop()
@@ -72,12 +77,12 @@ export class Subscription {
     }
   }
 
-  /** Keeps the partitions with the sessions of their leaders, until the assignment changes. */
+  /** Routes each partition to the session with its current leader, until the assignment changes. */
   async #follow({ partitions, outdated }: Assignment): Promise<void> {
     const { store, stopping, report } = this.#context
     const { clock } = store.client.io
     outdated.addEventListener('abort', this.#wakeup.wake)
-    if (partitions.length === 0) this.#sink.onTrouble()
+    if (partitions.length === 0) this.#callbacks.onFailure()
     const timer = clock.after(UNASSIGNED_MS, () => {
       if (partitions.length > 0) return
       const message = `Group '${store.layout.name}' has given this worker no partition of topic '${this.#topic}' for ${UNASSIGNED_MS / 1000} s. Is the cluster down, or has it too few brokers for __share_group_state?`
@@ -87,7 +92,7 @@ export class Subscription {
       await this.#route(partitions).catch(this.#fail)
       await this.#wakeup.sleep()
       if (this.#failure === null || stopping.aborted) continue
-      await pause(clock, this.#retries.pauseMsAfter(this.#failure), stopping)
+      await pause(clock, this.#retries.onFailure(this.#failure), stopping)
       this.#failure = null
     }
     timer.cancel()
@@ -116,7 +121,7 @@ export class Subscription {
   #open(leaderId: number): void {
     const { client, layout } = this.#context.store
     const session = new LeaderSession({
-      ...this.#sink,
+      ...this.#callbacks,
       client,
       groupId: layout.name,
       memberId: this.#member.memberId,
@@ -136,7 +141,7 @@ export class Subscription {
 
   readonly #fail = (error: unknown): void => {
     this.#failure = error
-    this.#sink.onTrouble()
+    this.#callbacks.onFailure()
     this.#wakeup.wake()
   }
 }

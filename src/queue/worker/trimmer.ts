@@ -1,4 +1,7 @@
-/** Deletes the jobs that are done or have moved on. A queue's topics have no retention that would. */
+/**
+ * Deletes the records below the groups' offsets with DeleteRecords: finished jobs, and delayed jobs
+ * that were moved. A queue's topics have no retention.
+ */
 import { partitionName } from '../../base/index.ts'
 import { deleteRecords, groupOffsets } from '../../client/admin/index.ts'
 import type { Committed } from '../../client/admin/index.ts'
@@ -8,18 +11,18 @@ import { errorCodes } from '../../protocol/index.ts'
 import { asQueueError } from '../explain.ts'
 import type { WorkerContext } from './retries.ts'
 
-/** Soon enough for a worker that lives only briefly. */
+/** Short, so that a short-lived worker trims too. */
 const FIRST_PAUSE_MS = 5_000
 const PAUSE_MS = 30_000
-/** After three looks in a row that have found no change. */
+/** The interval after three polls in a row that have found no change. */
 const IDLE_PAUSE_MS = 120_000
 
 export class Trimmer {
   readonly #context: WorkerContext
   readonly #stop = new AbortController()
-  /** The groups' offsets at the last look, by {@link partitionName}. */
+  /** The groups' offsets at the last poll, by {@link partitionName}. */
   #seen = new Map<string, number>()
-  /** The log starts that it has set. */
+  /** The log start offsets that it has set. */
   readonly #starts = new Map<string, number>()
 
   constructor(context: WorkerContext) {
@@ -56,24 +59,27 @@ export class Trimmer {
   }
 
   /**
-   * Deletes only what two looks in a row have found done. After a log has lost records, a group's
-   * offset lies beyond new jobs until the leader has noticed.
+   * Deletes only below the lower of the offsets from two consecutive polls. After a log has lost
+   * records, the group's offset is ahead of new jobs until the leader notices that and resets it.
    */
   async #trim(): Promise<void> {
     const { client } = this.#context.store
     const offsets = await this.#readOffsets()
-    const cuts = offsets
+    const deletions = offsets
       .map(({ topic, partition, offset }) => {
         const newStart = Math.min(offset, this.#seen.get(partitionName(topic, partition)) ?? 0)
         return { topic, partition, newStart }
       })
-      .filter((cut) => cut.newStart > 0 && cut.newStart !== this.#starts.get(partitionName(cut)))
+      .filter(
+        (deletion) =>
+          deletion.newStart > 0 && deletion.newStart !== this.#starts.get(partitionName(deletion)),
+      )
     this.#seen = new Map(offsets.map((it) => [partitionName(it), it.offset]))
-    if (cuts.length === 0 || this.#stop.signal.aborted) return
-    for (const { errorCode, topic } of await deleteRecords(client, cuts)) {
+    if (deletions.length === 0 || this.#stop.signal.aborted) return
+    for (const { errorCode, topic } of await deleteRecords(client, deletions)) {
       checkError(errorCode, `delete records of topic '${topic}'`)
     }
-    for (const cut of cuts) this.#starts.set(partitionName(cut), cut.newStart)
+    for (const deletion of deletions) this.#starts.set(partitionName(deletion), deletion.newStart)
   }
 
   async #readOffsets(): Promise<Committed[]> {

@@ -140,7 +140,7 @@ describe('a handler that blocks the event loop beyond its lock', { tags: 'ci' },
     'and returns does not make a later job with the same id count as done',
     inWorld(async (world) => {
       await world.open('q')
-      const limits = { jobBytesMax: 10_000, letterBytesMax: 10_000 }
+      const limits = { jobBytesMax: 10_000, deadLetterBytesMax: 10_000 }
       const store = new JobStore(world.client(), layoutOf('q'), limits)
       const addSuspect = (value: string) =>
         store.add({ ...newJob('same', Buffer.from(JSON.stringify(value))), interruptions: 2 })

@@ -1,18 +1,20 @@
 /**
- * Decides what becomes of each delivered job.
+ * Decides what happens to each delivered job: run, retry, requeue or dead letter.
  *
- * One rule keeps every job: **a delivery is accepted only when its job is done, or when a copy of it
- * is acknowledged** in one of the queue's topics. Otherwise the broker delivers it again.
+ * One rule prevents job loss: **a record is acknowledged with ACCEPT only when its job is done, or
+ * when a new copy of it is stored** in one of the queue's topics. Otherwise the broker redelivers
+ * it.
  *
- * A broker gives a record up after a few deliveries. So a job runs only at the first delivery of its
- * record. One that comes again was *interrupted*, and is written anew with that fact counted.
+ * A broker drops a record at its delivery limit. So a job runs only at the first delivery of its
+ * record. A redelivery means that the job was interrupted, as by a crash: the worker writes a new
+ * copy with `interruptions` incremented.
  */
 import { setMaxListeners } from 'node:events'
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import type { Timer } from '../../io/index.ts'
 import type { Codec, Handler, RateLimit } from '../api.ts'
 import { QueueError } from '../errors.ts'
-import { Gate } from '../state/gate.ts'
+import { AdmissionGate } from '../state/gate.ts'
 import { Scheduler } from '../state/scheduler.ts'
 import type { SharedState } from '../state/shared-state.ts'
 import { jobOf } from '../storage/job-record.ts'
@@ -46,9 +48,9 @@ export interface WorkerOptions<T> {
 }
 
 const PAUSE_MS_MAX = 3_600_000
-/** A job with so many interruptions may be what crashes the process, so it runs alone. */
+/** A job with this many interruptions is suspected of crashing the process, so it runs alone. */
 const SUSPECT_INTERRUPTIONS = 2
-/** With so many it is a dead letter. */
+/** With this many interruptions a job becomes a dead letter. */
 const INTERRUPTIONS_MAX = 5
 
 export class Worker<T> {
@@ -60,22 +62,22 @@ export class Worker<T> {
   readonly #slots: Slots
   readonly #writeCheck: WriteCheck
   readonly #finished: FinishedJobs
-  readonly #gate: Gate
+  readonly #gate: AdmissionGate
   /** Delivered and not started, fewest interruptions first. While there are any, nothing is fetched. */
   readonly #waiting: Task[] = []
   readonly #attempts = new Set<Attempt<T>>()
-  /** Each gives a permit of the rate limit back. */
+  /** Each returns one permit of the rate limit when it fires. */
   readonly #rateTimers = new Set<Timer>()
   /** The deliveries whose handler has begun, and so has used a permit. */
   readonly #begun = new WeakSet<Delivery>()
-  /** The long jobs of which the program has been told. */
-  readonly #holdingUp = new WeakSet<Delivery>()
+  /** The long jobs that were already reported as HELD_UP. */
+  readonly #reportedAsBlocking = new WeakSet<Delivery>()
   #reportedDone: Promise<void> = Promise.resolve()
-  /** Tasks that wait for the gate's verdict. */
+  /** Tasks that wait for {@link AdmissionGate.admit}. */
   #admittingCount = 0
-  /** Tasks that have started, and whose acceptance the leader has not answered. */
+  /** Tasks that have started, and whose ACCEPT the leader has not confirmed yet. */
   #activeCount = 0
-  /** Those of them beside which no handler may start. */
+  /** The active tasks that must run alone. */
   #exclusiveCount = 0
 
   constructor(
@@ -86,27 +88,27 @@ export class Worker<T> {
   ) {
     const { client, layout } = store
     const context = { store, report, stopping: this.#stop.signal }
-    // Every part, and every job that waits for the cluster, listens to it.
+    // Every background loop, and every job that waits for the cluster, listens to this signal.
     setMaxListeners(0, context.stopping)
     this.#context = context
     this.#options = { ...options, clock: client.io.clock }
     this.#slots = new Slots(options.concurrency, options.rateLimit?.jobs)
     this.#finished = new FinishedJobs(client.io.clock)
     this.#writeCheck = new WriteCheck(context, options.queue, () => this.#dispatch())
-    this.#gate = new Gate(context, shared, () => this.#dispatch())
-    const sink = {
+    this.#gate = new AdmissionGate(context, shared, () => this.#dispatch())
+    const callbacks = {
       slots: this.#slots,
       receive: this.#receive,
-      onIdleBehind: this.#onIdleBehind,
-      onTrouble: this.#writeCheck.repeat,
-      onJoining: this.#gate.noteMember,
+      onBlockedByLongJob: this.#onBlockedByLongJob,
+      onFailure: this.#writeCheck.recheck,
+      onJoining: this.#gate.addMember,
     }
     const { topic: other, now } = options.queue
     const topics = other === undefined ? [layout.name] : [layout.name, other]
     this.#left = Promise.all([
       ...topics.map((topic) =>
         keepRunning(context, `take jobs from topic '${topic}'`, () =>
-          new Subscription(context, topic, sink).run(),
+          new Subscription(context, topic, callbacks).run(),
         ),
       ),
       keepRunning(context, `move the delayed jobs of queue '${layout.name}'`, () =>
@@ -132,7 +134,7 @@ export class Worker<T> {
     await Promise.all(Array.from(this.#attempts, ({ outcome }) => outcome))
   }
 
-  /** After {@link stop}: aborts the running jobs and writes them back as they came. */
+  /** After {@link stop}: aborts the running jobs and requeues them unchanged. */
   handBack(): void {
     for (const attempt of this.#attempts) attempt.handBack()
   }
@@ -146,9 +148,10 @@ export class Worker<T> {
     }
     const interrupted = tasks.filter(({ delivery }) => delivery.deliveryCount > 1)
     for (const [index, task] of interrupted.sort(byInterruptions).entries()) {
-      // Suspects run one by one in this order, so those behind the first had not begun.
-      const isCounted = index === 0 || !isSuspect(task)
-      // A handler that crashed the process before this is accepted would cost another delivery.
+      // Suspected poison jobs run one at a time in this order, so only the first can have started.
+      const isCounted = index === 0 || !isPoisonSuspect(task)
+      // Exclusive: if a handler crashed the process before this ACCEPT, it would cost another
+      // delivery.
       this.#start(task, true, () => this.#recover(task, isCounted))
     }
     this.#waiting.push(...tasks.filter(({ delivery }) => delivery.deliveryCount <= 1))
@@ -156,10 +159,10 @@ export class Worker<T> {
     this.#dispatch()
   }
 
-  readonly #onIdleBehind = (delivery: Delivery): void => {
-    if (this.#holdingUp.has(delivery)) return
+  readonly #onBlockedByLongJob = (delivery: Delivery): void => {
+    if (this.#reportedAsBlocking.has(delivery)) return
     reportIfHeldUp(this.#context, { delivery, job: this.#jobOf(delivery) }).then(
-      (isReported) => isReported && this.#holdingUp.add(delivery),
+      (isReported) => isReported && this.#reportedAsBlocking.add(delivery),
       () => {}, // The session calls again at its next renewal.
     )
   }
@@ -177,16 +180,16 @@ export class Worker<T> {
       if (!stopping.aborted && !this.#mayRun(task)) break
       const next = task
       this.#waiting.shift()
-      // A release would look like an interruption to the next worker.
+      // When stopping, requeue a copy: after a RELEASE the next worker would count an interruption.
       if (stopping.aborted) this.#start(next, false, () => this.#requeue(next, next.job))
-      else this.#start(next, isSuspect(next), () => this.#run(next))
+      else this.#start(next, isPoisonSuspect(next), () => this.#run(next))
     }
     const isHeldUp = this.#waiting.length > 0 || this.#exclusiveCount > 0 || this.#gate.isPaused
-    this.#slots.setOpen(!stopping.aborted && !isHeldUp && this.#writeCheck.isPassed)
+    this.#slots.setOpen(!stopping.aborted && !isHeldUp && this.#writeCheck.isWritable)
   }
 
   #mayRun(task: Task): boolean {
-    if (isSuspect(task)) return this.#activeCount === 0
+    if (isPoisonSuspect(task)) return this.#activeCount === 0
     const runningCount = this.#attempts.size + this.#admittingCount
     return this.#exclusiveCount === 0 && runningCount < this.#options.concurrency
   }
@@ -198,17 +201,21 @@ export class Worker<T> {
     if (isExclusive) this.#exclusiveCount += 1
     void work().then(async () => {
       const accepted = delivery.accept()
-      // The next fetch carries the acceptance, so it need not wait for it.
+      // Free the slot now, so that the next fetch can carry the ACCEPT.
       this.#slots.release(1, this.#begun.has(delivery) ? 0 : 1)
       if (await accepted) this.#finished.confirm(task)
-      else if (isSuspect(task) && this.#finished.isDone(task)) this.#reportDone(task)
+      else if (isPoisonSuspect(task) && this.#finished.isDone(task)) this.#reportDone(task)
       this.#activeCount -= 1
       if (isExclusive) this.#exclusiveCount -= 1
       this.#dispatch()
     })
   }
 
-  /** A handler that blocks beyond its lock would go from worker to worker, and end as a dead letter. */
+  /**
+   * Tells the other workers that a job is done although its lock had expired. Otherwise a handler
+   * that blocks for longer than the lock would run on one worker after another, and end as a dead
+   * letter.
+   */
   #reportDone({ job }: Task): void {
     this.#reportedDone = this.#reportedDone.then(() => this.#gate.reportDone(job))
   }
@@ -232,7 +239,7 @@ export class Worker<T> {
     this.#attempts.delete(attempt)
     if (outcome.kind === 'done') this.#finished.add(task, true)
     if (outcome.kind === 'handed back') await this.#requeue(task, job)
-    // After a lost lock the job runs again anyway, and its signal may be why it has failed.
+    // After a lost lock the job is redelivered anyway, and the abort may have caused the failure.
     if (outcome.kind !== 'failed' || delivery.isLost) return
     if (await this.#retry(task, outcome.cause)) this.#finished.add(task, false)
   }
@@ -272,7 +279,7 @@ export class Worker<T> {
   }
 
   async #recover(task: Task, isCounted: boolean): Promise<boolean> {
-    if (isSuspect(task) && (await this.#gate.isReportedDone(task.job))) return true
+    if (isPoisonSuspect(task) && (await this.#gate.isReportedDone(task.job))) return true
     const job = { ...task.job, interruptions: task.job.interruptions + (isCounted ? 1 : 0) }
     if (job.interruptions < INTERRUPTIONS_MAX) return this.#requeue(task, job)
     const error = `The job was interrupted ${job.interruptions} times, at last while it ran alone. It may crash or block its process`
@@ -295,7 +302,7 @@ export class Worker<T> {
   }
 }
 
-function isSuspect({ job }: Task): boolean {
+function isPoisonSuspect({ job }: Task): boolean {
   return job.interruptions >= SUSPECT_INTERRUPTIONS
 }
 

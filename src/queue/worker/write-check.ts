@@ -1,51 +1,55 @@
 /**
- * Says whether a worker could store a copy of a job. While it cannot, it takes none: each job that it
- * took and lost would be one delivery nearer to the broker's limit.
+ * Checks whether the queue's topics are writable. While they are not, the worker fetches no jobs:
+ * it could not requeue them, and each redelivery brings a job closer to the broker's delivery
+ * limit.
  */
 import { pause, sleep } from '../../io/index.ts'
 import { checkWritable, isTopicMissing, setUpQueue } from '../storage/setup.ts'
 import type { SetupOptions } from '../storage/setup.ts'
-import { Retries } from './retries.ts'
+import { RetryTracker } from './retries.ts'
 import type { WorkerContext } from './retries.ts'
 
 /** A write that takes longer is probably being retried. */
 const SLOW_WRITE_MS = 1_000
-/** A topic that is missing for this long is gone, and not just unknown to one broker. */
+/** A topic that is missing for this long was deleted, and is not just unknown to one broker. */
 const MISSING_MS = 1_000
 
 export class WriteCheck {
   readonly #context: WorkerContext
   readonly #setup: SetupOptions
   readonly #onChange: () => void
-  readonly #checkRetries: Retries
-  readonly #writeRetries: Retries
+  readonly #checkRetries: RetryTracker
+  readonly #writeRetries: RetryTracker
   #isChecking = false
   /** Something has failed since the present check began. */
   #isOutdated = false
   #missingSinceMs: number | null = null
   #slowWriteCount = 0
 
-  /** @param onChange is told when {@link isPassed} may have changed */
+  /** @param onChange called when {@link isWritable} may have changed */
   constructor(context: WorkerContext, setup: SetupOptions, onChange: () => void) {
     const { name } = context.store.layout
     this.#context = context
     this.#setup = setup
     this.#onChange = onChange
-    this.#checkRetries = new Retries(context, `take jobs of queue '${name}'`)
-    this.#writeRetries = new Retries(context, `write a job of queue '${name}' back`)
+    this.#checkRetries = new RetryTracker(context, `take jobs of queue '${name}'`)
+    this.#writeRetries = new RetryTracker(context, `write a job of queue '${name}' back`)
   }
 
-  get isPassed(): boolean {
+  get isWritable(): boolean {
     return !this.#isChecking && this.#slowWriteCount === 0
   }
 
-  /** Asks the cluster until the topics can be written. It creates those that are gone. */
-  readonly repeat = (): void => {
+  /** Polls the metadata until the topics are writable. Recreates topics that were deleted. */
+  readonly recheck = (): void => {
     this.#isOutdated = true
     if (!this.#isChecking) void this.#check()
   }
 
-  /** Tries until the copy is acknowledged or the lock is lost. To give up would be to lose the job. */
+  /**
+   * Retries `write` until it succeeds (true) or the job's lock is lost (false). Giving up earlier
+   * could lose the job.
+   */
   async write(lock: { readonly isLost: boolean }, write: () => Promise<void>): Promise<boolean> {
     const { clock } = this.#context.store.client.io
     let isSlow = false
@@ -59,7 +63,7 @@ export class WriteCheck {
           await write()
           return true
         } catch (error) {
-          if (!lock.isLost) await sleep(clock, this.#writeRetries.pauseMsAfter(error))
+          if (!lock.isLost) await sleep(clock, this.#writeRetries.onFailure(error))
         }
       }
       return false
@@ -81,18 +85,18 @@ export class WriteCheck {
     while (this.#isOutdated && !stopping.aborted) {
       this.#isOutdated = false
       try {
-        await this.#ask()
+        await this.#checkOnce()
       } catch (error) {
         this.#isOutdated = true
         if (stopping.aborted) break
-        await pause(store.client.io.clock, this.#checkRetries.pauseMsAfter(error), stopping)
+        await pause(store.client.io.clock, this.#checkRetries.onFailure(error), stopping)
       }
     }
     this.#isChecking = false
     this.#onChange()
   }
 
-  async #ask(): Promise<void> {
+  async #checkOnce(): Promise<void> {
     const { store, stopping } = this.#context
     const { client, layout } = store
     try {

@@ -3,7 +3,7 @@ import { counted, isoTime } from '../../../base/index.ts'
 import { bytesToJson } from '../../../client/decoding/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { checkQueueExists, readDeadLetters } from '../../../queue/index.ts'
-import type { Layout, StoredLetter } from '../../../queue/index.ts'
+import type { Layout, StoredDeadLetter } from '../../../queue/index.ts'
 import { examples, note, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
@@ -39,11 +39,11 @@ async function printLetters(
   if (!hasAny && format === 'text') note(`queue '${layout.name}' has no dead letters`)
 }
 
-function textLine({ job, timestampMs, error }: StoredLetter): string {
+function textLine({ job, timestampMs, error }: StoredDeadLetter): string {
   return oneLine([job.id, isoTime(timestampMs), counted(job.attempts, 'attempt'), error].join('  '))
 }
 
-function jsonLine({ job, timestampMs, error, stack }: StoredLetter): string {
+function jsonLine({ job, timestampMs, error, stack }: StoredDeadLetter): string {
   const { id, attempts, key, value } = job
   const contents = { key: bytesToJson(key), value: bytesToJson(value) }
   return JSON.stringify({ id, timestampMs, attempts, error, stack, ...contents })

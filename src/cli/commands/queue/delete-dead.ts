@@ -5,7 +5,7 @@ import {
   checkQueueExists,
   countDeadLetters,
   readDeadLetters,
-  takeOutLetters,
+  retryOrDeleteDeadLetters,
 } from '../../../queue/index.ts'
 import type { Layout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
@@ -50,7 +50,10 @@ async function deleteDead(
     return lossOf(layout, all.count)
   }
   if (!(await confirmed(options, findLoss))) return
-  const { count, notFound } = await takeOutLetters(client, layout, 'delete', { ids, ends })
+  const { count, notFound } = await retryOrDeleteDeadLetters(client, layout, 'delete', {
+    ids,
+    ends,
+  })
   if (options.format === 'json') printJson({ queue: layout.name, deleted: count, notFound })
   else printText(`Deleted ${counted(count, 'dead letter')} of queue '${layout.name}'`)
   noteNotFound(layout, notFound)

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { counted } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { takeOutLetters } from '../../../queue/index.ts'
+import { retryOrDeleteDeadLetters } from '../../../queue/index.ts'
 import type { Layout } from '../../../queue/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
@@ -33,7 +33,7 @@ async function retry(
   ids: readonly string[] | null,
   { format }: RetryOptions,
 ): Promise<void> {
-  const { count, notFound } = await takeOutLetters(client, layout, 'retry', { ids })
+  const { count, notFound } = await retryOrDeleteDeadLetters(client, layout, 'retry', { ids })
   if (format === 'json') printJson({ queue: layout.name, retried: count, notFound })
   else printText(`Put ${counted(count, 'dead letter')} back into queue '${layout.name}'`)
   noteNotFound(layout, notFound)

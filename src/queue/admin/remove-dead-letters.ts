@@ -1,7 +1,7 @@
-/** Retries and deletes dead letters so that calls of several processes do not disturb each other. */
+/** Retries or deletes dead letters under a lock, so that concurrent callers do not interfere. */
 import type { ClusterClient } from '../../client/index.ts'
 import { QueueError } from '../errors.ts'
-import { LetterLock } from '../state/letter-lock.ts'
+import { DeadLetterLock } from '../state/dead-letter-lock.ts'
 import { SharedState } from '../state/shared-state.ts'
 import { countDeadLetters, removeDeadLetters } from '../storage/dead-letters.ts'
 import { JobStore } from '../storage/job-store.ts'
@@ -9,50 +9,50 @@ import type { Layout } from '../storage/layout.ts'
 import { readSizeLimits } from '../storage/setup.ts'
 import { checkQueueExists } from './queues.ts'
 
-export interface LetterChoice {
+export interface DeadLetterSelection {
   /** Null: all. */
   readonly ids: readonly string[] | null
-  /** From `countDeadLetters`. Letters that have come since then stay. */
+  /** End offsets from `countDeadLetters`. Dead letters written after them are kept. */
   readonly ends?: readonly number[] | undefined
 }
 
 export interface Removal {
   readonly count: number
-  /** The ids that no letter has. */
+  /** The ids that match no dead letter. */
   readonly notFound: readonly string[]
 }
 
 /** For the command line and the console, which have no open queue. */
-export async function takeOutLetters(
+export async function retryOrDeleteDeadLetters(
   client: ClusterClient,
   layout: Layout,
   purpose: 'retry' | 'delete',
-  choice: LetterChoice,
+  choice: DeadLetterSelection,
 ): Promise<Removal> {
   await checkQueueExists(client, layout)
   const store = new JobStore(client, layout, await readSizeLimits(client, layout))
   const shared = new SharedState(client, layout)
   try {
-    return await takeOutInTurn(store, shared, purpose, choice)
+    return await removeUnderLock(store, shared, purpose, choice)
   } finally {
     await shared.close()
   }
 }
 
 /** Throws QueueError and the client's errors. */
-export async function takeOutInTurn(
+export async function removeUnderLock(
   store: JobStore,
   shared: SharedState,
   purpose: 'retry' | 'delete',
-  { ids, ends }: LetterChoice,
+  { ids, ends }: DeadLetterSelection,
 ): Promise<Removal> {
   const notFound = new Set(ids)
   // A call that has nothing to do creates no shared state.
   if (ids?.length === 0 || (await countDeadLetters(store.client, store.layout)).count === 0) {
     return { count: 0, notFound: [...notFound] }
   }
-  const lock = await LetterLock.acquire(shared).catch((error: unknown) => {
-    // The rights for the queue's three topics are enough for one caller at a time.
+  const lock = await DeadLetterLock.acquire(shared).catch((error: unknown) => {
+    // If ACLs deny the shared state, go on without the lock. That is safe for a single caller.
     if (error instanceof QueueError && error.code === 'NOT_ALLOWED') return null
     throw error
   })

@@ -1,15 +1,15 @@
-/** Lets one caller at a time, of all processes, take dead letters out. */
+/** A distributed lock that lets only one caller at a time retry or delete dead letters. */
 import { randomUuid } from '../../base/index.ts'
 import { repeat } from '../../io/index.ts'
 import { QueueError } from '../errors.ts'
 import type { SharedState } from './shared-state.ts'
 
-/** A lock that was not renewed for this long, by the clock of whoever waits for it, is taken over. */
+/** A waiter takes over a lock that was not renewed for this long, measured on its own clock. */
 const TAKEOVER_MS = 15_000
 const RENEWAL_MS = 3_000
 const RETRY_MS = 100
 
-export class LetterLock {
+export class DeadLetterLock {
   readonly #shared: SharedState
   readonly #owner: string
   readonly #renewal: { cancel(): void }
@@ -22,19 +22,19 @@ export class LetterLock {
     this.#renewal = repeat(shared.client.io.clock, RENEWAL_MS, renew)
   }
 
-  /** Waits for as long as another caller lives and holds the lock. Throws QueueError. */
-  static async acquire(shared: SharedState): Promise<LetterLock> {
+  /** Waits for as long as another caller holds the lock and renews it. Throws QueueError. */
+  static async acquire(shared: SharedState): Promise<DeadLetterLock> {
     const { client } = shared
     const owner = randomUuid((size) => client.io.entropy.randomBytes(size))
     let version: number | null = null
     while (!(await shared.commit('lockLetters', { owner, version }))) {
       const seen = shared.current?.letterLock?.version
       const endMs = client.nowMs() + TAKEOVER_MS
-      const isSilent = () => seen !== undefined && shared.current?.letterLock?.version === seen
-      while (isSilent() && client.nowMs() < endMs) await client.pause(RETRY_MS)
-      version = isSilent() ? (seen ?? null) : null
+      const isUnrenewed = () => seen !== undefined && shared.current?.letterLock?.version === seen
+      while (isUnrenewed() && client.nowMs() < endMs) await client.pause(RETRY_MS)
+      version = isUnrenewed() ? (seen ?? null) : null
     }
-    return new LetterLock(shared, owner)
+    return new DeadLetterLock(shared, owner)
   }
 
   /** Renews the lock. Throws QueueError if another caller has taken it over. */
@@ -44,7 +44,7 @@ export class LetterLock {
     throw new QueueError('UNAVAILABLE', message)
   }
 
-  /** Never rejects: a lock that stays is taken over. */
+  /** Never rejects: if the release fails, the next caller takes the lock over after the timeout. */
   async release(): Promise<void> {
     this.#renewal.cancel()
     await this.#shared.commitIfOpen('unlockLetters', { owner: this.#owner }).catch(() => {})
