@@ -1,8 +1,8 @@
 /** Runs many seeds of one profile. It shrinks each seed that fails, and prints how to repeat it. */
 import { execFileSync } from 'node:child_process'
 import { Violation } from './violation.ts'
-import { Trace } from '../src/world/index.ts'
-import type { World } from '../src/world/index.ts'
+import { failureOf, Trace } from '../src/world/index.ts'
+import type { RunBounds, World } from '../src/world/index.ts'
 
 /** Limits what a seed draws, to shrink a failing run. */
 export interface ProfileBounds {
@@ -22,15 +22,25 @@ export interface Outcome {
   readonly lastLines: readonly string[]
 }
 
-export function outcomeOf(world: World, starts: number, failure: Error | null): Outcome {
-  return {
-    hash: world.trace.hash,
-    virtualMs: world.nowMs,
-    events: world.eventCount,
-    starts,
-    failure,
-    lastLines: world.trace.lines,
-  }
+interface Run {
+  readonly world: World
+  /** How often a node or a program has started. */
+  readonly starts: number
+  readonly counts?: Readonly<Record<string, number>>
+}
+
+/** Runs the world until the script has ended, or something has failed. */
+export async function runToEnd(
+  run: Run,
+  script: () => Promise<void>,
+  bounds: RunBounds,
+): Promise<Outcome> {
+  return outcomeOf(run, await failureOf(() => run.world.settle(script(), bounds)))
+}
+
+export function outcomeOf({ world, starts, counts = {} }: Run, failure: Error | null): Outcome {
+  const { trace, nowMs: virtualMs, eventCount: events } = world
+  return { hash: trace.hash, virtualMs, events, starts, counts, failure, lastLines: trace.lines }
 }
 
 /** A profile of the simulator. `draw` turns a seed into settings, and `run` runs them. */

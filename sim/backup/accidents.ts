@@ -125,7 +125,7 @@ export class Accidents {
   async #goodReport(life: Life, sinceMs: number): Promise<ArchiverReport> {
     const scene = this.#scene
     let report: ArchiverReport | null = null
-    await life.user.until(`the status of ${life.name} is good`, async () => {
+    await life.user.poller.retry(`a good status of ${life.name}`, async () => {
       const askedMs = scene.wallMs
       report = await life.report()
       if (report === null || report.point === null || report.troubles.length > 0) return false

@@ -77,9 +77,9 @@ export class Life {
       if (disks === null) await node.format()
       else node.machine.volume.restore(present(disks[index], 'each node has a disk'))
     }
-    for (const node of cluster.nodes) node.start()
+    cluster.start()
     user.scene.spawn(keepRunning(cluster, user.client.process, () => this.#isOver))
-    await user.until(`${this.name} is up`, () => cluster.nodes.every(({ isUp }) => isUp))
+    await user.poller.until(`the start of ${this.name}`, () => cluster.isUp)
     await createTopic(user, LEDGER.topic, 1, {})
   }
 
@@ -125,7 +125,7 @@ export class Life {
     this.#isOver = true
     await Promise.all(this.cluster.nodes.map(async (node) => node[how]()))
     const disks = disksOf(this.cluster)
-    for (const node of this.cluster.nodes) node.powerCut()
+    this.cluster.powerCut()
     return disks
   }
 }

@@ -1,13 +1,12 @@
 /** What all parts of a run of the backup profile share. */
 import type { Prng } from '../../src/base/index.ts'
 import type { SimClient } from '../client.ts'
-import { Cluster } from '../cluster/cluster.ts'
-import type { ClusterNode } from '../cluster/cluster.ts'
+import type { Cluster, ClusterNode } from '../cluster/cluster.ts'
 import type { NodePlan } from '../cluster/profile.ts'
+import { ClusterScene } from '../cluster/scene.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Machine, World } from '../index.ts'
-import { Violation } from '../violation.ts'
+import { Poller } from '../poller.ts'
 import type { BackupProfile } from './profile.ts'
 import { BackupShadow } from './shadow.ts'
 import type { Act } from './shadow.ts'
@@ -16,28 +15,17 @@ const REQUEST_MS = 6_000
 /** After the last fault, a cluster must recover and write an exact point within this time. */
 const RECOVERY_MS_MAX = 60_000
 
-export class Scene {
-  readonly world: World
-  readonly profile: BackupProfile
-  /** The original cluster. */
-  readonly cluster: Cluster
+/** Its `cluster` is the original one. */
+export class Scene extends ClusterScene<BackupProfile> {
   readonly shadow = new BackupShadow()
-  readonly counts: Record<string, number> = {}
   /** The machine of all clients. Its clock is true. */
-  readonly users: Machine
+  readonly users = this.world.machine('users')
   /** The clients finish what they are doing, and begin nothing new. */
   isOver = false
   /** When a fault first struck that can hold up a reading. */
   firstDelayMs = Infinity
   /** Called whenever a client of the original cluster gets an answer. */
   onAnswered: (nodeId: number) => void = () => {}
-
-  constructor(world: World, profile: BackupProfile) {
-    this.world = world
-    this.profile = profile
-    this.cluster = new Cluster(world, profile)
-    this.users = world.machine('users')
-  }
 
   get wallMs(): number {
     return this.users.wallMs
@@ -49,21 +37,13 @@ export class Scene {
     client.onAnswered = (nodeId) => this.onAnswered(nodeId)
     return new User(this, client, this.cluster)
   }
-
-  count(what: string, times = 1): void {
-    this.counts[what] = (this.counts[what] ?? 0) + times
-  }
-
-  /** Lets a loop run beside the others. If it throws, the seed fails. */
-  spawn(loop: Promise<unknown>): void {
-    loop.catch((error: unknown) => this.world.fail(error))
-  }
 }
 
 /** A client that notes when it has done what. */
 export class User extends Router {
   readonly scene: Scene
   readonly prng: Prng
+  readonly poller: Poller
 
   constructor(scene: Scene, client: SimClient, { nodes }: Cluster) {
     super(
@@ -72,6 +52,11 @@ export class User extends Router {
     )
     this.scene = scene
     this.prng = scene.world.prng(client.process.name)
+    this.poller = new Poller(scene.world, {
+      timeoutMs: RECOVERY_MS_MAX,
+      intervalMs: 200,
+      sleep: (delayMs) => this.pause(delayMs),
+    })
   }
 
   /** An act that begins now. */
@@ -90,16 +75,6 @@ export class User extends Router {
 
   pause(fromMs: number, toMs = fromMs): Promise<void> {
     return this.client.sleep(this.prng.int(fromMs, toMs))
-  }
-
-  async until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-    const { world } = this.scene
-    const endMs = world.nowMs + RECOVERY_MS_MAX
-    while (!(await condition())) {
-      if (world.nowMs > endMs)
-        throw new Violation('liveness', `a minute is too short until ${what}`)
-      await this.pause(200)
-    }
   }
 }
 

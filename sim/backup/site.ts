@@ -94,9 +94,9 @@ export class Site {
       points.find(({ id }) => id === this.#report?.point.id),
       'the restored point',
     )
-    for (const node of nodes) node.start()
+    this.#cluster.start()
     const endMs = scene.world.nowMs + START_MS_MAX
-    while (!nodes.every(({ isUp }) => isUp)) {
+    while (!this.#cluster.isUp) {
       const problem = nodes.find(({ isAlive }) => !isAlive)?.lastProblem?.message
       if (problem !== undefined || scene.world.nowMs > endMs) {
         throw new Violation('restored start', `point ${point.id}: ${problem ?? 'a node is not up'}`)
@@ -106,7 +106,7 @@ export class Site {
     const { image } = present(nodes[0]?.running, 'the node is up').metadata
     await checkRestored(this.#user, image, momentOf(scene, point, 'the restore'))
     for (const node of nodes) checkInvariants(present(node.running, 'the node is up'))
-    for (const node of nodes) node.kill()
+    this.#cluster.kill()
     scene.count(
       nodes.length === scene.cluster.nodes.length ? 'restores' : 'restores to another size',
     )

@@ -7,7 +7,7 @@ import { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { drawCluster, LOG_DIR } from './profile.ts'
 import { runCluster } from './run.ts'
-import type { ClusterRun } from './run.ts'
+import type { ClusterScenario } from './run.ts'
 import { slow } from './slow.ts'
 import type { SlowProfile } from './slow.ts'
 
@@ -39,7 +39,7 @@ test(
 
 describe('a sabotaged run fails with', { tags: 'ci' }, () => {
   /** Runs three-node clusters with the sabotage and no faults. Returns the checkers that failed. */
-  async function complaints(sabotage: (run: ClusterRun) => void): Promise<string[]> {
+  async function complaints(sabotage: (run: ClusterScenario) => void): Promise<string[]> {
     const found = new Set<string>()
     const seeds = Array.from({ length: 40 }, (_, seed) => seed)
     const three = seeds.map((seed) => drawCluster(seed)).filter(({ nodes }) => nodes.length === 3)
@@ -53,7 +53,8 @@ describe('a sabotaged run fails with', { tags: 'ci' }, () => {
   test('a replica whose bytes differ from the others', async () => {
     const found = await complaints((run) => {
       run.beforeComparison = () => {
-        const { volume } = (run.cluster.nodes[0] as ClusterRun['cluster']['nodes'][number]).machine
+        const { volume } = (run.cluster.nodes[0] as ClusterScenario['cluster']['nodes'][number])
+          .machine
         for (const path of ['apples-0', 'apples-1', 'pears-0'].map(
           (name) => `${LOG_DIR}/${name}/00000000000000000000.log`,
         )) {
@@ -67,7 +68,7 @@ describe('a sabotaged run fails with', { tags: 'ci' }, () => {
 
   test('a node that never comes back', async () => {
     const found = await complaints((run) => {
-      const node = run.cluster.nodes[0] as ClusterRun['cluster']['nodes'][number]
+      const node = run.cluster.nodes[0] as ClusterScenario['cluster']['nodes'][number]
       node.start = () => {
         node.starts += 1
       }
@@ -95,7 +96,7 @@ describe('a sabotaged run fails with', { tags: 'ci' }, () => {
         }),
     ],
   ])('a node in which something %s', async (message, onServing) => {
-    const sabotage = ({ cluster }: ClusterRun): void => {
+    const sabotage = ({ cluster }: ClusterScenario): void => {
       for (const node of cluster.nodes) node.onServing = onServing
     }
     const { failure } = await runCluster({ ...drawCluster(3), faultKinds: [] }, { sabotage })

@@ -1,6 +1,10 @@
 import { DiskError } from '../../src/io/index.ts'
 import type { Io } from '../../src/io/index.ts'
-import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
+import {
+  METADATA_VERSION,
+  METADATA_VERSION_LATEST,
+  metadataRecord,
+} from '../../src/metadata/index.ts'
 import type { MetadataRecord } from '../../src/metadata/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
@@ -202,7 +206,35 @@ export class Cluster {
     return this.nodes.reduce((sum, { starts }) => sum + starts, 0)
   }
 
+  get isUp(): boolean {
+    return this.nodes.every(({ isUp }) => isUp)
+  }
+
   node(id: number): ClusterNode | null {
     return this.nodes.find((node) => node.id === id) ?? null
   }
+
+  async format(records: readonly MetadataRecord[] = []): Promise<void> {
+    for (const node of this.nodes) await node.format(records)
+  }
+
+  /** Starts the nodes that are dead, unless the nemesis holds them. */
+  start(): void {
+    for (const node of this.nodes) if (!node.isAlive && !node.isHeld) node.start()
+  }
+
+  kill(): void {
+    for (const node of this.nodes) node.kill()
+  }
+
+  powerCut(): void {
+    for (const node of this.nodes) node.powerCut()
+  }
+}
+
+/** The records that turn features on when a node is formatted. Level 0 needs none. */
+export function featureRecords(levels: Readonly<Record<string, number>>): MetadataRecord[] {
+  return Object.entries(levels)
+    .filter(([, featureLevel]) => featureLevel > 0)
+    .map(([name, featureLevel]) => metadataRecord('featureLevel', { name, featureLevel }))
 }

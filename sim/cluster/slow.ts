@@ -22,7 +22,7 @@ import { electLeaders, reassign } from './operations/admin.ts'
 import { operations } from './operations/index.ts'
 import { describeCluster, drawCluster, SLOW_FAULT_KINDS, withDefaultTimeouts } from './profile.ts'
 import type { ClusterProfile } from './profile.ts'
-import { ClusterRun } from './run.ts'
+import { ClusterScenario } from './run.ts'
 import { playPauses, playSlowTurns } from './stalls.ts'
 import { Scene } from './transactions/scene.ts'
 
@@ -74,17 +74,16 @@ function drawReplicated(seed: number): ClusterProfile {
   return profile.nodes.length > 1 ? profile : drawReplicated(seed + 1_000_000)
 }
 
-async function runSlow(profile: ClusterProfile, { trace }: { trace: Trace }): Promise<Outcome> {
-  const run = new ClusterRun(profile, trace, OPERATIONS)
-  const { world, cluster } = run
+function runSlow(profile: ClusterProfile, { trace }: { trace: Trace }): Promise<Outcome> {
+  const scenario = new ClusterScenario(profile, trace, OPERATIONS)
+  const { world, cluster } = scenario
   const check = (): void => {
     checkNobodyIsRemoved(cluster)
     world.schedule(CHECK_MS, 'check that nobody is removed', check)
   }
   check()
-  run.beforeComparison = check
-  const failure = await run.toEnd()
-  return outcomeOf(world, cluster.starts, failure)
+  scenario.beforeComparison = check
+  return scenario.run()
 }
 
 async function runStory(profile: SlowProfile, { trace }: { trace: Trace }): Promise<Outcome> {
@@ -92,7 +91,7 @@ async function runStory(profile: SlowProfile, { trace }: { trace: Trace }): Prom
   const scene = new Scene({ nodes: 3, hasDefaultTimeouts: true, seed, trace })
   const script = () => (story === 'pauses' ? playPauses(scene, faults) : playSlowTurns(scene))
   const failure = await failureOf(() => scene.play(script))
-  return outcomeOf(scene.world, scene.cluster.starts, failure)
+  return outcomeOf({ world: scene.world, starts: scene.cluster.starts }, failure)
 }
 
 export function checkNobodyIsRemoved({ nodes }: Cluster): void {

@@ -2,11 +2,10 @@
 import type { Prng } from '../../src/base/index.ts'
 import { LogError, verifyLogDir } from '../../src/log/index.ts'
 import { scrub } from '../../src/log/maintenance.ts'
-import { failureOf } from '../../src/world/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { World } from '../index.ts'
 import type { Trace } from '../index.ts'
-import { outcomeOf } from '../seeds.ts'
+import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { checkCompacted, consume, History } from './history.ts'
@@ -20,25 +19,20 @@ const QUIET_MS = 20_000
 const CLEANING_MS_MAX = 200_000
 const CRASH_CALLS = [['rename'], ['syncDirectory'], ['sync', 'write', 'rename']] as const
 
-export async function runCompaction(
+export function runCompaction(
   profile: CompactionProfile,
   { trace }: { readonly trace: Trace },
 ): Promise<Outcome> {
   const world = new World({ seed: profile.seed, trace })
   reportAssertions(world)
   const run = new CompactionRun(world, profile)
-  const failure = await failureOf(() => world.settle(run.scenario(), { forMs: 3_600_000 }))
-  return outcomeOf(
-    world,
-    run.replicas.reduce((sum, { starts }) => sum + starts, 0),
-    failure,
-  )
+  return runToEnd(run, () => run.play(), { forMs: 3_600_000 })
 }
 
 class CompactionRun {
+  readonly world: World
   /** The first one leads. */
   readonly replicas: Replica[]
-  readonly #world: World
   readonly #profile: CompactionProfile
   readonly #prng: Prng
   readonly #writers: Writers
@@ -49,7 +43,7 @@ class CompactionRun {
   #awayFor = 0
 
   constructor(world: World, profile: CompactionProfile) {
-    this.#world = world
+    this.world = world
     this.#profile = profile
     this.#prng = world.prng('scenario')
     this.#writers = new Writers(world.prng('writers'), profile.keys)
@@ -59,7 +53,11 @@ class CompactionRun {
     )
   }
 
-  async scenario(): Promise<void> {
+  get starts(): number {
+    return this.replicas.reduce((sum, { starts }) => sum + starts, 0)
+  }
+
+  async play(): Promise<void> {
     const { operations, faults } = this.#profile
     const prng = this.#prng
     for (const replica of this.replicas) await replica.start()
@@ -112,7 +110,7 @@ class CompactionRun {
     const kind = prng.pick(
       this.#inSync.length > 1 ? ([...kinds, 'away', 'failover', 'rot'] as const) : kinds,
     )
-    this.#world.note(`nemesis: ${kind} of ${replica.machine.name}`)
+    this.world.note(`nemesis: ${kind} of ${replica.machine.name}`)
     if (kind === 'crash') await this.#crash(replica)
     else if (kind === 'diskFull') await this.#fillDisk(replica)
     else if (kind === 'uncommitted') await this.#appendAndTruncate(replica)
@@ -193,7 +191,7 @@ class CompactionRun {
     for (let tries = 0; log.damage[0] !== undefined && tries < 10; tries++) {
       await log.repair(log.damage[0], source.fetch).catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
-        this.#world.note(`repair failed: ${error.message}`)
+        this.world.note(`repair failed: ${error.message}`)
         return this.#sleep(500)
       })
     }
@@ -244,6 +242,6 @@ class CompactionRun {
   }
 
   #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => void this.#world.schedule(delayMs, 'scenario', resolve))
+    return new Promise((resolve) => void this.world.schedule(delayMs, 'scenario', resolve))
   }
 }

@@ -7,8 +7,7 @@ import { snapshotOffsetOf } from '../../src/log/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { Trace, World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
-import { failureOf } from '../../src/world/index.ts'
-import { outcomeOf } from '../seeds.ts'
+import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { runMachine } from './machine-program.ts'
@@ -32,13 +31,9 @@ export interface RunOptions {
   readonly trace?: Trace
 }
 
-export async function runEmbedded(
-  profile: EmbeddedProfile,
-  options: RunOptions = {},
-): Promise<Outcome> {
+export function runEmbedded(profile: EmbeddedProfile, options: RunOptions = {}): Promise<Outcome> {
   const run = new EmbeddedRun(profile, options)
-  const failure = await run.toEnd()
-  return outcomeOf(run.world, run.starts, failure)
+  return runToEnd(run, () => run.play(), { forMs: RUN_MS_MAX })
 }
 
 export class EmbeddedRun {
@@ -72,12 +67,7 @@ export class EmbeddedRun {
     this.#faultsLeft = profile.faults
   }
 
-  /** Runs the seed. Resolves with its failure, or null. */
-  toEnd(): Promise<Error | null> {
-    return failureOf(() => this.world.settle(this.#scenario(), { forMs: RUN_MS_MAX }))
-  }
-
-  async #scenario(): Promise<void> {
+  async play(): Promise<void> {
     for (let idle = 0; this.#operationsLeft > 0;) {
       const before = this.#operationsLeft
       await this.#life()

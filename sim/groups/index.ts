@@ -1,12 +1,12 @@
 import type { Simulation } from '../seeds.ts'
 import { describeGroups, drawGroups } from './profile.ts'
 import type { GroupsProfile } from './profile.ts'
-import { runGroups } from './run.ts'
+import { GroupsScenario } from './run.ts'
 
 /** A cluster with one consumer group (KIP-848) and one share group (KIP-932). */
 export const groups: Simulation<GroupsProfile> = {
   name: 'groups',
   draw: drawGroups,
   describe: describeGroups,
-  run: runGroups,
+  run: (profile, { trace }) => new GroupsScenario(profile, trace).run(),
 }

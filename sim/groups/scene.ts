@@ -3,10 +3,9 @@ import type { Prng, TopicPartition, Uuid } from '../../src/base/index.ts'
 import type { SendOptions } from '../../src/rpc/index.ts'
 import type { Message } from '../../src/wire/index.ts'
 import type { Reply, SimClient } from '../client.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import { ClusterScene } from '../cluster/scene.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'
-import type { Machine, World } from '../index.ts'
 import type { GroupsProfile } from './profile.ts'
 
 export const CONSUMER_GROUP = 'billing'
@@ -35,40 +34,20 @@ export function byTopic(keys: Iterable<string>): { topic: string; partitions: nu
   return [...topics].map(([topic, all]) => ({ topic, partitions: all.map((one) => one.partition) }))
 }
 
-export class Scene {
-  readonly world: World
-  readonly profile: GroupsProfile
-  readonly cluster: Cluster
+export class Scene extends ClusterScene<GroupsProfile> {
   /** The topics, as far as their creation and growth were acknowledged. */
   readonly topics = new Map<string, { readonly id: Uuid; partitionCount: number }>()
-  readonly counts: Record<string, number> = {}
   /** The faults have ended, and all clients behave well. */
   isCalm = false
   /** Called whenever a client gets an answer. */
   onAnswered: (nodeId: number) => void = () => {}
-  readonly #machine: Machine
-
-  constructor(world: World, profile: GroupsProfile, cluster: Cluster) {
-    this.world = world
-    this.profile = profile
-    this.cluster = cluster
-    this.#machine = world.machine('groups')
-  }
+  readonly #machine = this.world.machine('groups')
 
   /** A new client, with connections of its own. */
   caller(name: string): Caller {
     const client = clientOf(this.#machine.process(name), REQUEST_MS)
     client.onAnswered = (nodeId) => this.onAnswered(nodeId)
     return new Caller(this, client, this.world.prng(name))
-  }
-
-  count(what: string, times = 1): void {
-    this.counts[what] = (this.counts[what] ?? 0) + times
-  }
-
-  /** Lets a loop run beside the others. If it throws, the seed fails. */
-  spawn(loop: Promise<unknown>): void {
-    loop.catch((error: unknown) => this.world.fail(error))
   }
 
   idOf(topic: string): Uuid {

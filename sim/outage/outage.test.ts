@@ -4,14 +4,14 @@ import { LOG_DIR } from '../cluster/profile.ts'
 import { Violation } from '../violation.ts'
 import { drawOutage } from './profile.ts'
 import { runOutage } from './run.ts'
-import type { OutageRun } from './run.ts'
+import type { OutageScenario } from './run.ts'
 
 test(
   'the checker reports a last leader whose disk has lost its records',
   { tags: 'long' },
   async () => {
     /** Deletes each partition that has durable records from its leader's disk. */
-    const empty = ({ cluster, shadow }: OutageRun): void => {
+    const empty = ({ cluster, shadow }: OutageScenario): void => {
       for (const { partition, leadership } of shadow.targets()) {
         const leader = cluster.node(leadership.leaderId)
         if (partition.floor > 0) {

@@ -8,5 +8,5 @@ export const overload: Simulation<OverloadProfile> = {
   name: 'overload',
   draw: drawOverload,
   describe: describeOverload,
-  run: (profile, { trace }) => new OverloadRun(profile, trace).toEnd(),
+  run: (profile, { trace }) => new OverloadRun(profile, trace).run(),
 }

@@ -3,18 +3,15 @@
  * Then work takes time, the loads begin, and a small client works beside them. When the loads end,
  * every client must get its answers, and the logs must hold what was acknowledged.
  */
-import type { Prng } from '../../src/base/index.ts'
 import { sleep } from '../../src/io/index.ts'
-import { Cluster } from '../cluster/cluster.ts'
 import { KAFKA_PORT } from '../cluster/profile.ts'
 import { checkReplicas } from '../cluster/replicas.ts'
+import { ClusterScene } from '../cluster/scene.ts'
 import { checkNobodyIsRemoved } from '../cluster/slow.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'
-import { failureOf, World } from '../index.ts'
-import type { SimProcess, Trace } from '../index.ts'
-import { poisonReturnedMemory } from '../poison.ts'
-import { outcomeOf } from '../seeds.ts'
+import type { Trace } from '../index.ts'
+import { outcomeOf, runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { checkAhead, checkMemory, checkSmallClient, Goodput } from './checks.ts'
@@ -35,31 +32,21 @@ const CHECK_MS = 100
 const SMALL_RECORD_BYTES = 100
 const SMALL_PAUSE_MS = 200
 
-export class OverloadRun implements Stage {
-  readonly world: World
-  readonly profile: OverloadProfile
-  readonly topic: LoadTopic
-  readonly prng: Prng
+export class OverloadRun extends ClusterScene<OverloadProfile> implements Stage {
+  readonly topic = new LoadTopic(this.profile.isSpread)
+  readonly prng = this.world.prng('loads')
   isLoading = false
   /** The worst that the checkers have seen, for the last line of the trace. */
   readonly worst = { memoryBytes: 0, aheadBytes: 0, smallClientMs: 0 }
   #goodput: Goodput | null = null
-  readonly #cluster: Cluster
-  readonly #inspector: SimProcess
-  readonly #counts: Record<string, number> = {}
+  readonly #inspector = this.world.machine('inspector').process('inspector')
   /** The names of the clients that still work, or wait for an answer. */
   readonly #busy = new Set<string>()
   #batchCount = 0
 
   constructor(profile: OverloadProfile, trace: Trace) {
-    poisonReturnedMemory()
-    this.profile = profile
-    this.world = new World({ seed: profile.seed, network: profile.network, trace })
-    this.prng = this.world.prng('loads')
-    this.topic = new LoadTopic(profile.isSpread)
-    this.#cluster = new Cluster(this.world, profile)
-    this.#inspector = this.world.machine('inspector').process('inspector')
-    for (const node of this.#cluster.nodes) {
+    super(profile, trace)
+    for (const node of this.cluster.nodes) {
       const meter: MemoryMeter = new MemoryMeter(() => {
         this.worst.memoryBytes = Math.max(this.worst.memoryBytes, meter.peakBytes)
         // The meter runs inside the node, which might catch the error.
@@ -69,19 +56,14 @@ export class OverloadRun implements Stage {
     }
   }
 
-  async toEnd(): Promise<Outcome> {
-    const { world } = this
-    const failure = await failureOf(() => world.settle(this.#scenario(), { forMs: RUN_MS_MAX }))
-    world.note(`the worst: ${JSON.stringify(this.worst)}`)
-    return { ...outcomeOf(world, this.#cluster.starts, failure), counts: this.#counts }
+  async run(): Promise<Outcome> {
+    const { failure } = await runToEnd(this, () => this.#play(), { forMs: RUN_MS_MAX })
+    this.world.note(`the worst: ${JSON.stringify(this.worst)}`)
+    return outcomeOf(this, failure)
   }
 
   newBatchId(): number {
     return this.#batchCount++
-  }
-
-  count(what: string): void {
-    this.#counts[what] = (this.#counts[what] ?? 0) + 1
   }
 
   served(kind: LoadKind, sizeBytes: number): void {
@@ -89,8 +71,8 @@ export class OverloadRun implements Stage {
     this.#goodput?.served(kind, sizeBytes, this.world.nowMs)
   }
 
-  async #scenario(): Promise<void> {
-    const { nodes } = this.#cluster
+  async #play(): Promise<void> {
+    const { nodes } = this.cluster
     await this.#prepare()
     const works = await this.#connectClients()
     for (const { machine } of nodes) machine.costs = COSTS
@@ -101,17 +83,16 @@ export class OverloadRun implements Stage {
     await this.#drain()
     for (const { machine } of nodes) machine.costs = null
     await this.#sleep(SETTLE_MS)
-    checkNobodyIsRemoved(this.#cluster)
+    checkNobodyIsRemoved(this.cluster)
     await this.#checkLogs()
   }
 
   async #prepare(): Promise<void> {
-    const { nodes } = this.#cluster
     const { budgetBytes, recordBytes, largeRecordBytes } = this.profile
-    for (const node of nodes) await node.format()
-    for (const node of nodes) node.start()
-    while (!nodes.every(({ isUp }) => isUp)) {
-      checkNobodyIsRemoved(this.#cluster)
+    await this.cluster.format()
+    this.cluster.start()
+    while (!this.cluster.isUp) {
+      checkNobodyIsRemoved(this.cluster)
       await this.#sleep(CHECK_MS)
     }
     await this.#sleep(SETTLE_MS)
@@ -145,10 +126,7 @@ export class OverloadRun implements Stage {
 
   #start(name: string, work: Work): void {
     this.#busy.add(name)
-    work().then(
-      () => this.#busy.delete(name),
-      (error: unknown) => this.world.fail(error),
-    )
+    this.spawn(work().then(() => this.#busy.delete(name)))
   }
 
   /** The small client: one small request at a time, to the busiest node. */
@@ -187,7 +165,7 @@ export class OverloadRun implements Stage {
 
   /** The followers of node 1 must get in again, although clients take every connection that is free. */
   #cutFollowers(): void {
-    const [leader, ...followers] = this.#cluster.nodes.map(({ machine }) => machine)
+    const [leader, ...followers] = this.cluster.nodes.map(({ machine }) => machine)
     this.world.network.cut(
       ({ client, server }) =>
         server.process.machine === leader &&
@@ -208,9 +186,9 @@ export class OverloadRun implements Stage {
 
   async #watchNodes(): Promise<void> {
     await this.#sleep(CHECK_MS)
-    this.#check(() => checkNobodyIsRemoved(this.#cluster))
+    this.#check(() => checkNobodyIsRemoved(this.cluster))
     this.#check(() => {
-      const aheadBytes = checkAhead(this.profile, this.#cluster, this.topic)
+      const aheadBytes = checkAhead(this.profile, this.cluster, this.topic)
       this.worst.aheadBytes = Math.max(this.worst.aheadBytes, aheadBytes)
     })
   }
@@ -233,9 +211,9 @@ export class OverloadRun implements Stage {
       await client.fetch(partition.ackedCount, this.profile.budgetBytes / 2)
       client.close()
     }
-    for (const node of this.#cluster.nodes) node.kill()
+    this.cluster.kill()
     checkReplicas(
-      this.#cluster,
+      this.cluster,
       partitions.map(({ name, ackedCount }) => ({
         name,
         nodeIds: NODE_IDS,

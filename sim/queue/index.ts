@@ -2,7 +2,7 @@ import { loadReplicatedLog } from '../../src/queue/index.ts'
 import type { Simulation } from '../seeds.ts'
 import { describeQueue, drawQueue } from './profile.ts'
 import type { QueueProfile } from './profile.ts'
-import { runQueue } from './run.ts'
+import { QueueScenario } from './run.ts'
 
 await loadReplicatedLog()
 
@@ -11,5 +11,5 @@ export const queue: Simulation<QueueProfile> = {
   name: 'queue',
   draw: drawQueue,
   describe: describeQueue,
-  run: runQueue,
+  run: (profile, { trace }) => new QueueScenario(profile, trace).run(),
 }

@@ -1,19 +1,13 @@
 /** Runs one seed of the queue profile: programs add and work during faults, then the queue must drain. */
-import type { Prng } from '../../src/base/index.ts'
 import { createTopic } from '../../src/client/admin/index.ts'
 import { KafkaError, isRetriable } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
 import { Producer } from '../../src/client/producer/index.ts'
-import { GROUP_VERSION, metadataRecord, SHARE_VERSION } from '../../src/metadata/index.ts'
-import { failureOf } from '../../src/world/index.ts'
-import { Nemesis } from '../cluster/nemesis.ts'
-import { keepRunning } from '../cluster/service-manager.ts'
+import { GROUP_VERSION, SHARE_VERSION } from '../../src/metadata/index.ts'
+import { featureRecords } from '../cluster/cluster.ts'
+import { Scenario } from '../cluster/scenario.ts'
 import { clientOf } from '../cluster/workload.ts'
-import { World } from '../index.ts'
-import type { SimProcess, Trace } from '../index.ts'
-import { poisonReturnedMemory } from '../poison.ts'
-import { outcomeOf } from '../seeds.ts'
-import type { Outcome } from '../seeds.ts'
+import type { Trace } from '../index.ts'
 import { Violation } from '../violation.ts'
 import { watchBackup } from './backup.ts'
 import { endsOf, lettersOf, whatWaits } from './inspector.ts'
@@ -26,112 +20,92 @@ import { Program } from './program.ts'
 import { LAYOUT, ORDERS, Scene } from './scene.ts'
 import { restartWhileUnwritable } from './unwritable.ts'
 
-const RUN_MS_MAX = 15 * 60_000
 /** The inspector soon asks another node. */
 const INSPECTING_MS = 3_000
 
-export async function runQueue(
-  profile: QueueProfile,
-  { trace }: { trace: Trace },
-): Promise<Outcome> {
-  poisonReturnedMemory()
-  const { seed, network } = profile
-  const world = new World({ seed, network, trace })
-  const scene = new Scene(world, profile)
-  const run = new QueueRun(scene)
-  const failure = await failureOf(() => world.settle(run.scenario(), { forMs: RUN_MS_MAX }))
-  return { ...outcomeOf(world, scene.cluster.starts, failure), counts: scene.counts }
-}
-
-class QueueRun {
-  readonly #scene: Scene
-  readonly #ledger: Ledger
-  readonly #process: SimProcess
+export class QueueScenario extends Scenario<Scene> {
+  readonly #prng = this.world.prng('queue run')
+  readonly #ledger = new Ledger(this.scene)
   readonly #client: ClusterClient
-  readonly #nemesis: Nemesis
-  readonly #prng: Prng
   /** The first one runs no jobs. */
   readonly #programs: Program[] = []
   readonly #operator: Operator
 
-  constructor(scene: Scene) {
-    const { world, cluster, profile } = scene
-    this.#scene = scene
-    this.#ledger = new Ledger(scene)
-    this.#process = world.machine('inspector').process('inspector')
-    this.#client = scene.clientOn(this.#process, this.#process.io.clock, INSPECTING_MS)
-    this.#nemesis = new Nemesis(world, cluster, clientOf(this.#process), profile)
+  constructor(profile: QueueProfile, trace: Trace) {
+    const scene = new Scene(profile, trace)
+    const process = scene.world.machine('inspector').process('inspector')
+    super(scene, { inspector: clientOf(process) })
+    this.#client = scene.clientOn(process, process.io.clock, INSPECTING_MS)
     this.#operator = new Operator(scene, this.#ledger, this.#client, this.#programs)
-    this.#prng = world.prng('queue run')
-    scene.onConfirmed = () => this.#nemesis.answered(this.#prng.pick(cluster.nodes).id)
+    scene.onConfirmed = () => this.nemesis.answered(this.#prng.pick(this.cluster.nodes).id)
   }
 
-  async scenario(): Promise<void> {
-    const scene = this.#scene
-    const { workers, hasTopic, retriesLetters, hasUnwritableTopics } = scene.profile.queue
-    await this.#startNodes()
+  protected async setUp(): Promise<void> {
+    const { cluster, scene } = this
+    const { shareVersion, hasBackup, hasTopic, nodeSkewMs } = this.profile.queue
+    await cluster.format(featureRecords({ [GROUP_VERSION]: 1, [SHARE_VERSION]: shareVersion }))
+    if (hasBackup) watchBackup(scene)
+    for (const node of cluster.nodes) node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
+    this.spawn(this.keepNodesRunning())
+    await scene.until(() => (cluster.isUp ? null : 'a node is down'))
     if (hasTopic) await this.#createTopic()
+  }
+
+  protected runWorkload(): Promise<unknown> {
+    const { workers, hasTopic } = this.profile.queue
     for (const [index, concurrency] of [0, ...workers].entries()) {
-      this.#programs.push(new Program(scene, this.#ledger, `app${index}`, concurrency))
+      this.#programs.push(new Program(this.scene, this.#ledger, `app${index}`, concurrency))
     }
-    const loops = Promise.all([hasTopic && this.#produce(), this.#operator.run()])
-    scene.spawn(loops)
-    await this.#storm()
-    this.#nemesis.heal()
-    if (hasUnwritableTopics) {
+    return Promise.all([hasTopic && this.#produce(), this.#operator.run()])
+  }
+
+  protected async injectFaults(): Promise<void> {
+    const { nemesis, profile, scene, world } = this
+    const prng = this.#prng
+    const mishaps = new Mishaps(scene, this.#client)
+    const forMs = profile.operations * TICK_MS
+    for (let restarts = 0; restarts < profile.queue.restarts; restarts++) {
+      const restart = (): void => prng.pick(this.#programs).restart()
+      world.schedule(prng.float() * forMs, 'nemesis: restart a program', restart)
+    }
+    await this.strikeUntil(world.nowMs + forMs, () => {
+      if (prng.chance(0.5)) mishaps.strike(prng.pick(this.#programs))
+      else nemesis.strike()
+    })
+    nemesis.heal()
+    if (profile.queue.hasUnwritableTopics) {
       await restartWhileUnwritable(scene, this.#ledger, this.#client, this.#programs)
     }
     scene.isCalm = true
-    await loops
+  }
+
+  protected async check(): Promise<void> {
     await this.#drain()
-    if (retriesLetters) {
+    if (this.profile.queue.retriesLetters) {
       await this.#operator.retryLetters()
       await this.#drain()
     }
     await this.#judge()
-    for (const node of scene.cluster.nodes) node.kill()
-  }
-
-  async #startNodes(): Promise<void> {
-    const { cluster, profile } = this.#scene
-    const records = [
-      metadataRecord('featureLevel', { name: GROUP_VERSION, featureLevel: 1 }),
-      metadataRecord('featureLevel', {
-        name: SHARE_VERSION,
-        featureLevel: profile.queue.shareVersion,
-      }),
-    ]
-    for (const node of cluster.nodes) await node.format(records)
-    const { hasBackup, nodeSkewMs } = profile.queue
-    if (hasBackup) watchBackup(this.#scene)
-    for (const node of cluster.nodes) {
-      node.machine.jumpWall(this.#prng.int(-nodeSkewMs, nodeSkewMs))
-      node.start()
-    }
-    this.#scene.spawn(keepRunning(cluster, this.#process, () => false))
-    await this.#scene.until(
-      () => (cluster.nodes.every(({ isUp }) => isUp) ? null : 'a node is down'),
-      50,
-    )
+    this.cluster.kill()
   }
 
   async #createTopic(): Promise<void> {
     const topic = { name: ORDERS, partitions: 2, configs: { 'retention.ms': '-1' } }
-    await this.#scene.until(async () => {
+    await this.scene.until(async () => {
       await createTopic(this.#client, topic).catch((error: unknown) => {
         if (!(error instanceof KafkaError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
       })
       await endsOf(this.#client, [ORDERS])
       return null
-    }, 50)
+    })
   }
 
   /** Another producer writes to the existing topic. */
   async #produce(): Promise<void> {
-    const client = this.#scene.clientOn(this.#process)
+    const client = this.scene.clientOn(this.inspector.process)
     const options = { acks: -1, codec: 'uncompressed', compressionLevel: null } as const
     let producer: Producer | null = null
-    while (!this.#scene.isCalm) {
+    while (!this.scene.isCalm) {
       try {
         producer ??= await Producer.open(client, ORDERS, { ...options, idempotence: 'required' })
         const entries = Array.from({ length: this.#prng.int(1, 4) }, () =>
@@ -150,32 +124,12 @@ class QueueRun {
     }
   }
 
-  async #storm(): Promise<void> {
-    const { world, profile } = this.#scene
-    const prng = this.#prng
-    const mishaps = new Mishaps(this.#scene, this.#client)
-    const forMs = profile.operations * TICK_MS
-    const endMs = world.nowMs + forMs
-    for (let restarts = 0; restarts < profile.queue.restarts; restarts++) {
-      const restart = (): void => prng.pick(this.#programs).restart()
-      world.schedule(prng.float() * forMs, 'nemesis: restart a program', restart)
-    }
-    for (let faults = 0; faults < profile.faults; faults++) {
-      const gapMs = this.#nemesis.gapMs()
-      if (world.nowMs + gapMs > endMs) break
-      await this.#client.pause(gapMs)
-      if (prng.chance(0.5)) mishaps.strike(prng.pick(this.#programs))
-      else this.#nemesis.strike()
-    }
-    await this.#client.pause(Math.max(0, endMs - world.nowMs))
-  }
-
   get #topics(): string[] {
-    return [LAYOUT.name, LAYOUT.delayed, ...(this.#scene.profile.queue.hasTopic ? [ORDERS] : [])]
+    return [LAYOUT.name, LAYOUT.delayed, ...(this.profile.queue.hasTopic ? [ORDERS] : [])]
   }
 
   #drain(): Promise<void> {
-    return this.#scene.until(async () => {
+    return this.scene.until(async () => {
       const isOpen = this.#programs.every(({ queue }) => queue !== null)
       if (!isOpen) return 'a program has no open queue'
       if (this.#programs.some(({ isAdding }) => isAdding)) return 'an add is not answered'
@@ -187,18 +141,18 @@ class QueueRun {
 
   async #judge(): Promise<void> {
     const client = this.#client
-    await this.#scene.until(async () => {
+    await this.scene.until(async () => {
       const letters = await lettersOf(client)
       const ends = await endsOf(client, this.#topics)
       this.#ledger.checkEnd(letters)
       for (const [name, { start }] of ends) {
-        if (!name.startsWith(ORDERS)) this.#scene.count('trimmed records', start)
+        if (!name.startsWith(ORDERS)) this.scene.count('trimmed records', start)
         else if (start > 0) throw new Violation('trimmed', `${name} is not the queue's to trim`)
       }
       return null
     }, 700)
     for (const program of this.#programs) program.end()
     const haveEnded = (): boolean => this.#programs.every(({ hasEnded }) => hasEnded)
-    await this.#scene.until(() => (haveEnded() ? null : 'a program has not ended'), 200)
+    await this.scene.until(() => (haveEnded() ? null : 'a program has not ended'), 200)
   }
 }

@@ -23,12 +23,12 @@ export async function restartWhileUnwritable(
   [adder, ...workers]: readonly Program[],
 ): Promise<void> {
   const whenReady = (program: Program | undefined): Promise<void> =>
-    scene.until(() => (program?.isReady ? null : 'a program has no open queue'), 50)
+    scene.until(() => (program?.isReady ? null : 'a program has no open queue'))
   await whenReady(adder)
   for (const name of [LAYOUT.name, LAYOUT.delayed, LAYOUT.dead]) {
     const changes = [{ name: 'min.insync.replicas', value: '3' }]
     const alter = () => alterConfigs(client, { kind: 'topic', name }, changes, false)
-    await scene.until(() => alter().then(() => null), 50)
+    await scene.until(() => alter().then(() => null))
   }
   // This job outlives each of the workers.
   const entry = ledger.enter('slow')

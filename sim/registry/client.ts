@@ -1,11 +1,12 @@
 /** Turns the model's requests into Confluent's API, and tells the checkers of every answer. */
-import type { World } from '../index.ts'
+import type { ClusterScene } from '../cluster/scene.ts'
 import { History } from './history.ts'
 import type { Call } from './history.ts'
 import { Ids } from './ids.ts'
 import { listText } from './model.ts'
 import type { Request, Shape } from './model.ts'
-import type { Ports } from './ports.ts'
+import { Ports } from './ports.ts'
+import type { RegistryProfile } from './profile.ts'
 
 interface VersionView {
   readonly id: number
@@ -17,15 +18,14 @@ interface VersionView {
 export class RegistryClient {
   readonly history = new History()
   readonly ids = new Ids(this.history)
-  readonly counts: Record<string, number> = {}
   /** Called when a node has acknowledged a registration. */
   onRegistered: (nodeId: number) => void = () => {}
-  readonly #world: World
+  readonly #scene: ClusterScene<RegistryProfile>
   readonly #ports: Ports
 
-  constructor(world: World, ports: Ports) {
-    this.#world = world
-    this.#ports = ports
+  constructor(scene: ClusterScene<RegistryProfile>) {
+    this.#scene = scene
+    this.#ports = new Ports(scene.world, scene.cluster)
   }
 
   reaches(nodeId: number): boolean {
@@ -35,7 +35,7 @@ export class RegistryClient {
   /** Resolves with the answer in the model's words, or with null if there is none. */
   async ask(nodeId: number, subject: string, request: Request): Promise<string | null> {
     if (!this.reaches(nodeId)) return null
-    const world = this.#world
+    const world = this.#scene.world
     const call = this.history.begin(subject, request, nodeId, world.nowMs)
     const response = await this.#ports.send(nodeId, ...routeOf(subject, request))
     const answer = response && (response.errorCode || this.#read(call, response.body)).toString()
@@ -43,12 +43,12 @@ export class RegistryClient {
     world.note(
       `users/registry: ${subject} ${JSON.stringify(request)} on node ${nodeId} since ${call.startMs.toFixed(1)}: ${answer}`,
     )
-    if (response === null) this.count('unanswered requests')
-    else if (answer === '40901') this.count('incompatible schemas')
+    if (response === null) this.#scene.count('unanswered requests')
+    else if (answer === '40901') this.#scene.count('incompatible schemas')
     else if (response.errorCode === 0 && request.kind === 'delete') {
-      this.count(request.isPermanent ? 'permanent deletions' : 'soft deletions')
+      this.#scene.count(request.isPermanent ? 'permanent deletions' : 'soft deletions')
     } else if (response.errorCode === 0 && request.kind === 'register') {
-      this.count('registrations')
+      this.#scene.count('registrations')
       this.onRegistered(nodeId)
     }
     return answer
@@ -60,12 +60,8 @@ export class RegistryClient {
     const response = await this.#ports.send(nodeId, `GET /schemas/ids/${id}`)
     if (response === null) return false
     check(response.errorCode === 0 ? shapeOf(response.body as VersionView) : null)
-    this.count('reads by id')
+    this.#scene.count('reads by id')
     return true
-  }
-
-  count(what: string): void {
-    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 
   #read(call: Call, body: unknown): string {

@@ -28,19 +28,20 @@ export interface Change {
 }
 
 export class History {
-  readonly counts: Record<string, number> = {}
+  /** Counts an event for the report. */
+  readonly count: (what: string) => void
   readonly #changes: Change[] = []
   /** By offset. */
   readonly #ids: number[] = []
   readonly #exclusiveWriters: Writer[] = []
 
+  constructor(count: (what: string) => void) {
+    this.count = count
+  }
+
   /** Some copy has applied each change below this offset. */
   get end(): number {
     return this.#ids.length
-  }
-
-  count(what: string): void {
-    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 
   newChange(writer: Writer, ifEnd: number | undefined): Change {

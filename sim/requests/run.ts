@@ -1,13 +1,10 @@
 /** Runs one seed of the requests profile: rounds of requests, and the faults that bring out what they have left. */
 import type { Prng } from '../../src/base/index.ts'
-import { metadataRecord } from '../../src/metadata/index.ts'
-import { Cluster } from '../cluster/cluster.ts'
-import { failureOf, World } from '../index.ts'
+import { featureRecords } from '../cluster/cluster.ts'
 import type { Trace } from '../index.ts'
-import { poisonReturnedMemory } from '../poison.ts'
-import { outcomeOf } from '../seeds.ts'
+import { Poller } from '../poller.ts'
+import { runToEnd } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
-import { Violation } from '../violation.ts'
 import { Fuzzer } from './fuzzer.ts'
 import { Operator } from './operator.ts'
 import type { RequestsProfile } from './profile.ts'
@@ -24,38 +21,36 @@ const START_MS_MAX = 60_000
 /** Many times what a seed needs. A setting or a request must not make a node spin. */
 const EVENTS_MAX = 1_000_000
 
-export async function runRequests(
+export function runRequests(
   profile: RequestsProfile,
   { trace }: { trace: Trace },
 ): Promise<Outcome> {
-  poisonReturnedMemory()
-  const world = new World({ seed: profile.seed, trace })
-  const scene = new Scene(world, profile, new Cluster(world, profile))
+  const scene = new Scene(profile, trace)
   const run = new RequestsRun(scene)
-  const failure = await failureOf(() => world.settle(run.scenario(), { eventsMax: EVENTS_MAX }))
-  return { ...outcomeOf(world, scene.cluster.starts, failure), counts: scene.counts }
+  return runToEnd(scene, () => run.play(), { eventsMax: EVENTS_MAX })
 }
 
 class RequestsRun {
   readonly #scene: Scene
   readonly #operator: Operator
   readonly #prng: Prng
+  readonly #poller: Poller
 
   constructor(scene: Scene) {
     this.#scene = scene
     this.#operator = new Operator(scene)
     this.#prng = scene.world.prng('nemesis')
+    this.#poller = new Poller(scene.world, {
+      timeoutMs: START_MS_MAX,
+      intervalMs: 100,
+      sleep: (delayMs) => this.#operator.sleep(delayMs),
+    })
   }
 
-  async scenario(): Promise<void> {
+  async play(): Promise<void> {
     const { world, cluster, profile } = this.#scene
-    const levels = Object.entries(profile.featureLevels).map(([name, featureLevel]) =>
-      metadataRecord('featureLevel', { name, featureLevel }),
-    )
-    for (const node of cluster.nodes) {
-      watch(node)
-      await node.format(levels)
-    }
+    for (const node of cluster.nodes) watch(node)
+    await cluster.format(featureRecords(profile.featureLevels))
     await this.#startAll()
     await this.#operator.setUp()
     const machine = world.machine('clients')
@@ -76,7 +71,7 @@ class RequestsRun {
     await this.#skipTime()
     await this.#operator.tidyUp()
     await this.#operator.checkService()
-    for (const node of cluster.nodes) node.kill()
+    cluster.kill()
   }
 
   async #send(fuzzers: readonly Fuzzer[], count: number): Promise<void> {
@@ -119,13 +114,9 @@ class RequestsRun {
     await this.#startAll()
   }
 
-  async #startAll(): Promise<void> {
-    const { world, cluster } = this.#scene
-    for (const node of cluster.nodes) if (!node.isAlive) node.start()
-    const endMs = world.nowMs + START_MS_MAX
-    while (!cluster.nodes.every(({ isUp }) => isUp)) {
-      if (world.nowMs > endMs) throw new Violation('liveness', 'a node does not come up')
-      await this.#operator.sleep(100)
-    }
+  #startAll(): Promise<void> {
+    const { cluster } = this.#scene
+    cluster.start()
+    return this.#poller.until('the start', () => cluster.isUp)
   }
 }

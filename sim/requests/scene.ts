@@ -1,13 +1,11 @@
 /** What the clients of a run share: the cluster, what exists in it, and the counts of the report. */
 import { present, ZERO_UUID } from '../../src/base/index.ts'
-import type { Prng } from '../../src/base/index.ts'
 import type { MetadataImage } from '../../src/metadata/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
 import type { Api } from '../../src/protocol/index.ts'
 import { controllerHandlers, handlers } from '../../src/server/index.ts'
-import type { Cluster } from '../cluster/cluster.ts'
 import { CONTROLLER_PORT, KAFKA_PORT } from '../cluster/profile.ts'
-import type { World } from '../index.ts'
+import { ClusterScene } from '../cluster/scene.ts'
 import type { RealValues } from './extremes.ts'
 import type { RequestsProfile } from './profile.ts'
 
@@ -40,22 +38,11 @@ export const CALLS = [
   ...callsOf(controllerHandlers, CONTROLLER_PORT),
 ]
 
-export class Scene implements RealValues {
-  readonly world: World
-  readonly profile: RequestsProfile
-  readonly cluster: Cluster
-  readonly counts: Record<string, number> = {}
+export class Scene extends ClusterScene<RequestsProfile> implements RealValues {
   /** The group, member and transactional ids that clients have used. */
   readonly names: string[] = [SHARE_GROUP]
-  readonly #prng: Prng
+  readonly #prng = this.world.prng('scene')
   #deck: Call[] = []
-
-  constructor(world: World, profile: RequestsProfile, cluster: Cluster) {
-    this.world = world
-    this.profile = profile
-    this.cluster = cluster
-    this.#prng = world.prng('scene')
-  }
 
   /** Clients look into this node for ids and epochs, which is cheaper than asking for them. */
   get node(): RunningNode {
@@ -84,10 +71,6 @@ export class Scene implements RealValues {
 
   topicId() {
     return this.#anyTopic().id
-  }
-
-  count(what: string): void {
-    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 
   #anyTopic() {

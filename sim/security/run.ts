@@ -1,14 +1,9 @@
 /** One seed of the security profile: users work while an administrator changes their rights. */
-import type { Prng } from '../../src/base/index.ts'
 import { CreateTopicsRequest, CreateTopicsResponse, errorName } from '../../src/protocol/index.ts'
-import { Cluster } from '../cluster/cluster.ts'
-import { Nemesis } from '../cluster/nemesis.ts'
+import { Scenario } from '../cluster/scenario.ts'
+import { ClusterScene } from '../cluster/scene.ts'
 import { clientOf } from '../cluster/workload.ts'
-import { failureOf, World } from '../index.ts'
 import type { Trace } from '../index.ts'
-import { poisonReturnedMemory } from '../poison.ts'
-import { outcomeOf } from '../seeds.ts'
-import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { Caller } from './caller.ts'
 import { changeSomething } from './changes.ts'
@@ -19,71 +14,61 @@ import type { Answer, Arguments } from './requests.ts'
 import { scramRecordOf } from './users.ts'
 import { Witness } from './witness.ts'
 
-const RUN_MS_MAX = 60 * 60_000
-const WHOLE_MS_MAX = 120_000
+const RECOVERY_MS_MAX = 120_000
 const CALLERS = 6
 /** A record's value is unique, and says when the record was made. */
 const VALUE = /record \d+ made at (\d+);/g
 
-export async function runSecurity(
-  profile: SecurityProfile,
-  { trace }: { readonly trace: Trace },
-): Promise<Outcome> {
-  poisonReturnedMemory()
-  const world = new World({ seed: profile.seed, network: profile.network, trace })
-  const run = new SecurityRun(world, profile)
-  const failure = await failureOf(() => world.settle(run.scenario(), { forMs: RUN_MS_MAX }))
-  return outcomeOf(world, run.cluster.starts, failure)
-}
-
-class SecurityRun {
-  readonly cluster: Cluster
-  readonly #world: World
-  readonly #profile: SecurityProfile
-  readonly #prng: Prng
-  readonly #witness: Witness
-  readonly #nemesis: Nemesis
-  readonly #admin: Caller
+export class SecurityScenario extends Scenario<ClusterScene<SecurityProfile>> {
+  readonly #prng = this.world.prng('workload')
+  readonly #witness = new Witness(this.world, this.cluster, this.profile.allowsWithoutAcl)
+  readonly #admin = this.#caller('admin', 'admin', 'PLAIN', true)
   /** The offset up to which somebody has read each topic. */
   readonly #offsets = new Map<string, number>()
   #operationCount = 0
   #recordCount = 0
 
-  constructor(world: World, profile: SecurityProfile) {
-    this.#world = world
-    this.#profile = profile
-    this.#prng = world.prng('workload')
-    this.cluster = new Cluster(world, profile)
-    this.#witness = new Witness(world, this.cluster, profile.allowsWithoutAcl)
-    const inspector = clientOf(world.machine('inspector').process('inspector'))
-    this.#nemesis = new Nemesis(world, this.cluster, inspector, profile)
-    this.#admin = this.#caller('admin', 'admin', 'PLAIN', true)
+  constructor(profile: SecurityProfile, trace: Trace) {
+    const scene = new ClusterScene(profile, trace)
+    const inspector = clientOf(scene.world.machine('inspector').process('inspector'))
+    super(scene, { inspector, runMsMax: 60 * 60_000 })
   }
 
-  async scenario(): Promise<void> {
+  protected async setUp(): Promise<void> {
     const users = await Promise.all(['node', ...USERS].map((user) => scramRecordOf(user)))
-    for (const node of this.cluster.nodes) await node.format(users)
+    await this.cluster.format(users)
     await this.#becomeWritable()
+  }
+
+  protected runWorkload(): Promise<unknown> {
     const prng = this.#prng
     const working = Array.from({ length: CALLERS }, (_, index) => {
       const mechanism = prng.pick(['PLAIN', 'SCRAM-SHA-256'])
       const caller = this.#caller(`client${index}`, prng.pick(USERS), mechanism, index % 2 === 0)
       return this.#repeat(300, () => this.#work(caller))
     })
-    let faults = 0
-    await Promise.all([
+    return Promise.all([
       ...working,
       this.#repeat(400, () => this.#administer()),
-      this.#repeat(3_000, () => this.#startDeadNodes()),
-      this.#repeat(4_000, () => faults++ < this.#profile.faults && this.#nemesis.strike()),
+      this.#repeat(3_000, () => this.cluster.start()),
     ])
-    this.#nemesis.heal()
+  }
+
+  protected async injectFaults(workload: Promise<unknown>): Promise<void> {
+    let faults = 0
+    const strike = () => faults++ < this.profile.faults && this.nemesis.strike()
+    await Promise.all([workload, this.#repeat(4_000, strike)])
+    this.nemesis.heal()
     await this.#becomeWritable()
-    this.#nemesis.rethrow()
+  }
+
+  /** The witness has already judged each answer. */
+  protected check(): void {
+    this.nemesis.rethrow()
   }
 
   async #repeat(pauseMsMax: number, step: () => unknown): Promise<void> {
-    while (this.#operationCount < this.#profile.operations) {
+    while (this.#operationCount < this.profile.operations) {
       await this.#admin.sleep(this.#prng.float() * pauseMsMax)
       await step()
     }
@@ -96,16 +81,15 @@ class SecurityRun {
     const { operation, resourceType, isForwarded = false } = request
     const action = { user: caller.user, operation, resourceType, name: given.name }
     const nodeId = this.#witness.leaderOf(given.name, this.#anyNode())
-    const { nodes, starts } = this.cluster
-    const wereAllUp = nodes.every(({ isUp }) => isUp)
-    const sentMs = this.#world.nowMs
+    const { nodes, starts, isUp: wereAllUp } = this.cluster
+    const sentMs = this.world.nowMs
     const answer = await caller.ask(nodeId, (node) => request.send(node, given))
     if (!answer) return
     const result = errorName(answer.errorCode)
-    this.#world.note(
+    this.world.note(
       `program: ${caller.user} ${operation} ${given.name} at node ${nodeId}: ${result}`,
     )
-    this.#nemesis.answered(nodeId)
+    this.nemesis.answered(nodeId)
     const isServed = result === 'NONE' || (answer.records?.length ?? 0) > 0
     if (!isServed && !result.endsWith('AUTHORIZATION_FAILED')) return
     if (!isServed && request === produce) this.#witness.refusedWrites.add(given.value)
@@ -143,7 +127,7 @@ class SecurityRun {
 
   /** Waits until all nodes serve, and each topic exists and accepts a write with acks=all. */
   async #becomeWritable(): Promise<void> {
-    const endMs = this.#world.nowMs + WHOLE_MS_MAX
+    const endMs = this.world.nowMs + RECOVERY_MS_MAX
     const topics = TOPICS.map((name) => ({
       name,
       numPartitions: 1,
@@ -152,10 +136,10 @@ class SecurityRun {
       configs: [],
     }))
     for (const topic of TOPICS) {
-      while (!this.cluster.nodes.every(({ isUp }) => isUp) || !(await this.#write(topic))) {
-        if (this.#world.nowMs > endMs)
+      while (!this.cluster.isUp || !(await this.#write(topic))) {
+        if (this.world.nowMs > endMs)
           throw new Violation('liveness', `a node is down, or ${topic} accepts no write`)
-        this.#startDeadNodes()
+        this.cluster.start()
         await this.#admin.ask(this.#anyNode(), (node) =>
           node.send(CreateTopicsRequest, CreateTopicsResponse, { topics, timeoutMs: 1_000 }),
         )
@@ -164,12 +148,8 @@ class SecurityRun {
     }
   }
 
-  #startDeadNodes(): void {
-    for (const node of this.cluster.nodes) if (!node.isAlive && !node.isHeld) node.start()
-  }
-
   #argumentsFor(name: string): Arguments {
-    const madeMs = Math.floor(this.#world.nowMs)
+    const madeMs = Math.floor(this.world.nowMs)
     const value = `record ${this.#recordCount++} made at ${madeMs};`
     return { name, value, offset: this.#offsets.get(name) ?? 0 }
   }
@@ -179,7 +159,7 @@ class SecurityRun {
   }
 
   #caller(host: string, user: string, mechanism: string, renews: boolean): Caller {
-    const plan = { user, mechanism, renews, sessionMs: this.#profile.sessionMs }
-    return new Caller(this.#world.machine(host).process(user), plan, this.#witness)
+    const plan = { user, mechanism, renews, sessionMs: this.profile.sessionMs }
+    return new Caller(this.world.machine(host).process(user), plan, this.#witness)
   }
 }

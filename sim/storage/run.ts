@@ -1,13 +1,13 @@
 /**
  * Runs one seed of the storage profile: clients work during faults, and each restart is checked.
  */
-import { Trace, World } from '../index.ts'
-import { poisonReturnedMemory } from '../poison.ts'
-import type { SimProcess } from '../index.ts'
-import { failureOf } from '../../src/world/index.ts'
-import { outcomeOf } from '../seeds.ts'
-import type { Outcome } from '../seeds.ts'
 import type { SimClient } from '../client.ts'
+import { Trace, World } from '../index.ts'
+import type { SimProcess } from '../index.ts'
+import { poisonReturnedMemory } from '../poison.ts'
+import { runToEnd } from '../seeds.ts'
+import type { Outcome } from '../seeds.ts'
+import { Violation } from '../violation.ts'
 import type { Workload } from '../workload.ts'
 import { ClusterOfOne } from './cluster-of-one.ts'
 import { checkLogDirectory } from './log-directory.ts'
@@ -17,7 +17,6 @@ import { describeProducers } from './producer-state.ts'
 import type { Profile } from './profile.ts'
 import { Shadow } from './shadow.ts'
 import { survey } from './survey.ts'
-import { Violation } from '../violation.ts'
 import { clientOf, topicNamesOf, workloadOf } from './workload.ts'
 
 export interface RunOptions {
@@ -29,11 +28,10 @@ export interface RunOptions {
 const RUN_MS_MAX = 30 * 60_000
 const HEALED_MS_MAX = 120_000
 
-export async function runProfile(profile: Profile, options: RunOptions = {}): Promise<Outcome> {
+export function runProfile(profile: Profile, options: RunOptions = {}): Promise<Outcome> {
   const run = new StorageRun(profile, options.trace ?? new Trace(0))
   options.sabotage?.(run)
-  const failure = await run.toEnd()
-  return { ...outcomeOf(run.world, run.cluster.starts, failure), counts: run.cluster.counts }
+  return runToEnd(run, () => run.play(), { forMs: RUN_MS_MAX })
 }
 
 export class StorageRun {
@@ -73,12 +71,15 @@ export class StorageRun {
       : null
   }
 
-  /** Runs the seed. Resolves with its failure, or null. */
-  toEnd(): Promise<Error | null> {
-    return failureOf(() => this.world.settle(this.#scenario(), { forMs: RUN_MS_MAX }))
+  get starts(): number {
+    return this.cluster.starts
   }
 
-  async #scenario(): Promise<void> {
+  get counts(): Record<string, number> {
+    return this.cluster.counts
+  }
+
+  async play(): Promise<void> {
     await this.#restart()
     const isWorking = this.workload.run()
     let failure: unknown = null

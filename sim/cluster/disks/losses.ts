@@ -24,6 +24,7 @@ import type { Cluster, ClusterNode } from '../cluster.ts'
 import type { Nemesis } from '../nemesis.ts'
 import { LOG_DIR } from '../profile.ts'
 import type { ClusterProfile } from '../profile.ts'
+import type { ClusterScene } from '../scene.ts'
 import { doVotersAgree, isEveryCopyIntact } from './intact.ts'
 
 type LossKind = 'rollback' | 'dropped flushes' | 'older folder' | 'lost folder'
@@ -38,19 +39,19 @@ const REPAIR_MS_MAX = 20_000
 const DARK_MS_MAX = 1_000
 
 export class DiskLosses {
-  /** For the report. */
-  readonly counts: Record<string, number> = {}
+  readonly #scene: ClusterScene<ClusterProfile>
   readonly #cluster: Cluster
   readonly #nemesis: Nemesis
   readonly #client: SimClient
   readonly #profile: ClusterProfile
   readonly #prng: Prng
 
-  constructor(cluster: Cluster, nemesis: Nemesis, client: SimClient, profile: ClusterProfile) {
-    this.#cluster = cluster
+  constructor(scene: ClusterScene<ClusterProfile>, nemesis: Nemesis, client: SimClient) {
+    this.#scene = scene
+    this.#cluster = scene.cluster
     this.#nemesis = nemesis
     this.#client = client
-    this.#profile = profile
+    this.#profile = scene.profile
     this.#prng = client.process.world.prng('losses')
   }
 
@@ -99,7 +100,7 @@ export class DiskLosses {
     this.#client.process.world.note(`nemesis: ${kind} on ${victims.map(({ id }) => id).join(' ')}`)
     await this.#goDown(victims, kind !== 'dropped flushes' && keepsMetadata, damages)
     await this.#comeBack(victims)
-    this.#count(kind === 'dropped flushes' ? 'dropped flushes' : `${kind}s`)
+    this.#scene.count(kind === 'dropped flushes' ? 'dropped flushes' : `${kind}s`)
   }
 
   /** Leaders, if there are any. Two only where a third replica stays intact. */
@@ -178,7 +179,7 @@ export class DiskLosses {
     }
     await this.#becomeWhole()
     const lines = victims.flatMap(({ process }) => process?.telemetry.lines ?? [])
-    if (lines.some(({ event }) => event === 'partition.yielded')) this.#count('handovers')
+    if (lines.some(({ event }) => event === 'partition.yielded')) this.#scene.count('handovers')
   }
 
   async #becomeWhole(): Promise<void> {
@@ -193,10 +194,6 @@ export class DiskLosses {
   /** Long enough for a few of the nemesis's faults. */
   #someTime(): Promise<void> {
     return this.#client.sleep(this.#prng.float() * 3 * this.#profile.faultGapMs[1])
-  }
-
-  #count(what: string): void {
-    this.counts[what] = (this.counts[what] ?? 0) + 1
   }
 }
 

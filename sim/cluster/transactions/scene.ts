@@ -54,11 +54,10 @@ export class Scene {
 
   /** See {@link play}. */
   play(script: (scene: Scene) => Promise<void>): Promise<void> {
-    const { nodes } = this.cluster
     const whole = async (): Promise<void> => {
-      for (const node of nodes) await node.format()
-      for (const node of nodes) node.start()
-      while (!nodes.every(({ isUp }) => isUp)) await this.sleep(100)
+      await this.cluster.format()
+      this.cluster.start()
+      while (!this.cluster.isUp) await this.sleep(100)
       await createTopic(this.router, TOPIC, PARTITIONS.length, this.#options.topicConfigs ?? {})
       await script(this)
     }
