@@ -12,7 +12,7 @@ import { keepRunning } from '../cluster/service-manager.ts'
 import { createTopic, expectOneOf } from '../cluster/transactions/requests.ts'
 import { clientOf } from '../cluster/workload.ts'
 import { readLog } from './restored.ts'
-import { plansOn, skipInvariants, User } from './scene.ts'
+import { plansOn, User } from './scene.ts'
 import type { Scene } from './scene.ts'
 import { INPUTS, PIPELINES, SCRATCH } from './shadow.ts'
 import type { Store } from './store.ts'
@@ -63,7 +63,6 @@ export class Life {
     }))
     this.cluster = new Cluster(world, { nodes, disk: {} })
     for (const node of this.cluster.nodes) {
-      node.onServing = () => skipInvariants(node)
       node.ioOf = (process) => ({ ...process.io, openStore: async () => store.handleOf(process) })
     }
     const client = clientOf(scene.users.process(this.name), 6_000, this.name)

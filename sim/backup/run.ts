@@ -16,7 +16,7 @@ import { EXPIRY_MS, isStoreFault, TICK_MS } from './profile.ts'
 import type { BackupProfile } from './profile.ts'
 import { Readings } from './readings.ts'
 import { Revival } from './revival.ts'
-import { Scene, skipInvariants } from './scene.ts'
+import { Scene } from './scene.ts'
 import type { User } from './scene.ts'
 import { EVENTS, INPUTS, OUTPUTS, PIPELINES, TABLE } from './shadow.ts'
 import type { LogShadow } from './shadow.ts'
@@ -50,7 +50,6 @@ export class BackupScenario extends Scenario<Scene> {
     scene.onAnswered = (nodeId) => this.nemesis.answered(nodeId)
     for (const node of this.cluster.nodes) {
       node.machine.jumpWall(user.prng.int(-profile.skewMs, profile.skewMs))
-      node.onServing = () => skipInvariants(node)
       node.ioOf = (process) => ({
         ...process.io,
         network: this.#readings.networkOf(node, process),

@@ -1,7 +1,7 @@
 /** What all parts of a run of the backup profile share. */
 import type { Prng } from '../../src/base/index.ts'
 import type { SimClient } from '../client.ts'
-import type { Cluster, ClusterNode } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster/cluster.ts'
 import type { NodePlan } from '../cluster/profile.ts'
 import { ClusterScene } from '../cluster/scene.ts'
 import { Router } from '../cluster/transactions/router.ts'
@@ -87,9 +87,4 @@ export function plansOn(name: string, nodes: readonly NodePlan[]): NodePlan[] {
     driftPpm: 0,
     properties: new Map([...node.properties].map(([key, value]) => [key, rename(value)])),
   }))
-}
-
-/** The checks after each step would take a fifth of the time, and the other profiles make them. */
-export function skipInvariants({ process }: ClusterNode): void {
-  if (process !== null) process.afterStep = null
 }

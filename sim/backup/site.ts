@@ -8,7 +8,6 @@ import { StoreError } from '../../src/io/index.ts'
 import { readRestoreNode } from '../../src/node/index.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/cluster.ts'
-import { checkInvariants } from '../cluster/invariants.ts'
 import { calmCluster } from '../cluster/profile.ts'
 import type { NodePlan } from '../cluster/profile.ts'
 import { clientOf } from '../cluster/workload.ts'
@@ -17,7 +16,7 @@ import { Violation } from '../violation.ts'
 import { momentOf } from './checks.ts'
 import { AUTHORIZER } from './profile.ts'
 import { checkRestored } from './restored.ts'
-import { plansOn, skipInvariants, User } from './scene.ts'
+import { plansOn, User } from './scene.ts'
 import type { Scene } from './scene.ts'
 import type { Store } from './store.ts'
 
@@ -39,7 +38,6 @@ export class Site {
     this.#store = store
     this.#plans = plansOn(name, calmCluster(nodeCount, AUTHORIZER).nodes)
     this.#cluster = new Cluster(scene.world, { nodes: this.#plans, disk: {} })
-    for (const node of this.#cluster.nodes) node.onServing = () => skipInvariants(node)
     this.#user = new User(
       scene,
       clientOf(scene.users.process(name), undefined, name),
@@ -105,7 +103,6 @@ export class Site {
     }
     const { image } = present(nodes[0]?.running, 'the node is up').metadata
     await checkRestored(this.#user, image, momentOf(scene, point, 'the restore'))
-    for (const node of nodes) checkInvariants(present(node.running, 'the node is up'))
     this.#cluster.kill()
     scene.count(
       nodes.length === scene.cluster.nodes.length ? 'restores' : 'restores to another size',

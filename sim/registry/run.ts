@@ -34,12 +34,6 @@ export class RegistryScenario extends Scenario<ClusterScene<RegistryProfile>> {
 
   protected async setUp(): Promise<void> {
     await this.cluster.format()
-    for (const node of this.cluster.nodes) {
-      // Other profiles check the broker's invariants, which is costly.
-      node.onServing = () => {
-        if (node.process !== null) node.process.afterStep = null
-      }
-    }
     this.spawn(this.keepNodesRunning())
     await this.poller.until('the start', () => this.cluster.isUp)
   }
