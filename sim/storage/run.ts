@@ -15,8 +15,8 @@ import { Mover } from './mover.ts'
 import { Nemesis } from './nemesis.ts'
 import { describeProducers } from './producer-state.ts'
 import type { Profile } from './profile.ts'
+import { readBack } from './read-back.ts'
 import { Shadow } from './shadow.ts'
-import { survey } from './survey.ts'
 import { clientOf, topicNamesOf, workloadOf } from './workload.ts'
 
 export interface RunOptions {
@@ -104,7 +104,7 @@ export class StorageRun {
     if (!this.cluster.isUp) await this.#restart()
   }
 
-  /** Starts the node, again if necessary, until a survey has checked all its data. */
+  /** Starts the node, again if necessary, until all its data has been read back and checked. */
   async #restart(): Promise<void> {
     await this.workload.pause(this.inspector)
     this.shadow.isStopping = false
@@ -112,10 +112,10 @@ export class StorageRun {
       if (tries === MAX_TRIES) this.#nemesis.heal()
       if (tries === 2 * MAX_TRIES) throw new Violation('recovery', 'the node does not come back')
       if (!this.cluster.isUp && !(await this.#startOnce())) continue
-      if (await survey(this.inspector, this.shadow)) break
+      if (await readBack(this.inspector, this.shadow)) break
       await this.#sleep(100)
       // One of two log dirs may be offline, and only a restart brings it back.
-      if (tries % SURVEYS_PER_START === SURVEYS_PER_START - 1) this.cluster.kill()
+      if (tries % READ_BACKS_PER_START === READ_BACKS_PER_START - 1) this.cluster.kill()
     }
     this.workload.resume()
   }
@@ -139,12 +139,12 @@ export class StorageRun {
     const startedMs = this.world.nowMs
     for (let tries = 1; ; tries++) {
       await this.#watch()
-      if (this.cluster.isUp && (await survey(this.inspector, this.shadow))) break
+      if (this.cluster.isUp && (await readBack(this.inspector, this.shadow))) break
       if (this.world.nowMs > startedMs + HEALED_MS_MAX) {
         throw new Violation('liveness', 'the node is not whole again')
       }
       // An offline log dir comes back only with a restart.
-      if (tries % SURVEYS_PER_START === 0) this.cluster.kill()
+      if (tries % READ_BACKS_PER_START === 0) this.cluster.kill()
     }
     await this.#checkReplay()
     // The node recovers idle partitions in the background. Until then it cannot write the clean
@@ -188,5 +188,5 @@ export class StorageRun {
 }
 
 const MAX_TRIES = 20
-const SURVEYS_PER_START = 5
+const READ_BACKS_PER_START = 5
 const RECOVERED_MS = 10_000

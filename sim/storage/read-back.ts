@@ -32,8 +32,8 @@ function absenceOf(errorCode: number): Absence {
   return UNKNOWN_TOPIC_CODES.has(errorCode) ? 'gone' : 'refused'
 }
 
-/** Resolves with false if the survey could not finish. Throws Violation. */
-export async function survey(client: SimClient, shadow: Shadow): Promise<boolean> {
+/** Resolves with false if it could not read everything. Throws Violation. */
+export async function readBack(client: SimClient, shadow: Shadow): Promise<boolean> {
   if (!(await resolveTopics(client, shadow))) return false
   for (const topic of shadow.incarnations()) {
     for (const [index, partition] of topic.partitions.entries()) {
@@ -79,7 +79,7 @@ async function fetchCommitted(
     const { errorCode, offset } = fetchedOffset(answer)
     if (errorCode === 0) return offset
     if (!COORDINATOR_CODES.has(errorCode)) {
-      checkExcuse(shadow, null, 'OffsetFetch of a survey', errorCode)
+      checkExcuse(shadow, null, 'OffsetFetch of a read-back', errorCode)
       return null
     }
     await client.sleep(100)
@@ -122,7 +122,7 @@ async function scanPartition(
     if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE && offset < target.partition.startMax)
       return scanPartition(client, shadow, target)
     if (typeof fetched === 'number' || errorCode !== 0) {
-      checkExcuse(shadow, target.topic, 'Fetch of a survey', errorCode)
+      checkExcuse(shadow, target.topic, 'Fetch of a read-back', errorCode)
       return absenceOf(errorCode)
     }
     const found = readFetched(target.partition.name, fetched.records)
@@ -147,7 +147,7 @@ async function earliest(
   if (answer === null) return null
   const { errorCode = -1, offset = -1 } = answer.topics[0]?.partitions[0] ?? {}
   if (errorCode === 0) return offset
-  checkExcuse(shadow, topic, 'ListOffsets of a survey', errorCode)
+  checkExcuse(shadow, topic, 'ListOffsets of a read-back', errorCode)
   return absenceOf(errorCode)
 }
 
