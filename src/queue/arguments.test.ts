@@ -55,7 +55,7 @@ it.each<[string, unknown[], unknown[]]>([
   }
 })
 
-it('refuses every unknown option, and throws nothing but its own error', () => {
+it('option validation rejects every unknown option, and throws only QueueError', () => {
   const unknown = fc.oneof(fc.string(), fc.constantFrom('toString', '__proto__', 'delay'))
   const known = fc.constantFrom(...Object.keys(RULES))
   fc.assert(
@@ -67,7 +67,7 @@ it('refuses every unknown option, and throws nothing but its own error', () => {
   )
 })
 
-it('allows no name whose topics could be those of another queue', () => {
+it('a queue name is rejected if its topics could collide with those of another queue', () => {
   for (const name of ['', 'dlq.a', 'a.delayed', '__a', 'a b', 'a\n', 'a'.repeat(201), undefined]) {
     expect(() => layoutOf(name as string)).toThrow(/^Cannot name a queue/)
   }

@@ -21,7 +21,7 @@ describe('the default codec', () => {
     expect(encode).toThrow(`JSON would destroy the ${type} at order.1.item`)
   })
 
-  it('writes what JSON keeps just as JSON does, and warns once for a Date and once for a Buffer', () => {
+  it('encodes lossless values just as JSON does, and warns once for a Date and once for a Buffer', () => {
     class Order {
       id = 1
       send = (): void => {}
@@ -37,7 +37,7 @@ describe('the default codec', () => {
 })
 
 describe('richJson', () => {
-  it('brings back any nesting of the types that it keeps', () => {
+  it('round-trips any nesting of the types that it supports', () => {
     const leaves = [
       fc.date(),
       fc.bigInt(),

@@ -9,7 +9,7 @@ const RAW = { encode: (bytes: Buffer) => bytes, decode: (bytes: Buffer) => bytes
 
 describe('a handler', () => {
   it(
-    'may throw what cannot be read, and its slot comes back',
+    'may throw a value whose getters throw, and its slot is still released',
     inWorld(async (world) => {
       const { proxy, revoke } = Proxy.revocable({}, {})
       revoke()
@@ -62,7 +62,7 @@ describe('a handler', () => {
 })
 
 it(
-  'adds the very bytes of any view, and nothing if the codec fails',
+  'add stores exactly the bytes of a typed array, and nothing if the codec throws',
   inWorld(async (world) => {
     const encode = (make: () => unknown) => make() as Uint8Array
     const queue = await world.open<() => unknown>('q', { codec: { encode, decode: () => () => 0 } })
@@ -83,7 +83,7 @@ it(
 )
 
 it(
-  'keeps a failed job while its clock throws',
+  'a worker does not lose a failed job while the option now() throws',
   inWorld(async (world) => {
     const { clientIo: io } = world
     let isBroken = false
@@ -153,7 +153,7 @@ describe('close', () => {
   )
 
   it(
-    'leaves no moved job that a worker would move again when the offsets have expired',
+    'deletes the moved delayed jobs, which would be moved again after the offsets expire',
     { tags: 'ci' },
     inWorld(async (world) => {
       const ran: string[] = []
@@ -172,7 +172,7 @@ describe('close', () => {
 })
 
 it(
-  'deletes the jobs that are done, and none that runs or waits',
+  'a worker deletes the jobs that are done, and none that runs or waits',
   { tags: 'ci' },
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
@@ -189,7 +189,7 @@ it(
 )
 
 it(
-  'goes on in a queue that was deleted and made again',
+  'a worker keeps working in a queue that was deleted and recreated',
   { tags: 'ci' },
   inWorld(async (world) => {
     const queue = await world.open<string>('q')
@@ -213,7 +213,7 @@ it(
 )
 
 it(
-  "gives up another producer's job that is too large for a retry, with the handler's error",
+  "a worker dead-letters another producer's job that is too large for a retry, with the handler's error",
   inWorld(async (world) => {
     const queue = await world.open('q', { codec: RAW })
     const value = Buffer.alloc(1_100_000)
@@ -277,7 +277,7 @@ describe('dead letters', () => {
   )
 
   it(
-    'neither double nor come back if calls overlap',
+    'are neither duplicated nor restored if retry and delete calls overlap',
     withLetters(async ({ retry, remove, expectLeft }) => {
       const counts = await Promise.all([retry('a'), remove('b'), retry('d'), retry('d')])
       expect(counts).toEqual([1, 1, 1, 0])

@@ -17,7 +17,7 @@ function take(state: QueueState, nowMs: number, ...jobs: JobRef[]): unknown {
   return commit(state, 'take', { jobs, ends: [], nowMs })
 }
 
-it('forgets an id a day after its job has started, and never while the job waits', () => {
+it('a job id stops deduplicating a day after its job has started, and never while the job waits', () => {
   const state = initialState()
   commit(state, 'claim', { jobs: [jobWith('started', 1), jobWith('waits', 1)] })
   take(state, 0, jobWith('started', 1))
@@ -29,7 +29,7 @@ it('forgets an id a day after its job has started, and never while the job waits
   expect([state.winners.size, state.discards.size]).toEqual([0, 0])
 })
 
-it('runs the next attempt of a job whose id has gone to a later job meanwhile', () => {
+it('a job is still retried after its id was reused by a later job', () => {
   const state = initialState()
   const [first, later] = [jobWith('a', 1), jobWith('a', 2, DAY_MS)]
   expect(take(state, DAY_MS, first, later, first, jobWith('a', 3, DAY_MS + 1))).toEqual([
@@ -40,7 +40,7 @@ it('runs the next attempt of a job whose id has gone to a later job meanwhile', 
   ])
 })
 
-it('counts a job as cancelled that a worker has dropped while the caller was in doubt', () => {
+it('a job counts as cancelled if a worker dropped it between beginCancel and endCancel', () => {
   const state = initialState()
   const [dropped, spared] = [[jobWith('a', 1)], [jobWith('b', 1)]]
   commit(state, 'beginCancel', { jobs: [...dropped, ...spared], nowMs: 0 })
@@ -51,7 +51,7 @@ it('counts a job as cancelled that a worker has dropped while the caller was in 
   expect([end(dropped), end(spared), take(state, 0, ...spared)]).toEqual([true, false, ['run']])
 })
 
-it('reads a snapshot back as the same state', () => {
+it('a snapshot of the shared state decodes to the same state', () => {
   const state = initialState()
   const jobs = Array.from({ length: 2_500 }, (_, index) => jobWith(`ü\n${index % 2_000}`, index))
   commit(state, 'claim', { jobs })
@@ -63,7 +63,7 @@ it('reads a snapshot back as the same state', () => {
   expect(SNAPSHOT_FORMAT.decode(SNAPSHOT_FORMAT.encode(state))).toStrictEqual(state)
 })
 
-it('forgets the oldest ids when there are too many', { tags: 'ci' }, () => {
+it('the shared state evicts the oldest job ids when there are too many', { tags: 'ci' }, () => {
   const state = initialState()
   for (let index = 0; index <= WINNERS_MAX; index++) {
     commit(state, 'claim', { jobs: [jobWith(String(index), 1)] })

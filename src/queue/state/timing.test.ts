@@ -19,7 +19,7 @@ it.each([
   expect(times.join(' ')).toBe(expected)
 })
 
-it('finds the latest missed time that a walk through all of them finds', () => {
+it('latestDueTime finds the same missed due time as a linear search', () => {
   const timings = fc.constantFrom<Timing>(
     { cron: null, timeZone: null, everyMs: 7_200_000 },
     { cron: '0,1 9 * * MON-FRI', timeZone: 'UTC', everyMs: null },

@@ -15,7 +15,7 @@ const delays = fc.oneof(
 /** When a job leaves a level at the latest: those before it have entered no later. */
 const heldUpMs = (level: number, enteredMs: number): number => leavingMs(level, enteredMs, Infinity)
 
-it('lets a job out at its time, after few levels', () => {
+it('a delayed job leaves the delay levels when it is due, after few moves', () => {
   fc.assert(
     fc.property(delays, (dueMs) => {
       let [nowMs, hops] = [0, 0]
@@ -27,7 +27,7 @@ it('lets a job out at its time, after few levels', () => {
   )
 })
 
-it('lets no other job hold it up by more than the precision', () => {
+it('a job in a delay level blocks a later one for no longer than the precision', () => {
   fc.assert(
     fc.property(delays, (dueMs) => {
       let nowMs = 0
@@ -37,7 +37,7 @@ it('lets no other job hold it up by more than the precision', () => {
   )
 })
 
-it('takes one level for a stay that has just begun, and the highest for any longer delay', () => {
+it('levelFor rounds up a delay just short of a hold time, and stops at the highest level', () => {
   for (let level = 0; level < LEVEL_COUNT; level++) {
     expect(levelFor(PRECISION_MS * 2 ** level - 5)).toBe(level)
   }

@@ -32,7 +32,7 @@ function withHeaders(headers: Record<string, string | null>) {
   })
 }
 
-it('reads the job and the failure that it has written', () => {
+it('a job and its failure survive the round trip through a record', () => {
   fc.assert(
     fc.property(jobs, texts, fc.option(texts), (job, error, stack) => {
       const letter = stored(recordOf(job, { error, stack }))
@@ -42,7 +42,7 @@ it('reads the job and the failure that it has written', () => {
   )
 })
 
-it('never takes a record for smaller than the broker does', () => {
+it('batchBytesOf is never less than the size of the encoded batch', () => {
   fc.assert(
     fc.property(jobs, (job) => {
       expect(batchBytesOf(recordOf(job))).toBeGreaterThanOrEqual(batchOf(recordOf(job)).length)
@@ -50,7 +50,7 @@ it('never takes a record for smaller than the broker does', () => {
   )
 })
 
-it('takes a record whose headers make no sense for a new job', () => {
+it('a record with invalid headers decodes as a new job', () => {
   for (const text of [null, '', '-1', '1.5', 'NaN', 'Infinity', '1e99', 'three']) {
     const names = ['attempts', 'interruptions', 'due', 'unknown']
     const record = withHeaders(Object.fromEntries(names.map((it) => [`highwater.job.${it}`, text])))
@@ -61,7 +61,7 @@ it('takes a record whose headers make no sense for a new job', () => {
   }
 })
 
-it("reads a broker's dead letter, and leaves its headers out of the job", () => {
+it("a dead letter that a broker has written decodes as a job without the broker's headers", () => {
   const letter = withHeaders({
     '__dlq.errors.topic': 'mails',
     '__dlq.errors.partition': '0',

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { FinalError, RetryError } from '../errors.ts'
 import { delayMsOf, describeFailure, isFinal } from './failure.ts'
 
-it('names an error and its causes, and no other property', () => {
+it('describeFailure names an error and its causes, and no other property', () => {
   const cause = Object.assign(new TypeError('refused', { cause: 42 }), { password: 'secret' })
   const error = new Error('no mail', { cause })
   expect(describeFailure(error)).toEqual({
@@ -12,7 +12,7 @@ it('names an error and its causes, and no other property', () => {
   })
 })
 
-it('names each error of an AggregateError, as Node throws it when no address answers', () => {
+it('describeFailure names each error of an AggregateError, as from a failed connect', () => {
   const refused = (host: string) => new Error(`connect ECONNREFUSED ${host}`, { cause: 'down' })
   const all = Object.assign(new AggregateError([refused('a'), refused('b')]), { code: 'EREFUSED' })
   expect(describeFailure(new TypeError('fetch failed', { cause: all })).error).toBe(
@@ -20,7 +20,7 @@ it('names each error of an AggregateError, as Node throws it when no address ans
   )
 })
 
-it('shows a thrown object as JSON, without the values that look secret', () => {
+it('describeFailure shows a thrown object as JSON, without the values that look secret', () => {
   const thrown = {
     status: 502,
     body: { errors: ['busy'], id: 1n },
@@ -31,7 +31,7 @@ it('shows a thrown object as JSON, without the values that look secret', () => {
   )
 })
 
-it('keeps the root of a long chain of causes, also behind a long message', () => {
+it('describeFailure keeps the root of a long chain of causes, also behind a long message', () => {
   let error = new Error('the root')
   for (let depth = 0; depth < 10; depth++) error = new Error('x'.repeat(9_000), { cause: error })
   const failure = describeFailure(error)
@@ -39,12 +39,12 @@ it('keeps the root of a long chain of causes, also behind a long message', () =>
   expect(failure.stack).toContain('Caused by: Error: the root')
 })
 
-it('reads the delay of a RetryError, and of no other error', () => {
+it('delayMsOf reads the delay of a RetryError, and of no other error', () => {
   const delays = [1.5, -1, Infinity, Number.NaN].map((delayMs) => new RetryError('', { delayMs }))
   expect([...delays, { delayMs: 5 }].map(delayMsOf)).toEqual([2, 0, 366 * 86_400_000, null, null])
 })
 
-it('gives a bounded text that is not empty for any value', () => {
+it('describeFailure returns a bounded, non-empty text for any value', () => {
   const circle = new Error('x'.repeat(100_000))
   circle.cause = circle
   const { proxy, revoke } = Proxy.revocable(() => {}, {})
@@ -63,7 +63,7 @@ it('gives a bounded text that is not empty for any value', () => {
   fc.assert(fc.property(fc.anything({ key, withBigInt: true, withNullPrototype: true }), check))
 })
 
-it('knows a FinalError also from another copy of the package', () => {
+it('isFinal recognizes a FinalError from another copy of the package', () => {
   const copy = Object.assign(new Error('no'), { name: 'FinalError' })
   expect([new FinalError('no'), copy, new Error('no')].map(isFinal)).toEqual([true, true, false])
 })

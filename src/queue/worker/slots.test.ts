@@ -61,7 +61,7 @@ const scripts = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(), fc.nat(
 })
 const counts = fc.integer({ min: 1, max: 5 })
 
-it('gives out no more than the total, and after any history every session gets its turns', () => {
+it('Slots never reserves more than the concurrency, and starves no session', () => {
   fc.assert(
     fc.property(counts, counts, scripts, (total, sessionCount, script) => {
       const model = new Model(total, sessionCount)
@@ -89,7 +89,7 @@ it('gives out no more than the total, and after any history every session gets i
   )
 })
 
-it('gives nothing while it is closed, and passes on the turn of a session that has left', () => {
+it('Slots reserves nothing while closed, and skips a waiting session that has left', () => {
   const { slots, sessions } = new Model(4, 2)
   const [first, second] = sessions as [Session, Session]
   slots.setOpen(false)
@@ -101,7 +101,7 @@ it('gives nothing while it is closed, and passes on the turn of a session that h
   expect(slots.reserve(second)).toEqual({ count: 4, mayWait: true, mayLongPoll: true })
 })
 
-it('lets no idle session wait with slots that a busy one could use', () => {
+it('Slots lets no idle session wait with slots that a busy one could use', () => {
   const { slots, sessions } = new Model(4, 2)
   const [idle, busy] = sessions as [Session, Session]
   busy.isBusy = true
