@@ -1,5 +1,5 @@
 /**
- * A *hold* is an empty object by which a reader asks cleaning to wait. The reader replaces it by
+ * A hold is an empty object by which a reader asks cleaning to wait. The reader replaces it by
  * one of a new name from time to time, so the hold of a reader that has died runs out.
  */
 import { StoreError } from '../io/index.ts'

@@ -88,7 +88,7 @@ export function sizeOf(blocks: readonly Block[]): number {
   return blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
 }
 
-/** Those of the point's gaps that are *holes*: they lie between the start and the end of a log. */
+/** Those of the point's gaps that are holes: they lie between the start and the end of a log. */
 export function holesOf({ gaps, logs }: Pick<Point, 'gaps' | 'logs'>): Gap[] {
   return gaps.filter((gap) => {
     const log = logs.get(gap.log)

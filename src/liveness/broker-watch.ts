@@ -1,6 +1,6 @@
 /**
  * Detects dead brokers early by keeping a connection to each unfenced broker. The kernel resets the
- * connections of a killed process. The watch then reconnects at once, and reports a *refused*
+ * connections of a killed process. The watch then reconnects at once, and reports a refused
  * connection to the controller, which decides. A slow, paused or partitioned broker neither resets
  * nor refuses: it is left to the failure detector.
  *

@@ -1,5 +1,5 @@
 /**
- * The *holes* of a log's copy: ranges between its start and its end that it lacks, because their
+ * The holes of a log's copy: ranges between its start and its end that it lacks, because their
  * pack was damaged, or because the source cannot read them. A point lists them among its gaps, so the
  * next writer knows them too. The archiver asks for them until they are filled or the log drops them.
  */

@@ -1,9 +1,9 @@
 /**
  * Makes sure in the background that the newest points can be restored. It does two things in turn:
  *
- * - A *look* lists their objects. It is cheap, and finds within about a minute what is missing or
+ * - A look lists their objects. It is cheap, and finds within about a minute what is missing or
  *   has another size.
- * - A *pass* reads them, the newest pack first, and finds what is damaged. It begins once in each
+ * - A pass reads them, the newest pack first, and finds what is damaged. It begins once in each
  *   interval, and is spread out in time.
  *
  * It only finds. The archiver mends: see `Mirror.leave`.

@@ -31,7 +31,7 @@ function digits(value: number, count: number): string {
   return String(value).padStart(count, '0')
 }
 
-/** A *run* is one writer's life. The token tells two writers apart that chose the same number. */
+/** A run is one writer's life. The token tells two writers apart that chose the same number. */
 export function runName(number: number, token: string): string {
   return `${digits(number, RUN_DIGITS)}-${token}`
 }
@@ -45,7 +45,7 @@ export function runNumberOf(name: string): number {
   return Number(name.slice(0, RUN_DIGITS))
 }
 
-/** A *place* is a run and a number in it. It names a pack or a floor, and begins a point's name. */
+/** A place is a run and a number in it. It names a pack or a floor, and begins a point's name. */
 export function placeOf(run: string, number: number): string {
   return `${run}.${digits(number, NUMBER_DIGITS)}`
 }
@@ -107,7 +107,7 @@ export function untilMsOfHold(name: string): number | null {
   return time === undefined ? null : Number(time)
 }
 
-/** How far the check of an archive has come. A *pass* reads the packs from the last name to the first. */
+/** How far the check of an archive has come. A pass reads the packs from the last name to the first. */
 export interface CheckProgress {
   /** When the last pass that has ended began. */
   readonly checkedAtMs: number | null

@@ -1,5 +1,5 @@
 /**
- * A *stamp* is a name that a source stores with its own data before a point gets it. So a source that
+ * A stamp is a name that a source stores with its own data before a point gets it. So a source that
  * lacks the stamp of a point has never been in that point's state. It is `RUN.N`, where `N` counts the
  * run's stamps, and stands for the earlier ones of that run too.
  */

@@ -5,7 +5,7 @@ import { damaged, isDamage, missing } from '../errors.ts'
 import { PACKS } from '../format/names.ts'
 import type { Block, Extent, Point } from '../point.ts'
 
-/** A *window* is some blocks in the caller's order, whose requests run side by side. */
+/** A window is some blocks in the caller's order, whose requests run side by side. */
 const WINDOW_BYTES = 8 * 1024 * 1024
 const WINDOW_RANGES = 24
 const WINDOW_BLOCKS = 16_384

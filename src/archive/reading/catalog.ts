@@ -1,5 +1,5 @@
 /**
- * Which points an archive has, from listings alone. The *floor* is the place of the oldest base that
+ * Which points an archive has, from listings alone. The floor is the place of the oldest base that
  * cleaning keeps. What sorts before it is no point any more, even if its object is still there.
  */
 import type { Folder } from '../folder.ts'

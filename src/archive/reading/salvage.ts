@@ -1,5 +1,5 @@
 /**
- * Reads the logs of a point around extents that are lost. The offsets of those are a *hole*. What
+ * Reads the logs of a point around extents that are lost. The offsets of those are a hole. What
  * takes its place follows from the point and the lost extents alone, so all replicas get the same bytes:
  *
  * - An abort marker for each transaction that is open where the hole begins. Its own marker may

@@ -1,5 +1,5 @@
 /**
- * Fills the partitions of a marked topic. A *pass* asks the leaders where their logs end, and sends
+ * Fills the partitions of a marked topic. A pass asks the leaders where their logs end, and sends
  * the rest. After any failure a new pass begins, so a retry is the same as running the command again.
  */
 import { inStoredOrder } from '../../archive/index.ts'

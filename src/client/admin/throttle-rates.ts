@@ -2,7 +2,7 @@
  * The rates of throttles, which are settings of single brokers.
  *
  * A command that changes a rate for a while may be killed, and another run must put the former
- * rate back. So the request that sets the rate also sets a *memo*: a key of the same broker, such
+ * rate back. So the request that sets the rate also sets a memo: a key of the same broker, such
  * as `highwater.before.decommission-4.leader.replication.throttled.rate.1000000`. The former rate
  * is part of the key, because brokers store keys that they do not know, but hide their values.
  */

@@ -2,7 +2,7 @@
  * Chooses a partition's leader (PartitionChangeBuilder in Apache Kafka, KIP-966). Among the
  * replicas that can lead, it tries:
  *
- * 1. a *valid* replica: one in the ISR or, if the ISR is empty, an eligible leader replica;
+ * 1. a valid replica: one in the ISR or, if the ISR is empty, an eligible leader replica;
  * 2. the last known leader;
  * 3. any replica, if unclean elections are allowed.
  *

@@ -220,7 +220,7 @@ export function findGroup(step: GroupStep, groupId: string): GroupView | null {
 }
 
 /**
- * A *simple* group has no members and no record: its clients assign partitions themselves, and only
+ * A simple group has no members and no record: its clients assign partitions themselves, and only
  * store offsets. Apache Kafka shows and deletes it like an empty classic group.
  */
 export function simpleGroup(step: GroupStep, groupId: string): GroupView {

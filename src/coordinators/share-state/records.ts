@@ -1,6 +1,6 @@
 /**
  * The records of `__share_group_state`, byte for byte as Apache Kafka 4.3 writes them (the schemas
- * in kafka-share-coordinator). A *snapshot* holds the whole state of a share-partition, an *update*
+ * in kafka-share-coordinator). A snapshot holds the whole state of a share-partition, an update
  * what one write has changed. The tombstone of the snapshot's key deletes the state.
  *
  * A snapshot may also have a tagged field of our own, its history epoch.
@@ -24,7 +24,7 @@ import { encodePrefixed, historyEpochField } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
 import type { StateBatch } from './batches.ts'
 
-/** A *share-partition*: one partition of a topic, as one share group consumes it. */
+/** A share-partition: one partition of a topic, as one share group consumes it. */
 export interface SharePartitionKey {
   readonly groupId: string
   readonly topicId: Uuid

@@ -2,7 +2,7 @@
  * Keeps any event from flooding a node's log, whoever repeats it: clients, or a fault that lasts.
  * Every line passes through here, so no caller has to think of it.
  *
- * Each event has an allowance of lines, which grows back slowly. While that is used up, only *news*
+ * Each event has an allowance of lines, which grows back slowly. While that is used up, only news
  * is written. The other lines are counted, and the last of them follows a minute after the first,
  * with their number in `suppressed`.
  */

@@ -2,7 +2,7 @@
  * Decodes the blocks of lz4 and snappy in WebAssembly, into memory that is used again. The addons
  * of these codecs allocate their output at each call, which costs more than the decoding.
  *
- * Both formats alternate between *literals*, which are copied from the input, and *matches*, which
+ * Both formats alternate between literals, which are copied from the input, and matches, which
  * repeat earlier output. They differ only in how they write lengths and distances. The sources are
  * lz4's doc/lz4_Block_format.md and snappy's format_description.txt.
  */

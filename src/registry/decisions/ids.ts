@@ -1,6 +1,6 @@
 /**
  * An id never means two schemas, because clients remember ids and records carry them. Three things
- * could bring an old one back. A record of our own, the *mark*, guards against the first two. Pure.
+ * could bring an old one back. A record of our own, the mark, guards against the first two. Pure.
  *
  * - Compaction removes permanently deleted versions. The mark keeps the highest id.
  * - A restore forgets the ids after its point. The mark shows that the topic has had another

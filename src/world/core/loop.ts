@@ -5,7 +5,7 @@
  * With costs, an event that is due waits for its phase, as in Node.js. A turn runs the timers, then
  * the I/O, then the callbacks of `soon`. Each phase takes what was waiting when it began.
  *
- * A callback runs at one moment of world time. What it costs puts the process *ahead* of the world:
+ * A callback runs at one moment of world time. What it costs puts the process ahead of the world:
  * its clocks show the later time, what it causes happens from then on, and its next callback waits
  * until the world has caught up. Each process has a core to itself.
  */

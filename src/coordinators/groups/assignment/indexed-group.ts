@@ -1,6 +1,6 @@
 /**
  * A group as the assignors work on it. The partitions of all its topics are numbered through, topic
- * after topic. Such a number is a *slot*.
+ * after topic. Such a number is a slot.
  */
 import { isSameList } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'

@@ -1,5 +1,5 @@
 /**
- * Decides how many partitions each member gets from each *pool*, a set of partitions that the same
+ * Decides how many partitions each member gets from each pool, a set of partitions that the same
  * members may have. The result is the best there is: no other is more even, and none that is as
  * even moves fewer partitions.
  *

@@ -1,6 +1,6 @@
 /**
  * The layouts that the records of consumer groups and share groups have in common (the schemas in
- * kafka-group-coordinator). A key is an int16 type, the group id, and for some types a *subject*: a
+ * kafka-group-coordinator). A key is an int16 type, the group id, and for some types a subject: a
  * member id or a regular expression. All values have version 0.
  */
 import { array, field, int32, int64, message, Reader, string, uuid } from '../../../wire/index.ts'

@@ -1,5 +1,5 @@
 /**
- * The epochs of a group whose coordinator assigns the partitions (KIP-848), and its *target*: what
+ * The epochs of a group whose coordinator assigns the partitions (KIP-848), and its target: what
  * each member shall have in the end.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`maybeUpdateTargetAssignment`),

@@ -1,5 +1,5 @@
 /**
- * Removes *leftovers*: the records of a foreign group that was replaced or deleted without their
+ * Removes leftovers: the records of a foreign group that was replaced or deleted without their
  * tombstones, as earlier versions of Highwater did. After compaction Apache Kafka would take them
  * for a part of the id's next group, and fail to load the partition.
  */

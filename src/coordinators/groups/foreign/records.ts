@@ -1,5 +1,5 @@
 /**
- * The records that no kind of group serves: those of *foreign* groups, such as Apache Kafka's streams
+ * The records that no kind of group serves: those of foreign groups, such as Apache Kafka's streams
  * groups (KIP-1071), and the leftovers of any protocol. Only their keys are read, because Highwater
  * never does more than delete them.
  *

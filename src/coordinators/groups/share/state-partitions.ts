@@ -1,5 +1,5 @@
 /**
- * Changes of a group's *state partition metadata*: its record of the partitions that have state at
+ * Changes of a group's state partition metadata: its record of the partitions that have state at
  * the share coordinator. An entry is written before the state is made, and goes after the state has
  * gone. So whatever fails in between, the state partition metadata knows all state of the group.
  */

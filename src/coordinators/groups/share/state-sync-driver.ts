@@ -1,5 +1,5 @@
 /**
- * A *state sync* makes the share coordinator's state match a group's state partition metadata.
+ * A state sync makes the share coordinator's state match a group's state partition metadata.
  * Heartbeats start it, so it resumes by itself after a failure or under a new coordinator, and an
  * empty group costs nothing.
  *

@@ -1,5 +1,5 @@
 /**
- * A *task* is work for one group that takes several steps, with calls to other brokers in between.
+ * A task is work for one group that takes several steps, with calls to other brokers in between.
  * A group's tasks run one after the other, so that none undoes the calls of another.
  */
 import { Budget } from '../../../io/index.ts'
