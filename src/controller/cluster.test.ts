@@ -104,7 +104,7 @@ class Cluster {
       assignments: [{ partitionIndex: 0, brokerIds: [...brokerIds] }],
       configs: [],
     }
-    await cluster.controller.ask(
+    await cluster.controller.submit(
       controllerRequests.createTopics,
       { topics: [topic], timeoutMs: 0, validateOnly: false },
       info,
@@ -126,7 +126,7 @@ describe('a cluster', () => {
   it('gets its brokers, places replicas on them, and follows its leaders', async () => {
     const cluster = await Cluster.ready()
     expect(cluster.partition).toMatchObject({ leader: 1, isr: [1, 2, 3], leaderEpoch: 0 })
-    const answer = await cluster.controller.ask(controllerRequests.alterPartition, {
+    const answer = await cluster.controller.submit(controllerRequests.alterPartition, {
       brokerId: 1,
       brokerEpoch: cluster.epochs.get(1) ?? -1,
       topics: [
@@ -160,7 +160,7 @@ describe('a cluster', () => {
       assignments: [],
       configs: [],
     }
-    await controller.ask(
+    await controller.submit(
       controllerRequests.createTopics,
       { topics: [topic], timeoutMs: 0, validateOnly: false },
       info,
@@ -282,7 +282,7 @@ describe('a cluster', () => {
       assignments,
       configs: [],
     }
-    await controller.ask(
+    await controller.submit(
       controllerRequests.createTopics,
       { topics: [topic], timeoutMs: 0, validateOnly: false },
       info,
@@ -302,7 +302,7 @@ describe('a cluster', () => {
         partitionEpoch,
       }
     })
-    await controller.ask(controllerRequests.alterPartition, {
+    await controller.submit(controllerRequests.alterPartition, {
       brokerId: 2,
       brokerEpoch: epochs.get(2) ?? -1,
       topics: [{ topicId: many()?.id ?? '', partitions }],
@@ -343,7 +343,7 @@ describe('a cluster', () => {
 describe('leadership of the quorum', () => {
   it('is needed for everything', async () => {
     const { controller } = new Cluster()
-    const { topics } = await controller.ask(
+    const { topics } = await controller.submit(
       controllerRequests.createTopics,
       {
         topics: [

@@ -92,7 +92,7 @@ describe('Controller', () => {
     quorum.commitsAtOnce = false
     let isAnswered = false
     const answer = controller
-      .ask(controllerRequests.createTopics, creation('a'), info)
+      .submit(controllerRequests.createTopics, creation('a'), info)
       .then((response) => {
         isAnswered = true
         expect(quorum.loader.image.topics.byName('a')).toBeDefined()
@@ -108,8 +108,8 @@ describe('Controller', () => {
     const { controller, quorum } = await active()
     quorum.commitsAtOnce = false
     const answered: string[] = []
-    const first = controller.ask(controllerRequests.createTopics, creation('a'), info)
-    const second = controller.ask(controllerRequests.createTopics, creation('a'), info)
+    const first = controller.submit(controllerRequests.createTopics, creation('a'), info)
+    const second = controller.submit(controllerRequests.createTopics, creation('a'), info)
     void first.then(() => answered.push('first'))
     void second.then(() => answered.push('second'))
     await new Promise((resolve) => setImmediate(resolve))
@@ -125,9 +125,9 @@ describe('Controller', () => {
     quorum.commitsAtOnce = false
     const request = { topicNames: ['a'], topics: [], timeoutMs: 0 }
     const answers = Promise.all([
-      controller.ask(controllerRequests.createTopics, creation('a', 3), info),
-      controller.ask(controllerRequests.deleteTopics, request, info),
-      controller.ask(controllerRequests.createTopics, creation('a', 2), info),
+      controller.submit(controllerRequests.createTopics, creation('a', 3), info),
+      controller.submit(controllerRequests.deleteTopics, request, info),
+      controller.submit(controllerRequests.createTopics, creation('a', 2), info),
     ])
     quorum.commit()
     const [first, deleted, second] = await answers
@@ -147,12 +147,12 @@ describe('Controller', () => {
     ] as const) {
       quorum.refuse = new QuorumError(code, code)
       expect(
-        codesOf(await controller.ask(controllerRequests.createTopics, creation('a'), info)),
+        codesOf(await controller.submit(controllerRequests.createTopics, creation('a'), info)),
       ).toEqual([name])
     }
     quorum.refuse = null
     expect(
-      codesOf(await controller.ask(controllerRequests.createTopics, creation('a'), info)),
+      codesOf(await controller.submit(controllerRequests.createTopics, creation('a'), info)),
     ).toEqual(['NONE'])
   })
 
@@ -179,13 +179,13 @@ describe('Controller', () => {
     const { controller, quorum } = await active()
     quorum.refuse = new QuorumError('LOG_DIR_FAILED', 'gone')
     await expect(
-      controller.ask(controllerRequests.createTopics, creation('a'), info),
+      controller.submit(controllerRequests.createTopics, creation('a'), info),
     ).rejects.toThrow('gone')
   })
 
   it('writes a registration after an unclean stop in several batches', async () => {
     const { controller, quorum, clock } = await active()
-    await controller.ask(controllerRequests.createTopics, creation('a', 6000), info)
+    await controller.submit(controllerRequests.createTopics, creation('a', 6000), info)
     const before = quorum.batches.length
     const registered = controller.registerBroker({
       brokerId: 1,
@@ -209,13 +209,17 @@ describe('Controller', () => {
   it('uses what was set through the cluster over the configuration file', async () => {
     const { controller } = await active({ 'compression.type': 'gzip' })
     const compressionOf = async (name: string) => {
-      const { topics } = await controller.ask(controllerRequests.createTopics, creation(name), info)
+      const { topics } = await controller.submit(
+        controllerRequests.createTopics,
+        creation(name),
+        info,
+      )
       return topics[0]?.configs?.find((config) => config.name === 'compression.type')?.value
     }
     expect(await compressionOf('a')).toBe('gzip')
     const configs = [{ name: 'compression.type', configOperation: 0, value: 'lz4' }]
     const resources = [{ resourceType: 4, resourceName: '', configs }]
-    await controller.ask(
+    await controller.submit(
       controllerRequests.incrementalAlterConfigs,
       { resources, validateOnly: false },
       info,
@@ -225,17 +229,17 @@ describe('Controller', () => {
 
   it('says who changed what', async () => {
     const { controller, lines } = await active()
-    await controller.ask(controllerRequests.createTopics, creation('a'), info)
+    await controller.submit(controllerRequests.createTopics, creation('a'), info)
     expect(lines.at(-1)).toBe('Wrote 2 metadata record(s) for CreateTopics by User:ANONYMOUS')
   })
 
   it('gives producer ids', async () => {
     const { controller, brokerEpoch } = await active()
     const request = { brokerId: 1, brokerEpoch }
-    expect(await controller.ask(controllerRequests.allocateProducerIds, request)).toMatchObject({
+    expect(await controller.submit(controllerRequests.allocateProducerIds, request)).toMatchObject({
       producerIdStart: 0,
     })
-    expect(await controller.ask(controllerRequests.allocateProducerIds, request)).toMatchObject({
+    expect(await controller.submit(controllerRequests.allocateProducerIds, request)).toMatchObject({
       producerIdStart: 1000,
     })
   })
@@ -328,7 +332,7 @@ describe('a broker that comes back while its many partitions wait for it', () =>
       return { partitionIndex, brokerIds: [2] }
     })
     const topic = { name: 'a', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
-    await controller.ask(
+    await controller.submit(
       controllerRequests.createTopics,
       { topics: [topic], timeoutMs: 0, validateOnly: false },
       info,

@@ -190,7 +190,7 @@ export class Controller implements ClusterController {
     return clock.monotonicMs() - this.#hasControllerSinceMs < detector.timing.sessionMs
   }
 
-  ask<Request, Response>(
+  submit<Request, Response>(
     what: ControllerRequest<Request, Response>,
     request: Request,
     info = ITSELF,
@@ -274,7 +274,7 @@ export class Controller implements ClusterController {
   ): Promise<number> {
     const settings = this.#leadership?.active.settings ?? this.#options.broker
     const request = ensureTopicRequest(name, settings, configs, size)
-    const { topics } = await this.ask(controllerRequests.createTopics, request)
+    const { topics } = await this.submit(controllerRequests.createTopics, request)
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
     return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
   }

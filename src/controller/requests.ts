@@ -93,7 +93,7 @@ export interface ClusterController {
    * @param what one of `controllerRequests`
    * @param info describes the client's request; omit it for this node's own requests
    */
-  ask<Request, Response>(
+  submit<Request, Response>(
     what: ControllerRequest<Request, Response>,
     request: Request,
     info?: RequestInfo,

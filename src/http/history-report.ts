@@ -11,13 +11,13 @@ interface Sampled {
 export type Steps<Value> = ReadonlyArray<readonly [slot: number, value: Value]>
 
 /** Null: it was not this node's to know. `dropped`: the node had reached its limit of series. */
-export type Remembered = number | null | 'dropped'
+export type SampledValue = number | null | 'dropped'
 
-export type TrafficFigure = 'recordsIn' | 'bytesIn' | 'bytesOut'
+export type TrafficMetric = 'recordsIn' | 'bytesIn' | 'bytesOut'
 
 /** What passed through this node in the step before each slot. */
 export interface TrafficReport extends Sampled {
-  readonly figures: Readonly<Record<TrafficFigure, Steps<Remembered>>>
+  readonly figures: Readonly<Record<TrafficMetric, Steps<SampledValue>>>
 }
 
 /** Where a group stood while this node was its coordinator. */
@@ -27,7 +27,7 @@ export interface CommitsReport extends Sampled {
     /** The partitions with a committed offset. */
     readonly partitions: Steps<readonly number[]>
     /** Their committed offsets, added up. */
-    readonly sums: Steps<Remembered>
+    readonly sums: Steps<SampledValue>
   }>
 }
 
@@ -36,7 +36,7 @@ export interface EndsReport extends Sampled {
   readonly partitions: ReadonlyArray<{
     readonly topic: string
     readonly partition: number
-    readonly ends: Steps<Remembered>
+    readonly ends: Steps<SampledValue>
   }>
 }
 

@@ -30,7 +30,7 @@ export interface Connection {
   readonly remotePort: number
   readonly localPort: number
   /** It has one of the process's last descriptors, which are kept for nodes and health checks. */
-  readonly isOnReserve?: boolean
+  readonly usesReservedFd?: boolean
   /** The verified certificate of the other side of a TLS connection, in DER. */
   readonly peerCertificate?: Buffer | null
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */

@@ -43,7 +43,7 @@ export interface TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
   /** As for a {@link Connection}. */
-  readonly isOnReserve?: boolean
+  readonly usesReservedFd?: boolean
   watch(events: TlsPeerEvents): void
   /**
    * Starts the handshake; call `watch` first. Until then the connection costs no TLS memory and no

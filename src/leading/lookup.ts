@@ -20,13 +20,13 @@ export interface LeadingNode {
 }
 
 /** Returns 0 if the caller may go on with the topic, otherwise the error code. */
-export type TopicGate = (name: string) => number
+export type TopicAuthorizer = (name: string) => number
 
 /** A topic's name or id, depending on the request's version. */
 export type TopicRef = { readonly name: string } | { readonly topicId: Uuid }
 
 /** A partition that this node leads, or the error code that says why it does not. */
-export type FoundPartition = Partition | number
+export type PartitionOrError = Partition | number
 
 /** The topic in the newest metadata. */
 export function findTopic(node: LeadingNode, topic: TopicRef): TopicImage | undefined {
@@ -35,7 +35,11 @@ export function findTopic(node: LeadingNode, topic: TopicRef): TopicImage | unde
 }
 
 /** The gate's error code for the topic, or 0. An unknown id has no name to ask about. */
-export function askGate(node: LeadingNode, topic: TopicRef, gate: TopicGate | undefined): number {
+export function authorizeTopicRef(
+  node: LeadingNode,
+  topic: TopicRef,
+  gate: TopicAuthorizer | undefined,
+): number {
   if (gate === undefined) return 0
   const name = 'topicId' in topic ? findTopic(node, topic)?.name : topic.name
   return name === undefined ? 0 : gate(name)
@@ -50,15 +54,15 @@ export function findPartition(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate?: TopicGate,
+  gate?: TopicAuthorizer,
   image = findTopic(node, topic),
-): FoundPartition | Promise<FoundPartition> {
+): PartitionOrError | Promise<PartitionOrError> {
   const found = findLeader(node, topic, index, gate, image)
-  return found instanceof Promise ? found.then(forClients) : forClients(found)
+  return found instanceof Promise ? found.then(hideIfRestoring) : hideIfRestoring(found)
 }
 
 /** A client with old metadata waits for the end of a restore, and keeps its position. */
-export function forClients(found: FoundPartition): FoundPartition {
+export function hideIfRestoring(found: PartitionOrError): PartitionOrError {
   return typeof found !== 'number' && found.isRestoring ? errorCodes.NOT_LEADER_OR_FOLLOWER : found
 }
 
@@ -67,10 +71,10 @@ export function findLeader(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate?: TopicGate,
+  gate?: TopicAuthorizer,
   image = findTopic(node, topic),
-): FoundPartition | Promise<FoundPartition> {
-  const refusal = askGate(node, topic, gate)
+): PartitionOrError | Promise<PartitionOrError> {
+  const refusal = authorizeTopicRef(node, topic, gate)
   if (refusal !== 0) return refusal
   if (image === undefined) {
     return 'topicId' in topic ? errorCodes.UNKNOWN_TOPIC_ID : errorCodes.UNKNOWN_TOPIC_OR_PARTITION
@@ -86,8 +90,8 @@ export function findLeader(
 function onceOpen(
   opening: Promise<Partition>,
   name: string,
-  gate?: TopicGate,
-): Promise<FoundPartition> {
+  gate?: TopicAuthorizer,
+): Promise<PartitionOrError> {
   return opening.then((opened) => gate?.(name) || asLeader(opened), errorOfOpen)
 }
 
@@ -96,11 +100,11 @@ export function findWritable(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate?: TopicGate,
+  gate?: TopicAuthorizer,
   image?: TopicImage,
-): FoundPartition | Promise<FoundPartition> {
+): PartitionOrError | Promise<PartitionOrError> {
   const found = findWritableLeader(node, topic, index, gate, image)
-  return found instanceof Promise ? found.then(forClients) : forClients(found)
+  return found instanceof Promise ? found.then(hideIfRestoring) : hideIfRestoring(found)
 }
 
 /** As {@link findWritable}, but also finds a partition under restore. */
@@ -108,9 +112,9 @@ export function findWritableLeader(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate?: TopicGate,
+  gate?: TopicAuthorizer,
   image?: TopicImage,
-): FoundPartition | Promise<FoundPartition> {
+): PartitionOrError | Promise<PartitionOrError> {
   const found = findLeader(node, topic, index, gate, image)
   const pause = typeof found === 'number' || found instanceof Promise ? null : found.log.pause
   return pause?.then(() => findLeader(node, topic, index, gate)) ?? found
@@ -121,8 +125,8 @@ export function withPartition<T>(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate: TopicGate | undefined,
-  use: (found: FoundPartition) => T | Promise<T>,
+  gate: TopicAuthorizer | undefined,
+  use: (found: PartitionOrError) => T | Promise<T>,
 ): T | Promise<T> {
   const found = findPartition(node, topic, index, gate)
   return found instanceof Promise ? found.then(use) : use(found)
@@ -132,19 +136,19 @@ export function withPartition<T>(
  * As {@link findPartition}, for a request whose answer depends on the high watermark. Waits briefly
  * for a new leader to recover it; the caller must still check `isEndUnknown`.
  */
-export function findRecovered(
+export function findLeaderAfterRecovery(
   node: LeadingNode,
   topic: TopicRef,
   index: number,
-  gate: TopicGate | undefined,
-): FoundPartition | Promise<FoundPartition> {
+  gate: TopicAuthorizer | undefined,
+): PartitionOrError | Promise<PartitionOrError> {
   return withPartition(node, topic, index, gate, (found) => {
     const recovery = typeof found === 'number' ? null : found.awaitRecovery(node.io.clock)
-    return recovery?.then(() => findRecovered(node, topic, index, gate)) ?? found
+    return recovery?.then(() => findLeaderAfterRecovery(node, topic, index, gate)) ?? found
   })
 }
 
-function asLeader(partition: Partition): FoundPartition {
+function asLeader(partition: Partition): PartitionOrError {
   if (!partition.isUsable) return errorCodes.KAFKA_STORAGE_ERROR
   // A former follower leads only after its last truncation has ended.
   return partition.leader === null ? errorCodes.NOT_LEADER_OR_FOLLOWER : partition

@@ -31,11 +31,11 @@ export {
   documentationOf,
 } from './configs/describe.ts'
 export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'
-export { hinderedOnBroker, hinderedOnTopic } from './configs/hindered.ts'
+export { conflictingBrokerConfigs, conflictingTopicConfigs } from './configs/hindered.ts'
 export {
-  joinNotes,
-  noteOnHindered,
-  noteOnIneffective,
+  joinWarnings,
+  conflictingConfigsWarning,
+  ineffectiveConfigsWarning,
   reasonInDocumentation,
   whyIneffectiveOnBroker,
   whyIneffectiveOnTopic,

@@ -74,9 +74,9 @@ async function openPrivatePort(
       listeners: [{ name: interBrokerName, host, port: 0 }],
       handlers: archiverHandlers,
       services: Object.create(broker, { authorizer: { value: null } }) as Broker,
-      front: (next) => withDelegation(next, { secret, authorizer: null, interBrokerName }),
+      middleware: (next) => withDelegation(next, { secret, authorizer: null, interBrokerName }),
     },
-    { waits: true },
+    { deferUntilServing: true },
   )
   teardown.push(() => opened.close())
   const [port = 0] = opened.ports.values()

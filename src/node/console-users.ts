@@ -37,7 +37,7 @@ export class ConsoleUsers {
   /** Returns the broker's endpoint, extended to serve the consoles of the cluster. */
   extend(clients: Endpoint<Broker>): Endpoint<Broker> {
     this.#clients = clients
-    return this.#core.config.standsAlone ? clients : { ...clients, front: this.#front({}) }
+    return this.#core.config.standsAlone ? clients : { ...clients, middleware: this.#front({}) }
   }
 
   /** How the console connects now. Call it only while the broker serves. */
@@ -64,15 +64,15 @@ export class ConsoleUsers {
     const listener = { name: config.listeners.interBrokerName, host: '127.0.0.1', port: 0 }
     const clients = present(this.#clients, 'The broker has not started')
     const opened = await server.open(
-      { ...clients, listeners: [listener], front: this.#front({ secret }) },
-      { waits: false },
+      { ...clients, listeners: [listener], middleware: this.#front({ secret }) },
+      { deferUntilServing: false },
     )
     teardown.push(() => opened.close())
     const [port = 0] = opened.ports.values()
     return { address: { host: listener.host, port }, tls: null, sasl: null, secret }
   }
 
-  #front(proof: { readonly secret?: string }): NonNullable<Endpoint['front']> {
+  #front(proof: { readonly secret?: string }): NonNullable<Endpoint['middleware']> {
     const { authorizer, config } = this.#core
     const { interBrokerName } = config.listeners
     const routes: VisitorHandler = (...call) => this.#routes(...call)

@@ -12,7 +12,7 @@ import type {
 } from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'
 import type { HttpHandler, HttpServer } from '../io/index.ts'
-import type { ShareCensus } from '../leading/index.ts'
+import type { SharePartitionStats } from '../leading/index.ts'
 import type { Registry } from '../registry/index.ts'
 import type { ListenerTls } from '../security/index.ts'
 import { httpAddress } from './config/node-config.ts'
@@ -137,7 +137,7 @@ function servedNode(
     brokerEpoch: () => membership.lifecycle?.epoch ?? null,
     partitions: () => membership.partitions,
     *sharePartitions(groupId) {
-      for (const share of membership.shares?.census(groupId) ?? []) yield reportOf(share)
+      for (const share of membership.shares?.partitionStats(groupId) ?? []) yield reportOf(share)
     },
     archiverReport: async (withEnds) => membership.backup?.report(withEnds) ?? null,
     saturation: () => core.server.admission.saturation.ratios(),
@@ -157,7 +157,7 @@ function servedNode(
   return node
 }
 
-function reportOf(share: ShareCensus): SharePartitionReport {
+function reportOf(share: SharePartitionStats): SharePartitionReport {
   const { topic, partition, leaderEpoch, startOffset, waiting, counts, deadLetterProblem } = share
   return {
     topic,

@@ -13,7 +13,7 @@ import type { Quorum } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
 import type { NodeSecurity } from '../security/node/index.ts'
-import type { QuotaLedger } from '../security/quotas/index.ts'
+import type { QuotaManager } from '../security/quotas/index.ts'
 import type { KafkaServer } from '../server/index.ts'
 import type { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import type { MetadataFollower } from './cluster/metadata-follower.ts'
@@ -53,7 +53,7 @@ export interface NodeCore {
   /** The local controller. It is never active on a node without the controller role. */
   readonly controller: Controller
   readonly authorizer: Authorizer | null
-  readonly quotas: QuotaLedger
+  readonly quotas: QuotaManager
   readonly leadership: Leadership
   readonly membership: Membership
   readonly detector: FailureDetector

@@ -29,7 +29,7 @@ import {
   registerBrokerMetrics,
   registerExporterMetrics,
   startMetricsHistorySoon,
-  cacheMemoryOf,
+  readCacheMemoryOf,
 } from '../server/index.ts'
 import type {
   Broker,
@@ -102,10 +102,12 @@ export async function startBroker(
   for (const coordinator of broker.coordinators) teardown.push(() => coordinator.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
   const clients = { listeners: addresses, handlers, services: broker, quotas: core.quotas }
-  const endpoint = await server.open(consoleUsers?.extend(clients) ?? clients, { waits: true })
+  const endpoint = await server.open(consoleUsers?.extend(clients) ?? clients, {
+    deferUntilServing: true,
+  })
   teardown.push(() => endpoint.close())
   for (const [name, port] of endpoint.ports) ports.set(name, port)
-  warnOfUnreachable(io.telemetry, config.listeners, endpoint.local)
+  warnOfUnreachable(io.telemetry, config.listeners, endpoint.localListenerNames)
 
   await quorum.whenCaughtUp()
   // A copy of a disk has the marker of a clean stop too, but with an older epoch.
@@ -158,7 +160,7 @@ async function leave(
 ): Promise<void> {
   const canAsk = quorum.failure === null && config.settings.get('controlled.shutdown.enable')
   if (!canAsk) return lifecycle.close()
-  await endpoint.holdAppends()
+  await endpoint.pauseAppends()
   // The requests that were held are then refused, and their answers name the new leaders.
   void metadata
     .when((image) => !leadsAnything(image, identity.nodeId))
@@ -186,9 +188,9 @@ function makeBroker(
     settings: () => metadata.settings,
     brokerEpoch: () => lifecycle.epoch,
     unfencedMs: () => lifecycle.unfencedMs,
-    alterPartition: (request) => controller.ask(controllerRequests.alterPartition, request),
+    alterPartition: (request) => controller.submit(controllerRequests.alterPartition, request),
     assignReplicasToDirs: (request) =>
-      controller.ask(controllerRequests.assignReplicasToDirs, request),
+      controller.submit(controllerRequests.assignReplicasToDirs, request),
     connectTo: (brokerId) => connectTo(core, brokerId, 'fetcher'),
   })
   const producerIds = new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch))
@@ -214,11 +216,11 @@ function makeBroker(
     endOffsetOf: (topic, partition) => ends.of(topic, partition),
   })
   const connect = (brokerId: number) => connectTo(core, brokerId, 'transactions')
-  const verifier = new Verifier(node, coordinators.transactions, connect)
-  const markers = new MarkerWriter(node, verifier, coordinators.groups)
-  const sender: MarkerSender = new MarkerSender(node, markers, connect)
+  const transactionVerifier = new Verifier(node, coordinators.transactions, connect)
+  const markerWriter = new MarkerWriter(node, transactionVerifier, coordinators.groups)
+  const sender: MarkerSender = new MarkerSender(node, markerWriter, connect)
   core.teardown.push(() => sender.close())
-  core.teardown.push(() => verifier.close())
+  core.teardown.push(() => transactionVerifier.close())
   const ends: PartitionEnds = new PartitionEnds(node, (id) => connectTo(core, id, 'share-ends'))
   core.teardown.push(() => ends.close())
   const shareStates: ShareStateClient = new ShareStateClient(
@@ -233,7 +235,11 @@ function makeBroker(
     (name, configs) => controller.ensureTopic(name, configs),
     (brokerId) => connectTo(core, brokerId, 'dead-letters'),
   )
-  const readCache = new ReadCache(io.clock, buffers, cacheMemoryOf(core.server.admission.budget))
+  const readCache = new ReadCache(
+    io.clock,
+    buffers,
+    readCacheMemoryOf(core.server.admission.budget),
+  )
   core.teardown.push(() => readCache.clear())
   const shares = new ShareLeader(node, shareStates, deadLetterProducer, { buffers, readCache })
   core.teardown.push(() => deadLetterProducer.close())
@@ -252,16 +258,16 @@ function makeBroker(
     image: () => metadata.image,
     controller,
     quorum,
-    voters,
+    quorumAdmin: voters,
     quotas: core.quotas,
     authorizer: core.authorizer,
-    served: handlers,
+    servedApis: handlers,
     checkSecurity:
       tls.isUsed || sasl.isUsed
         ? async (changes) => sasl.check(changes) ?? tls.check(changes)
         : null,
     cordon,
-    isLeaving: () => lifecycle.isLeaving,
+    isShuttingDown: () => lifecycle.isLeaving,
     logs,
     readCache,
     summaryPool,
@@ -272,12 +278,12 @@ function makeBroker(
     refusedBatches: new RefusedBatches(io.clock),
     producerIds,
     ...coordinators,
-    verifier,
-    markers,
+    transactionVerifier,
+    markerWriter,
     shares,
     shareStates,
-    isLost: (brokerId) => watch.isLost(brokerId),
-    hasJustLeft: (brokerId) => watch.hasJustLeft(brokerId),
+    isUnreachable: (brokerId) => watch.isLost(brokerId),
+    wasRecentlyFenced: (brokerId) => watch.hasJustLeft(brokerId),
   }
 }
 
@@ -311,7 +317,7 @@ async function nextProducerIds(
   brokerId: number,
   brokerEpoch: number,
 ): Promise<ProducerIdBlock | null> {
-  const answer = await controller.ask(controllerRequests.allocateProducerIds, {
+  const answer = await controller.submit(controllerRequests.allocateProducerIds, {
     brokerId,
     brokerEpoch,
   })

@@ -20,7 +20,7 @@ import {
   NodeSecurity,
   startAuthorizer,
 } from '../security/node/index.ts'
-import { QuotaLedger } from '../security/quotas/index.ts'
+import { QuotaManager } from '../security/quotas/index.ts'
 import {
   controllerHandlers,
   KafkaServer,
@@ -291,10 +291,10 @@ async function startCore(
     brokerSettings: () => metadata.settings,
     image: () => metadata.image,
     controller,
-    quotas: new QuotaLedger(metadata),
+    quotas: new QuotaManager(metadata),
     authorizer: startAuthorizer(io, config, metadata, quorum),
     quorum,
-    served: controllerHandlers,
+    servedApis: controllerHandlers,
   }
   const server = new KafkaServer(services)
   const watch = watchBrokers(io, { config, identity, controller, metadata })
@@ -381,10 +381,10 @@ async function openControllerListeners(
     {
       listeners: own.map((listener) => security.secured(listener)),
       handlers: controllerHandlers,
-      isOfController: true,
+      isControllerListener: true,
       services,
     },
-    { waits: false },
+    { deferUntilServing: false },
   )
   teardown.push(() => endpoint.close())
 }

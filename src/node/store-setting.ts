@@ -27,7 +27,7 @@ export async function storeSetting(
 ): Promise<SettingFailure | null> {
   const configs = [{ name, configOperation: SET, value }]
   try {
-    const { responses } = await controller.ask(
+    const { responses } = await controller.submit(
       // Without an Envelope, the node's own principal counts.
       { ...controllerRequests.incrementalAlterConfigs, asker: 'broker' },
       {

@@ -173,12 +173,12 @@ export class TestBroker {
       quorum: { kraftVersion: 0 },
       authorizer: null,
       quotas: { hasQuotas: false },
-      served: handlers,
+      servedApis: handlers,
       brokerSettings: () => settings,
     } as unknown as Broker
     const server = new KafkaServer(services)
     const listeners = [{ name: 'PLAINTEXT', host: '0.0.0.0', port: PORT }]
-    await server.open({ listeners, handlers, services }, { waits: false })
+    await server.open({ listeners, handlers, services }, { deferUntilServing: false })
     this.partitions = partitions
     this.logs = logs
   }

@@ -17,7 +17,12 @@ import {
   SaslAuthenticateRequest,
   SaslHandshakeRequest,
 } from '../protocol/index.ts'
-import { ActAsUserRequest, ActAsUserResponse, olderForms, ownApis } from '../protocol/own/index.ts'
+import {
+  ActAsUserRequest,
+  ActAsUserResponse,
+  legacyEncodings,
+  ownApis,
+} from '../protocol/own/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { logIn } from './client-security.ts'
@@ -272,7 +277,7 @@ export class NodeConnection {
     draft: unknown,
     options: SendOptions,
   ): Promise<unknown> {
-    const form = olderForms.find(({ api }) => api.key === request.key)
+    const form = legacyEncodings.find(({ api }) => api.key === request.key)
     const version = form && (form.carrier === form.api ? 0 : this.versionOf(form.carrier.request))
     if (form === undefined || typeof version !== 'number' || version < form.carrierSince) {
       const message = `Cannot send ${request.name} to ${this.host}:${this.port}: no version in common`

@@ -2,16 +2,20 @@
 import { operations, operationsOf } from '../security/acls/index.ts'
 import type { Access, Operation } from '../security/acls/index.ts'
 
-function bitsOf(allowed: readonly Operation[]): number {
+function toBitField(allowed: readonly Operation[]): number {
   return allowed.reduce((bits, operation) => bits | (1 << operations[operation]), 0)
 }
 
 /** What handlers report. With an authorizer, the API's rule replaces these values. */
-export const TOPIC_OPERATIONS = bitsOf(operationsOf.TOPIC)
-export const CLUSTER_OPERATIONS = bitsOf(operationsOf.CLUSTER)
+export const ALL_TOPIC_OPERATIONS = toBitField(operationsOf.TOPIC)
+export const ALL_CLUSTER_OPERATIONS = toBitField(operationsOf.CLUSTER)
 
-export function operationsOn(access: Access, type: 'TOPIC' | 'GROUP', name: string): number {
-  return bitsOf(operationsOf[type].filter((operation) => access.has(operation, type, name)))
+export function authorizedOperationsOn(
+  access: Access,
+  type: 'TOPIC' | 'GROUP',
+  name: string,
+): number {
+  return toBitField(operationsOf[type].filter((operation) => access.has(operation, type, name)))
 }
 
 /** Corrects the cluster's operations, if the response has them. Without DESCRIBE there are none. */
@@ -19,7 +23,7 @@ export function withClusterOperations<
   R extends { readonly clusterAuthorizedOperations?: number | undefined },
 >(access: Access, response: R): R {
   if (response.clusterAuthorizedOperations === undefined) return response
-  const visible = access.has('DESCRIBE', 'CLUSTER') ? operationsOf.CLUSTER : []
-  const allowed = visible.filter((operation) => access.has(operation, 'CLUSTER'))
-  return { ...response, clusterAuthorizedOperations: bitsOf(allowed) }
+  const candidates = access.has('DESCRIBE', 'CLUSTER') ? operationsOf.CLUSTER : []
+  const allowed = candidates.filter((operation) => access.has(operation, 'CLUSTER'))
+  return { ...response, clusterAuthorizedOperations: toBitField(allowed) }
 }

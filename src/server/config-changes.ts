@@ -2,20 +2,20 @@
 import { definitionOf, errorFields, withChanges } from '../controller/index.ts'
 import {
   configResourceTypes,
-  hinderedOnBroker,
-  hinderedOnTopic,
-  joinNotes,
-  noteOnHindered,
-  noteOnIneffective,
+  conflictingBrokerConfigs,
+  conflictingTopicConfigs,
+  joinWarnings,
+  conflictingConfigsWarning,
+  ineffectiveConfigsWarning,
   whyIneffectiveOnBroker,
   whyIneffectiveOnTopic,
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import { withCordon } from './cordon-change.ts'
+import { withCordonValidation } from './cordon-change.ts'
 import type { RequestContext } from './handler.ts'
 import { inRequestOrder, resourceKeyOf } from './resource-order.ts'
 import type { NodeServices } from './services.ts'
-import { askWithSecurityCheck } from './tls/checked-change.ts'
+import { forwardWithSecurityCheck } from './tls/checked-change.ts'
 import type { ConfigChange } from './tls/checked-change.ts'
 
 interface Resource {
@@ -23,50 +23,55 @@ interface Resource {
   readonly resourceName: string
 }
 
-type Response = Awaited<ReturnType<ConfigChange<Resource>['ask']>>
+type Response = Awaited<ReturnType<ConfigChange<Resource>['forwardToController']>>
 
 /**
  * The protocol allows a message beside the error code 0, but Sarama before 1.46.3 takes any message
  * for a failure. Of those releases only 1.46.2 sends a flexible version; this is its default id.
  */
-const SARAMA = 'sarama'
+const SARAMA_CLIENT_ID = 'sarama'
 
 /** Whether the client can be told in a successful response that a key has no effect. */
 export function acceptsWarnings(
   { apiVersion, clientId }: RequestContext,
   flexibleSince: number,
 ): boolean {
-  return apiVersion >= flexibleSince && clientId !== SARAMA
+  return apiVersion >= flexibleSince && clientId !== SARAMA_CLIENT_ID
 }
 
 /** Refuses changes for other brokers, and forwards the rest to the controller. */
 export async function changeConfigs<R extends Resource>(
   services: NodeServices,
   request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
-  change: ConfigChange<R> & { readonly addsNotes: boolean },
+  change: ConfigChange<R> & { readonly addsWarnings: boolean },
 ): Promise<Response> {
-  const { own, refused } = splitForeign(request.resources, services.nodeId)
-  const notes = new Map(
-    change.addsNotes ? own.map((it) => [resourceKeyOf(it), noteOn(services, it, change)]) : [],
+  const { forwardable, errorResponses } = splitOffOtherBrokers(request.resources, services.nodeId)
+  const warnings = new Map(
+    change.addsWarnings
+      ? forwardable.map((resource) => [
+          resourceKeyOf(resource),
+          warningFor(services, resource, change),
+        ])
+      : [],
   )
-  const { responses } = await askWithSecurityCheck(
+  const { responses } = await forwardWithSecurityCheck(
     services,
-    { ...request, resources: own },
-    withCordon(services, change),
+    { ...request, resources: forwardable },
+    withCordonValidation(services, change),
   )
-  const noted = responses.map((response) => {
-    const message = notes.get(resourceKeyOf(response)) ?? null
+  const withWarnings = responses.map((response) => {
+    const message = warnings.get(resourceKeyOf(response)) ?? null
     if (response.errorCode !== errorCodes.NONE || message === null) return response
     return { ...response, ...errorFields({ code: errorCodes.NONE, message }) }
   })
-  return { responses: inRequestOrder(request.resources, [...refused, ...noted]) }
+  return { responses: inRequestOrder(request.resources, [...errorResponses, ...withWarnings]) }
 }
 
 /**
  * Returns a warning about keys that will have no effect, or null. The broker writes it, because the
  * controller may be Apache Kafka's.
  */
-function noteOn<R extends Resource>(
+function warningFor<R extends Resource>(
   services: NodeServices,
   resource: R,
   change: ConfigChange<R>,
@@ -83,21 +88,24 @@ function noteOn<R extends Resource>(
     .filter(([key, text]) => text !== null || isMistyped(key))
     .map(([key, text]) => [key, text ?? ''] as const)
   const broker = resourceName === '' ? null : services.brokerSettings()
-  const why =
+  const whyIneffective =
     resourceType === TOPIC
       ? whyIneffectiveOnTopic
       : (key: string) => whyIneffectiveOnBroker(key, broker)
-  const before = hinderedWith(services, resource, current)
-  const after = hinderedWith(services, resource, withChanges(current, changes))
-  return joinNotes(
-    noteOnIneffective(values, why),
+  const conflictsBefore = conflictingConfigs(services, resource, current)
+  const conflictsAfter = conflictingConfigs(services, resource, withChanges(current, changes))
+  return joinWarnings(
+    ineffectiveConfigsWarning(values, whyIneffective),
     // The change of one key may also hinder the value of another.
-    noteOnHindered(after, (key) => changes.has(key) || !before.has(key)),
+    conflictingConfigsWarning(
+      conflictsAfter,
+      (key) => changes.has(key) || !conflictsBefore.has(key),
+    ),
   )
 }
 
 /** What would be hindered if the topic or the broker had these values of its own. */
-function hinderedWith(
+function conflictingConfigs(
   services: NodeServices,
   { resourceType, resourceName }: Resource,
   values: ReadonlyMap<string, string>,
@@ -106,9 +114,9 @@ function hinderedWith(
   const broker = services.brokerSettings()
   if (resourceType === configResourceTypes.TOPIC) {
     const replicas = topics.byName(resourceName)?.partitions[0]?.replicas
-    return hinderedOnTopic(values, broker, replicas?.length)
+    return conflictingTopicConfigs(values, broker, replicas?.length)
   }
-  return hinderedOnBroker(
+  return conflictingBrokerConfigs(
     resourceName === ''
       ? broker.withDynamic(new Map(), values)
       : broker.withDynamic(values, configs.ofDefaultBroker()),
@@ -118,7 +126,7 @@ function hinderedWith(
 // A change to one broker's configuration must be sent to that broker, because only it knows what it
 // can apply (ConfigAdminManager in Apache Kafka).
 
-interface Refusal extends Resource {
+interface ResourceError extends Resource {
   readonly errorCode: number
   readonly errorMessage: string
 }
@@ -126,29 +134,29 @@ interface Refusal extends Resource {
 /**
  * Splits resources into those to forward and error responses for those that name another broker.
  */
-function splitForeign<R extends Resource>(
+function splitOffOtherBrokers<R extends Resource>(
   resources: readonly R[],
   nodeId: number,
-): { readonly own: R[]; readonly refused: Refusal[] } {
-  const own: R[] = []
-  const refused: Refusal[] = []
+): { readonly forwardable: R[]; readonly errorResponses: ResourceError[] } {
+  const forwardable: R[] = []
+  const errorResponses: ResourceError[] = []
   for (const resource of resources) {
     const { resourceType, resourceName } = resource
-    const isForeign =
+    const isForOtherBroker =
       resourceType === configResourceTypes.BROKER &&
       resourceName !== '' &&
       resourceName !== String(nodeId)
-    if (!isForeign) {
-      own.push(resource)
+    if (!isForOtherBroker) {
+      forwardable.push(resource)
       continue
     }
     const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`
-    refused.push({
+    errorResponses.push({
       resourceType,
       resourceName,
       errorCode: errorCodes.INVALID_REQUEST,
       errorMessage,
     })
   }
-  return { own, refused }
+  return { forwardable, errorResponses }
 }

@@ -10,7 +10,7 @@ import { errorCodes } from '../protocol/index.ts'
 import type { Cordon, NodeServices } from './services.ts'
 import type { ConfigChange } from './tls/checked-change.ts'
 
-interface Named {
+interface ConfigResource {
   readonly resourceType: number
   readonly resourceName: string
 }
@@ -19,48 +19,53 @@ const POLL_INTERVAL_MS = 10
 const WAIT_MS_MAX = 10_000
 
 /** Wraps `change`: validates the paths before it, and waits for the controller after it. */
-export function withCordon<R extends Named>(
+export function withCordonValidation<R extends ConfigResource>(
   services: NodeServices,
   change: ConfigChange<R>,
 ): ConfigChange<R> {
   const { nodeId, cordon } = services
   if (cordon === undefined) return change
-  const isOwn = ({ resourceType, resourceName }: Named): boolean =>
+  const isThisBroker = ({ resourceType, resourceName }: ConfigResource): boolean =>
     resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
-  const refusal = (code: number, message: string) => ({
+  const errorResult = (code: number, message: string) => ({
     resourceType: configResourceTypes.BROKER,
     resourceName: String(nodeId),
     ...errorFields({ code, message }),
   })
 
-  const ask: ConfigChange<R>['ask'] = async (resources, validateOnly) => {
-    const own = resources.find(isOwn)
+  const forwardToController: ConfigChange<R>['forwardToController'] = async (
+    resources,
+    validateOnly,
+  ) => {
+    const thisBroker = resources.find(isThisBroker)
     const current = services.image().configs.ofBroker(nodeId)
-    const changes = own && change.changesOf(own, current)
+    const changes = thisBroker && change.changesOf(thisBroker, current)
     const value = changes && !('code' in changes) ? changes.get(CORDONED_LOG_DIRS) : undefined
-    if (value === undefined) return change.ask(resources, validateOnly)
+    if (value === undefined) return change.forwardToController(resources, validateOnly)
 
     // AlterConfigs repeats the stored value, whatever it is.
-    const isNew = value !== null && value !== current.get(CORDONED_LOG_DIRS)
-    const problem = isNew ? problemOf(cordon, value) : null
+    const isChanged = value !== null && value !== current.get(CORDONED_LOG_DIRS)
+    const problem = isChanged ? validateCordonedDirs(cordon, value) : null
     if (problem !== null) {
-      const others = resources.filter((resource) => !isOwn(resource))
-      const { responses } = await change.ask(others, validateOnly)
-      return { responses: [refusal(errorCodes.INVALID_REQUEST, problem), ...responses] }
+      const others = resources.filter((resource) => !isThisBroker(resource))
+      const { responses } = await change.forwardToController(others, validateOnly)
+      return { responses: [errorResult(errorCodes.INVALID_REQUEST, problem), ...responses] }
     }
 
-    const { responses } = await change.ask(resources, validateOnly)
-    const isStored = !validateOnly && responses.find(isOwn)?.errorCode === errorCodes.NONE
+    const { responses } = await change.forwardToController(resources, validateOnly)
+    const isStored = !validateOnly && responses.find(isThisBroker)?.errorCode === errorCodes.NONE
     if (!isStored || (await waitForController(services, cordon, value))) return { responses }
     const message = `${CORDONED_LOG_DIRS} is stored, but the controller has not confirmed it yet`
-    const late = refusal(errorCodes.REQUEST_TIMED_OUT, message)
-    return { responses: responses.map((response) => (isOwn(response) ? late : response)) }
+    const timedOut = errorResult(errorCodes.REQUEST_TIMED_OUT, message)
+    return {
+      responses: responses.map((response) => (isThisBroker(response) ? timedOut : response)),
+    }
   }
-  return { ...change, ask }
+  return { ...change, forwardToController }
 }
 
-function problemOf(cordon: Cordon, value: string): string | null {
-  const problem = cordon.problemOf(new BrokerSettings(new Map([[CORDONED_LOG_DIRS, value]])))
+function validateCordonedDirs(cordon: Cordon, value: string): string | null {
+  const problem = cordon.validate(new BrokerSettings(new Map([[CORDONED_LOG_DIRS, value]])))
   return problem && `Cannot set ${CORDONED_LOG_DIRS}: ${problem}`
 }
 
@@ -70,11 +75,11 @@ async function waitForController(
   value: string | null,
 ): Promise<boolean> {
   const { clock } = services.io
-  const endMs = clock.monotonicMs() + WAIT_MS_MAX
+  const deadlineMs = clock.monotonicMs() + WAIT_MS_MAX
   for (;;) {
     const applied = services.image().configs.ofBroker(services.nodeId).get(CORDONED_LOG_DIRS)
     if ((applied ?? null) === value && cordon.isKnownToController) return true
-    if (clock.monotonicMs() >= endMs) return false
+    if (clock.monotonicMs() >= deadlineMs) return false
     await sleep(clock, POLL_INTERVAL_MS)
   }
 }

@@ -4,21 +4,21 @@ import { errorMessage } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
 import type { Session } from '../security/index.ts'
 import type { ResponseMemory } from './admission/response-memory.ts'
-import type { Caller } from './admission/admission.ts'
-import type { RequestOrder } from './connections/slot.ts'
-import type { UnsupportedLog } from './connections/unsupported-requests.ts'
+import type { CallerKind } from './admission/admission.ts'
+import type { RequestOrder } from './connections/in-flight-request.ts'
+import type { UnsupportedRequestLog } from './connections/unsupported-requests.ts'
 import type { Broker, NodeServices } from './services.ts'
 import type { Throttle } from './quotas/throttle.ts'
 import type { RefusedWrites } from './refusals/refused-writes.ts'
-import type { Rights, TopicGates } from './rights.ts'
+import type { AuthorizationRule, TopicAuthorizers } from './authorization.ts'
 
 /** The connection on which a request arrived, as handlers see it. */
-export interface Origin {
+export interface RequestOrigin {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onDisconnect: (handler: () => void) => () => void
   /** Tells the connection who has sent the request. Throws WireError if it serves only nodes. */
-  readonly identify: (caller: Caller) => void
+  readonly identifyCaller: (caller: CallerKind) => void
   /** Lets a long request yield to the event loop; see Yielder. */
   readonly turns: TurnSource
   /** Accounts for the response's large buffers. */
@@ -26,7 +26,7 @@ export interface Origin {
   /** The delays that quotas impose on the connection. Null until a required login is done. */
   readonly throttle: Throttle | null
   /** Logs requests that are rejected because the client is too old or too new. */
-  readonly unsupported: UnsupportedLog
+  readonly unsupportedLog: UnsupportedRequestLog
   /** The dispatcher reports refused writes there. A handler does so only if it sends no response. */
   readonly refusedWrites: RefusedWrites
   readonly order: RequestOrder
@@ -35,7 +35,7 @@ export interface Origin {
 }
 
 /** What a handler may know of the request besides its body. */
-export interface RequestContext extends Origin, TopicGates {
+export interface RequestContext extends RequestOrigin, TopicAuthorizers {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string
@@ -47,23 +47,27 @@ export interface RequestContext extends Origin, TopicGates {
   readonly chargeTime?: (spentMs: number) => void
 }
 
-export interface HandlerTraits<Services, Request> {
+export interface HandlerOptions<Services, Request> {
   /**
    * True if the handler keeps no reference to the request's bytes after it has responded, so that
    * the frame's buffer can return to the pool.
    */
-  readonly keepsNoBytes?: boolean
+  readonly canRecycleFrame?: boolean
   /**
    * Estimates how many elements the response will have: see `response-sizes.ts`. The dispatcher
    * reserves that much memory before it lets the handler build a large response. By default it
    * assumes as many elements as the request has. An append reserves memory only for its frame.
    */
-  readonly responseElements?: (services: Services, request: Request, apiVersion: number) => number
+  readonly estimateResponseElements?: (
+    services: Services,
+    request: Request,
+    apiVersion: number,
+  ) => number
   /**
    * How long the request may wait, for APIs in which the client chooses that time. The listener
    * disconnects a client whose long poll holds memory that others are waiting for.
    */
-  readonly pollMs?: (request: Request) => number
+  readonly longPollMaxWaitMs?: (request: Request) => number
   /**
    * True if identical concurrent requests may share one large response. The request must be
    * idempotent, and the response must not depend on the client id or the connection.
@@ -79,13 +83,13 @@ type HandleFunction<Services, Request, Response> = (
   services: Services,
   request: Request,
   context: RequestContext,
-) => Handled<Response>
+) => HandlerResult<Response>
 
-export type Handled<Response> = Response | null | Promise<Response | null>
+export type HandlerResult<Response> = Response | null | Promise<Response | null>
 
-interface HandlerSpec<Services, Request, Response> extends HandlerTraits<Services, Request> {
-  /** The API's authorization rule. `rights.ts` has the kinds of rules. */
-  readonly rights: Rights<Request, Response>
+interface HandlerSpec<Services, Request, Response> extends HandlerOptions<Services, Request> {
+  /** The API's authorization rule. `authorization.ts` has the kinds of rules. */
+  readonly authorize: AuthorizationRule<Request, Response>
   readonly handle: HandleFunction<Services, Request, Response>
 }
 
@@ -94,7 +98,7 @@ interface HandlerSpec<Services, Request, Response> extends HandlerTraits<Service
  * without a handler is not advertised. A handler that needs only {@link NodeServices} can be listed
  * for both brokers and controllers.
  */
-export interface Handler<in Services extends NodeServices = Broker> extends HandlerTraits<
+export interface Handler<in Services extends NodeServices = Broker> extends HandlerOptions<
   Services,
   unknown
 > {
@@ -105,25 +109,35 @@ export interface Handler<in Services extends NodeServices = Broker> extends Hand
 
 export function defineHandler<Request, Response, Services extends NodeServices = Broker>(
   api: Api<Request, Response>,
-  { rights, handle, ...traits }: HandlerSpec<Services, NoInfer<Request>, NoInfer<Response>>,
+  { authorize, handle, ...options }: HandlerSpec<Services, NoInfer<Request>, NoInfer<Response>>,
 ): Handler<Services> {
-  const guarded: HandleFunction<Services, Request, Response> = (services, request, context) => {
+  const authorizeAndHandle: HandleFunction<Services, Request, Response> = (
+    services,
+    request,
+    context,
+  ) => {
     const { authorizer } = services
     if (!authorizer) return handle(services, request, context)
     const { session, apiVersion, clientId } = context
-    const pending = authorizer.pendingFor(session.listenerName)
-    if (pending !== null) {
-      return pending.then(() => guarded(services, request, context) as Response | Promise<Response>)
+    const aclsLoaded = authorizer.pendingFor(session.listenerName)
+    if (aclsLoaded !== null) {
+      return aclsLoaded.then(
+        () => authorizeAndHandle(services, request, context) as Response | Promise<Response>,
+      )
     }
-    return rights(request, {
+    return authorize(request, {
       access: authorizer.accessOf(session, api.name),
       apiVersion,
       clientId,
       image: () => services.image(),
-      serve: (allowed, gates) =>
-        handle(services, allowed, gates ? { ...context, ...gates } : context) as Response,
+      serve: (allowed, topicAuthorizers) =>
+        handle(
+          services,
+          allowed,
+          topicAuthorizers ? { ...context, ...topicAuthorizers } : context,
+        ) as Response,
       refuse: (refused, errorCode) => api.refuse(refused, errorCode, errorMessage(errorCode)),
     })
   }
-  return { ...traits, api, handle: guarded } as Handler<Services>
+  return { ...options, api, handle: authorizeAndHandle } as Handler<Services>
 }

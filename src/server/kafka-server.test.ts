@@ -3,7 +3,7 @@ import { BufferPool } from '../base/index.ts'
 import { nodeIo } from '../io/node/index.ts'
 import { BrokerSettings, emptyImage } from '../metadata/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../protocol/index.ts'
-import { everybody } from './rights.ts'
+import { allowEveryone } from './authorization.ts'
 import { defineHandler } from './handler.ts'
 import { KafkaServer } from './kafka-server.ts'
 import type { Broker } from './services.ts'
@@ -30,12 +30,15 @@ test('a request that came before the node served closes its connection when it c
     image: () => emptyImage,
   } as unknown as Broker
   const handler = defineHandler(ListOffsetsApi, {
-    rights: everybody,
+    authorize: allowEveryone,
     handle: () => Promise.reject(new Error('no')),
   })
   const server = new KafkaServer(services)
   const listeners = [{ name: 'L', host: '127.0.0.1', port: 0 }]
-  const endpoint = await server.open({ listeners, handlers: [handler], services }, { waits: true })
+  const endpoint = await server.open(
+    { listeners, handlers: [handler], services },
+    { deferUntilServing: true },
+  )
   try {
     const port = endpoint.ports.get('L') ?? 0
     const client = await io.network.connect({ host: '127.0.0.1', port, timeoutMs: 60_000 })

@@ -2,11 +2,11 @@ import { planListeners } from '../metadata/index.ts'
 import { Admission } from './admission/admission.ts'
 import { Dispatcher } from './connections/dispatch.ts'
 import type { Dispatch } from './connections/dispatch.ts'
-import type { Handler, Origin } from './handler.ts'
+import type { Handler, RequestOrigin } from './handler.ts'
 import { Listener } from './connections/listener.ts'
 import type { ListenerLimits, ListenerOptions } from './connections/listener.ts'
-import { UnsupportedLog } from './connections/unsupported-requests.ts'
-import type { QuotaLedger } from '../security/quotas/index.ts'
+import { UnsupportedRequestLog } from './connections/unsupported-requests.ts'
+import type { QuotaManager } from '../security/quotas/index.ts'
 import { ConnectionRates } from './quotas/connection-rates.ts'
 import { registerAdmissionMetrics } from './metrics/admission-metrics.ts'
 import { registerQuotaMetrics } from './metrics/quota-metrics.ts'
@@ -19,28 +19,28 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
   /**
    * Creates a middleware for each connection, which sees its requests before the dispatcher does.
    */
-  readonly front?: (next: Dispatch) => Dispatch
+  readonly middleware?: (next: Dispatch) => Dispatch
   readonly listeners: readonly ListenerAddress[]
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
   /** Only for listeners on which the quotas of bytes and request time apply. */
-  readonly quotas?: QuotaLedger
+  readonly quotas?: QuotaManager
   /**
    * True for controller listeners. Their votes and heartbeats never queue behind client requests.
    */
-  readonly isOfController?: boolean
+  readonly isControllerListener?: boolean
 }
 
 export interface OpenEndpoint {
   /** Bound ports by listener name. */
   readonly ports: ReadonlyMap<string, number>
   /** Names of the listeners to which only this machine can connect. */
-  readonly local: ReadonlySet<string>
+  readonly localListenerNames: ReadonlySet<string>
   /**
    * Stops starting requests that append records. Resolves when those in flight have their
    * responses.
    */
-  holdAppends(): Promise<void>
+  pauseAppends(): Promise<void>
   resumeAppends(): void
   /**
    * A broker first drains its in-flight requests. A controller does not, so that it can resign
@@ -53,12 +53,12 @@ export interface OpenEndpoint {
  * The share of the process's memory for requests and responses, unless `queued.max.request.bytes`
  * is set. V8's heap, temporary copies and kernel buffers need the rest.
  */
-const MEMORY_SHARE = 1 / 8
+const MEMORY_FRACTION = 1 / 8
 
 function requestMemoryBytesMax(node: NodeServices): number {
   const { requestMemoryBytesMax: configured } = node.settings
   if (node.brokerSettings().isSet('queued.max.request.bytes')) return configured
-  return Math.min(configured, (node.io.memoryBytesMax ?? Infinity) * MEMORY_SHARE)
+  return Math.min(configured, (node.io.memoryBytesMax ?? Infinity) * MEMORY_FRACTION)
 }
 
 /**
@@ -72,11 +72,13 @@ const TLS_BYTES = 64 * 1024
 function connectionsMax(node: NodeServices, { name, security }: ListenerAddress): number {
   const key = 'max.connections'
   const settings = node.brokerSettings()
-  const own = settings.isSetForListener(name, key) ? settings.getForListener(name, key) : null
-  if (settings.isSet(key)) return Math.min(node.settings.connectionsMax, own ?? Infinity)
+  const listenerLimit = settings.isSetForListener(name, key)
+    ? settings.getForListener(name, key)
+    : null
+  if (settings.isSet(key)) return Math.min(node.settings.connectionsMax, listenerLimit ?? Infinity)
   const sizeBytes = CONNECTION_BYTES + (security?.tls ? TLS_BYTES : 0)
-  const fitting = Math.floor((node.io.memoryBytesMax ?? Infinity) / sizeBytes)
-  return own ?? Math.min(node.settings.connectionsMax, fitting)
+  const affordableCount = Math.floor((node.io.memoryBytesMax ?? Infinity) / sizeBytes)
+  return listenerLimit ?? Math.min(node.settings.connectionsMax, affordableCount)
 }
 
 function limitsOf(
@@ -94,7 +96,7 @@ function limitsOf(
     connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
     idleMsMax: node.settings.connectionsIdleMsMax,
     checkRate: (host) => rates.admit(address.name, host),
-    get hasPeers() {
+    get isSharedWithBrokers() {
       return isInterBroker && node.image().cluster.brokers.size > 1
     },
   }
@@ -112,7 +114,7 @@ export class KafkaServer {
   readonly #node: NodeServices
   readonly #metrics: RequestMetrics
   readonly #rates: ConnectionRates
-  readonly #unsupported: UnsupportedLog
+  readonly #unsupported: UnsupportedRequestLog
   readonly admission: Admission
   readonly refusedWrites: RefusedWrites
   #isServing = false
@@ -127,7 +129,7 @@ export class KafkaServer {
     this.#metrics = new RequestMetrics(io.telemetry.metrics)
     this.admission = new Admission(io.clock, requestMemoryBytesMax(node))
     this.#rates = new ConnectionRates(node)
-    this.#unsupported = new UnsupportedLog(io)
+    this.#unsupported = new UnsupportedRequestLog(io)
     this.refusedWrites = new RefusedWrites(node)
     registerAdmissionMetrics(io, this.admission)
     registerQuotaMetrics(node, this.#rates)
@@ -159,9 +161,9 @@ export class KafkaServer {
         // A console's private port has the name of another listener.
         Array.from(
           Map.groupBy(this.#listeners, ({ name }) => name),
-          ([listener, named]) => ({
+          ([listener, sameName]) => ({
             labels: { listener },
-            value: connectionCountOf(named),
+            value: connectionCountOf(sameName),
           }),
         ),
     })
@@ -174,34 +176,35 @@ export class KafkaServer {
    */
   async open<Services extends NodeServices>(
     endpoint: Endpoint<Services>,
-    { waits }: { waits: boolean },
+    { deferUntilServing }: { deferUntilServing: boolean },
   ): Promise<OpenEndpoint> {
-    const { listeners, handlers, services, quotas, front = (next) => next } = endpoint
-    const { isOfController = false } = endpoint
+    const { listeners, handlers, services, quotas, middleware = (next) => next } = endpoint
+    const { isControllerListener = false } = endpoint
     const dispatcher = new Dispatcher(services, handlers, this.#metrics, this.admission, quotas)
-    const newDispatch = () => (waits ? this.#onceServing(front(dispatcher)) : front(dispatcher))
-    const ready = waits ? this.#serving : Promise.resolve()
-    const opened = listeners.map((address) =>
-      this.#listener(address, newDispatch, { ready, isOfController }),
+    const newDispatch = () =>
+      deferUntilServing ? this.#deferUntilServing(middleware(dispatcher)) : middleware(dispatcher)
+    const ready = deferUntilServing ? this.#serving : Promise.resolve()
+    const created = listeners.map((address) =>
+      this.#createListener(address, newDispatch, { ready, isControllerListener }),
     )
-    this.#listeners.push(...opened)
+    this.#listeners.push(...created)
     const close = async (): Promise<void> => {
-      const drains = this.#isServing && !isOfController
-      await Promise.all(opened.map((listener) => listener.close(drains)))
+      const shouldDrain = this.#isServing && !isControllerListener
+      await Promise.all(created.map((listener) => listener.close(shouldDrain)))
     }
     try {
-      for (const listener of opened) await listener.open()
+      for (const listener of created) await listener.open()
     } catch (error) {
       await close()
       throw error
     }
     return {
-      ports: new Map(opened.map(({ name, port }) => [name, port])),
-      local: new Set(opened.filter(({ isLocal }) => isLocal).map(({ name }) => name)),
-      holdAppends: async () => {
-        if (this.#isServing) await Promise.all(opened.map((listener) => listener.holdAppends()))
+      ports: new Map(created.map(({ name, port }) => [name, port])),
+      localListenerNames: new Set(created.filter(({ isLocal }) => isLocal).map(({ name }) => name)),
+      pauseAppends: async () => {
+        if (this.#isServing) await Promise.all(created.map((listener) => listener.pauseAppends()))
       },
-      resumeAppends: () => opened.forEach((listener) => listener.resumeAppends()),
+      resumeAppends: () => created.forEach((listener) => listener.resumeAppends()),
       close,
     }
   }
@@ -212,7 +215,7 @@ export class KafkaServer {
     this.#startServing()
   }
 
-  #onceServing(dispatch: Dispatch): Dispatch {
+  #deferUntilServing(dispatch: Dispatch): Dispatch {
     return {
       start: (frame, origin) => {
         if (this.#isServing) return dispatch.start(frame, origin)
@@ -221,37 +224,38 @@ export class KafkaServer {
     }
   }
 
-  #listener(
+  #createListener(
     address: ListenerAddress,
     newDispatch: () => Dispatch,
-    traits: Pick<ListenerOptions, 'ready' | 'isOfController'>,
+    options: Pick<ListenerOptions, 'ready' | 'isControllerListener'>,
   ): Listener {
     const { io, buffers } = this.#node
-    const unsupported = this.#unsupported
+    const unsupportedLog = this.#unsupported
     const listener: Listener = new Listener({
       security: { protocol: 'PLAINTEXT', tls: null },
       ...address,
-      ...traits,
+      ...options,
       io,
       limits: limitsOf(this.#node, address, this.#rates),
       admission: this.admission,
       buffers,
-      unsupported,
-      newStart: (client) => {
+      unsupportedLog,
+      createRequestStarter: (client) => {
         const dispatch = newDispatch()
-        const onDisconnect: Origin['onDisconnect'] = (handler) => client.onceClosed(handler)
-        const identify: Origin['identify'] = (caller) => listener.identify(client, caller)
-        return (frame, slot) =>
+        const onDisconnect: RequestOrigin['onDisconnect'] = (handler) => client.onceClosed(handler)
+        const identifyCaller: RequestOrigin['identifyCaller'] = (caller) =>
+          listener.identifyCaller(client, caller)
+        return (frame, request) =>
           dispatch.start(frame, {
             session: client.session,
             turns: client.turns,
-            identify,
+            identifyCaller,
             onDisconnect,
-            memory: slot.memory,
-            order: slot,
+            memory: request.memory,
+            order: request,
             // Otherwise all logins would share the quota of the user ANONYMOUS.
             throttle: client.isLoggingIn ? null : client.throttle,
-            unsupported,
+            unsupportedLog,
             refusedWrites: this.refusedWrites,
           })
       },

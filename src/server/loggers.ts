@@ -20,7 +20,7 @@ type Response = Draft<typeof AlterConfigsResponse>
 type Resource = Request['resources'][number]
 type Change = Resource['configs'][number]
 
-interface Refusal {
+interface ValidationError {
   readonly code: number
   readonly message: string
 }
@@ -49,20 +49,22 @@ export async function alterWithLoggers(
   services: NodeServices,
   request: Request,
   { session }: RequestContext,
-  alterRest: (rest: Request) => Response | Promise<Response>,
+  alterOtherResources: (rest: Request) => Response | Promise<Response>,
 ): Promise<Response> {
   const loggers = request.resources.filter(isLoggerResource)
-  if (loggers.length === 0) return alterRest(request)
-  const isRepeated = loggers.filter((it) => it.resourceName === String(services.nodeId)).length > 1
-  const own = loggers.map((resource) => {
+  if (loggers.length === 0) return alterOtherResources(request)
+  const isDuplicate =
+    loggers.filter((resource) => resource.resourceName === String(services.nodeId)).length > 1
+  const loggerResponses = loggers.map((resource) => {
     const { resourceType, resourceName, configs } = resource
-    const refusal = validateResource(resource, services.nodeId, isRepeated)
-    if (refusal === null && !request.validateOnly) apply(services, configs, session.principal)
-    return { resourceType, resourceName, ...errorFields(refusal ?? ACCEPTED) }
+    const error = validateResource(resource, services.nodeId, isDuplicate)
+    if (error === null && !request.validateOnly) apply(services, configs, session.principal)
+    return { resourceType, resourceName, ...errorFields(error ?? ACCEPTED) }
   })
   const resources = request.resources.filter((resource) => !isLoggerResource(resource))
-  const rest = resources.length === 0 ? [] : (await alterRest({ ...request, resources })).responses
-  return { responses: inRequestOrder(request.resources, [...own, ...rest]) }
+  const otherResponses =
+    resources.length === 0 ? [] : (await alterOtherResources({ ...request, resources })).responses
+  return { responses: inRequestOrder(request.resources, [...loggerResponses, ...otherResponses]) }
 }
 
 function levelsOf({ telemetry }: Io): LogLevels {
@@ -76,23 +78,23 @@ export function isLoggerResource({ resourceType }: Pick<Resource, 'resourceType'
 function validateResource(
   { resourceName, configs }: Resource,
   nodeId: number,
-  isRepeated: boolean,
-): Refusal | null {
+  isDuplicate: boolean,
+): ValidationError | null {
   if (resourceName !== String(nodeId)) {
     return invalidRequest(`Cannot change the loggers of node '${resourceName}' at node ${nodeId}`)
   }
-  if (isRepeated) return invalidRequest('The resource is named more than once')
+  if (isDuplicate) return invalidRequest('The resource is named more than once')
   if (new Set(configs.map(({ name }) => name)).size < configs.length) {
     return invalidRequest('A logger is named more than once')
   }
   for (const change of configs) {
-    const refusal = validateChange(change)
-    if (refusal !== null) return refusal
+    const error = validateChange(change)
+    if (error !== null) return error
   }
   return null
 }
 
-function validateChange({ name, configOperation, value }: Change): Refusal | null {
+function validateChange({ name, configOperation, value }: Change): ValidationError | null {
   if (configOperation !== SET && configOperation !== DELETE) {
     return invalidRequest('Cannot append to a log level or subtract from it: set or delete it')
   }
@@ -110,10 +112,10 @@ function validateChange({ name, configOperation, value }: Change): Refusal | nul
 function apply({ io }: NodeServices, changes: readonly Change[], principal: string): void {
   const logLevels = levelsOf(io)
   if (changes.length === 0) return
-  const texts = changes.map(({ name, configOperation, value }) =>
+  const descriptions = changes.map(({ name, configOperation, value }) =>
     configOperation === SET ? `${name} to ${value}` : `${name} to that of ${ROOT_LOGGER}`,
   )
-  const message = `${JSON.stringify(principal)} sets the log level of ${texts.join(', ')}`
+  const message = `${JSON.stringify(principal)} sets the log level of ${descriptions.join(', ')}`
   const logChange = (): void =>
     io.telemetry.log('warn', 'config.log_levels', message, { principal })
   // Log the change if either the old or the new level allows it, so that the log shows why it went
@@ -127,10 +129,10 @@ function apply({ io }: NodeServices, changes: readonly Change[], principal: stri
   if (!isLoggedBefore) logChange()
 }
 
-function invalidRequest(message: string): Refusal {
+function invalidRequest(message: string): ValidationError {
   return { code: errorCodes.INVALID_REQUEST, message }
 }
 
-function invalidConfig(message: string): Refusal {
+function invalidConfig(message: string): ValidationError {
   return { code: errorCodes.INVALID_CONFIG, message }
 }

@@ -67,12 +67,12 @@ function leaderOf(topic: string, apiVersion: number, replies: readonly Reply[]) 
     groups: {
       partitionFor,
       options: { topics: () => emptyImage.topics },
-      stateBeyondDoubt: () => ({ offsets: { committed: new Map() } }),
-      ask: () => Promise.resolve({ topics: loading }),
+      confirmedShardStateOf: () => ({ offsets: { committed: new Map() } }),
+      submit: () => Promise.resolve({ topics: loading }),
     },
   } as unknown as Broker
   const verifier = new Verifier(node, node.transactions, () => Promise.resolve(connection))
-  const broker = { ...node, verifier }
+  const broker = { ...node, transactionVerifier: verifier }
   const context = { apiVersion, turns: new Turns(clock, 'requests') } as unknown as RequestContext
   return { broker, partition, context, asked }
 }

@@ -1,7 +1,7 @@
 /** The part of a Produce request that only transactional producers need. */
 import type { TransactionalProducer } from '../coordinators/transactions/index.ts'
 import { Yielder } from '../io/index.ts'
-import { findPartition, RETRIABLE_VERDICTS } from '../leading/index.ts'
+import { findPartition, RETRIABLE_VERIFICATION_ERRORS } from '../leading/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { ProduceRequest } from '../protocol/index.ts'
 import { BATCH_HEADER_SIZE, isTransactional, readBatchHeader } from '../records/index.ts'
@@ -10,7 +10,7 @@ import type { Partition } from '../replication/index.ts'
 import type { Decoded } from '../wire/index.ts'
 import type { RequestContext } from './handler.ts'
 import type { Broker } from './services.ts'
-import { abortableSince } from './old-clients.ts'
+import { downgradeTransactionAbortable } from './old-clients.ts'
 
 /** From this version on, the leader adds the partition to the transaction (TV2). */
 const ADDS_PARTITIONS_SINCE = 12
@@ -22,7 +22,7 @@ export type TransactionCheck = (
 ) => { readonly errorCode: number; readonly message?: string } | null
 
 /** The check for a request without a transactional id. Kafka uses the same error. */
-export const withoutTransactionalId: TransactionCheck = () => ({
+export const rejectTransactionalBatch: TransactionCheck = () => ({
   errorCode: errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
   message: 'Cannot append a transactional batch: the request has no transactional id',
 })
@@ -32,7 +32,7 @@ export async function verifyProduce(
   broker: Broker,
   transactionalId: string,
   topicData: Decoded<typeof ProduceRequest>['topicData'],
-  { apiVersion, turns, useGate }: RequestContext,
+  { apiVersion, turns, authorizeTopic }: RequestContext,
   append: (check: TransactionCheck) => Promise<void>,
 ): Promise<void> {
   let producer: TransactionalProducer = { transactionalId, producerId: -1, producerEpoch: -1 }
@@ -45,24 +45,27 @@ export async function verifyProduce(
       const { producerId, producerEpoch } = header
       if (!isTransactional(header) || !Number.isSafeInteger(producerId)) return
       producer = { transactionalId, producerId, producerEpoch }
-      const found = await findPartition(
+      const partitionOrError = await findPartition(
         broker,
         name === '' ? { topicId } : { name },
         index,
-        useGate,
+        authorizeTopic,
       )
-      if (typeof found !== 'number') partitions.add(found)
+      if (typeof partitionOrError !== 'number') partitions.add(partitionOrError)
     })
   }
   const addsPartitions = apiVersion >= ADDS_PARTITIONS_SINCE
   const write = { producer, partitions: [...partitions], addsPartitions, retries: addsPartitions }
-  return broker.verifier.verify(write, (verification) =>
+  return broker.transactionVerifier.verify(write, (verification) =>
     append((partition, header) => {
-      const verdict = verification.check(partition, header)
-      if (verdict === 0) return addsPartitions ? checkFirstSequence(partition, header) : null
-      const says = RETRIABLE_VERDICTS.has(verdict) ? 'has not confirmed yet' : 'denies'
-      const message = `Cannot append to ${partition.replica.name}: the coordinator ${says} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verdict)})`
-      return { errorCode: errorOf(verdict, apiVersion), message }
+      const verificationError = verification.check(partition, header)
+      if (verificationError === 0)
+        return addsPartitions ? checkFirstSequence(partition, header) : null
+      const verb = RETRIABLE_VERIFICATION_ERRORS.has(verificationError)
+        ? 'has not confirmed yet'
+        : 'denies'
+      const message = `Cannot append to ${partition.replica.name}: the coordinator ${verb} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verificationError)})`
+      return { errorCode: toProduceError(verificationError, apiVersion), message }
     }),
   )
 }
@@ -72,11 +75,12 @@ export async function verifyProduce(
  * NOT_ENOUGH_REPLICAS, without asking for metadata. Only those of TV2 know CONCURRENT_TRANSACTIONS
  * here (ReplicaManager.handleProduceAppend in Apache Kafka).
  */
-function errorOf(verdict: number, apiVersion: number): number {
-  if (!RETRIABLE_VERDICTS.has(verdict)) return abortableSince(11, apiVersion, verdict)
-  const isKnown =
-    verdict === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
-  return isKnown ? verdict : errorCodes.NOT_ENOUGH_REPLICAS
+function toProduceError(verificationError: number, apiVersion: number): number {
+  if (!RETRIABLE_VERIFICATION_ERRORS.has(verificationError))
+    return downgradeTransactionAbortable(11, apiVersion, verificationError)
+  const isUnderstood =
+    verificationError === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
+  return isUnderstood ? verificationError : errorCodes.NOT_ENOUGH_REPLICAS
 }
 
 /** With TV2 each transaction starts at sequence 0, so even an unknown producer's gap shows. */

@@ -14,9 +14,9 @@ export function resourceKeyOf({ resourceType, resourceName }: Resource): string 
 
 /** One response for each entry of the request, in its order. */
 export function inRequestOrder<Response extends Resource>(
-  asked: readonly Resource[],
+  requested: readonly Resource[],
   responses: readonly Response[],
 ): Response[] {
   const byKey = new Map(responses.map((response) => [resourceKeyOf(response), response]))
-  return asked.flatMap((resource) => byKey.get(resourceKeyOf(resource)) ?? [])
+  return requested.flatMap((resource) => byKey.get(resourceKeyOf(resource)) ?? [])
 }

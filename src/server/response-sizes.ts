@@ -3,7 +3,11 @@
  * group or another item of a list in the response. An estimate may be rough, but must grow as the
  * response does.
  */
-import { countedGroup, groupCensusSize, sharePartitionCount } from '../coordinators/groups/index.ts'
+import {
+  groupSummary,
+  approximateGroupCount,
+  sharePartitionCount,
+} from '../coordinators/groups/index.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import type { Broker } from './services.ts'
 
@@ -24,7 +28,7 @@ const GROUP_SAMPLE_SIZE = 100
  * large responses, such as a heartbeat, or that would keep them waiting, such as a long poll. Its
  * response must be small, or reserve its memory in another pool.
  */
-export function noReservation(): number {
+export function skipMemoryReservation(): number {
   return 0
 }
 
@@ -33,38 +37,39 @@ export function countPartitions(
   isCounted: (partition: PartitionImage) => boolean,
 ): number {
   let count = 0
-  for (const { partitions } of topics) for (const one of partitions) if (isCounted(one)) count += 1
+  for (const { partitions } of topics)
+    for (const partition of partitions) if (isCounted(partition)) count += 1
   return count
 }
 
-export function allGroups({ groups }: Broker): number {
-  return groups.isLoading() ? LOADING_ELEMENTS : groupCensusSize(groups)
+export function estimateAllGroups({ groups }: Broker): number {
+  return groups.isLoading() ? LOADING_ELEMENTS : approximateGroupCount(groups)
 }
 
-export function allTransactions({ transactions }: Broker): number {
+export function estimateAllTransactions({ transactions }: Broker): number {
   if (transactions.isLoading()) return LOADING_ELEMENTS
   return sumOf(transactions.states(), ({ stored }) => stored.size)
 }
 
 /** The named groups with their members. */
-export function describedGroups({ groups }: Broker, groupIds: readonly string[]): number {
+export function estimateDescribedGroups({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) => {
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
-    return 1 + (countedGroup(groups, groupId)?.memberCount ?? 0) * MEMBER_ELEMENTS
+    return 1 + (groupSummary(groups, groupId)?.memberCount ?? 0) * MEMBER_ELEMENTS
   })
 }
 
 /** All committed offsets of the named groups. */
-export function committedOffsets({ groups }: Broker, groupIds: readonly string[]): number {
+export function estimateCommittedOffsets({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) => {
     if (groups.isLoading(groupId)) return LOADING_ELEMENTS / groupIds.length
-    const topics = groups.stateBeyondDoubt(groupId)?.offsets.committed.get(groupId)
+    const topics = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)
     return sumOf(topics?.values() ?? [], ({ size }) => 1 + size)
   })
 }
 
 /** All partitions in which the named share groups have a start offset. */
-export function shareOffsets({ groups }: Broker, groupIds: readonly string[]): number {
+export function estimateShareOffsets({ groups }: Broker, groupIds: readonly string[]): number {
   return sumOverGroups(groupIds, (groupId) =>
     groups.isLoading(groupId)
       ? LOADING_ELEMENTS / groupIds.length

@@ -21,7 +21,7 @@ import type { Quorum } from '../quorum/index.ts'
 import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
 import type { ListenerSecurity } from '../security/index.ts'
-import type { QuotaLedger } from '../security/quotas/index.ts'
+import type { QuotaManager } from '../security/quotas/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 
@@ -59,7 +59,7 @@ export interface ListenerAddress {
 /** The log dirs of this broker that take no new replicas (KIP-1066). */
 export interface Cordon {
   /** What is wrong with `cordoned.log.dirs` in these settings, or null. */
-  problemOf(settings: BrokerSettings): string | null
+  validate(settings: BrokerSettings): string | null
   /** True if the broker's registration shows the present cordon. */
   readonly isKnownToController: boolean
 }
@@ -79,7 +79,7 @@ export interface NodeServices {
   image(): MetadataImage
   /** Null if authorization is disabled. */
   readonly authorizer: Authorizer | null
-  readonly quotas: QuotaLedger
+  readonly quotas: QuotaManager
   readonly controller: ClusterController
   readonly quorum: Quorum
   /** On a secured broker: why it would refuse these dynamic values (null removes), or null. */
@@ -89,9 +89,9 @@ export interface NodeServices {
   /** Only on a broker. */
   readonly cordon?: Cordon
   /** Only on a broker: true during its controlled shutdown. */
-  readonly isLeaving?: () => boolean
+  readonly isShuttingDown?: () => boolean
   /** The APIs served on the listeners that use these services. */
-  readonly served: readonly { readonly api: Api }[]
+  readonly servedApis: readonly { readonly api: Api }[]
 }
 
 /** Admin requests for the metadata quorum, which a broker forwards to the quorum's leader. */
@@ -112,7 +112,7 @@ export interface QuorumAdmin {
 
 /** For requests that come in on a broker's listeners. */
 export interface Broker extends NodeServices {
-  readonly voters: QuorumAdmin
+  readonly quorumAdmin: QuorumAdmin
   readonly logs: LogManager
   readonly readCache: ReadCache
   /** Worker threads that decompress and scan produced batches. */
@@ -126,8 +126,8 @@ export interface Broker extends NodeServices {
   readonly shareCoordinator: ShareCoordinator
   /** All coordinators, including the ones above. */
   readonly coordinators: readonly AnyCoordinator[]
-  readonly verifier: Verifier
-  readonly markers: MarkerWriter
+  readonly transactionVerifier: Verifier
+  readonly markerWriter: MarkerWriter
   readonly shares: ShareLeader
   /** Calls the share coordinator on whichever broker it is. */
   readonly shareStates: ShareStateCalls
@@ -135,9 +135,9 @@ export interface Broker extends NodeServices {
    * True if our connection to the broker has just broken. Clients are not sent there, even if the
    * metadata still lists it as alive.
    */
-  isLost(brokerId: number): boolean
+  isUnreachable(brokerId: number): boolean
   /** True for a broker that was fenced a moment ago: clients still find it among the brokers. */
-  hasJustLeft(brokerId: number): boolean
+  wasRecentlyFenced(brokerId: number): boolean
 }
 
 /**

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { NamedPartitions } from './topic-names.ts'
+import { TopicPartitionSet } from './topic-names.ts'
 
 test('repeated partitions are found without a copy of the name for each', () => {
-  const named = new NamedPartitions()
+  const named = new TopicPartitionSet()
   const name = 'x'.repeat(32_000)
   const before = process.memoryUsage().heapUsed
   for (let index = 0; index < 1_000; index++) named.add(name, index)

@@ -11,7 +11,7 @@ export function isInternalTopic(name: string): boolean {
  * The partitions that a request has named so far. It avoids keys such as `name/index`: V8 hashes a
  * very long string by its length alone, so it would copy each key and compare it with all others.
  */
-export class NamedPartitions {
+export class TopicPartitionSet {
   readonly #byTopic = new Map<string, Set<number>>()
 
   /** Returns false if the partition was named before. */

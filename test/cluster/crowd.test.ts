@@ -7,7 +7,7 @@ import type { Api } from '../../src/protocol/index.ts'
 import { ResponseMemory } from '../../src/server/admission/response-memory.ts'
 import {
   RESPONSE_ELEMENT_BYTES,
-  FREE_RESPONSE_ELEMENTS,
+  UNRESERVED_RESPONSE_ELEMENTS,
 } from '../../src/server/admission/response-memory.ts'
 import { handlers } from '../../src/server/handlers/index.ts'
 import { Crowd, crowdApis } from '../harness/crowd/crowd.ts'
@@ -39,10 +39,10 @@ function watchBuilding(api: Api, clock: Clock): { countMax: number } {
   const seen = { countMax: 0 }
   vi.spyOn(handler, 'handle').mockImplementation(async (broker, request, context) => {
     const { memory } = context
-    const countEncoded = memory.countEncoded.bind(memory)
-    memory.countEncoded = (sizeBytes) => {
+    const accountEncodedSize = memory.accountEncodedSize.bind(memory)
+    memory.accountEncodedSize = (sizeBytes) => {
       building.delete(memory)
-      countEncoded(sizeBytes)
+      accountEncodedSize(sizeBytes)
     }
     seen.countMax = Math.max(seen.countMax, building.add(memory).size)
     await sleep(clock, 10)
@@ -73,7 +73,7 @@ test(
         const building = watchBuilding(api, world.node(1).process.io.clock)
         const { first } = await crowd.ask(api, CLIENTS, CLIENTS)
         const elementCount = elementsIn(first)
-        if (elementCount <= TOLERANCE * FREE_RESPONSE_ELEMENTS) continue
+        if (elementCount <= TOLERANCE * UNRESERVED_RESPONSE_ELEMENTS) continue
         long.push(api.name)
         const leastBytes = (elementCount * RESPONSE_ELEMENT_BYTES) / TOLERANCE
         expect

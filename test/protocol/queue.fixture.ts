@@ -105,7 +105,7 @@ export class Queue extends SecuredWorld {
 
   /** Of the first share-partition that the node has loaded. */
   census(id = 1) {
-    return [...this.shares(id).census()][0]
+    return [...this.shares(id).partitionStats()][0]
   }
 
   topic(name = 'jobs') {

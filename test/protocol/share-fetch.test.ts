@@ -160,9 +160,9 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
         onDisconnect: () => () => {},
         turns: { hasTimeLeft: () => true, wait: () => {} },
         memory: {
-          reserve: () => Infinity,
-          reserveBatch: async () => {},
-          hold: (buffer: Buffer) => buffer.length > 0 && held.push(buffer),
+          reserveForRead: () => Infinity,
+          reserveFirstBatch: async () => {},
+          holdRecords: (buffer: Buffer) => buffer.length > 0 && held.push(buffer),
         },
       }
       const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }]

@@ -7,10 +7,10 @@ import { anonymousSession } from '../../src/security/index.ts'
 import { Admission } from '../../src/server/admission/admission.ts'
 import { Dispatcher } from '../../src/server/connections/dispatch.ts'
 import { defineHandler } from '../../src/server/handler.ts'
-import type { Origin } from '../../src/server/handler.ts'
+import type { RequestOrigin } from '../../src/server/handler.ts'
 import { RequestMetrics } from '../../src/server/metrics/request-metrics.ts'
 import { Throttle } from '../../src/server/quotas/throttle.ts'
-import { everybody } from '../../src/server/rights.ts'
+import { allowEveryone } from '../../src/server/authorization.ts'
 import type { Broker } from '../../src/server/services.ts'
 import { entryOf, ledgerOf } from './entries.fixture.ts'
 
@@ -26,7 +26,7 @@ const session = anonymousSession('PLAINTEXT', '127.0.0.1')
 /** Serves one request of a client that has a tenth of the loop, and has saved up 1,000 ms. */
 async function serve(work: (yielder: Yielder) => unknown, version = 1) {
   const handler = defineHandler(m.ListGroupsApi, {
-    rights: everybody,
+    authorize: allowEveryone,
     async handle(_broker, _request, { turns }) {
       await work(new Yielder(turns))
       return { errorCode: 0, groups: [] }
@@ -50,14 +50,14 @@ async function serve(work: (yielder: Yielder) => unknown, version = 1) {
     session,
     turns,
     throttle,
-    identify: () => {},
-  } as unknown as Origin).response
+    identifyCaller: () => {},
+  } as unknown as RequestOrigin).response
   const { throttleTimeMs } = m.decodeResponse(
     m.ListGroupsResponse,
     version,
     m.openResponse(unframed(sent ?? [])),
   )
-  return { throttleTimeMs, isHeld: () => throttle.holds(session, frame.readInt16BE(0)) }
+  return { throttleTimeMs, isHeld: () => throttle.mustDelay(session, frame.readInt16BE(0)) }
 }
 
 const unframed = (parts: readonly Buffer[]): Buffer => Buffer.concat(parts).subarray(4)

@@ -27,12 +27,12 @@ test.each([...PRECEDENCE.entries()])(
         entryOf(it, index < rank ? 'consumer_byte_rate' : BYTES, index + 1),
       ),
     )
-    const account = ledger.ofClient(BYTES, 'User:alice', 'app', 0)
+    const account = ledger.bucketForClient(BYTES, 'User:alice', 'app', 0)
     expect(account?.perSecond).toBe(rank + 1)
-    expect(ledger.ofClient(BYTES, 'User:alice', 'other', 0) === account).toBe(
+    expect(ledger.bucketForClient(BYTES, 'User:alice', 'other', 0) === account).toBe(
       !('client-id' in names),
     )
-    expect(ledger.ofClient(BYTES, 'User:bob', 'app', 0) === account).toBe(!('user' in names))
+    expect(ledger.bucketForClient(BYTES, 'User:bob', 'app', 0) === account).toBe(!('user' in names))
   },
 )
 
@@ -41,27 +41,27 @@ test('an address is found in any spelling, and others get the default', () => {
     entryOf({ ip: '0:0:0:0:0:0:0:1' }, CONNECTIONS, 5),
     entryOf({ ip: null }, CONNECTIONS, 7),
   ])
-  expect(['::1', '::2'].map((ip) => ledger.ofAddress(ip, 0)?.perSecond)).toEqual([5, 7])
+  expect(['::1', '::2'].map((ip) => ledger.bucketForIp(ip, 0)?.perSecond)).toEqual([5, 7])
 })
 
 test('an idle client saves up ten seconds of its quota at most', () => {
   const ledger = ledgerOf([entryOf({ user: null }, BYTES, 100)])
   const tokens = [0, 2_000, 3_600_000].map(
-    (nowMs) => ledger.ofClient(BYTES, 'User:a', '', nowMs)?.tokens,
+    (nowMs) => ledger.bucketForClient(BYTES, 'User:a', '', nowMs)?.tokens,
   )
   expect(tokens).toEqual([100, 300, 1_000])
 })
 
 test('many or long client ids take bounded memory, and an active client keeps its debt', () => {
   const ledger = ledgerOf([entryOf({ 'client-id': null }, BYTES, 1)])
-  const accountOf = (clientId: string) => ledger.ofClient(BYTES, 'User:a', clientId, 0)
-  accountOf('active')?.spend(6)
+  const accountOf = (clientId: string) => ledger.bucketForClient(BYTES, 'User:a', clientId, 0)
+  accountOf('active')?.recordUsage(6)
   for (let index = 0; index <= 12_000; index++) {
     accountOf(`id-${index}`)
     if (index % 4_000 === 0) expect(accountOf('active')?.debtMs).toBe(5_000)
   }
   expect(accountOf('x'.repeat(32_000))?.owner.clientId).toMatch(/^sha256:\w{64}$/)
-  expect(ledger.accounts().length).toBe(10_000)
+  expect(ledger.buckets().length).toBe(10_000)
 })
 
 test.each<[Names, string, number, string]>([

@@ -31,11 +31,11 @@ const errors = async (...request: Parameters<typeof ask>) => errorsIn(await ask(
 
 describe('the table of rights', () => {
   test('a handler without rights neither compiles nor serves', () => {
-    // @ts-expect-error: `rights` is required.
+    // @ts-expect-error: `authorize` is required.
     const handler = defineHandler(apiNamed('ShareFetch'), { handle: () => null })
     const broker = { authorizer: { pendingFor: () => null, accessOf: () => ({}) } }
     const context = { session: {} } as RequestContext
-    expect(() => handler.handle(broker as unknown as Broker, {}, context)).toThrow('rights')
+    expect(() => handler.handle(broker as unknown as Broker, {}, context)).toThrow('authorize')
   })
 
   test('has a case for every API that is served', () => {

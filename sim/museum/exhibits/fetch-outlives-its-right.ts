@@ -12,8 +12,8 @@ export const fetchOutlivesItsRight: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/server/rights.ts',
-      find: 'if (acls !== decidedBy) decided.clear()',
+      file: 'src/server/authorization.ts',
+      find: 'if (acls !== cachedAcls) errorCodeByTopic.clear()',
       replace: '',
     },
   ],

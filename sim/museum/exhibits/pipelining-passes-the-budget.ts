@@ -12,8 +12,8 @@ export const pipeliningPassesTheBudget: Exhibit = {
   patches: [
     {
       file: 'src/server/admission/request-memory.ts',
-      find: 'if (overlaps && !pool.canSpare(costBytes)) return false',
-      replace: 'if (overlaps) return true',
+      find: 'if (isPipelined && !pool.canGrantWithoutBorrowing(costBytes)) return false',
+      replace: 'if (isPipelined) return true',
     },
   ],
 }

@@ -30,7 +30,7 @@ export class Brokers {
   constructor(io: Io, localBroker: LocalBroker, nodeId: number) {
     this.#io = io
     this.#localBroker = localBroker
-    // Brokers know the archiver by this name: see `isArchiver` in server/rights.ts.
+    // Brokers know the archiver by this name: see `isArchiver` in server/authorization.ts.
     this.#clientId = `broker-${nodeId}-backup`
   }
 

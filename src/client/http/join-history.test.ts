@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest'
-import type { CommitsReport, EndsReport, Remembered, TrafficReport } from '../../http/index.ts'
+import type { CommitsReport, EndsReport, SampledValue, TrafficReport } from '../../http/index.ts'
 import { joinLag, joinTraffic } from './join-history.ts'
 
 /** One value for each slot from 1 on. */
-function sampled(values: readonly Remembered[]) {
+function sampled(values: readonly SampledValue[]) {
   const steps = values.map((value, index) => [index + 1, value] as const)
   return { stepMs: 1_000, slots: steps.map(([slot]) => slot), steps }
 }
 
-function traffic(...values: Remembered[]): TrafficReport {
+function traffic(...values: SampledValue[]): TrafficReport {
   const { steps, ...rest } = sampled(values)
   return { ...rest, figures: { recordsIn: steps, bytesIn: steps, bytesOut: steps } }
 }
 
-function commits(...values: Remembered[]): CommitsReport {
+function commits(...values: SampledValue[]): CommitsReport {
   const { steps, ...rest } = sampled(values)
   return { ...rest, topics: [{ topic: 't', partitions: [[1, [0]]], sums: steps }] }
 }
 
-function ends(...values: Remembered[]): EndsReport {
+function ends(...values: SampledValue[]): EndsReport {
   const { steps, ...rest } = sampled(values)
   return { ...rest, partitions: [{ topic: 't', partition: 0, ends: steps }] }
 }

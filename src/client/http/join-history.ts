@@ -6,9 +6,9 @@ import { partitionName } from '../../base/index.ts'
 import type {
   CommitsReport,
   EndsReport,
-  Remembered,
+  SampledValue,
   Steps,
-  TrafficFigure,
+  TrafficMetric,
   TrafficReport,
 } from '../../http/index.ts'
 
@@ -36,7 +36,7 @@ export interface HistoryGap {
 }
 
 /** Per second. */
-export interface TrafficHistory extends Readonly<Record<TrafficFigure, readonly HistoryPoint[]>> {
+export interface TrafficHistory extends Readonly<Record<TrafficMetric, readonly HistoryPoint[]>> {
   readonly gaps: readonly HistoryGap[]
 }
 
@@ -71,7 +71,7 @@ export function joinTraffic(
   }
   const axis = axisOf([...reports.values()])
   let isDropped = false
-  const seriesOf = (figure: TrafficFigure): HistoryPoint[] => {
+  const seriesOf = (figure: TrafficMetric): HistoryPoint[] => {
     const nodes = Array.from(reports, ([id, report]) => ({
       id,
       amounts: along(axis, report, report.figures[figure]),
@@ -110,7 +110,7 @@ export function joinLag(commits: Answers<CommitsReport>, ends: readonly EndsRepo
       sums: along(axis, report, sums),
     })),
   )
-  const lags = axis.slots.map((_, index): Remembered => {
+  const lags = axis.slots.map((_, index): SampledValue => {
     // Around a move, two coordinators may have noted the group. One of them is enough.
     const noted = coordinators.map((topics) => topics.filter(({ sums }) => sums[index] !== null))
     const topics = noted.find((some) => some.length > 0)
@@ -134,8 +134,8 @@ export function joinLag(commits: Answers<CommitsReport>, ends: readonly EndsRepo
 }
 
 /** By partition name. Of two leaders in one slot, the later has the higher end. */
-function endsAlong(axis: Axis, reports: readonly EndsReport[]): Map<string, Remembered[]> {
-  const byName = new Map<string, Remembered[]>()
+function endsAlong(axis: Axis, reports: readonly EndsReport[]): Map<string, SampledValue[]> {
+  const byName = new Map<string, SampledValue[]>()
   for (const report of reports) {
     for (const partition of report.partitions) {
       const others = byName.get(partitionName(partition))
@@ -151,12 +151,12 @@ function endsAlong(axis: Axis, reports: readonly EndsReport[]): Map<string, Reme
 }
 
 /** Two nodes do not sample in the same millisecond, so a commit can be a little ahead of its end. */
-function lagOf(end: Remembered, committed: Remembered): Remembered {
+function lagOf(end: SampledValue, committed: SampledValue): SampledValue {
   if (typeof committed !== 'number') return committed
   return typeof end === 'number' ? Math.max(0, end - committed) : end
 }
 
-function totalOf(parts: readonly Remembered[]): Remembered {
+function totalOf(parts: readonly SampledValue[]): SampledValue {
   if (parts.includes('dropped')) return 'dropped'
   return parts.includes(null) ? null : sum(parts as readonly number[])
 }

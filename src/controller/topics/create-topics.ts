@@ -9,11 +9,11 @@ import {
   COORDINATOR_TOPICS,
   coordinatorTopics,
   describeTopicConfigs,
-  hinderedOnTopic,
-  joinNotes,
+  conflictingTopicConfigs,
+  joinWarnings,
   metadataRecord,
-  noteOnHindered,
-  noteOnIneffective,
+  conflictingConfigsWarning,
+  ineffectiveConfigsWarning,
   RESTORE_KEY,
   restoreMarkOf,
   whyIneffectiveOnTopic,
@@ -250,9 +250,9 @@ function success(
     topicId,
     ...errorFields({
       code: errorCodes.NONE,
-      message: joinNotes(
-        noteOnIneffective(configs, whyIneffectiveOnTopic),
-        noteOnHindered(hinderedOnTopic(configs, broker, replicationFactor)),
+      message: joinWarnings(
+        ineffectiveConfigsWarning(configs, whyIneffectiveOnTopic),
+        conflictingConfigsWarning(conflictingTopicConfigs(configs, broker, replicationFactor)),
       ),
     }),
     numPartitions: assignments.length,

@@ -20,7 +20,7 @@ export interface ConsumedTopic {
 }
 
 export function* consumedTopics(groups: GroupCoordinator): Generator<ConsumedTopic> {
-  for (const { offsets: stored } of groups.statesBeyondDoubt()) {
+  for (const { offsets: stored } of groups.confirmedShardStates()) {
     for (const groupId of Array.from(stored.committed.keys())) {
       const topics = Array.from(stored.committed.get(groupId) ?? [])
       for (const [topic, offsets] of topics) yield { groupId, topic, offsets }
@@ -33,16 +33,16 @@ export function consumedTopic(
   groupId: string,
   topic: string,
 ): ConsumedTopic | undefined {
-  const offsets = groups.stateBeyondDoubt(groupId)?.offsets.committed.get(groupId)?.get(topic)
+  const offsets = groups.confirmedShardStateOf(groupId)?.offsets.committed.get(groupId)?.get(topic)
   return offsets && { groupId, topic, offsets }
 }
 
-export interface CountedGroup extends Pick<GroupView, 'type' | 'state' | 'memberCount'> {
+export interface GroupSummary extends Pick<GroupView, 'type' | 'state' | 'memberCount'> {
   readonly groupId: string
 }
 
-export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> {
-  for (const state of groups.statesBeyondDoubt()) {
+export function* groupSummaries(groups: GroupCoordinator): Generator<GroupSummary> {
+  for (const state of groups.confirmedShardStates()) {
     const step = readingStep(groups, state)
     const seen = new Set<string>()
     for (const groupId of state.ids()) {
@@ -54,7 +54,7 @@ export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> 
 }
 
 /** Roughly the number of groups. One with both members and offsets counts twice. */
-export function groupCensusSize(groups: GroupCoordinator): number {
+export function approximateGroupCount(groups: GroupCoordinator): number {
   let count = 0
   for (const state of groups.states()) {
     count += state.offsets.committed.size
@@ -66,12 +66,12 @@ export function groupCensusSize(groups: GroupCoordinator): number {
 
 /** The partitions in which a share group has a start offset. */
 export function sharePartitionCount(groups: GroupCoordinator, groupId: string): number {
-  const state = groups.stateBeyondDoubt(groupId)
+  const state = groups.confirmedShardStateOf(groupId)
   return (state && findGroup(readingStep(groups, state), groupId)?.countPositions?.()) ?? 0
 }
 
-export function countedGroup(groups: GroupCoordinator, groupId: string): CountedGroup | undefined {
-  const state = groups.stateBeyondDoubt(groupId)
+export function groupSummary(groups: GroupCoordinator, groupId: string): GroupSummary | undefined {
+  const state = groups.confirmedShardStateOf(groupId)
   return state === null ? undefined : countIn(readingStep(groups, state), groupId)
 }
 
@@ -80,7 +80,7 @@ function readingStep({ options }: GroupCoordinator, state: GroupsState): GroupSt
   return new GroupStep(state, options.clock.wallMs(), options.config, options.topics())
 }
 
-function countIn(step: GroupStep, groupId: string): CountedGroup | undefined {
+function countIn(step: GroupStep, groupId: string): GroupSummary | undefined {
   const group = findGroup(step, groupId)
   if (group === null) return undefined
   return { groupId, type: group.type, state: group.state, memberCount: group.memberCount }

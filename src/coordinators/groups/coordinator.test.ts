@@ -31,22 +31,22 @@ const {
 describe('leadership', () => {
   it('of another node is told as such', async () => {
     const { groups } = new Bench()
-    const joined = await groups.ask(groupRequests.joinGroup, joinOf(), context(9))
+    const joined = await groups.submit(groupRequests.joinGroup, joinOf(), context(9))
     expect(joined.errorCode).toBe(NOT_COORDINATOR)
     expect(groups.phaseOf(0)).toBeNull()
   })
 
   it('begins with the log: callers must wait, heartbeats need not', async () => {
     const bench = await new Bench().elect()
-    await bench.groups.ask(groupRequests.joinGroup, joinOf(), context(9))
+    await bench.groups.submit(groupRequests.joinGroup, joinOf(), context(9))
     const { groups } = bench
     bench.log().currentEpoch = 2
     let read = (): void => {}
     bench.log().beforeRead = () => new Promise((resolve) => (read = resolve))
     groups.onElected(0, 2)
     const beat = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
-    expect(await groups.ask(groupRequests.heartbeat, beat, context(4))).toEqual({ errorCode: 0 })
-    const listed = groups.ask(
+    expect(await groups.submit(groupRequests.heartbeat, beat, context(4))).toEqual({ errorCode: 0 })
+    const listed = groups.submit(
       groupRequests.listGroups,
       { statesFilter: [], typesFilter: [] },
       context(5),
@@ -60,7 +60,7 @@ describe('leadership', () => {
 
   it('ends with an answer to everybody who waits', async () => {
     const bench = await new Bench().elect()
-    const first = bench.groups.ask(
+    const first = bench.groups.submit(
       groupRequests.joinGroup,
       joinOf({ rebalanceTimeoutMs: 1_000_000 }),
       context(3),
@@ -74,11 +74,11 @@ describe('leadership', () => {
   it('goes on with what the log says', async () => {
     const bench = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(1)] }]
-    await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(8))
+    await bench.groups.submit(groupRequests.offsetCommit, commitOf(topics), context(8))
     bench.groups.onResigned(0)
     await bench.elect(0, 5)
     const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics: null }]
-    const fetched = await bench.groups.ask(
+    const fetched = await bench.groups.submit(
       groupRequests.offsetFetch,
       fetchOf({ groups }),
       context(8),
@@ -99,10 +99,10 @@ describe('leadership', () => {
     const bench = await new Bench().elect()
     const log = bench.log()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(8))
+    await bench.groups.submit(groupRequests.offsetCommit, commitOf(topics), context(8))
     log.readError = new ShardLogError(NOT_LEADER_OR_FOLLOWER, 'Busy')
     await bench.elect(0, 2)
-    const listed = bench.groups.ask(
+    const listed = bench.groups.submit(
       groupRequests.listGroups,
       { statesFilter: [], typesFilter: [] },
       context(5),
@@ -130,7 +130,7 @@ describe('leadership', () => {
     )
     expect(waiting.length).toBeGreaterThan(4)
     const listing = { statesFilter: [], typesFilter: [] }
-    const early = bench.groups.ask(groupRequests.listGroups, listing, context(5))
+    const early = bench.groups.submit(groupRequests.listGroups, listing, context(5))
     bench.groups.onResigned(9)
     await settle()
     expect(bench.groups.phaseOf(8)).toBe('active')
@@ -142,7 +142,7 @@ describe('leadership', () => {
     const bench = await new Bench().elect()
     bench.groups.close()
     await bench.elect(0, 9)
-    const answer = await bench.groups.ask(groupRequests.joinGroup, joinOf(), context(9))
+    const answer = await bench.groups.submit(groupRequests.joinGroup, joinOf(), context(9))
     expect(answer.errorCode).toBe(COORDINATOR_NOT_AVAILABLE)
     expect(bench.clock.timerCount).toBe(0)
   })
@@ -155,7 +155,7 @@ describe('JoinGroup', () => {
     ['too long a session', { sessionTimeoutMs: 1_800_001 }, INVALID_SESSION_TIMEOUT],
   ])('is refused for %s', async (_what, call, errorCode) => {
     const { groups } = await new Bench().elect()
-    const answer = await groups.ask(
+    const answer = await groups.submit(
       groupRequests.joinGroup,
       joinOf({ memberId: 'm', ...call }),
       context(9),
@@ -165,10 +165,10 @@ describe('JoinGroup', () => {
 
   it('leads to a generation, with ids made of client id and UUID', async () => {
     const bench = await new Bench().elect()
-    const first = await bench.groups.ask(groupRequests.joinGroup, joinOf(), context(9))
+    const first = await bench.groups.submit(groupRequests.joinGroup, joinOf(), context(9))
     expect(first).toMatchObject({ errorCode: MEMBER_ID_REQUIRED, protocolName: null })
     expect(first.memberId).toMatch(/^app-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-/)
-    const second = bench.groups.ask(
+    const second = bench.groups.submit(
       groupRequests.joinGroup,
       joinOf({ memberId: first.memberId }),
       context(9),
@@ -176,7 +176,7 @@ describe('JoinGroup', () => {
     await bench.clock.advance(1)
     const joined = await second
     expect(joined).toMatchObject({ errorCode: 0, generationId: 1, leader: first.memberId })
-    const synced = await bench.groups.ask(
+    const synced = await bench.groups.submit(
       groupRequests.syncGroup,
       {
         groupId: 'g',
@@ -196,17 +196,21 @@ describe('JoinGroup', () => {
 
   it('has no null protocol before version 7', async () => {
     const { groups } = await new Bench().elect()
-    expect(await groups.ask(groupRequests.joinGroup, joinOf(), context(6))).toMatchObject({
+    expect(await groups.submit(groupRequests.joinGroup, joinOf(), context(6))).toMatchObject({
       protocolName: '',
     })
-    expect(await groups.ask(groupRequests.joinGroup, joinOf(), context(7))).toMatchObject({
+    expect(await groups.submit(groupRequests.joinGroup, joinOf(), context(7))).toMatchObject({
       protocolName: null,
     })
   })
 
   it('takes the session timeout of version 0 for both', async () => {
     const bench = await new Bench().elect()
-    void bench.groups.ask(groupRequests.joinGroup, joinOf({ rebalanceTimeoutMs: -1 }), context(0))
+    void bench.groups.submit(
+      groupRequests.joinGroup,
+      joinOf({ rebalanceTimeoutMs: -1 }),
+      context(0),
+    )
     await bench.clock.advance(1)
     await bench.clock.advance(9_998)
     expect(groupOf(bench.groups)?.members.size).toBe(1)
@@ -226,10 +230,10 @@ describe('SyncGroup, Heartbeat, LeaveGroup', () => {
 
   it('must name the protocol from version 5 on', async () => {
     const { groups } = await new Bench().elect()
-    expect(await groups.ask(groupRequests.syncGroup, sync, context(5))).toMatchObject({
+    expect(await groups.submit(groupRequests.syncGroup, sync, context(5))).toMatchObject({
       errorCode: INCONSISTENT_GROUP_PROTOCOL,
     })
-    expect(await groups.ask(groupRequests.syncGroup, sync, context(4))).toMatchObject({
+    expect(await groups.submit(groupRequests.syncGroup, sync, context(4))).toMatchObject({
       errorCode: UNKNOWN_MEMBER_ID,
     })
   })
@@ -237,18 +241,18 @@ describe('SyncGroup, Heartbeat, LeaveGroup', () => {
   it('are refused without a group id', async () => {
     const { groups } = await new Bench().elect()
     const errors = [
-      await groups.ask(groupRequests.syncGroup, { ...sync, groupId: '' }, context(4)),
-      await groups.ask(
+      await groups.submit(groupRequests.syncGroup, { ...sync, groupId: '' }, context(4)),
+      await groups.submit(
         groupRequests.heartbeat,
         { groupId: '', generationId: 1, memberId: 'm', groupInstanceId: null },
         context(4),
       ),
-      await groups.ask(
+      await groups.submit(
         groupRequests.leaveGroup,
         { groupId: '', memberId: 'm', members: [] },
         context(4),
       ),
-      await groups.ask(
+      await groups.submit(
         groupRequests.offsetDelete,
         { groupId: '', topics: [{ name: 't', partitions: [{ partitionIndex: 0 }] }] },
         context(0),
@@ -260,14 +264,16 @@ describe('SyncGroup, Heartbeat, LeaveGroup', () => {
   it('tell the error of the one member in versions of LeaveGroup that know only one', async () => {
     const { groups } = await new Bench().elect()
     const call = { groupId: 'g', memberId: 'm', members: [] }
-    expect(await groups.ask(groupRequests.leaveGroup, call, context(2))).toEqual({
+    expect(await groups.submit(groupRequests.leaveGroup, call, context(2))).toEqual({
       errorCode: UNKNOWN_MEMBER_ID,
     })
     const members = [{ memberId: 'm', groupInstanceId: null, reason: null }]
-    expect(await groups.ask(groupRequests.leaveGroup, { ...call, members }, context(3))).toEqual({
-      errorCode: 0,
-      members: [{ memberId: 'm', groupInstanceId: null, errorCode: UNKNOWN_MEMBER_ID }],
-    })
+    expect(await groups.submit(groupRequests.leaveGroup, { ...call, members }, context(3))).toEqual(
+      {
+        errorCode: 0,
+        members: [{ memberId: 'm', groupInstanceId: null, errorCode: UNKNOWN_MEMBER_ID }],
+      },
+    )
   })
 })
 
@@ -277,7 +283,7 @@ describe('many groups at once', () => {
     await bench.elect(0)
     const { groups } = bench
     const ids = ['a', 'b', 'c', 'd']
-    const described = await groups.ask(
+    const described = await groups.submit(
       groupRequests.describeGroups,
       { groups: ids, includeAuthorizedOperations: true },
       context(5),
@@ -288,7 +294,7 @@ describe('many groups at once', () => {
       expect(group).toMatchObject({ errorCode: isHere ? 0 : NOT_COORDINATOR })
       expect(group.authorizedOperations).toBe(isHere ? 3400 : undefined)
     }
-    const deleted = await groups.ask(
+    const deleted = await groups.submit(
       groupRequests.deleteGroups,
       { groupsNames: [...ids, 'a'] },
       context(2),
@@ -305,10 +311,14 @@ describe('many groups at once', () => {
     await bench.elect(1)
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
     for (const groupId of ['a', 'b', 'c']) {
-      await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics, { groupId }), context(9))
+      await bench.groups.submit(
+        groupRequests.offsetCommit,
+        commitOf(topics, { groupId }),
+        context(9),
+      )
     }
     const filters = { statesFilter: [' EMPTY'], typesFilter: ['Classic'] }
-    const listed = await bench.groups.ask(groupRequests.listGroups, filters, context(5))
+    const listed = await bench.groups.submit(groupRequests.listGroups, filters, context(5))
     expect(listed.groups.map(({ groupId }) => groupId).sort()).toEqual(['a', 'b', 'c'])
     expect(listed.groups[0]).toMatchObject({ groupState: 'Empty', groupType: 'classic' })
   })
@@ -316,10 +326,10 @@ describe('many groups at once', () => {
   it('have offsets that can be deleted', async () => {
     const { groups } = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    await groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    await groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     const partitions = [{ partitionIndex: 0 }, { partitionIndex: 5 }]
     const call = { groupId: 'g', topics: [{ name: 't', partitions }] }
-    expect(await groups.ask(groupRequests.offsetDelete, call, context(0))).toEqual({
+    expect(await groups.submit(groupRequests.offsetDelete, call, context(0))).toEqual({
       errorCode: 0,
       topics: [
         {

@@ -1,16 +1,16 @@
 export {
   consumedTopic,
   consumedTopics,
-  countedGroup,
-  groupCensus,
-  groupCensusSize,
+  groupSummary,
+  groupSummaries,
+  approximateGroupCount,
   sharePartitionCount,
 } from './census.ts'
-export type { ConsumedTopic, CountedGroup } from './census.ts'
+export type { ConsumedTopic, GroupSummary } from './census.ts'
 export { groupConfig } from './config.ts'
 export { groupCoordinator, inspectGroupRecord, renewSession } from './machine.ts'
 export type { GroupCoordinator, GroupOptions } from './kind.ts'
-export { vouchForTxnOffsets } from './offsets/commit.ts'
+export { lookUpTxnOffsetEpochs } from './offsets/commit.ts'
 export { StoredOffsets } from './offsets/stored.ts'
 export { readGroupMetadata, readKey, readOffsetCommit } from './records.ts'
 export { groupRequests } from './requests.ts'

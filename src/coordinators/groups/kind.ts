@@ -284,7 +284,7 @@ export interface CallContext {
   /** Calls `handler` when the client's connection closes, or at once if it has. */
   readonly onDisconnect?: (handler: () => void) => unknown
   /** Returns 0 if the client may know of the topic. Absent if it may know of all. */
-  readonly useGate?: (topic: string) => number
+  readonly authorizeTopic?: (topic: string) => number
 }
 
 /** An entry of `groupRequests`. It resolves with a response for the caller's version. */

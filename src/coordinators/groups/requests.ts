@@ -1,6 +1,6 @@
 /**
  * Every API of the group coordinator. A handler calls
- * `broker.groups.ask(groupRequests.joinGroup, request, context)`.
+ * `broker.groups.submit(groupRequests.joinGroup, request, context)`.
  */
 import { deleteGroups, describeGroups, listGroups } from './admin.ts'
 import { groupKinds } from './kinds.ts'

@@ -67,7 +67,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
    * COORDINATOR_LOAD_IN_PROGRESS if its partition takes long to load. Requests for one key are
    * decided in call order.
    */
-  ask<Arguments extends unknown[], Answer>(
+  submit<Arguments extends unknown[], Answer>(
     request: (coordinator: Coordinator<S, Options>, ...args: Arguments) => Promise<Answer>,
     ...args: NoInfer<Arguments>
   ): Promise<Answer> {
@@ -144,7 +144,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
   }
 
   /** True if this node has the shard of `key`, but may have been replaced as its coordinator. */
-  isInDoubt(key: string): boolean {
+  isLeadershipUnconfirmed(key: string): boolean {
     return this.#shards.get(this.partitionFor(key))?.isInDoubt ?? false
   }
 
@@ -170,14 +170,14 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
   }
 
   /** Like {@link states}, without the shards that another node may have taken over. */
-  statesBeyondDoubt(): Array<S['state']> {
+  confirmedShardStates(): Array<S['state']> {
     return [...this.#shards.values()].flatMap((shard) =>
       shard.state === null || shard.isInDoubt ? [] : [shard.state],
     )
   }
 
-  /** The one of {@link statesBeyondDoubt} that `key` belongs to, if this node has it. */
-  stateBeyondDoubt(key: string): S['state'] | null {
+  /** The one of {@link confirmedShardStates} that `key` belongs to, if this node has it. */
+  confirmedShardStateOf(key: string): S['state'] | null {
     const shard = this.#shards.get(this.partitionFor(key))
     return shard === undefined || shard.isInDoubt ? null : shard.state
   }

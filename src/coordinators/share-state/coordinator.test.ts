@@ -55,17 +55,17 @@ class Bench {
 
   async initialize(stateEpoch: number, startOffset: number, partition = 0): Promise<number> {
     const call = { ...KEY, partition, stateEpoch, startOffset }
-    return (await this.coordinator.ask(requests.initialize, call)).errorCode
+    return (await this.coordinator.submit(requests.initialize, call)).errorCode
   }
 
   read(leaderEpoch = -1, partition = 0) {
-    return this.coordinator.ask(requests.read, { ...KEY, partition, leaderEpoch })
+    return this.coordinator.submit(requests.read, { ...KEY, partition, leaderEpoch })
   }
 
   async write(changes: Partial<StateCall<'write'>>): Promise<number> {
     const usual = { stateEpoch: 2, leaderEpoch: 0, startOffset: -1, deliveryCompleteCount: 0 }
     const call = { ...KEY, ...usual, stateBatches: [], ...changes }
-    return (await this.coordinator.ask(requests.write, call)).errorCode
+    return (await this.coordinator.submit(requests.write, call)).errorCode
   }
 
   values(): unknown[] {
@@ -217,7 +217,7 @@ describe('pruning', () => {
     const many = Array.from({ length: SURPLUS_RECORDS_MAX + 1 }, () => update)
     bench.log.preload(draftBatch(many, 0, 'uncompressed'))
     await bench.elect()
-    await bench.coordinator.ask(requests.summary, KEY)
+    await bench.coordinator.submit(requests.summary, KEY)
     await bench.clock.advance(0)
     expect(bench.log.logEnd - bench.log.logStart).toBe(1)
   })
@@ -227,7 +227,7 @@ describe('pruning', () => {
     const bench = await initialized()
     for (let round = 0; round < 120; round++) {
       const [partition, dice, from] = [random.int(0, 2), random.int(0, 19), random.int(0, round)]
-      if (dice === 0) await bench.coordinator.ask(requests.delete, { ...KEY, partition })
+      if (dice === 0) await bench.coordinator.submit(requests.delete, { ...KEY, partition })
       else if (dice < 3) await bench.initialize(2, from, partition)
       else if (dice < 5) await bench.read(round, partition)
       else if (dice < 8) await bench.clock.advance(INTERVAL_MS / 2)

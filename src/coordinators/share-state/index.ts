@@ -11,4 +11,4 @@ export type {
   StateResult,
 } from './requests.ts'
 export { shareStateConfig } from './state.ts'
-export type { ShareCoordinator, ShareStateOptions, Stored as StoredShare } from './state.ts'
+export type { ShareCoordinator, ShareStateOptions, Stored as StoredShareState } from './state.ts'

@@ -242,7 +242,7 @@ function appendSnapshot(step: ShareStateStep, key: SharePartitionKey, value: Sna
   step.append(snapshotRecord(key, { ...nextSnapshot(value, nowMs), createTimestamp: nowMs }))
 }
 
-/** Call one with `coordinator.ask(shareStateRequests.read, call)`. */
+/** Call one with `coordinator.submit(shareStateRequests.read, call)`. */
 export const shareStateRequests = { initialize, read, write, summary, delete: remove }
 
 export type StateRequestName = keyof typeof shareStateRequests

@@ -88,7 +88,7 @@ class Bench {
   }
 
   async init(producer = NEW, timeoutMs = TIMEOUT_MS, transactionalId = 'a') {
-    const reply = await this.coordinator.ask(transactionRequests.initProducerId, {
+    const reply = await this.coordinator.submit(transactionRequests.initProducerId, {
       transactionalId,
       ...producer,
       timeoutMs,
@@ -98,7 +98,7 @@ class Bench {
 
   async add(producer: Producer, indexes = [0], verifyOnly = false): Promise<number[]> {
     const call = { transactionalId: 'a', ...producer, verifyOnly, isFromLeader: this.#level === 2 }
-    const errors = await this.coordinator.ask(transactionRequests.addPartitionsToTxn, {
+    const errors = await this.coordinator.submit(transactionRequests.addPartitionsToTxn, {
       ...call,
       partitions: partitionsOf('t', indexes),
     })
@@ -107,7 +107,7 @@ class Bench {
 
   async end(producer: Producer, outcome: 'commit' | 'abort') {
     const how = { isCommit: outcome === 'commit', bumpsEpoch: this.#level === 2 }
-    const reply = await this.coordinator.ask(transactionRequests.endTxn, {
+    const reply = await this.coordinator.submit(transactionRequests.endTxn, {
       transactionalId: 'a',
       ...producer,
       ...how,
@@ -210,11 +210,11 @@ describe('AddPartitionsToTxn', () => {
     const late = bench.add(FIRST, [2])
     bench.lastJob.done(bench.lastJob.partitions)
     expect(await late).toEqual([0])
-    expect(await bench.coordinator.ask(transactionRequests.describeTransaction, 'a')).toMatchObject(
-      {
-        partitions: partitionsOf('t', [2]),
-      },
-    )
+    expect(
+      await bench.coordinator.submit(transactionRequests.describeTransaction, 'a'),
+    ).toMatchObject({
+      partitions: partitionsOf('t', [2]),
+    })
   })
 })
 
@@ -272,11 +272,11 @@ describe('EndTxn', () => {
     await bench.end(FIRST, 'commit')
     const { lastJob } = bench
     lastJob.done(partitionsOf('t', [0]))
-    expect(await bench.coordinator.ask(transactionRequests.describeTransaction, 'a')).toMatchObject(
-      {
-        partitions: partitionsOf('t', [1]),
-      },
-    )
+    expect(
+      await bench.coordinator.submit(transactionRequests.describeTransaction, 'a'),
+    ).toMatchObject({
+      partitions: partitionsOf('t', [1]),
+    })
     await bench.elect()
     expect(lastJob.isWanted()).toBe(false)
     expect(bench.lastJob.marker).toEqual({
@@ -387,7 +387,7 @@ describe('time', () => {
     bench.log.batchBytesMax = 2_000
     await bench.clock.advance(HOUR_MS)
     await bench.elect()
-    expect(await bench.coordinator.ask(transactionRequests.listTransactions)).toMatchObject([
+    expect(await bench.coordinator.submit(transactionRequests.listTransactions)).toMatchObject([
       ['a', { state: 'PrepareCommit' }],
     ])
   })

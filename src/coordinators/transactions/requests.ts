@@ -1,6 +1,6 @@
 /**
  * Every request of the transaction coordinator. A handler calls
- * `broker.transactions.ask(transactionRequests.endTxn, call)`.
+ * `broker.transactions.submit(transactionRequests.endTxn, call)`.
  *
  * The calls and answers are not Kafka's messages, because several APIs and a partition's leader ask
  * the same things. They use the newest error codes: handlers translate them for old clients.

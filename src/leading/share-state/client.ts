@@ -117,7 +117,7 @@ export class ShareStateClient implements ShareStateCalls {
     const { clock } = this.#node.io
     const attempt = async (call: Call): Promise<Result | null> => {
       const leader = this.#leaderOf(call)
-      if (leader === this.#node.nodeId) return this.#coordinator.ask(request, call)
+      if (leader === this.#node.nodeId) return this.#coordinator.submit(request, call)
       if (leader >= 0) return this.#whileLedBy(leader, call, peers.ask(leader, call))
       return request.refuse(COORDINATOR_NOT_AVAILABLE, await this.#createTopic())
     }

@@ -34,7 +34,7 @@ export interface WindowCensus {
   readonly done: number
 }
 
-export interface ShareCensus extends WindowCensus {
+export interface SharePartitionStats extends WindowCensus {
   readonly groupId: string
   readonly topic: string
   readonly topicId: Uuid

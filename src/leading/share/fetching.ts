@@ -11,7 +11,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { ShareFetchRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { findPartition } from '../lookup.ts'
-import type { LeadingNode, TopicGate } from '../lookup.ts'
+import type { LeadingNode, TopicAuthorizer } from '../lookup.ts'
 import { refusal } from './acknowledgements.ts'
 import type { Refusal } from './acknowledgements.ts'
 import { NOT_LEADER } from './environment.ts'
@@ -34,18 +34,18 @@ const RECORDS_MAX = 10_000
 
 /** Who sent a request. */
 export interface Caller {
-  readonly useGate?: TopicGate | undefined
+  readonly authorizeTopic?: TopicAuthorizer | undefined
   readonly onDisconnect: (handler: () => void) => () => void
   readonly turns: TurnSource
   /** The most bytes that a quota allows now. */
   readonly quotaBytesMax?: number | undefined
   readonly memory: {
     /** Reserves memory for a read. Returns the most bytes that it may bring. */
-    reserve(wantedBytes: number): number
+    reserveForRead(wantedBytes: number): number
     /** Waits for the memory of a first batch that had no room. */
-    reserveBatch(sizeBytes: number): Promise<void>
+    reserveFirstBatch(sizeBytes: number): Promise<void>
     /** Takes over pooled memory that the answer refers to, and ends the reservation. */
-    hold(buffer: Buffer): void
+    holdRecords(buffer: Buffer): void
   }
 }
 
@@ -148,7 +148,7 @@ export class Fetching {
       const neededBytes = mayServe ? await this.#serve(candidates) : null
       if (this.#recordCount > 0 || this.#isUrgent) return
       if (neededBytes !== null) {
-        await this.#caller.memory.reserveBatch(neededBytes)
+        await this.#caller.memory.reserveFirstBatch(neededBytes)
         continue
       }
       const endMs = this.#isPreparing ? Math.max(dueMs, this.#arrivedMs + PATIENCE_MS) : dueMs
@@ -156,7 +156,7 @@ export class Fetching {
       if (isDue && nowMs >= endMs) return
       if (!this.#wakeup.isPending) {
         // Another member may have taken the batch for which this fetch has reserved memory.
-        this.#caller.memory.hold(NO_RECORDS)
+        this.#caller.memory.holdRecords(NO_RECORDS)
         await this.#sleep((isDue ? endMs : dueMs) - nowMs)
       }
       while (!this.#yielder.hasTimeLeft()) await this.#yielder.yield()
@@ -191,7 +191,7 @@ export class Fetching {
   /** Watches the partition. Returns null, and notes why, if it cannot serve. */
   #find(place: SessionPartition): SharePartition | null {
     const { groupId } = this.#session
-    const found = findPartition(this.#node, place, place.index, this.#caller.useGate)
+    const found = findPartition(this.#node, place, place.index, this.#caller.authorizeTopic)
     if (found instanceof Promise) {
       this.#isPreparing = true
       void found.then((opened) => {
@@ -231,13 +231,13 @@ export class Fetching {
         this.#blocking = wanted.isFirst ? place : null
         break
       }
-      const roomBytes = memory.reserve(Math.min(wanted.bytesMax, READ_BYTES_MAX))
+      const roomBytes = memory.reserveForRead(Math.min(wanted.bytesMax, READ_BYTES_MAX))
       const bytesMax = Math.min(wanted.bytesMax, roomBytes)
       const result = await driver.acquire({ ...wanted, bytesMax, roomBytes }, isWanted)
       this.#wakeup.wake()
       this.#blocking = null
       if (typeof result === 'number') return result
-      memory.hold(result !== null && 'records' in result ? result.records : NO_RECORDS)
+      memory.holdRecords(result !== null && 'records' in result ? result.records : NO_RECORDS)
       // What does not fit this answer comes first in the next.
       if (result === null && !wanted.isFirst) break
       this.#sendToBack(place)

@@ -13,7 +13,7 @@ import { findPartition, withPartition } from '../lookup.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { parseAcknowledgements, refusal } from './acknowledgements.ts'
 import type { AcknowledgementBatch, Refusal } from './acknowledgements.ts'
-import type { ShareCensus, ShareCounts } from './census.ts'
+import type { SharePartitionStats, ShareCounts } from './census.ts'
 import { NOT_LEADER } from './environment.ts'
 import type { ShareEnv } from './environment.ts'
 import { Fetching, RECORD_LIMIT } from './fetching.ts'
@@ -34,7 +34,7 @@ const NO_LOCKS = refusal(
 /** What one partition gets in an answer. */
 export interface SharePartitionResponse extends Fetched {
   /** Why its acknowledgements failed. */
-  readonly unacknowledged?: Refusal | undefined
+  readonly acknowledgeError?: Refusal | undefined
 }
 
 interface Named extends PartitionRef {
@@ -77,12 +77,16 @@ export class ShareLeader {
    * The loaded share-partitions of one group, or of all. An idle one is dropped after five minutes.
    * The caller may yield to the event loop between two: none comes twice.
    */
-  *census(groupId?: string): Iterable<ShareCensus> {
+  *partitionStats(groupId?: string): Iterable<SharePartitionStats> {
     for (const driver of Array.from(this.#shares.drivers(groupId))) yield driver.census()
   }
 
-  /** One of {@link census}, if it is still loaded. Looking at it does not keep it so. */
-  censusOf({ groupId, topicId, partition }: SharePartitionKey): ShareCensus | undefined {
+  /** One of {@link partitionStats}, if it is still loaded. Looking at it does not keep it so. */
+  partitionStatsOf({
+    groupId,
+    topicId,
+    partition,
+  }: SharePartitionKey): SharePartitionStats | undefined {
     return this.#shares.driverOf(groupId, partitionKey(topicId, partition))?.census()
   }
 
@@ -210,9 +214,9 @@ export class ShareLeader {
     { groupId, memberId }: Member,
     named: Named,
     mayRenew: boolean,
-    { useGate }: Caller,
+    { authorizeTopic }: Caller,
   ): Refusal | null | Promise<Refusal | null> {
-    const found = findPartition(this.#node, named, named.index, useGate)
+    const found = findPartition(this.#node, named, named.index, authorizeTopic)
     if (typeof found === 'number') return refusal(found)
     const acknowledgements = parseAcknowledgements(named.batches, mayRenew)
     if ('errorCode' in acknowledgements) return acknowledgements

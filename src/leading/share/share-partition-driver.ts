@@ -8,7 +8,7 @@ import type { Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { refusal } from './acknowledgements.ts'
 import type { Acknowledgement, Refusal } from './acknowledgements.ts'
-import type { ShareCensus, ShareCounts } from './census.ts'
+import type { SharePartitionStats, ShareCounts } from './census.ts'
 import { DeadLetters } from './dead-letters.ts'
 import type { LedShare, ShareEnv } from './environment.ts'
 import { isLed, nameOf, NOT_LEADER } from './environment.ts'
@@ -227,7 +227,7 @@ export class SharePartitionDriver {
     this.#deadLetters.close()
   }
 
-  census(): ShareCensus {
+  census(): SharePartitionStats {
     const { key, partition, leader } = this.#led
     return {
       ...key,

@@ -9,7 +9,7 @@ import { buildEndTransactionMarker, readBatchHeader } from '../../records/index.
 import { PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { findWritableLeader } from '../lookup.ts'
-import type { FoundPartition, LeadingNode } from '../lookup.ts'
+import type { PartitionOrError, LeadingNode } from '../lookup.ts'
 import { hasOpenTransaction } from './verifier.ts'
 import type { Verifier } from './verifier.ts'
 
@@ -47,7 +47,7 @@ export class MarkerWriter {
     const { producerId, producerEpoch } = marker
     if (producerId < 0 || !Number.isSafeInteger(producerId)) return errorCodes.INVALID_REQUEST
     if (producerEpoch < 0) return errorCodes.INVALID_PRODUCER_EPOCH
-    const append = (found: FoundPartition): number | Promise<number> => {
+    const append = (found: PartitionOrError): number | Promise<number> => {
       if (typeof found === 'number') return found
       // The transaction wrote to the deleted topic. The restore ends what the backup has of it.
       if (found.isRestoring) return 0

@@ -26,11 +26,11 @@ import { PEER_TIMEOUT_MS, PeerCalls } from '../peer-calls.ts'
 import type { BatchedApi, ConnectTo } from '../peer-calls.ts'
 
 /** The coordinator has not answered, or its answer no longer holds. */
-export const UNVERIFIED = errorCodes.NETWORK_EXCEPTION
+export const VERIFICATION_UNAVAILABLE = errorCodes.NETWORK_EXCEPTION
 
 /** The verdicts that mean "not now". Each API gives its clients other codes for them. */
-export const RETRIABLE_VERDICTS: ReadonlySet<number> = new Set([
-  UNVERIFIED,
+export const RETRIABLE_VERIFICATION_ERRORS: ReadonlySet<number> = new Set([
+  VERIFICATION_UNAVAILABLE,
   errorCodes.CONCURRENT_TRANSACTIONS,
   errorCodes.COORDINATOR_LOAD_IN_PROGRESS,
   errorCodes.COORDINATOR_NOT_AVAILABLE,
@@ -68,9 +68,9 @@ export class Verification {
     if (producer.producerId < 0 || !isSameProducer(producer, this.#producer)) {
       return errorCodes.INVALID_PRODUCER_ID_MAPPING
     }
-    if (!partition.isUsable) return UNVERIFIED
+    if (!partition.isUsable) return VERIFICATION_UNAVAILABLE
     if (hasOpenTransaction(partition, producer)) return 0
-    return this.#verdicts.get(partition.leader) ?? UNVERIFIED
+    return this.#verdicts.get(partition.leader) ?? VERIFICATION_UNAVAILABLE
   }
 }
 
@@ -164,7 +164,7 @@ export class Verifier {
       isFromLeader: true,
     }
     const errors = await (coordinator.leader === this.#node.nodeId
-      ? this.#coordinator.ask(transactionRequests.addPartitionsToTxn, call)
+      ? this.#coordinator.submit(transactionRequests.addPartitionsToTxn, call)
       : this.#askPeer(coordinator.leader, call, write.retries))
     return (name) => verdictFor(errors?.get(name))
   }
@@ -203,7 +203,7 @@ function isDeposed(
 }
 
 /** Maps the coordinator's answer to an error that producers expect from a partition leader. */
-function verdictFor(errorCode: number = UNVERIFIED): number {
+function verdictFor(errorCode: number = VERIFICATION_UNAVAILABLE): number {
   switch (errorCode) {
     case errorCodes.PRODUCER_FENCED:
       return errorCodes.INVALID_PRODUCER_EPOCH
@@ -216,7 +216,7 @@ function verdictFor(errorCode: number = UNVERIFIED): number {
     case errorCodes.UNKNOWN_SERVER_ERROR:
       return errorCode
     default:
-      return RETRIABLE_VERDICTS.has(errorCode) ? errorCode : UNVERIFIED
+      return RETRIABLE_VERIFICATION_ERRORS.has(errorCode) ? errorCode : VERIFICATION_UNAVAILABLE
   }
 }
 

@@ -9,7 +9,7 @@ import type { ConfigDefinition, ConfigType } from './definition.ts'
 import { groupConfig, groupConfigNames, groupConfigs } from './group/group-configs.ts'
 import type { GroupConfigDefinition, GroupConfigName } from './group/group-configs.ts'
 import { GroupSettings } from './group/group-settings.ts'
-import { hinderedOnTopic } from './hindered.ts'
+import { conflictingTopicConfigs } from './hindered.ts'
 import {
   documentHindered,
   documentWithReason,
@@ -83,7 +83,7 @@ export function describeTopicConfigs(
     wanted !== null ||
     source !== configSources.DEFAULT_CONFIG ||
     (topicConfig(name)?.origin !== 'Apache Kafka 4.4' && name !== RESTORE_KEY)
-  const hindered = hinderedOnTopic(overrides, broker)
+  const hindered = conflictingTopicConfigs(overrides, broker)
   const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { BrokerSettings } from './broker-settings.ts'
 import { checkBrokerConfigs } from './checks/broker-check.ts'
 import { checkTopicConfigs } from './checks/topic-check.ts'
-import { hinderedOnTopic } from './hindered.ts'
+import { conflictingTopicConfigs } from './hindered.ts'
 
 const broker = new BrokerSettings(new Map())
 
@@ -33,8 +33,10 @@ test.each([
   const values = valuesOf(given)
   const [key] = values.keys()
   expect(checkTopicConfigs(values, broker)).toEqual([])
-  expect([...hinderedOnTopic(values, broker, 2)]).toEqual([[key, expect.stringMatching(reason)]])
-  expect([...hinderedOnTopic(valuesOf(`${given} ${remedy}`), broker, 2)]).toEqual([])
+  expect([...conflictingTopicConfigs(values, broker, 2)]).toEqual([
+    [key, expect.stringMatching(reason)],
+  ])
+  expect([...conflictingTopicConfigs(valuesOf(`${given} ${remedy}`), broker, 2)]).toEqual([])
 })
 
 test.each([
@@ -44,7 +46,7 @@ test.each([
   'retention.bytes=0',
   'segment.bytes=1048576',
 ])('%s gets no warning', (given) => {
-  expect([...hinderedOnTopic(valuesOf(given), broker)]).toEqual([])
+  expect([...conflictingTopicConfigs(valuesOf(given), broker)]).toEqual([])
 })
 
 test('a node warns at its start of a default size limit below its size of segments', () => {

@@ -82,7 +82,7 @@ const RULES: ReadonlyArray<readonly [TopicConfigName, Rule]> = [
 const BROKER_RULES: ReadonlySet<Rule> = new Set([needsSmallSegments, needsRoomForBatch])
 
 /** The reasons by key, for the topic's own values. */
-export function hinderedOnTopic(
+export function conflictingTopicConfigs(
   own: Values,
   broker: BrokerSettings,
   replicaCount = Infinity,
@@ -97,7 +97,7 @@ export function hinderedOnTopic(
 }
 
 /** The reasons by broker key, for the defaults that a broker gives to topics. */
-export function hinderedOnBroker(broker: BrokerSettings): Map<string, string> {
+export function conflictingBrokerConfigs(broker: BrokerSettings): Map<string, string> {
   const facts = factsOf(new Map(), broker, Infinity)
   const reasons = new Map<string, string>()
   for (const [key, rule] of RULES) {

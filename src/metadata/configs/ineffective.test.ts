@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { BrokerSettings } from './broker-settings.ts'
-import { noteOnIneffective, whyIneffectiveOnBroker, whyIneffectiveOnTopic } from './ineffective.ts'
+import {
+  ineffectiveConfigsWarning,
+  whyIneffectiveOnBroker,
+  whyIneffectiveOnTopic,
+} from './ineffective.ts'
 
 const broker = new BrokerSettings(
   new Map([
@@ -42,7 +46,7 @@ test.each([
 
 test("a topic's note names unknown keys and unusable values too", () => {
   const values = { 'segment.ms': '5', 'segment.bytes': '1000', 'from.the.future': '1' }
-  expect(noteOnIneffective(Object.entries(values), whyIneffectiveOnTopic)).toBe(
+  expect(ineffectiveConfigsWarning(Object.entries(values), whyIneffectiveOnTopic)).toBe(
     'Without effect in this version: segment.bytes (wanted an integer from 1048576 to 2147483647), from.the.future (no such key)',
   )
 })
@@ -50,12 +54,12 @@ test("a topic's note names unknown keys and unusable values too", () => {
 test('a note on thousands of keys looks only at the first', () => {
   let asked = 0
   const values = Array.from({ length: 5000 }, (_, index) => [`key.${index}`, ''] as const)
-  expect(noteOnIneffective(values, () => `${asked++}`)).toMatch(/key\.19 \(19\) and more$/)
+  expect(ineffectiveConfigsWarning(values, () => `${asked++}`)).toMatch(/key\.19 \(19\) and more$/)
   expect(asked).toBe(21)
 })
 
 test('a note does not repeat a line of a pasted private key', () => {
   expect(
-    noteOnIneffective([['MIIEvQIBADANBg', '']], (key) => whyIneffectiveOnBroker(key, null)),
+    ineffectiveConfigsWarning([['MIIEvQIBADANBg', '']], (key) => whyIneffectiveOnBroker(key, null)),
   ).toBe('Without effect in this version: a name that may be part of a secret (no such key)')
 })

@@ -77,7 +77,7 @@ export function mayBeTornSecret(key: string): boolean {
 }
 
 /** One sentence that names the values for which `why` has a reason; null if there are none. */
-export function noteOnIneffective(
+export function ineffectiveConfigsWarning(
   values: Iterable<readonly [key: string, text: string]>,
   why: (key: string, text: string) => string | undefined,
 ): string | null {
@@ -97,7 +97,7 @@ export function noteOnIneffective(
  * @param reasons by key, after a change
  * @param isNews says which keys to name
  */
-export function noteOnHindered(
+export function conflictingConfigsWarning(
   reasons: ReadonlyMap<string, string>,
   isNews: (key: string) => boolean = () => true,
 ): string | null {
@@ -105,7 +105,7 @@ export function noteOnHindered(
   return named.length === 0 ? null : HINDERED + named.join(', ')
 }
 
-export function joinNotes(...notes: ReadonlyArray<string | null>): string | null {
+export function joinWarnings(...notes: ReadonlyArray<string | null>): string | null {
   return notes.filter((note) => note !== null).join('. ') || null
 }
 

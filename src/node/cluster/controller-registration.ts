@@ -20,7 +20,7 @@ export interface ControllerRegistrationOptions {
   readonly incarnationId: Uuid
   readonly endpoints: readonly VoterEndpoint[]
   readonly protocols: ListenerPlan['protocols']
-  readonly controller: Pick<ClusterController, 'ask'>
+  readonly controller: Pick<ClusterController, 'submit'>
   readonly metadata: MetadataFollower
 }
 
@@ -49,7 +49,7 @@ export class ControllerRegistration {
     const { metadata, controller, nodeId, incarnationId, endpoints, clock } = this.#options
     await metadata.when(({ features }) => features.metadataVersion >= METADATA_VERSION_MIN)
     if (this.#isClosed) return
-    const { errorCode } = await controller.ask(controllerRequests.registerController, {
+    const { errorCode } = await controller.submit(controllerRequests.registerController, {
       controllerId: nodeId,
       incarnationId,
       zkMigrationReady: false,

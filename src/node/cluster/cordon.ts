@@ -33,7 +33,7 @@ export class BrokerCordon implements Cordon {
     )
   }
 
-  problemOf(settings: BrokerSettings): string | null {
+  validate(settings: BrokerSettings): string | null {
     return cordonProblem(settings, this.#node.config.logDirs)
   }
 
@@ -78,7 +78,7 @@ export class BrokerCordon implements Cordon {
     if (image.features.metadataVersion < CORDONED_DIRS_SINCE) {
       return `${CORDONED_LOG_DIRS} has no effect until metadata.version is ${metadataVersionName(CORDONED_DIRS_SINCE)}`
     }
-    const problem = this.problemOf(settings)
+    const problem = this.validate(settings)
     return problem && `An entry of ${CORDONED_LOG_DIRS} has no effect: ${problem}`
   }
 }

@@ -14,7 +14,7 @@ import {
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { addressBytes } from '../../security/index.ts'
-import { saysNotController } from '../../server/index.ts'
+import { hasNotControllerError } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 
@@ -51,7 +51,7 @@ export class Forwarder {
     if (this.#isHere()) {
       const answer = await forwarded.here()
       // If the controller lost its leadership during the request, ask its successor.
-      if (!saysNotController(answer)) return answer
+      if (!hasNotControllerError(answer)) return answer
     }
     const { request, response, body, info, timeoutMs = 0 } = forwarded
     try {

@@ -26,7 +26,7 @@ async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> 
     forwarder: new Forwarder({ ask: askSuccessor } as unknown as ControllerChannel, () => true),
     settings: () => new BrokerSettings(new Map()),
   } as unknown as RemoteControllerOptions)
-  const { topics } = await controller.ask(controllerRequests.createTopics, {
+  const { topics } = await controller.submit(controllerRequests.createTopics, {
     topics: [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
     timeoutMs: 1_000,
     validateOnly: false,

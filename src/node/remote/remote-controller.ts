@@ -23,7 +23,7 @@ import {
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import { ANY, hasAuthorizer } from '../../security/acls/index.ts'
-import { saysNotController } from '../../server/index.ts'
+import { hasNotControllerError } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 import type { Forwarder } from './forwarder.ts'
@@ -80,14 +80,14 @@ export class RemoteController implements ClusterController {
     this.#options = options
   }
 
-  ask<Request, Response>(
+  submit<Request, Response>(
     what: ControllerRequest<Request, Response>,
     body: Request,
     info = ITSELF,
   ): Promise<Response> {
     const { local, forwarder, asking, lifecycle } = this.#options
     const { request, response, asker } = what
-    const here = (): Promise<Response> => local.ask(what, body, info)
+    const here = (): Promise<Response> => local.submit(what, body, info)
     if (asker !== 'client') {
       const through = asker === 'broker' ? asking : lifecycle
       return this.#askForItself({ request, response, body, through, here })
@@ -96,7 +96,7 @@ export class RemoteController implements ClusterController {
     return forwarder
       .forward({ request, response, body, info, timeoutMs, here })
       .then((answer) =>
-        saysNotController(answer)
+        hasNotControllerError(answer)
           ? what.refuse(body, NO_CONTROLLER.code, NO_CONTROLLER.message)
           : answer,
       )
@@ -135,7 +135,11 @@ export class RemoteController implements ClusterController {
     const asker = hasAuthorizer(this.#options.settings()) ? 'broker' : 'client'
     // This client id exempts the request from the mutation quota.
     const info = { ...ITSELF, clientId: `broker-${this.#options.settings().get('node.id')}` }
-    const { topics } = await this.ask({ ...controllerRequests.createTopics, asker }, request, info)
+    const { topics } = await this.submit(
+      { ...controllerRequests.createTopics, asker },
+      request,
+      info,
+    )
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
     // The code goes into a Metadata response, where clients retry this one.
     if (errorCode === errorCodes.REQUEST_TIMED_OUT || errorCode === errorCodes.NOT_CONTROLLER) {

@@ -3,11 +3,11 @@ import { someOf } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import {
   configResourceTypes,
-  hinderedOnBroker,
-  hinderedOnTopic,
-  joinNotes,
-  noteOnHindered,
-  noteOnIneffective,
+  conflictingBrokerConfigs,
+  conflictingTopicConfigs,
+  joinWarnings,
+  conflictingConfigsWarning,
+  ineffectiveConfigsWarning,
   whyIneffectiveOnBroker,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
@@ -30,8 +30,8 @@ export function reportIneffectiveSettings(change: Change, node: Node): void {
     const values = [...image.configs.of(type, name)].filter(([key, text]) => old.get(key) !== text)
     if (type === configResourceTypes.BROKER) reportBroker(name, values, node)
     if (type !== configResourceTypes.TOPIC) continue
-    const note = joinNotes(
-      noteOnIneffective(values, whyIneffectiveOnTopic),
+    const note = joinWarnings(
+      ineffectiveConfigsWarning(values, whyIneffectiveOnTopic),
       newlyHinderedOnTopic(change, name, node),
     )
     if (note === null) continue
@@ -50,17 +50,17 @@ function newlyHinderedOnTopic({ before, image }: Change, name: string, node: Nod
   if (name.startsWith('__')) return null
   const hinderedIn = ({ configs, topics }: MetadataImage) => {
     const replicas = topics.byName(name)?.partitions[0]?.replicas
-    return hinderedOnTopic(configs.ofTopic(name), node.settings, replicas?.length)
+    return conflictingTopicConfigs(configs.ofTopic(name), node.settings, replicas?.length)
   }
   const old = hinderedIn(before)
-  return noteOnHindered(hinderedIn(image), (key) => !old.has(key))
+  return conflictingConfigsWarning(hinderedIn(image), (key) => !old.has(key))
 }
 
 function reportDefaults({ configs }: MetadataImage, { id, settings, telemetry }: Node): void {
-  const old = hinderedOnBroker(
+  const old = conflictingBrokerConfigs(
     settings.withDynamic(configs.ofBroker(id), configs.ofDefaultBroker()),
   )
-  const note = noteOnHindered(hinderedOnBroker(settings), (key) => !old.has(key))
+  const note = conflictingConfigsWarning(conflictingBrokerConfigs(settings), (key) => !old.has(key))
   if (note !== null) telemetry.log('warn', 'config.ignored', note, { broker: String(id) })
 }
 
@@ -68,6 +68,6 @@ function reportBroker(name: string, values: Iterable<[string, string]>, node: No
   const isOwn = name === String(node.id)
   if (!isOwn && name !== '') return
   const broker = isOwn ? node.settings : null
-  const note = noteOnIneffective(values, (key) => whyIneffectiveOnBroker(key, broker))
+  const note = ineffectiveConfigsWarning(values, (key) => whyIneffectiveOnBroker(key, broker))
   if (note !== null) node.telemetry.log('warn', 'config.ignored', note, { broker: name || 'all' })
 }

@@ -45,7 +45,7 @@ function commit(groups: GroupCoordinator, committedOffset: number): Promise<numb
     topics,
   }
   return groups
-    .ask(groupRequests.offsetCommit, request, context)
+    .submit(groupRequests.offsetCommit, request, context)
     .then((answer) => answer.topics[0]?.partitions[0]?.errorCode)
 }
 
@@ -53,7 +53,7 @@ async function committed(groups: GroupCoordinator) {
   const topics = [{ name: TOPIC.name, topicId: TOPIC.id, partitionIndexes: [0] }]
   const group = { groupId: 'g', memberId: null, memberEpoch: -1, topics }
   const request = { groupId: '', topics: [], groups: [group], requireStable: false }
-  const answer = await groups.ask(groupRequests.offsetFetch, request, context)
+  const answer = await groups.submit(groupRequests.offsetFetch, request, context)
   const [first] = answer.groups ?? []
   return {
     errorCode: first?.errorCode ?? 0,

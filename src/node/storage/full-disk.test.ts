@@ -84,8 +84,8 @@ test(
   { tags: 'ci' },
   async ({ onTestFinished }) => {
     const [two, three] = await started()
-    const ask = Reflect.get(RemoteController.prototype, 'ask')
-    const spy = vi.spyOn(RemoteController.prototype, 'ask')
+    const ask = Reflect.get(RemoteController.prototype, 'submit')
+    const spy = vi.spyOn(RemoteController.prototype, 'submit')
     onTestFinished(() => spy.mockRestore())
     spy.mockImplementation(function (this: RemoteController, api, request, ...rest) {
       if (api !== controllerRequests.alterPartition) return ask.call(this, api, request, ...rest)

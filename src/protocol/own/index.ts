@@ -9,7 +9,7 @@ export { OWN_SOFTWARE_NAME, ownApis } from './apis.ts'
 export {
   actAsUserInSasl,
   ARCHIVER_CLIENT_ID,
-  olderForms,
+  legacyEncodings,
   refusePrefixedFrame,
 } from './older-forms.ts'
-export type { OlderForm } from './older-forms.ts'
+export type { LegacyEncoding } from './older-forms.ts'

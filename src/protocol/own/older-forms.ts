@@ -19,7 +19,7 @@ import * as hold from './32004-hold-transactions.ts'
 import * as load from './32005-load-share-partitions.ts'
 
 /** How version 0 of one of our APIs travels to and from Highwater 0.1. */
-export interface OlderForm {
+export interface LegacyEncoding {
   readonly api: Api
   /** `api` itself if older nodes serve it without listing it. */
   readonly carrier: Api
@@ -35,7 +35,7 @@ export interface OlderForm {
   unpackResponse(carried: unknown, request: unknown): unknown
 }
 
-const httpCallUnlisted: OlderForm = {
+const httpCallUnlisted: LegacyEncoding = {
   api: HttpCallApi,
   carrier: HttpCallApi,
   carrierSince: 0,
@@ -103,7 +103,7 @@ const StepHeader = message(
 type Produce = Decoded<typeof kafka.ProduceRequest>
 type RestoreAppend = Decoded<typeof restore.RestoreAppendRequest>
 
-const restoreInProduce: OlderForm = {
+const restoreInProduce: LegacyEncoding = {
   api: restore.RestoreAppendApi,
   carrier: kafka.ProduceApi,
   carrierSince: 13,
@@ -178,7 +178,7 @@ const LATEST = -1
 
 type HoldTransactions = Decoded<typeof hold.HoldTransactionsRequest>
 
-const holdInListOffsets: OlderForm = {
+const holdInListOffsets: LegacyEncoding = {
   api: hold.HoldTransactionsApi,
   carrier: kafka.ListOffsetsApi,
   carrierSince: 1,
@@ -215,7 +215,7 @@ const NO_SESSION = { memberId: 'highwater-reminder-AAA', shareSessionEpoch: -1 }
 
 type LoadSharePartitions = Decoded<typeof load.LoadSharePartitionsRequest>
 
-const loadInShareFetch: OlderForm = {
+const loadInShareFetch: LegacyEncoding = {
   api: load.LoadSharePartitionsApi,
   carrier: kafka.ShareFetchApi,
   carrierSince: 1,
@@ -252,7 +252,7 @@ const loadInShareFetch: OlderForm = {
   },
 }
 
-export const olderForms: readonly OlderForm[] = [
+export const legacyEncodings: readonly LegacyEncoding[] = [
   httpCallUnlisted,
   actAsUserInSasl,
   restoreInProduce,

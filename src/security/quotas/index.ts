@@ -8,5 +8,5 @@ export {
 } from './entities.ts'
 export type { ClientQuotaKey } from './entities.ts'
 export { filterProblem, matchesFilter, matchTypes } from './filter.ts'
-export { QuotaLedger } from './ledger.ts'
-export type { Account } from './ledger.ts'
+export { QuotaManager } from './ledger.ts'
+export type { QuotaBucket } from './ledger.ts'

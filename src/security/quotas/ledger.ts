@@ -12,7 +12,7 @@ const ACCOUNTS_MAX = 10_000
 const NAME_LENGTH_MAX = 256
 
 /** One owner's use of one quota: bytes, partitions, connections, or hundredths of a second. */
-export class Account extends TokenBucket {
+export class QuotaBucket extends TokenBucket {
   readonly quota: QuotaKey
   readonly owner: Owner
   /** Totals for the metrics. */
@@ -25,7 +25,7 @@ export class Account extends TokenBucket {
     this.owner = owner
   }
 
-  spend(amount: number): void {
+  recordUsage(amount: number): void {
     this.tokens -= amount
     this.used += amount
   }
@@ -43,10 +43,10 @@ interface Metadata {
   readonly settings: BrokerSettings
 }
 
-export class QuotaLedger {
+export class QuotaManager {
   readonly #metadata: Metadata
   /** The least recently used comes first. */
-  readonly #accounts = new Map<string, Account>()
+  readonly #accounts = new Map<string, QuotaBucket>()
   #rules: QuotaRules | null = null
 
   /** @param metadata read at each call, so a changed quota applies at once */
@@ -69,24 +69,24 @@ export class QuotaLedger {
   }
 
   /** The client's account, refilled up to `nowMs`; null if the client has no such quota. */
-  ofClient(
+  bucketForClient(
     quota: ClientQuotaKey,
     principal: string,
     clientId: string,
     nowMs: number,
-  ): Account | null {
+  ): QuotaBucket | null {
     const user = principal.slice(principal.indexOf(':') + 1)
     const rule = this.#currentRules().ofClient(quota, user, clientId)
     return rule && this.#account(quota, rule, nowMs)
   }
 
-  /** As {@link ofClient}, for the connections from an address. */
-  ofAddress(ip: string, nowMs: number): Account | null {
+  /** As {@link bucketForClient}, for the connections from an address. */
+  bucketForIp(ip: string, nowMs: number): QuotaBucket | null {
     const rule = this.#currentRules().ofAddress(ip)
     return rule && this.#account(IP_QUOTA, rule, nowMs)
   }
 
-  accounts(): Account[] {
+  buckets(): QuotaBucket[] {
     return [...this.#accounts.values()]
   }
 
@@ -96,13 +96,13 @@ export class QuotaLedger {
     return this.#rules
   }
 
-  #account(quota: QuotaKey, { limit, user, clientId, ip }: Rule, nowMs: number): Account {
+  #account(quota: QuotaKey, { limit, user, clientId, ip }: Rule, nowMs: number): QuotaBucket {
     const owner = { user: shorten(user), clientId: shorten(clientId), ip }
     const key = JSON.stringify([quota, owner])
     const burstSeconds = this.burstSeconds(quota)
     // A byte rate starts without savings, so that even a short run stays close to its limit.
     const tokens = quota.endsWith('_byte_rate') ? limit : limit * burstSeconds
-    const account = this.#accounts.get(key) ?? new Account(quota, owner, tokens, nowMs)
+    const account = this.#accounts.get(key) ?? new QuotaBucket(quota, owner, tokens, nowMs)
     this.#accounts.delete(key)
     this.#accounts.set(key, account)
     if (this.#accounts.size > ACCOUNTS_MAX) {

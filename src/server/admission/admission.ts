@@ -7,7 +7,7 @@ import { BulkReadPermits } from './bulk-reads.ts'
 import { SharedResponses } from './shared-responses.ts'
 
 /** The memory for shared responses on top of the budget, as a fraction of it. */
-const SHARED_RESPONSES_SHARE = 1 / 16
+const SHARED_RESPONSES_FRACTION = 1 / 16
 
 /**
  * - `cluster`: connections to a controller's listener, with votes and heartbeats
@@ -26,11 +26,11 @@ export type TrafficClass = 'cluster' | 'replication' | 'light' | 'medium' | 'tai
  *   anybody can say so. It is exempt from quotas, as in Kafka, but waits like a client.
  * - `follower`: a node that also names the epoch of its registration. No client is told that.
  */
-export type Caller = 'client' | 'node' | 'follower'
+export type CallerKind = 'client' | 'node' | 'follower'
 
 export class Admission {
   readonly budget: MemoryBudget
-  readonly saturation: Saturation
+  readonly saturation: SaturationTracker
   readonly bulkReads: BulkReadPermits
   readonly sharedResponses: SharedResponses
   /** Each class has its own time in every turn of the event loop, so none queues behind another. */
@@ -38,9 +38,9 @@ export class Admission {
 
   constructor(clock: Clock, memoryBytesMax: number) {
     this.budget = new MemoryBudget(memoryBytesMax)
-    this.saturation = new Saturation(clock, this.budget)
+    this.saturation = new SaturationTracker(clock, this.budget)
     this.bulkReads = new BulkReadPermits(this.budget)
-    this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_SHARE)
+    this.sharedResponses = new SharedResponses(memoryBytesMax * SHARED_RESPONSES_FRACTION)
     const turns = (): Turns => new Turns(clock, 'requests')
     const tailing = new Turns(clock, 'tailing')
     this.turns = {
@@ -57,37 +57,39 @@ export class Admission {
 const WINDOW_SECONDS = 60
 
 /** The event loop, room for new connections, or a pool of memory. */
-export type Resource = 'cpu' | 'connections' | `memory-${PoolName}`
+export type SaturableResource = 'cpu' | 'connections' | `memory-${PoolName}`
 
 /** Tracks which resources were saturated in the last minute. */
-class Saturation {
+class SaturationTracker {
   readonly #clock: Clock
   /** For each resource, the latest seconds in which it was saturated, oldest first. */
-  readonly #seconds: ReadonlyMap<Resource, number[]>
+  readonly #saturatedSeconds: ReadonlyMap<SaturableResource, number[]>
 
   constructor(clock: Clock, budget: MemoryBudget) {
     this.#clock = clock
     const pools = budget.pools.map(({ name }) => `memory-${name}` as const)
-    this.#seconds = new Map((['cpu', 'connections', ...pools] as const).map((one) => [one, []]))
+    this.#saturatedSeconds = new Map(
+      (['cpu', 'connections', ...pools] as const).map((resource) => [resource, []]),
+    )
   }
 
   /** A request waits for the resource now, or a connection is refused for lack of it. */
-  record(resource: Resource): void {
-    const seconds = this.#seconds.get(resource) as number[]
-    const second = this.#second
+  record(resource: SaturableResource): void {
+    const seconds = this.#saturatedSeconds.get(resource) as number[]
+    const second = this.#currentSecond
     if (seconds.at(-1) !== second && seconds.push(second) > WINDOW_SECONDS) seconds.shift()
   }
 
   /** For each resource, the fraction of the last 60 seconds in which it was saturated. */
-  ratios(): Array<{ resource: Resource; ratio: number }> {
-    const first = this.#second - WINDOW_SECONDS + 1
-    return Array.from(this.#seconds, ([resource, seconds]) => ({
+  ratios(): Array<{ resource: SaturableResource; ratio: number }> {
+    const windowStart = this.#currentSecond - WINDOW_SECONDS + 1
+    return Array.from(this.#saturatedSeconds, ([resource, seconds]) => ({
       resource,
-      ratio: seconds.filter((second) => second >= first).length / WINDOW_SECONDS,
+      ratio: seconds.filter((second) => second >= windowStart).length / WINDOW_SECONDS,
     }))
   }
 
-  get #second(): number {
+  get #currentSecond(): number {
     return Math.floor(this.#clock.monotonicMs() / 1000)
   }
 }

@@ -8,7 +8,7 @@ import type { MemoryBudget } from './memory-budget.ts'
 /** The most bytes that one socket read with a permit returns. */
 export const BULK_READ_BYTES = 256 * 1024
 /** The memory that all permits together may use on top of the budget, as a fraction of it. */
-const BUDGET_SHARE = 1 / 32
+const BUDGET_FRACTION = 1 / 32
 const PERMITS_MAX = 32
 
 export class BulkReadPermits {
@@ -17,13 +17,13 @@ export class BulkReadPermits {
 
   constructor(budget: MemoryBudget) {
     this.#budget = budget
-    const fitting = Math.floor((budget.sizeBytesMax * BUDGET_SHARE) / BULK_READ_BYTES)
-    this.#freeCount = Math.min(fitting, PERMITS_MAX)
+    const affordableCount = Math.floor((budget.sizeBytesMax * BUDGET_FRACTION) / BULK_READ_BYTES)
+    this.#freeCount = Math.min(affordableCount, PERMITS_MAX)
   }
 
   /** False while the requests from a bulk read would have to wait for memory. */
-  get areUseful(): boolean {
-    return this.#budget.pool('produce').canSpare(BULK_READ_BYTES)
+  get hasMemoryForBulkRead(): boolean {
+    return this.#budget.pool('produce').canGrantWithoutBorrowing(BULK_READ_BYTES)
   }
 
   /**

@@ -4,25 +4,25 @@ import type { Decoded } from '../../wire/index.ts'
 import { fetchingReplica } from '../fetch/request.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
-import type { Caller } from './admission.ts'
+import type { CallerKind } from './admission.ts'
 
 /** Repair fetches and automatic topic creation look like a client's, except for the client id. */
 const BROKER_CLIENT_ID =
   /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/
 
-export function callerOf(
+export function classifyCaller(
   services: NodeServices,
   apiKey: number,
   request: unknown,
   { clientId, apiVersion, session }: RequestContext,
-): Caller {
+): CallerKind {
   const replica =
     apiKey === FetchRequest.key
       ? fetchingReplica(request as Decoded<typeof FetchRequest>, apiVersion)
       : null
-  const claims =
+  const claimsToBeNode =
     replica !== null || apiKey === WriteTxnMarkersRequest.key || BROKER_CLIENT_ID.test(clientId)
-  if (!claims) return 'client'
+  if (!claimsToBeNode) return 'client'
   const access = services.authorizer?.accessOf(session, 'quotas')
   if (access?.has('CLUSTER_ACTION', 'CLUSTER') === false) return 'client'
   if (replica === null) return 'node'

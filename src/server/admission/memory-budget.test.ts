@@ -40,7 +40,7 @@ test('the budget holds but for one large reservation, each pool grants in order,
       }
       for (const one of steps) {
         if ('pool' in one)
-          reservations.push(budget.pool(one.pool, one.sizeBytes).take(one.sizeBytes, () => {}))
+          reservations.push(budget.pool(one.pool, one.sizeBytes).reserve(one.sizeBytes, () => {}))
         else reservations.splice(one.release % (reservations.length || 1), 1)[0]?.release()
         check()
       }
@@ -51,10 +51,10 @@ test('the budget holds but for one large reservation, each pool grants in order,
 
 test('a pool has its share although another has borrowed all, and borrows what that returns', () => {
   const budget = new MemoryBudget(BUDGET_BYTES)
-  const greedy = budget.pool('produce').take(400 + 1_600, () => {})
+  const greedy = budget.pool('produce').reserve(400 + 1_600, () => {})
   const granted: number[] = []
   const reservations = [200, 200, 200].map((size, index) =>
-    budget.pool('fetch').take(size, () => granted.push(index)),
+    budget.pool('fetch').reserve(size, () => granted.push(index)),
   )
   expect(reservations.map(({ isWaiting }) => isWaiting)).toEqual([false, false, true])
   greedy.resize(400 + 1_400)

@@ -10,7 +10,7 @@
 import { assert } from '../../base/index.ts'
 
 /** The fraction of the budget that is guaranteed to each pool. */
-const SHARES = {
+const GUARANTEED_FRACTIONS = {
   /** Produce requests, until they are answered. */
   produce: 1 / 8,
   /** Records for consumers, until they are sent. */
@@ -29,10 +29,10 @@ const SHARES = {
   /** Requests of nodes, while they arrive. */
   nodes: 1 / 16,
 } as const
-const LENT_SHARE = 1 / 2
-const LARGE_SHARE = 1 / 32
+const SHARED_FRACTION = 1 / 2
+const LARGE_THRESHOLD_FRACTION = 1 / 32
 
-export type PoolName = keyof typeof SHARES
+export type PoolName = keyof typeof GUARANTEED_FRACTIONS
 
 export class MemoryBudget {
   readonly sizeBytesMax: number
@@ -42,9 +42,9 @@ export class MemoryBudget {
   constructor(sizeBytesMax: number) {
     this.sizeBytesMax = sizeBytesMax
     const pools: MemoryPool[] = []
-    const common = { freeBytes: sizeBytesMax * LENT_SHARE, pools }
-    for (const [name, share] of Object.entries(SHARES)) {
-      pools.push(new MemoryPool(name as PoolName, sizeBytesMax * share, common))
+    const sharedPool = { freeBytes: sizeBytesMax * SHARED_FRACTION, pools }
+    for (const [name, fraction] of Object.entries(GUARANTEED_FRACTIONS)) {
+      pools.push(new MemoryPool(name as PoolName, sizeBytesMax * fraction, sharedPool))
     }
     this.pools = pools
     this.#byName = new Map(pools.map((pool) => [pool.name, pool]))
@@ -56,7 +56,7 @@ export class MemoryBudget {
 
   /** The pool for one frame or batch of this size. */
   pool(name: PoolName, sizeBytes = 0): MemoryPool {
-    const isLarge = name !== 'nodes' && sizeBytes > this.sizeBytesMax * LARGE_SHARE
+    const isLarge = name !== 'nodes' && sizeBytes > this.sizeBytesMax * LARGE_THRESHOLD_FRACTION
     return this.#byName.get(isLarge ? 'large' : name) as MemoryPool
   }
 }
@@ -71,15 +71,15 @@ interface SharedPool {
 /** Grants reservations in FIFO order. */
 export class MemoryPool {
   readonly name: PoolName
-  readonly #shareBytes: number
-  readonly #common: SharedPool
+  readonly #guaranteedBytes: number
+  readonly #sharedPool: SharedPool
   readonly #waiting = new Map<Reservation, { sizeBytes: number; onGranted: () => void }>()
   #usedBytes = 0
 
-  constructor(name: PoolName, shareBytes: number, common: SharedPool) {
+  constructor(name: PoolName, guaranteedBytes: number, sharedPool: SharedPool) {
     this.name = name
-    this.#shareBytes = shareBytes
-    this.#common = common
+    this.#guaranteedBytes = guaranteedBytes
+    this.#sharedPool = sharedPool
   }
 
   get usedBytes(): number {
@@ -92,17 +92,17 @@ export class MemoryPool {
 
   /** What a reservation can get without waiting. Negative if the pool is overdrawn. */
   get freeBytes(): number {
-    if (this.hasWaiters) return Math.min(0, this.#roomBytes)
-    return this.#roomBytes
+    if (this.hasWaiters) return Math.min(0, this.#availableBytes)
+    return this.#availableBytes
   }
 
   /** True if the pool can grant so much at once, and without borrowing. */
-  canSpare(sizeBytes: number): boolean {
-    return !this.hasWaiters && this.#usedBytes + sizeBytes <= this.#shareBytes
+  canGrantWithoutBorrowing(sizeBytes: number): boolean {
+    return !this.hasWaiters && this.#usedBytes + sizeBytes <= this.#guaranteedBytes
   }
 
   /** A reservation of no bytes, for an owner that will {@link Reservation.resize} it. */
-  open(): Reservation {
+  emptyReservation(): Reservation {
     return new Reservation(this)
   }
 
@@ -110,8 +110,8 @@ export class MemoryPool {
    * Asks for `sizeBytes`. If the reservation must wait, `onGranted` is called later, inside the
    * call that frees the memory. So it must only schedule work.
    */
-  take(sizeBytes: number, onGranted: () => void): Reservation {
-    const reservation = this.open()
+  reserve(sizeBytes: number, onGranted: () => void): Reservation {
+    const reservation = this.emptyReservation()
     if (!this.hasWaiters && this.#fits(sizeBytes)) reservation.resize(sizeBytes)
     else this.#waiting.set(reservation, { sizeBytes, onGranted })
     return reservation
@@ -124,36 +124,36 @@ export class MemoryPool {
 
   /** For {@link Reservation}: ends its wait. */
   cancel(reservation: Reservation): void {
-    if (this.#waiting.delete(reservation)) this.#grant()
+    if (this.#waiting.delete(reservation)) this.#grantWaiters()
   }
 
   /** For {@link Reservation}: counts bytes, or takes them off again when negative. */
-  add(sizeBytes: number): void {
+  adjustUsage(sizeBytes: number): void {
     const borrowedBefore = this.#borrowedBytes
     this.#usedBytes += sizeBytes
     assert(this.#usedBytes >= 0, 'A pool cannot get back more memory than it has granted')
     const returnedBytes = borrowedBefore - this.#borrowedBytes
-    this.#common.freeBytes += returnedBytes
-    if (sizeBytes < 0) this.#grant()
-    if (returnedBytes > 0) for (const pool of this.#common.pools) pool.#grant()
+    this.#sharedPool.freeBytes += returnedBytes
+    if (sizeBytes < 0) this.#grantWaiters()
+    if (returnedBytes > 0) for (const pool of this.#sharedPool.pools) pool.#grantWaiters()
   }
 
   get #borrowedBytes(): number {
-    return Math.max(0, this.#usedBytes - this.#shareBytes)
+    return Math.max(0, this.#usedBytes - this.#guaranteedBytes)
   }
 
-  get #roomBytes(): number {
-    const ownBytes = this.#shareBytes - this.#usedBytes
-    const { freeBytes } = this.#common
-    return ownBytes >= 0 ? ownBytes + Math.max(0, freeBytes) : freeBytes
+  get #availableBytes(): number {
+    const guaranteedFreeBytes = this.#guaranteedBytes - this.#usedBytes
+    const { freeBytes } = this.#sharedPool
+    return guaranteedFreeBytes >= 0 ? guaranteedFreeBytes + Math.max(0, freeBytes) : freeBytes
   }
 
   /** An empty pool grants any size. Otherwise a request above its share might never be served. */
   #fits(sizeBytes: number): boolean {
-    return this.#usedBytes === 0 || sizeBytes <= this.#roomBytes
+    return this.#usedBytes === 0 || sizeBytes <= this.#availableBytes
   }
 
-  #grant(): void {
+  #grantWaiters(): void {
     if (!this.hasWaiters) return
     for (const [reservation, { sizeBytes, onGranted }] of this.#waiting) {
       if (!this.#fits(sizeBytes)) return
@@ -189,9 +189,9 @@ export class Reservation {
 
   /** Never waits, so it may overdraw the pool: for memory that is known to be free, or is in use. */
   resize(sizeBytes: number): void {
-    const grownBytes = sizeBytes - this.#sizeBytes
+    const deltaBytes = sizeBytes - this.#sizeBytes
     this.#sizeBytes = sizeBytes
-    if (grownBytes !== 0) this.pool.add(grownBytes)
+    if (deltaBytes !== 0) this.pool.adjustUsage(deltaBytes)
   }
 
   /** Releases the memory, or cancels the wait for it. Idempotent. */

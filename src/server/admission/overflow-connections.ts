@@ -4,7 +4,7 @@
  * closes each one that turns out to be a client's.
  */
 import { WireError } from '../../wire/index.ts'
-import type { Caller } from './admission.ts'
+import type { CallerKind } from './admission.ts'
 
 export const OVERFLOW_CONNECTIONS_MAX = 32
 
@@ -42,7 +42,7 @@ export class OverflowConnections {
    * Turns a follower's connection into a regular one. Throws {@link TooManyConnections} if an
    * overflow connection turns out to be a client's.
    */
-  identify(connection: OverflowConnection, caller: Caller): void {
+  identifyCaller(connection: OverflowConnection, caller: CallerKind): void {
     if (!this.#overflow.has(connection) || connection.isLoggingIn) return
     if (caller === 'client') throw new TooManyConnections()
     if (caller === 'follower') this.#overflow.delete(connection)

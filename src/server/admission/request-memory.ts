@@ -6,9 +6,9 @@ import type { Reservation, MemoryBudget, MemoryPool, PoolName } from './memory-b
  * A request up to this size needs no reservation, so heartbeats and offset commits never queue
  * behind records.
  */
-export const FREE_REQUEST_BYTES = 16 * 1024
+export const UNRESERVED_REQUEST_BYTES = 16 * 1024
 /** Approximate memory used by one decoded element of a request. */
-export const ELEMENT_BYTES = 200
+export const DECODED_ELEMENT_BYTES = 200
 /** The bytes of one partition in a Fetch, which is the usual element of a long request. */
 const ENCODED_ELEMENT_BYTES = 16
 /** The memory of a request at the decoder's limit of 50,000 elements. */
@@ -18,9 +18,9 @@ const DECODED_BYTES_MAX = 10_000_000
 export interface NextRequest {
   readonly apiKey: number
   readonly sizeBytes: number
-  readonly isOfNode: boolean
+  readonly isFromNode: boolean
   /** The connection has no other request in flight. */
-  readonly isAlone: boolean
+  readonly isOnlyInFlight: boolean
 }
 
 export class RequestMemory {
@@ -34,7 +34,7 @@ export class RequestMemory {
    */
   #responsesWait: Reservation | null = null
 
-  /** @param onGranted called when it is time to ask {@link admits} again */
+  /** @param onGranted called when it is time to ask {@link tryAdmit} again */
   constructor(budget: MemoryBudget, onGranted: () => void) {
     this.#budget = budget
     this.#onGranted = onGranted
@@ -57,18 +57,19 @@ export class RequestMemory {
    * True if the request may arrive and start. Otherwise ask again when `onGranted` is called, or
    * when an earlier request is answered.
    */
-  admits(next: NextRequest): boolean {
-    const { apiKey, sizeBytes, isOfNode, isAlone } = next
+  tryAdmit(next: NextRequest): boolean {
+    const { apiKey, sizeBytes, isFromNode, isOnlyInFlight } = next
     const isProduce = isAppend(apiKey)
-    if (!isOfNode && !isProduce && !this.#hasRoomForResponses()) return false
+    if (!isFromNode && !isProduce && !this.#hasResponseMemory()) return false
     if (this.#reservation !== null) return !this.#reservation.isWaiting
-    const costBytes = isProduce || isOfNode ? sizeBytes : sizeBytes + decodedBytesOf(sizeBytes)
-    const overlaps = isProduce && !isAlone
-    if (costBytes <= FREE_REQUEST_BYTES && !overlaps) return true
+    const costBytes =
+      isProduce || isFromNode ? sizeBytes : sizeBytes + estimateDecodedBytes(sizeBytes)
+    const isPipelined = isProduce && !isOnlyInFlight
+    if (costBytes <= UNRESERVED_REQUEST_BYTES && !isPipelined) return true
     const pool = this.#poolOf(next)
     // Under load each producer has one request in flight, as in Kafka. More would only queue up.
-    if (overlaps && !pool.canSpare(costBytes)) return false
-    this.#reservation = pool.take(costBytes, this.#onGranted)
+    if (isPipelined && !pool.canGrantWithoutBorrowing(costBytes)) return false
+    this.#reservation = pool.reserve(costBytes, this.#onGranted)
     return !this.#reservation.isWaiting
   }
 
@@ -76,7 +77,7 @@ export class RequestMemory {
    * The admitted request starts. Returns its reservation, if it has one, which the caller must
    * release.
    */
-  start(): Reservation | null {
+  takeReservation(): Reservation | null {
     const reservation = this.#reservation
     this.#reservation = null
     if (reservation?.pool.name !== 'nodes') return reservation
@@ -91,24 +92,24 @@ export class RequestMemory {
     this.#reservation = this.#responsesWait = null
   }
 
-  #poolOf({ apiKey, sizeBytes, isOfNode }: NextRequest): MemoryPool {
-    if (isOfNode) return this.#budget.pool('nodes')
+  #poolOf({ apiKey, sizeBytes, isFromNode }: NextRequest): MemoryPool {
+    if (isFromNode) return this.#budget.pool('nodes')
     return this.#budget.pool(isAppend(apiKey) ? 'produce' : 'requests', sizeBytes)
   }
 
   /**
    * Any request may have a large response, so none starts while the `responses` pool is overdrawn.
    */
-  #hasRoomForResponses(): boolean {
+  #hasResponseMemory(): boolean {
     if (this.#responsesWait?.isWaiting === true) return false
     const pool = this.#budget.pool('responses')
-    this.#responsesWait = pool.freeBytes < 0 ? pool.take(0, this.#onGranted) : null
+    this.#responsesWait = pool.freeBytes < 0 ? pool.reserve(0, this.#onGranted) : null
     return this.#responsesWait?.isWaiting !== true
   }
 }
 
 /** An estimate for a frame that is not decoded yet. */
-function decodedBytesOf(frameBytes: number): number {
+function estimateDecodedBytes(frameBytes: number): number {
   const elementCount = Math.floor(frameBytes / ENCODED_ELEMENT_BYTES)
-  return Math.min(elementCount * ELEMENT_BYTES, DECODED_BYTES_MAX)
+  return Math.min(elementCount * DECODED_ELEMENT_BYTES, DECODED_BYTES_MAX)
 }

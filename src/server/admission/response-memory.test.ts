@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { BufferPool } from '../../base/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
-import { cacheMemoryOf, ResponseMemory } from './response-memory.ts'
+import { readCacheMemoryOf, ResponseMemory } from './response-memory.ts'
 
 test('cached records count in the budget, and give way to a response that waits', () => {
   const budget = new MemoryBudget(1_600)
-  const cache = cacheMemoryOf(budget)
+  const cache = readCacheMemoryOf(budget)
   expect([cache.sizeBytesMax, cache.resize(50), budget.usedBytes]).toEqual([100, true, 50])
-  const response = budget.pool('fetch').take(2_000, () => {})
+  const response = budget.pool('fetch').reserve(2_000, () => {})
   expect([response.isWaiting, cache.resize(60), budget.usedBytes]).toEqual([true, false, 50])
   expect([cache.resize(0), response.isWaiting]).toEqual([true, false])
 })

@@ -20,13 +20,13 @@ function requestKey(changes: Partial<typeof USUAL> = {}) {
   return requestKeyOf(request, request.body.position, session, hasAuthorizer)
 }
 
-const build = () => Promise.resolve({ draft: {}, frame: [] })
+const build = () => Promise.resolve({ message: {}, frame: [] })
 
 test('a request shares only a response whose building began after it had arrived', () => {
   const answers = new SharedResponses(100)
-  const early = answers.arrive()
+  const early = answers.beginRequest()
   const answer = answers.build(requestKey(), 10, build)
-  const late = answers.arrive()
+  const late = answers.beginRequest()
   expect(answers.find(early, requestKey({ clientId: 'another' }))).toBe(answer)
   expect(answers.find(late, requestKey())).toBeUndefined()
 })
@@ -39,14 +39,14 @@ test.each([
   { clientHost: '10.0.0.2' },
 ])('a request that differs in %o gets a response of its own', (changes) => {
   const answers = new SharedResponses(100)
-  const arrival = answers.arrive()
+  const arrival = answers.beginRequest()
   void answers.build(requestKey(), 10, build)
   expect(answers.find(arrival, requestKey(changes))).toBeUndefined()
 })
 
 test('without an authorizer, clients on different hosts share a response', () => {
   const answers = new SharedResponses(100)
-  const arrival = answers.arrive()
+  const arrival = answers.beginRequest()
   const answer = answers.build(requestKey({ hasAuthorizer: false }), 10, build)
   const other = requestKey({ hasAuthorizer: false, clientHost: '10.0.0.2' })
   expect(answers.find(arrival, other)).toBe(answer)
@@ -54,12 +54,12 @@ test('without an authorizer, clients on different hosts share a response', () =>
 
 test('only the newest shared responses that fit are kept, and none after the last request has left', () => {
   const answers = new SharedResponses(100)
-  const arrival = answers.arrive()
+  const arrival = answers.beginRequest()
   const topics = ['a', 'b', 'c']
   const kept = () =>
     topics.filter((topic) => answers.find(arrival, requestKey({ topic })) !== undefined)
   for (const topic of topics) void answers.build(requestKey({ topic }), 40, build)
   expect(kept()).toEqual(['b', 'c'])
-  answers.leave()
+  answers.endRequest()
   expect(kept()).toEqual([])
 })

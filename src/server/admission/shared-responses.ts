@@ -14,7 +14,7 @@ import type { Session } from '../../security/index.ts'
 const ENTRIES_MAX = 16
 /** Every response begins with its length and its correlation id. */
 const LENGTH_BYTES = 4
-const HEAD_BYTES = 8
+const PREFIX_BYTES = 8
 
 /** All that a response depends on, besides the state of the node. */
 export interface RequestKey {
@@ -30,15 +30,15 @@ export function requestKeyOf(
   { listenerName, principal, clientHost }: Session,
   hasAuthorizer: boolean,
 ): RequestKey {
-  const caller = hasAuthorizer ? [principal, clientHost] : []
+  const identity = hasAuthorizer ? [principal, clientHost] : []
   return {
-    key: JSON.stringify([api.key, version, listenerName, ...caller]),
+    key: JSON.stringify([api.key, version, listenerName, ...identity]),
     body: body.buffer.subarray(bodyPosition, body.end),
   }
 }
 
 export interface BuiltResponse {
-  readonly draft: unknown
+  readonly message: unknown
   /** The encoded response. Nobody may write to it. */
   readonly frame: readonly Buffer[]
 }
@@ -46,24 +46,24 @@ export interface BuiltResponse {
 /** The same response for another request. Only its length and correlation id are new bytes. */
 export function withCorrelationId(frame: readonly Buffer[], correlationId: number): Buffer[] {
   const first = present(frame[0], 'A frame has bytes')
-  const head = Buffer.from(first.subarray(0, HEAD_BYTES))
-  head.writeInt32BE(correlationId, LENGTH_BYTES)
-  return [head, first.subarray(HEAD_BYTES), ...frame.slice(1)]
+  const prefix = Buffer.from(first.subarray(0, PREFIX_BYTES))
+  prefix.writeInt32BE(correlationId, LENGTH_BYTES)
+  return [prefix, first.subarray(PREFIX_BYTES), ...frame.slice(1)]
 }
 
 interface CacheEntry {
   readonly requestKey: RequestKey
   /** The number of the last request that had arrived when the building began. */
-  readonly arrivalLast: number
+  readonly lastSequence: number
   readonly sizeBytes: number
-  readonly answer: Promise<BuiltResponse>
+  readonly response: Promise<BuiltResponse>
 }
 
 export class SharedResponses {
   readonly #sizeBytesMax: number
   /** Oldest first. */
   #entries: CacheEntry[] = []
-  #arrivalLast = 0
+  #lastSequence = 0
   #inFlightCount = 0
 
   /** @param sizeBytesMax for the responses that are kept. The newest is kept at any size. */
@@ -71,23 +71,23 @@ export class SharedResponses {
     this.#sizeBytesMax = sizeBytesMax
   }
 
-  /** Returns the number of a request that has arrived. Call {@link leave} when it has ended. */
-  arrive(): number {
+  /** Returns the number of a request that has arrived. Call {@link endRequest} when it has ended. */
+  beginRequest(): number {
     this.#inFlightCount += 1
-    return ++this.#arrivalLast
+    return ++this.#lastSequence
   }
 
   /** Clears the cache when the last request that could use it has ended. */
-  leave(): void {
+  endRequest(): void {
     if (--this.#inFlightCount === 0) this.#entries = []
   }
 
   /** A response that the request may use. It may still be being built. */
-  find(arrival: number, { key, body }: RequestKey): Promise<BuiltResponse> | undefined {
+  find(sequence: number, { key, body }: RequestKey): Promise<BuiltResponse> | undefined {
     return this.#entries.findLast(
-      ({ arrivalLast, requestKey }) =>
-        arrival <= arrivalLast && requestKey.key === key && requestKey.body.equals(body),
-    )?.answer
+      ({ lastSequence, requestKey }) =>
+        sequence <= lastSequence && requestKey.key === key && requestKey.body.equals(body),
+    )?.response
   }
 
   /** Calls `build`, and offers its response to the requests that have arrived so far. */
@@ -96,11 +96,11 @@ export class SharedResponses {
     sizeBytes: number,
     build: () => Promise<BuiltResponse>,
   ): Promise<BuiltResponse> {
-    const newest = { requestKey, sizeBytes, arrivalLast: this.#arrivalLast, answer: build() }
+    const newest = { requestKey, sizeBytes, lastSequence: this.#lastSequence, response: build() }
     let totalBytes = sizeBytes
     const older = this.#entries.slice(1 - ENTRIES_MAX).toReversed()
-    const fitting = older.filter((one) => (totalBytes += one.sizeBytes) <= this.#sizeBytesMax)
-    this.#entries = [...fitting.toReversed(), newest]
-    return newest.answer
+    const retained = older.filter((entry) => (totalBytes += entry.sizeBytes) <= this.#sizeBytesMax)
+    this.#entries = [...retained.toReversed(), newest]
+    return newest.response
   }
 }

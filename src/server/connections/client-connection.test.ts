@@ -4,7 +4,7 @@ import type { Clock, Connection } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import { Admission } from '../admission/admission.ts'
 import { ClientConnection } from './client-connection.ts'
-import type { Slot } from './slot.ts'
+import type { InFlightRequest } from './in-flight-request.ts'
 
 /** A connection under the test's control. */
 class FakeConnection implements Connection {
@@ -102,24 +102,24 @@ function frames(...bodies: string[]): Buffer {
  */
 function serve(
   admission = new Admission(clock, BUDGET_BYTES),
-  { buffers = new BufferPool(0), isToController = false } = {},
+  { buffers = new BufferPool(0), isControllerListener = false } = {},
 ) {
   const { budget } = admission
   let closedCount = 0
   const connection = new FakeConnection()
   const started: string[] = []
   const answers = new Map<string, (text: string) => Promise<void>>()
-  const slots = new Map<string, Slot>()
+  const slots = new Map<string, InFlightRequest>()
   const problems: string[] = []
   const client = new ClientConnection({
     connection,
     session: anonymousSession('PLAINTEXT', '127.0.0.1'),
     clock,
     admission,
-    isToController,
+    isControllerListener,
     buffers,
     frameBytesMax: 100_000,
-    newStart: () => (frame, slot) => {
+    createRequestStarter: () => (frame, slot) => {
       const body = frame.toString().replace(PRODUCE, 'p')
       started.push(body)
       slots.set(body, slot)
@@ -130,8 +130,8 @@ function serve(
       if (body === 'now' || body === 'slow') return { response: [Buffer.from(body)] }
       if (body === 'none' || body === 'p-none') return { response: null }
       // A request whose frame nobody refers to afterwards.
-      if (body.startsWith('p')) slot.memory.holdFrame(frame)
-      if (body.startsWith('p') && !body.startsWith('p-')) slot.tookEffect()
+      if (body.startsWith('p')) slot.memory.recycleFrameAfterSend(frame)
+      if (body.startsWith('p') && !body.startsWith('p-')) slot.markApplied()
       if (body === 'long') return { response: [Buffer.alloc(600_000)] }
       const response = new Promise<Buffer[]>((resolve) => {
         answers.set(body, async (text) => {
@@ -181,9 +181,9 @@ describe('ClientConnection', () => {
     connection.data(frames('p-1', 'p-none', 'p-2', 'x'))
     expect(started).toEqual(['p-1', 'p-none', 'p-2'])
     // The request in between is answered, but must not let the last one overtake the first.
-    expect(slots.get('p-2')?.isFirst).toBe(false)
+    expect(slots.get('p-2')?.isHeadOfLine).toBe(false)
     await answer('p-1')
-    expect([slots.get('p-2')?.isFirst, started.length]).toEqual([true, 3])
+    expect([slots.get('p-2')?.isHeadOfLine, started.length]).toEqual([true, 3])
     await answer('p-2')
     expect(started.at(-1)).toBe('x')
   })
@@ -192,9 +192,9 @@ describe('ClientConnection', () => {
     const { connection, slots } = serve()
     connection.data(frames('p-1', 'p-2'))
     connection.close()
-    expect(slots.get('p-2')?.isFirst).toBe(false)
-    slots.get('p-1')?.tookEffect()
-    expect(slots.get('p-2')?.isFirst).toBe(true)
+    expect(slots.get('p-2')?.isHeadOfLine).toBe(false)
+    slots.get('p-1')?.markApplied()
+    expect(slots.get('p-2')?.isHeadOfLine).toBe(true)
   })
 
   test('reuses the buffer of a frame only after its response is sent', async () => {
@@ -318,8 +318,12 @@ describe('ClientConnection', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const heavy = Array.from({ length: 10 }, () => serve(admission))
     for (const { connection } of heavy) connection.data(frames('slow', 'slow'))
-    const others = [serve(admission, { isToController: true }), serve(admission), serve(admission)]
-    others[1]?.client.identify('follower')
+    const others = [
+      serve(admission, { isControllerListener: true }),
+      serve(admission),
+      serve(admission),
+    ]
+    others[1]?.client.identifyCaller('follower')
     for (const { connection } of others) connection.data(frames('slow'))
     expect(others.map(({ started }) => started)).toEqual([['slow'], ['slow'], ['slow']])
     expect(heavy.filter(({ started }) => started.length === 0)).toHaveLength(9)
@@ -351,7 +355,7 @@ describe('ClientConnection, when memory is short', () => {
 
   function exhausted(): { admission: Admission; free: () => void } {
     const admission = new Admission(clock, BUDGET_BYTES)
-    const others = admission.budget.pool('produce').take(500_000, () => {})
+    const others = admission.budget.pool('produce').reserve(500_000, () => {})
     return { admission, free: () => others.release() }
   }
 
@@ -389,7 +393,7 @@ describe('ClientConnection, when memory is short', () => {
     first.data(full)
     expect(first.readBytesMax).toBe(262_144)
 
-    admission.budget.pool('produce').take(1_200_000, () => {})
+    admission.budget.pool('produce').reserve(1_200_000, () => {})
     first.data(Buffer.concat(Array.from({ length: 16 }, () => full)))
     expect(first.readBytesMax).toBe(16_384)
   })
@@ -404,7 +408,10 @@ describe('ClientConnection, when memory is short', () => {
       null,
       [],
     ])
-    expect([a.client.awaitedResource, a.client.withheldBytes]).toEqual(['memory-produce', 0])
+    expect([a.client.awaitedResource, a.client.contendedBytesHeldByClient]).toEqual([
+      'memory-produce',
+      0,
+    ])
     free()
     settle()
     expect([a.connection.isPaused, b.started.length]).toEqual([false, 1])
@@ -418,7 +425,7 @@ describe('ClientConnection, when memory is short', () => {
     const [small, other, node] = [
       serve(admission),
       serve(admission),
-      serve(admission, { isToController: true }),
+      serve(admission, { isControllerListener: true }),
     ]
     small.connection.data(frames('p1'))
     other.connection.data(frames('x'.repeat(3_000)))
@@ -439,10 +446,10 @@ describe('ClientConnection, when memory is short', () => {
     const admission = new Admission(clock, BUDGET_BYTES)
     const [reader, other] = [serve(admission), serve(admission)]
     reader.connection.data(frames('long'))
-    expect(reader.client.withheldBytes).toBe(0)
+    expect(reader.client.contendedBytesHeldByClient).toBe(0)
     other.connection.data(frames('now'))
     expect([other.started, other.client.awaitedResource]).toEqual([[], 'memory-responses'])
-    expect(reader.client.withheldBytes).toBe(600_000 - 65_536)
+    expect(reader.client.contendedBytesHeldByClient).toBe(600_000 - 65_536)
     reader.connection.close()
     settle()
     expect([other.started, admission.budget.usedBytes]).toEqual([['now'], 0])
@@ -457,10 +464,10 @@ describe('ClientConnection, when memory is short', () => {
     const served = serve(admission)
     served.connection.data(frames('x'.repeat(3_000)))
     const withheld = () =>
-      [sending, waiting, polling, served].map(({ client }) => client.withheldBytes)
+      [sending, waiting, polling, served].map(({ client }) => client.contendedBytesHeldByClient)
     expect(withheld()).toEqual([0, 0, 0, 0])
     for (const name of ['produce', 'requests'] as const)
-      admission.budget.pool(name).take(1e6, () => {})
+      admission.budget.pool(name).reserve(1e6, () => {})
     expect(withheld()).toEqual([20_000, 0, 3_000, 0])
   })
 })

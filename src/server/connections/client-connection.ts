@@ -3,7 +3,7 @@
  *
  * As in Kafka, a connection has one request in flight at a time, so a client never sees the effect
  * of a later request before that of an earlier one. Produce, RestoreAppend and WriteShareGroupState
- * are the exceptions: the next request need not wait for their response (`slot.ts`). They wait for
+ * are the exceptions: the next request need not wait for their response (`in-flight-request.ts`). They wait for
  * replication or the disk concurrently, so that the requests of a pipelining producer share one
  * flush.
  */
@@ -15,14 +15,14 @@ import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, SaslConnection } from '../sasl/authenticator.ts'
 import { isAppend, isFetch, Throttle } from '../quotas/throttle.ts'
-import type { Caller, Resource, TrafficClass } from '../admission/admission.ts'
-import { ResponseMemory, FREE_RESPONSE_BYTES } from '../admission/response-memory.ts'
+import type { CallerKind, SaturableResource, TrafficClass } from '../admission/admission.ts'
+import { ResponseMemory, UNRESERVED_RESPONSE_BYTES } from '../admission/response-memory.ts'
 import type { ResponseOwner } from '../admission/response-memory.ts'
 import type { MemoryBudget } from '../admission/memory-budget.ts'
-import { FREE_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
+import { UNRESERVED_REQUEST_BYTES, RequestMemory } from '../admission/request-memory.ts'
 import { RequestStream } from './request-stream.ts'
 import type { StreamOptions } from './request-stream.ts'
-import { Slot } from './slot.ts'
+import { InFlightRequest } from './in-flight-request.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const IN_FLIGHT_MAX = 64
@@ -31,12 +31,12 @@ const LIGHT_FRAME_BYTES = 512
 /** A short frame can hold megabytes of compressed records. This much takes less than a millisecond. */
 const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
 /** The close reason when the authenticator ends the connection. */
-const FINISHED = new WireError('The login has failed or expired')
+const CLOSED_BY_AUTHENTICATOR = new WireError('The login has failed or expired')
 /** The close reason when the node shuts down. */
-const STOPPED = new WireError('The node stops')
+const CLOSED_BY_SHUTDOWN = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
-export interface Exchange {
+export interface StartedRequest {
   /** The encoded frame, or null when none is due (acks=0). A rejection closes the connection. */
   readonly response: readonly Buffer[] | null | Promise<readonly Buffer[] | null>
   /** Memory that the decoded request uses until it is answered, in addition to its frame. */
@@ -44,7 +44,7 @@ export interface Exchange {
 }
 
 /** Starts one request of a connection. Throws when the connection must be closed. */
-type StartRequest = (frame: Buffer, slot: Slot) => Exchange
+type StartRequest = (frame: Buffer, request: InFlightRequest) => StartedRequest
 
 export interface ClientConnectionOptions extends StreamOptions {
   /** Who the client is before any SASL exchange. */
@@ -52,8 +52,8 @@ export interface ClientConnectionOptions extends StreamOptions {
   /** Only on SASL listeners. */
   readonly authenticate?: ((connection: SaslConnection) => Authenticator) | null | undefined
   /** The connection came in on a controller's listener. */
-  readonly isToController: boolean
-  readonly newStart: (client: ClientConnection) => StartRequest
+  readonly isControllerListener: boolean
+  readonly createRequestStarter: (client: ClientConnection) => StartRequest
   /** The stream or a request was bad, or a handler failed. The connection then closes. */
   onProblem(client: ClientConnection, problem: FrameProblem | Error): void
   onClosed(client: ClientConnection): void
@@ -72,14 +72,14 @@ export class ClientConnection implements ResponseOwner {
   readonly #authenticator: Authenticator | undefined
   readonly #memory: RequestMemory
   /** Requests in flight, oldest first. */
-  readonly #slots: Slot[] = []
+  readonly #inFlight: InFlightRequest[] = []
   /**
    * An array, because a Set that grows leaves its old hash tables behind. They keep their entries,
    * and with them whole requests, alive until the next full garbage collection.
    */
   readonly #closeHandlers: Array<() => void> = []
   /** Why the connection will close, once the earlier requests are answered. */
-  #problem: FrameProblem | Error | null = null
+  #closeReason: FrameProblem | Error | null = null
   /** The responses that are not yet completely written to the socket, oldest first. */
   readonly #unsent: ResponseMemory[] = []
   #unsentBytes = 0
@@ -91,27 +91,27 @@ export class ClientConnection implements ResponseOwner {
   #wasFetch = false
   #lastFrameBytes = 0
   /** No more requests or responses are handled. The socket may still be sending earlier writes. */
-  #isEnded = false
+  #isClosing = false
   #isClosed = false
-  #hasDisconnected = false
-  #awaitsTurn = false
-  #holdsAppends = false
+  #hasPeerClosed = false
+  #isWaitingForEventLoop = false
+  #areAppendsPaused = false
 
   constructor(options: ClientConnectionOptions) {
     this.#options = options
     this.#connection = options.connection
-    this.#memory = new RequestMemory(options.admission.budget, () => this.#awaitTurn())
+    this.#memory = new RequestMemory(options.admission.budget, () => this.#schedulePump())
     this.stream = new RequestStream(options)
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
     this.throttle = new Throttle(options.clock, () => this.#pump())
-    this.#startRequest = options.newStart(this)
+    this.#startRequest = options.createRequestStarter(this)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => {
       // A request that waits for its turn still runs, because with acks=0 a client need not stay.
-      if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasDisconnected = true
+      if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasPeerClosed = true
       else this.#onClose()
     })
   }
@@ -122,11 +122,11 @@ export class ClientConnection implements ResponseOwner {
 
   /** True until the client has logged in on a SASL listener. */
   get isLoggingIn(): boolean {
-    return this.#authenticator?.isOpen === false
+    return this.#authenticator?.isAuthenticated === false
   }
 
   /** Bytes that have moved in either direction. */
-  get movedBytes(): number {
+  get transferredBytes(): number {
     return this.stream.reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
   }
 
@@ -139,7 +139,7 @@ export class ClientConnection implements ResponseOwner {
   }
 
   get isNode(): boolean {
-    return this.#options.isToController || this.#isFollower
+    return this.#options.isControllerListener || this.#isFollower
   }
 
   /** The event loop scheduler of the connection's traffic class. */
@@ -148,23 +148,25 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** The saturated resource for which the connection is waiting, if any. */
-  get awaitedResource(): Resource | null {
-    const pool = this.#memory.awaitedPool ?? this.#slots.at(-1)?.memory.awaitedPool ?? null
+  get awaitedResource(): SaturableResource | null {
+    const pool = this.#memory.awaitedPool ?? this.#inFlight.at(-1)?.memory.awaitedPool ?? null
     if (pool !== null) return `memory-${pool}`
-    return this.#awaitsTurn ? 'cpu' : null
+    return this.#isWaitingForEventLoop ? 'cpu' : null
   }
 
   /**
    * The contended memory that only this client can release: by sending the rest of a frame, by
    * reading a response, or by ending its long poll.
    */
-  get withheldBytes(): number {
-    const isClientsTurn =
-      this.stream.frameStartedMs !== null || this.throttle.isHolding || this.#isBackedUp
-    const last = this.#slots.at(-1)
+  get contendedBytesHeldByClient(): number {
+    const isWaitingForClient =
+      this.stream.frameStartedMs !== null ||
+      this.throttle.isDelayingRequest ||
+      this.#hasWriteBackpressure
+    const last = this.#inFlight.at(-1)
     const isPolling = last?.memory.isLongPoll === true && last.memory.awaitedPool === null
     return (
-      (isClientsTurn ? this.#memory.contendedBytes : 0) +
+      (isWaitingForClient ? this.#memory.contendedBytes : 0) +
       (isPolling ? (last.reservation?.contendedBytes ?? 0) : 0) +
       this.#unsent.reduce((sum, { contendedBytes }) => sum + contendedBytes, 0)
     )
@@ -174,7 +176,7 @@ export class ClientConnection implements ResponseOwner {
    * Records who sent the current request. That decides the traffic class until the next request is
    * decoded.
    */
-  identify(caller: Caller): void {
+  identifyCaller(caller: CallerKind): void {
     this.#isFollower = caller === 'follower'
   }
 
@@ -183,7 +185,7 @@ export class ClientConnection implements ResponseOwner {
    * removes the handler.
    */
   onceClosed(handler: () => void): () => void {
-    if (this.#isEnded) handler()
+    if (this.#isClosing) handler()
     else this.#closeHandlers.push(handler)
     return () => {
       const index = this.#closeHandlers.indexOf(handler)
@@ -192,36 +194,36 @@ export class ClientConnection implements ResponseOwner {
     }
   }
 
-  limitFrames(sizeBytesMax: number | null): void {
-    this.stream.limitFrames(sizeBytesMax)
+  setLoginFrameLimit(sizeBytesMax: number | null): void {
+    this.stream.setLoginFrameLimit(sizeBytesMax)
   }
 
   /** Starts no more requests, and closes after the pending responses. */
-  finish(): void {
-    this.#closeAfterResponses(FINISHED)
+  closeAfterPendingResponses(): void {
+    this.#closeAfterResponses(CLOSED_BY_AUTHENTICATOR)
   }
 
   /** True while a request that appends records is unanswered. */
   get isAppending(): boolean {
-    return this.#slots.some(({ apiKey }) => isAppend(apiKey))
+    return this.#inFlight.some(({ apiKey }) => isAppend(apiKey))
   }
 
   /** True while any request is unanswered. */
-  get isBusy(): boolean {
-    return this.#slots.length > 0
+  get hasRequestsInFlight(): boolean {
+    return this.#inFlight.length > 0
   }
 
   /** While this is set, requests that append records do not start, nor do those behind them. */
-  holdAppends(isHeld: boolean): void {
-    this.#holdsAppends = isHeld
+  setAppendsPaused(isPaused: boolean): void {
+    this.#areAppendsPaused = isPaused
     this.#pump()
   }
 
   /** Starts no more requests, and closes after the pending responses. It gives up a long poll. */
-  stop(): void {
-    const last = this.#slots.at(-1)
-    if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, STOPPED)
-    this.#closeAfterResponses(this.#problem ?? STOPPED)
+  drain(): void {
+    const last = this.#inFlight.at(-1)
+    if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, CLOSED_BY_SHUTDOWN)
+    this.#closeAfterResponses(this.#closeReason ?? CLOSED_BY_SHUTDOWN)
     this.#pump()
   }
 
@@ -232,47 +234,48 @@ export class ClientConnection implements ResponseOwner {
   }
 
   #onData(chunk: Buffer): void {
-    if (this.#isEnded || this.#problem !== null) return
+    if (this.#isClosing || this.#closeReason !== null) return
     this.lastActiveMs = this.#options.clock.monotonicMs()
-    this.#problem = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
+    this.#closeReason = this.stream.receive(chunk, this.lastActiveMs, this.isLoggingIn)
     this.#pump()
-    if (!this.#isEnded) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
+    if (!this.#isClosing) this.stream.limitNextRead(chunk.length, this.isLoggingIn)
   }
 
   /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #pump(): void {
     const { frames } = this.stream
-    while (!this.#isEnded && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
+    while (!this.#isClosing && frames.length > 0 && this.#mayStart(frames[0] as Buffer)) {
       this.#start(frames.shift() as Buffer)
     }
-    if (this.#isEnded) return
-    if (this.#hasDisconnected && (frames.length === 0 || this.#isBackedUp)) return this.#onClose()
-    if (this.#problem !== null && frames.length === 0 && this.#slots.length === 0) {
-      return this.#close(this.#problem)
+    if (this.#isClosing) return
+    if (this.#hasPeerClosed && (frames.length === 0 || this.#hasWriteBackpressure))
+      return this.#onClose()
+    if (this.#closeReason !== null && frames.length === 0 && this.#inFlight.length === 0) {
+      return this.#close(this.#closeReason)
     }
-    this.stream.setPaused(this.#problem !== null || !this.#mayReceive())
+    this.stream.setPaused(this.#closeReason !== null || !this.#mayReceive())
   }
 
   /** @param frame all of the next request, or the part that has arrived */
   #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
-    if (this.#awaitsTurn || this.#isBackedUp) return false
-    const last = this.#slots.at(-1)
+    if (this.#isWaitingForEventLoop || this.#hasWriteBackpressure) return false
+    const last = this.#inFlight.at(-1)
     const apiKey = apiKeyOf(frame)
-    if (last !== undefined && !this.#mayOverlap(last, apiKey)) return false
-    if (this.#holdsAppends && isAppend(apiKey)) return false
-    if (this.throttle.holds(this.session, apiKey)) return false
+    if (last !== undefined && !this.#mayPipeline(last, apiKey)) return false
+    if (this.#areAppendsPaused && isAppend(apiKey)) return false
+    if (this.throttle.mustDelay(this.session, apiKey)) return false
     const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
-    if (!this.#memory.admits(next)) return false
+    if (!this.#memory.tryAdmit(next)) return false
     if (this.turns.hasTimeLeft()) return true
-    this.#awaitTurn()
+    this.#schedulePump()
     return false
   }
 
-  #mayOverlap(last: Slot, apiKey: number): boolean {
-    if (this.#slots.length >= IN_FLIGHT_MAX) return false
-    // Appends enforce their own order (`slot.ts`). During a login, a raw SASL token may happen to
+  #mayPipeline(last: InFlightRequest, apiKey: number): boolean {
+    if (this.#inFlight.length >= IN_FLIGHT_MAX) return false
+    // Appends enforce their own order (`in-flight-request.ts`). During a login, a raw SASL token may happen to
     // look like an append.
-    return last.hasTakenEffect || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
+    return last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
   }
 
   /**
@@ -280,29 +283,33 @@ export class ClientConnection implements ResponseOwner {
    * kernel's buffers push back on the client.
    */
   #mayReceive(): boolean {
-    const { frames, reader, isGrowing } = this.stream
+    const { frames, reader, isReceivingLargeFrame } = this.stream
     if (frames.length > 0) {
       // Pausing and resuming cost system calls, and most clients send nothing more until they have
       // the response.
-      const isLone = frames.length === 1 && !reader.isInsideFrame
-      return this.#awaitsTurn && isLone && (frames[0] as Buffer).length <= FREE_REQUEST_BYTES
+      const isOnlyFrame = frames.length === 1 && !reader.isInsideFrame
+      return (
+        this.#isWaitingForEventLoop &&
+        isOnlyFrame &&
+        (frames[0] as Buffer).length <= UNRESERVED_REQUEST_BYTES
+      )
     }
-    if (!isGrowing) return true
+    if (!isReceivingLargeFrame) return true
     if (!this.#mayStart(reader.frameStart, reader.frameLength)) return false
     reader.expectWholeFrame()
     return true
   }
 
   /** True while the client does not read its responses. */
-  get #isBackedUp(): boolean {
-    return this.#unsentBytes > FREE_RESPONSE_BYTES
+  get #hasWriteBackpressure(): boolean {
+    return this.#unsentBytes > UNRESERVED_RESPONSE_BYTES
   }
 
   get #trafficClass(): TrafficClass {
-    if (this.#options.isToController) return 'cluster'
+    if (this.#options.isControllerListener) return 'cluster'
     if (this.#isFollower) return 'replication'
-    const isPipelining = this.#slots.length > 0 || this.stream.frames.length > 1
-    if (this.#wasHeavy || isPipelining || this.stream.isGrowing) return 'heavy'
+    const isPipelining = this.#inFlight.length > 0 || this.stream.frames.length > 1
+    if (this.#wasHeavy || isPipelining || this.stream.isReceivingLargeFrame) return 'heavy'
     if (this.#wasFetch) return 'tailing'
     return (this.stream.frames[0]?.length ?? this.#lastFrameBytes) > LIGHT_FRAME_BYTES
       ? 'medium'
@@ -310,120 +317,133 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /** Pumps again in a later turn of the event loop. */
-  #awaitTurn(): void {
-    if (this.#awaitsTurn) return
-    this.#awaitsTurn = true
+  #schedulePump(): void {
+    if (this.#isWaitingForEventLoop) return
+    this.#isWaitingForEventLoop = true
     this.turns.wait(() => {
-      this.#awaitsTurn = false
+      this.#isWaitingForEventLoop = false
       this.#pump()
     })
   }
 
   #start(frame: Buffer): void {
-    const isHeavy = frame.length > FREE_REQUEST_BYTES || this.stream.frames.length > 0
+    const isHeavy = frame.length > UNRESERVED_REQUEST_BYTES || this.stream.frames.length > 0
     this.#wasHeavy ||= isHeavy
     const apiKey = apiKeyOf(frame)
     this.#wasFetch = isFetch(apiKey)
     this.#lastFrameBytes = frame.length
     const memory = new ResponseMemory(this)
-    const slot = new Slot(apiKey, this.#memory.start(), memory, this.#slots.at(-1))
-    let exchange: Exchange
+    const request = new InFlightRequest(
+      apiKey,
+      this.#memory.takeReservation(),
+      memory,
+      this.#inFlight.at(-1),
+    )
+    let started: StartedRequest
     try {
       const response = this.#authenticator?.intercept(frame)
-      exchange = response ? { response } : this.#startRequest(frame, slot)
+      started = response ? { response } : this.#startRequest(frame, request)
     } catch (error) {
-      slot.drop()
-      return this.#closeAfterResponses(asProblem(error))
+      request.discard()
+      return this.#closeAfterResponses(toError(error))
     }
-    const { response, decodedBytes = 0 } = exchange
+    const { response, decodedBytes = 0 } = started
     this.#wasHeavy = isHeavy
-    this.#slots.push(slot)
-    if (!(response instanceof Promise)) return this.#sendResponse(slot, response)
-    slot.reservation?.resize(frame.length + decodedBytes)
+    this.#inFlight.push(request)
+    if (!(response instanceof Promise)) return this.#sendResponse(request, response)
+    request.reservation?.resize(frame.length + decodedBytes)
     response.then(
-      (late) => {
-        this.#sendResponse(slot, late)
+      (encoded) => {
+        this.#sendResponse(request, encoded)
         this.#pump() // Requests that had to wait for this one may start.
       },
-      (error: unknown) => this.#fail(slot, error),
+      (error: unknown) => this.#fail(request, error),
     )
   }
 
   #closeAfterResponses(problem: FrameProblem | Error): void {
     this.stream.frames.length = 0
-    this.#problem = problem
+    this.#closeReason = problem
   }
 
   /** Handles a failed request: answers the earlier ones, then closes the connection. */
-  #fail(slot: Slot, error: unknown): void {
-    const index = this.#slots.indexOf(slot)
+  #fail(request: InFlightRequest, error: unknown): void {
+    const index = this.#inFlight.indexOf(request)
     if (index === -1) return
-    for (const dropped of this.#slots.splice(index)) dropped.drop()
-    this.#closeAfterResponses(asProblem(error))
+    for (const dropped of this.#inFlight.splice(index)) dropped.discard()
+    this.#closeAfterResponses(toError(error))
     this.#pump()
   }
 
   /** Sends the response, and those behind it, once all earlier ones are sent. */
-  #sendResponse(answered: Slot, response: readonly Buffer[] | null): void {
-    answered.tookEffect()
-    if (this.#isEnded) return
-    answered.response = response
-    this.#wasHeavy ||= answered.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
-    answered.memory.countEncoded(response === null ? 0 : sizeOf(response))
-    for (let slot = this.#slots[0]; slot?.response !== undefined; slot = this.#slots[0]) {
-      this.#slots.shift()
-      slot.reservation?.release()
-      if (slot.response === null) slot.memory.drop()
-      else this.#write(slot.response, slot.memory)
+  #sendResponse(completed: InFlightRequest, response: readonly Buffer[] | null): void {
+    completed.markApplied()
+    if (this.#isClosing) return
+    completed.response = response
+    this.#wasHeavy ||= completed.memory.decompressedBytes > LIGHT_DECOMPRESSED_BYTES
+    completed.memory.accountEncodedSize(response === null ? 0 : sizeOf(response))
+    for (
+      let request = this.#inFlight[0];
+      request?.response !== undefined;
+      request = this.#inFlight[0]
+    ) {
+      this.#inFlight.shift()
+      request.reservation?.release()
+      if (request.response === null) request.memory.releaseAndRecycle()
+      else this.#write(request.response, request.memory)
     }
   }
 
   #write(response: readonly Buffer[], memory: ResponseMemory): void {
     const sizeBytes = sizeOf(response)
     this.lastActiveMs = this.#options.clock.monotonicMs()
-    this.#wasHeavy ||= sizeBytes > FREE_RESPONSE_BYTES
+    this.#wasHeavy ||= sizeBytes > UNRESERVED_RESPONSE_BYTES
     this.#writtenBytes += sizeBytes
     this.#unsentBytes += sizeBytes
     this.#unsent.push(memory)
     const onSent = (): void => {
-      const wasHeldUp = this.stream.isPaused && this.#isBackedUp
+      const wasBackpressured = this.stream.isPaused && this.#hasWriteBackpressure
       this.#unsentBytes -= sizeBytes
-      this.#unsent.shift()?.drop()
-      if (wasHeldUp) this.#awaitTurn()
+      this.#unsent.shift()?.releaseAndRecycle()
+      if (wasBackpressured) this.#schedulePump()
     }
-    this.#connection.write(response, onSent, this.#slots.length + this.stream.frames.length === 0)
+    this.#connection.write(
+      response,
+      onSent,
+      this.#inFlight.length + this.stream.frames.length === 0,
+    )
   }
 
   /** Ends the connection; what is written already still goes out. */
   #close(problem: FrameProblem | Error): void {
-    if (this.#isEnded) return
+    if (this.#isClosing) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
-    if (problem !== STOPPED) {
-      if (this.isLoggingIn && !isBug) this.#authenticator?.report(problem.message)
+    if (problem !== CLOSED_BY_SHUTDOWN) {
+      if (this.isLoggingIn && !isBug) this.#authenticator?.reportFailure(problem.message)
       else this.#options.onProblem(this, problem)
     }
     // Closing a socket with unread input sends a reset, which can discard the last responses.
-    const isOrderly = problem === FINISHED || problem === STOPPED
-    if (!isOrderly && this.#connection.bufferedBytes === 0) return this.destroy()
-    this.#end()
+    const isGraceful = problem === CLOSED_BY_AUTHENTICATOR || problem === CLOSED_BY_SHUTDOWN
+    if (!isGraceful && this.#connection.bufferedBytes === 0) return this.destroy()
+    this.#beginClose()
     this.#connection.end()
   }
 
-  #end(): void {
-    if (this.#isEnded) return
-    this.#isEnded = true
+  #beginClose(): void {
+    if (this.#isClosing) return
+    this.#isClosing = true
     this.stream.frames.length = 0
     this.throttle.close()
     this.#memory.close()
     this.stream.releasePermit()
-    for (const slot of this.#slots.splice(0)) slot.drop()
+    for (const request of this.#inFlight.splice(0)) request.discard()
     for (const handler of this.#closeHandlers.splice(0)) handler()
   }
 
   #onClose(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#end()
+    this.#beginClose()
     for (const memory of this.#unsent.splice(0)) memory.close()
     this.#options.onClosed(this)
   }
@@ -444,6 +464,6 @@ function sizeOf(buffers: readonly Buffer[]): number {
   return sizeBytes
 }
 
-function asProblem(error: unknown): Error {
+function toError(error: unknown): Error {
   return error instanceof Error ? error : new WireError(String(error))
 }

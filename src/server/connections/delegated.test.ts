@@ -8,7 +8,7 @@ import {
 import { ActAsUserRequest, HttpCallRequest } from '../../protocol/own/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import type { Message } from '../../wire/index.ts'
-import type { Origin } from '../handler.ts'
+import type { RequestOrigin } from '../handler.ts'
 import { withDelegation } from './delegated.ts'
 
 function frameOf<D>(request: Message<unknown, D>, draft: D): Buffer {
@@ -25,12 +25,12 @@ const CALL = frameOf(HttpCallRequest, { method: 'GET', path: '/api/node' })
 
 /** Sends the frames on one connection. The dispatcher answers with the principal that it sees. */
 async function lastAnswer(frames: Buffer[], listenerName: string, port: { secret?: string } = {}) {
-  const start = (_: Buffer, { session, routes }: Origin) => ({
+  const start = (_: Buffer, { session, routes }: RequestOrigin) => ({
     response: [Buffer.from(routes ? `${session.principal} with routes` : session.principal)],
   })
   const options = { ...port, authorizer: null, interBrokerName: 'IN', routes: () => new Response() }
   const dispatch = withDelegation({ start }, options)
-  const origin = { session: anonymousSession(listenerName, '::1') } as Origin
+  const origin = { session: anonymousSession(listenerName, '::1') } as RequestOrigin
   let last = ''
   for (const frame of frames)
     last = Buffer.concat((await dispatch.start(frame, origin).response) ?? []).toString()

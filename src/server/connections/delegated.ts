@@ -22,7 +22,7 @@ import { WireError } from '../../wire/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { Dispatch } from './dispatch.ts'
 
-type NamedUser = Decoded<typeof ActAsUserRequest>
+type ActAsUser = Decoded<typeof ActAsUserRequest>
 
 export interface DelegationOptions {
   readonly authorizer: Authorizer | null
@@ -48,16 +48,16 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
           : origin.session
         return next.start(frame, { ...origin, session, routes })
       }
-      const naming = decodeActAsUser(frame)
-      if (naming === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
+      const actAsUser = decodeActAsUser(frame)
+      if (actAsUser === null && (secret === undefined || isRequest(frame, ApiVersionsApi))) {
         const response = refusePrefixedFrame(frame)
         return response === null ? next.start(frame, origin) : { response }
       }
-      if (naming === null || !mayImpersonate(origin.session, naming.user, options)) {
+      if (actAsUser === null || !mayImpersonate(origin.session, actAsUser.user, options)) {
         throw new WireError('Cannot serve a request for another user: only nodes may send one')
       }
-      user = { principal: naming.user.principal, clientHost: naming.user.clientHost }
-      return { response: naming.accepted }
+      user = { principal: actAsUser.user.principal, clientHost: actAsUser.user.clientHost }
+      return { response: actAsUser.accepted }
     },
   }
 }
@@ -68,26 +68,26 @@ export function withDelegation(next: Dispatch, options: DelegationOptions): Disp
  */
 function mayImpersonate(
   { listenerName, principal }: Session,
-  named: NamedUser,
+  actAsUser: ActAsUser,
   { authorizer, interBrokerName, secret }: DelegationOptions,
 ): boolean {
-  if (secret !== undefined) return isSameSecret(named.secret, secret)
+  if (secret !== undefined) return isSameSecret(actAsUser.secret, secret)
   return listenerName === interBrokerName && (authorizer?.isSuperUser(principal) ?? true)
 }
 
 /** The user whom a request names, and the response that accepts it. Null for any other request. */
-function decodeActAsUser(frame: Buffer): { user: NamedUser; accepted: Buffer[] } | null {
-  const older = actAsUserInSasl
-  const isOlder = isRequest(frame, older.carrier)
-  const request = isOlder || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
+function decodeActAsUser(frame: Buffer): { user: ActAsUser; accepted: Buffer[] } | null {
+  const legacyForm = actAsUserInSasl
+  const isLegacy = isRequest(frame, legacyForm.carrier)
+  const request = isLegacy || isRequest(frame, ActAsUserApi) ? decodeRequest(frame) : null
   if (request?.ok !== true) return null
   const { api, body, version, header } = request
-  const user = isOlder
-    ? older.unpackRequest(older.carrier.request.decode(body, version))
+  const user = isLegacy
+    ? legacyForm.unpackRequest(legacyForm.carrier.request.decode(body, version))
     : ActAsUserRequest.decode(body, version)
   if (user === null) return null
-  const accepted = { errorCode: errorCodes.NONE }
-  const response = isOlder ? older.packResponse(accepted) : accepted
+  const success = { errorCode: errorCodes.NONE }
+  const response = isLegacy ? legacyForm.packResponse(success) : success
   return { user, accepted: encodeResponse(api.response, version, header.correlationId, response) }
 }
 

@@ -3,11 +3,11 @@ import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { encodeRequest, ListOffsetsApi, ListOffsetsRequest } from '../../protocol/index.ts'
 import { Admission } from '../admission/admission.ts'
-import { noReservation } from '../response-sizes.ts'
-import { everybody } from '../rights.ts'
+import { skipMemoryReservation } from '../response-sizes.ts'
+import { allowEveryone } from '../authorization.ts'
 import { Dispatcher } from './dispatch.ts'
 import { defineHandler } from '../handler.ts'
-import type { Origin } from '../handler.ts'
+import type { RequestOrigin } from '../handler.ts'
 import { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { Broker } from '../services.ts'
 
@@ -45,15 +45,18 @@ function frame(partitions: number, name: string): Buffer {
 function dispatch(partitions: number, topic = 't') {
   const log: string[] = []
   const handler = defineHandler(ListOffsetsApi, {
-    responseElements: noReservation,
-    rights: everybody,
+    estimateResponseElements: skipMemoryReservation,
+    authorize: allowEveryone,
     handle() {
       log.push('handled')
       return { throttleTimeMs: 0, topics: [] }
     },
   })
   const dispatcher = new Dispatcher(services, [handler], metrics, new Admission(clock, 2 ** 28))
-  const origin = { turns: new Turns(clock, 'requests'), identify: () => {} } as unknown as Origin
+  const origin = {
+    turns: new Turns(clock, 'requests'),
+    identifyCaller: () => {},
+  } as unknown as RequestOrigin
   const { response } = dispatcher.start(frame(partitions, topic), origin)
   if (response instanceof Promise) void response.then(() => log.push('answered'))
   else log.push('answered')

@@ -11,19 +11,22 @@ import {
 } from '../../protocol/index.ts'
 import type { Refusal, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
-import type { Exchange } from './client-connection.ts'
+import type { StartedRequest } from './client-connection.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
 import { validateRequest } from '../validate-request.ts'
-import type { Handler, Origin, RequestContext } from '../handler.ts'
+import type { Handler, RequestOrigin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
-import type { QuotaLedger } from '../../security/quotas/index.ts'
-import type { Admission, Caller } from '../admission/admission.ts'
-import { callerOf } from '../admission/caller.ts'
-import { ELEMENT_BYTES } from '../admission/request-memory.ts'
-import { RESPONSE_ELEMENT_BYTES, FREE_RESPONSE_ELEMENTS } from '../admission/response-memory.ts'
+import type { QuotaManager } from '../../security/quotas/index.ts'
+import type { Admission, CallerKind } from '../admission/admission.ts'
+import { classifyCaller } from '../admission/caller.ts'
+import { DECODED_ELEMENT_BYTES } from '../admission/request-memory.ts'
+import {
+  RESPONSE_ELEMENT_BYTES,
+  UNRESERVED_RESPONSE_ELEMENTS,
+} from '../admission/response-memory.ts'
 import { requestKeyOf, withCorrelationId } from '../admission/shared-responses.ts'
 import type { BuiltResponse } from '../admission/shared-responses.ts'
-import { Meter } from '../quotas/meter.ts'
+import { QuotaMeter } from '../quotas/meter.ts'
 import { isAppend } from '../quotas/throttle.ts'
 import type { NodeServices } from '../services.ts'
 
@@ -33,12 +36,12 @@ const LONG_FRAME_BYTES = 16 * 1024
  * A long frame is also decoded in one step if it has at most this many elements, such as a
  * producer's few large batches.
  */
-const FEW_ELEMENTS = 200
+const SINGLE_STEP_ELEMENTS_MAX = 200
 /**
  * With this many elements, decoding, handling and encoding each take milliseconds. Each then runs
  * in its own event loop turns.
  */
-const LARGE_ELEMENTS = 4_000
+const LARGE_ELEMENTS_MIN = 4_000
 /**
  * A request that may wait at least this long is a long poll. A shorter one that takes long is the
  * node's fault, and does not count against the client.
@@ -47,105 +50,107 @@ const LONG_POLL_MS = 5_000
 
 /** Starts the request in a frame; throws {@link WireError}. */
 export interface Dispatch {
-  start(frame: Buffer, origin: Origin): Exchange
+  start(frame: Buffer, origin: RequestOrigin): StartedRequest
 }
 
 /** The dependencies that all requests of a dispatcher share. */
-interface Shared<Services> {
+interface DispatcherDependencies<Services> {
   readonly services: Services
   readonly metrics: RequestMetrics
   readonly admission: Admission
-  readonly quotas: QuotaLedger | undefined
+  readonly quotas: QuotaManager | undefined
 }
 
 export class Dispatcher<Services extends NodeServices> implements Dispatch {
   readonly #handlers: ReadonlyMap<number, Handler<Services>>
-  readonly #shared: Shared<Services>
+  readonly #dependencies: DispatcherDependencies<Services>
 
   constructor(
     services: Services,
     handlers: readonly Handler<Services>[],
     metrics: RequestMetrics,
     admission: Admission,
-    quotas?: QuotaLedger,
+    quotas?: QuotaManager,
   ) {
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
-    this.#shared = { services, metrics, admission, quotas }
+    this.#dependencies = { services, metrics, admission, quotas }
   }
 
   /**
    * Starts one request. Throws {@link WireError} when the bytes are bad or the API is not served:
    * there is no response that the client could read, so its connection is closed, as Kafka does.
    */
-  start(frame: Buffer, origin: Origin): Exchange {
+  start(frame: Buffer, origin: RequestOrigin): StartedRequest {
     const request = decodeRequest(frame)
-    if (!request.ok) return refuse(request, origin)
+    if (!request.ok) return rejectUndecodable(request, origin)
     const { header, api } = request
     const handler = this.#handlers.get(header.apiKey)
     if (handler === undefined)
       throw new UnsupportedRequest(header, `Cannot serve ${api.name}: it is not served here`)
-    return new Call(this.#shared, handler, request, origin).start()
+    return new RequestExecution(this.#dependencies, handler, request, origin).start()
   }
 }
 
 /** One request, from the decoding of its body to the encoding of its response. */
-class Call<Services extends NodeServices> {
-  readonly #shared: Shared<Services>
+class RequestExecution<Services extends NodeServices> {
+  readonly #dependencies: DispatcherDependencies<Services>
   readonly #handler: Handler<Services>
   readonly #request: RequestFrame
   /** Where the body begins in the frame. */
   readonly #bodyPosition: number
   #context: RequestContext
   readonly #startedMs: number
-  readonly #meter: Meter | null
+  readonly #quotaMeter: QuotaMeter | null
   #yielder: Yielder
-  /** The request or its response has {@link LARGE_ELEMENTS}. */
+  /** The request or its response has {@link LARGE_ELEMENTS_MIN}. */
   #isLarge = false
   #decoded: unknown
-  #caller: Caller = 'client'
+  #caller: CallerKind = 'client'
 
   constructor(
-    shared: Shared<Services>,
+    dependencies: DispatcherDependencies<Services>,
     handler: Handler<Services>,
     request: RequestFrame,
-    origin: Origin,
+    origin: RequestOrigin,
   ) {
-    const { services, quotas } = shared
+    const { services, quotas } = dependencies
     const { clock } = services.io
-    this.#shared = shared
+    this.#dependencies = dependencies
     this.#handler = handler
     this.#request = request
     this.#bodyPosition = request.body.position
     this.#context = contextOf(origin, request)
     this.#startedMs = clock.monotonicMs()
-    this.#meter =
+    this.#quotaMeter =
       quotas?.hasQuotas && origin.throttle
-        ? new Meter(quotas, clock, origin.throttle, request.api.key, this.#context)
+        ? new QuotaMeter(quotas, clock, origin.throttle, request.api.key, this.#context)
         : null
-    this.#yielder = new Yielder(this.#meter?.time ?? origin.turns)
+    this.#yielder = new Yielder(this.#quotaMeter?.time ?? origin.turns)
   }
 
-  start(): Exchange {
+  start(): StartedRequest {
     const { message, elementCount, reader } = decodeBody(this.#request, this.#yielder)
-    const decodedBytes = elementCount * ELEMENT_BYTES
-    this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS
-    const response = this.#isLarge ? this.#inTurns(message, reader) : this.#respond(message, reader)
+    const decodedBytes = elementCount * DECODED_ELEMENT_BYTES
+    this.#isLarge = message instanceof Promise || elementCount >= LARGE_ELEMENTS_MIN
+    const response = this.#isLarge
+      ? this.#respondAfterYield(message, reader)
+      : this.#respond(message, reader)
     return { decodedBytes, response }
   }
 
   /** Runs the handler in a later turn than the decoding. */
-  async #inTurns(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
+  async #respondAfterYield(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
     const decoded = await message
     return this.#yielder.runInLaterTurn(() => this.#respond(decoded, reader))
   }
 
   #respond(decoded: unknown, reader: Reader): EncodedResponse {
-    const reservationBytes = this.#accept(decoded, reader)
+    const reservationBytes = this.#admit(decoded, reader)
     if (reservationBytes > 0) return this.#respondWithReservation(reservationBytes, reader)
-    const handled = this.#handle(reader)
-    if (!this.#isLarge) return this.#completeWhenReady(handled)
-    return Promise.resolve(handled).then((draft) =>
-      this.#yielder.runInLaterTurn(() => this.#complete(draft)),
+    const result = this.#handle(reader)
+    if (!this.#isLarge) return this.#completeWhenReady(result)
+    return Promise.resolve(result).then((message) =>
+      this.#yielder.runInLaterTurn(() => this.#complete(message)),
     )
   }
 
@@ -153,19 +158,20 @@ class Call<Services extends NodeServices> {
    * Stores the decoded request and identifies its caller. Returns the bytes to reserve for its
    * response, or 0.
    */
-  #accept(decoded: unknown, reader: Reader): number {
-    const { services } = this.#shared
-    const { responseElements, pollMs } = this.#handler
+  #admit(decoded: unknown, reader: Reader): number {
+    const { services } = this.#dependencies
+    const { estimateResponseElements, longPollMaxWaitMs } = this.#handler
     const context = this.#context
     this.#decoded = decoded
-    this.#caller = callerOf(services, this.#request.api.key, decoded, context)
-    context.identify(this.#caller)
+    this.#caller = classifyCaller(services, this.#request.api.key, decoded, context)
+    context.identifyCaller(this.#caller)
     if (isAppend(this.#request.api.key)) return 0
-    if (pollMs !== undefined && pollMs(decoded) >= LONG_POLL_MS) context.memory.isLongPoll = true
+    if (longPollMaxWaitMs !== undefined && longPollMaxWaitMs(decoded) >= LONG_POLL_MS)
+      context.memory.isLongPoll = true
     const elementCount =
-      responseElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
-    if (elementCount <= FREE_RESPONSE_ELEMENTS) return 0
-    this.#isLarge ||= elementCount >= LARGE_ELEMENTS
+      estimateResponseElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
+    if (elementCount <= UNRESERVED_RESPONSE_ELEMENTS) return 0
+    this.#isLarge ||= elementCount >= LARGE_ELEMENTS_MIN
     // Another node must not wait here: it may be forwarding for a client that holds a reservation
     // on that node, which could deadlock.
     if (this.#caller !== 'client' || context.memory.isForNode) return 0
@@ -179,33 +185,35 @@ class Call<Services extends NodeServices> {
     sizeBytes: number,
     reader: Reader,
   ): Promise<readonly Buffer[] | null> {
-    const { sharedResponses } = this.#shared.admission
+    const { sharedResponses } = this.#dependencies.admission
     const { memory } = this.#context
-    const arrival = sharedResponses.arrive()
-    const answer = () => (memory.isClosed ? null : this.#buildOrShare(arrival, sizeBytes, reader))
+    const sequence = sharedResponses.beginRequest()
+    const respond = () =>
+      memory.isConnectionClosed ? null : this.#buildOrShare(sequence, sizeBytes, reader)
     try {
       const granted = memory.reserveList(sizeBytes)
-      if (granted === null && !this.#isLarge) return await answer()
+      if (granted === null && !this.#isLarge) return await respond()
       await granted
-      this.#joinHeavyClients()
-      return await this.#yielder.runInLaterTurn(answer)
+      this.#moveToHeavyClass()
+      return await this.#yielder.runInLaterTurn(respond)
     } finally {
-      sharedResponses.leave()
+      sharedResponses.endRequest()
       memory.endBuilding()
     }
   }
 
   /** Reuses the response to an identical request if it is recent enough, or else builds one. */
   async #buildOrShare(
-    arrival: number,
+    sequence: number,
     sizeBytes: number,
     reader: Reader,
   ): Promise<readonly Buffer[]> {
-    const { services, admission } = this.#shared
+    const { services, admission } = this.#dependencies
     const { sharedResponses } = admission
     const build = (): Promise<BuiltResponse> => this.#build(reader)
     // Quotas charge each request for its own work, and put its own delay into its response.
-    if (this.#handler.sharesResponses !== true || this.#meter !== null) return (await build()).frame
+    if (this.#handler.sharesResponses !== true || this.#quotaMeter !== null)
+      return (await build()).frame
     const { session } = this.#context
     const requestKey = requestKeyOf(
       this.#request,
@@ -213,11 +221,11 @@ class Call<Services extends NodeServices> {
       session,
       Boolean(services.authorizer),
     )
-    const equal = sharedResponses.find(arrival, requestKey)
-    if (equal === undefined)
+    const sharedResponse = sharedResponses.find(sequence, requestKey)
+    if (sharedResponse === undefined)
       return (await sharedResponses.build(requestKey, sizeBytes, build)).frame
-    const { draft, frame } = await equal
-    this.#recordCompletion(draft)
+    const { message, frame } = await sharedResponse
+    this.#recordCompletion(message)
     return withCorrelationId(frame, this.#request.header.correlationId)
   }
 
@@ -225,79 +233,87 @@ class Call<Services extends NodeServices> {
    * Moves the request to the `heavy` traffic class. It is small, but building its large response
    * must not delay light clients.
    */
-  #joinHeavyClients(): void {
-    const turns = this.#shared.admission.turns.heavy
-    if (this.#meter !== null) this.#meter.time.turns = turns
+  #moveToHeavyClass(): void {
+    const turns = this.#dependencies.admission.turns.heavy
+    if (this.#quotaMeter !== null) this.#quotaMeter.time.turns = turns
     this.#context = { ...this.#context, turns }
-    this.#yielder = new Yielder(this.#meter?.time ?? turns)
+    this.#yielder = new Yielder(this.#quotaMeter?.time ?? turns)
   }
 
   async #build(reader: Reader): Promise<BuiltResponse> {
     const response = await this.#handle(reader)
     const finish = async (): Promise<BuiltResponse> => {
-      const draft = this.#recordCompletion(response)
-      return { draft, frame: await this.#encode(draft) }
+      const message = this.#recordCompletion(response)
+      return { message, frame: await this.#encode(message) }
     }
     return this.#isLarge ? this.#yielder.runInLaterTurn(finish) : finish()
   }
 
-  #handle(reader: Reader): Handled {
+  #handle(reader: Reader): HandlerResult {
     const context = this.#context
-    if (this.#meter === null || this.#caller !== 'client') return this.#serve(reader, context)
+    if (this.#quotaMeter === null || this.#caller !== 'client')
+      return this.#validateAndHandle(reader, context)
     const frameBytes = this.#request.body.buffer.length
-    return this.#meter.run(frameBytes, context, (metered) => this.#serve(reader, metered))
+    return this.#quotaMeter.run(frameBytes, context, (metered) =>
+      this.#validateAndHandle(reader, metered),
+    )
   }
 
-  #serve(reader: Reader, context: RequestContext): Handled {
-    const refusal = validateRequest(this.#request.api, this.#decoded, reader)
-    return refusal ?? this.#handler.handle(this.#shared.services, this.#decoded, context)
+  #validateAndHandle(reader: Reader, context: RequestContext): HandlerResult {
+    const errorResponse = validateRequest(this.#request.api, this.#decoded, reader)
+    return (
+      errorResponse ?? this.#handler.handle(this.#dependencies.services, this.#decoded, context)
+    )
   }
 
-  #completeWhenReady(handled: unknown): EncodedResponse {
-    return handled instanceof Promise
-      ? handled.then((late) => this.#complete(late))
-      : this.#complete(handled)
+  #completeWhenReady(result: unknown): EncodedResponse {
+    return result instanceof Promise
+      ? result.then((response) => this.#complete(response))
+      : this.#complete(result)
   }
 
-  #complete(handled: unknown): EncodedResponse {
-    const draft = this.#recordCompletion(handled)
-    return draft === null ? null : this.#encode(draft)
+  #complete(result: unknown): EncodedResponse {
+    const message = this.#recordCompletion(result)
+    return message === null ? null : this.#encode(message)
   }
 
   /** Counts the request in quotas and metrics. Returns the response with its throttle time. */
-  #recordCompletion(handled: unknown): unknown {
-    const { services, metrics } = this.#shared
+  #recordCompletion(result: unknown): unknown {
+    const { services, metrics } = this.#dependencies
     const { api, version, body } = this.#request
-    const response = this.#meter === null ? handled : this.#meter.finish(handled)
+    const response = this.#quotaMeter === null ? result : this.#quotaMeter.finish(result)
     const elapsedMs = services.io.clock.monotonicMs() - this.#startedMs
     const hasError = metrics.observe(api, version, response, elapsedMs)
-    if (hasError) this.#context.refusedWrites.note(this.#context, api, this.#decoded, response)
-    if (this.#handler.keepsNoBytes === true) this.#context.memory.holdFrame(body.buffer)
+    if (hasError)
+      this.#context.refusedWrites.recordErrors(this.#context, api, this.#decoded, response)
+    if (this.#handler.canRecycleFrame === true)
+      this.#context.memory.recycleFrameAfterSend(body.buffer)
     return response
   }
 
-  #encode(draft: unknown): Buffer[] | Promise<Buffer[]> {
+  #encode(message: unknown): Buffer[] | Promise<Buffer[]> {
     const { api, version, header } = this.#request
     const { correlationId } = header
     const encoded = this.#isLarge
-      ? this.#yielder.finish(encodeResponseInSteps(api.response, version, correlationId, draft))
-      : encodeResponse(api.response, version, correlationId, draft)
-    return this.#meter === null ? encoded : this.#meter.chargeEncoding(encoded)
+      ? this.#yielder.finish(encodeResponseInSteps(api.response, version, correlationId, message))
+      : encodeResponse(api.response, version, correlationId, message)
+    return this.#quotaMeter === null ? encoded : this.#quotaMeter.chargeEncoding(encoded)
   }
 }
 
-function contextOf(origin: Origin, { version, header }: RequestFrame): RequestContext {
+function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): RequestContext {
   // Field by field, because V8 is slow to add fields to a spread.
-  const { session, onDisconnect, identify, turns, memory, throttle, unsupported, order } = origin
+  const { session, onDisconnect, identifyCaller, turns, memory, throttle, unsupportedLog, order } =
+    origin
   const clientId = header.clientId ?? ''
   return {
     session,
     onDisconnect,
-    identify,
+    identifyCaller,
     turns,
     memory,
     throttle,
-    unsupported,
+    unsupportedLog,
     refusedWrites: origin.refusedWrites,
     order,
     routes: origin.routes,
@@ -306,7 +322,7 @@ function contextOf(origin: Origin, { version, header }: RequestFrame): RequestCo
   }
 }
 
-interface Body {
+interface DecodedBody {
   /** A promise if the decoding goes on in later turns. */
   readonly message: unknown
   /** While the decoding is unfinished, the most elements that the request may have. */
@@ -314,13 +330,13 @@ interface Body {
   readonly reader: Reader
 }
 
-function decodeBody(request: RequestFrame, yielder: Yielder): Body {
+function decodeBody(request: RequestFrame, yielder: Yielder): DecodedBody {
   const { api, version, body } = request
   if (body.end < LONG_FRAME_BYTES) return decodeAtOnce(request, body)
   try {
-    const trial = new Reader(body.buffer, body.position, body.end)
-    trial.elementCountMax = FEW_ELEMENTS
-    return decodeAtOnce(request, trial)
+    const boundedReader = new Reader(body.buffer, body.position, body.end)
+    boundedReader.elementCountMax = SINGLE_STEP_ELEMENTS_MAX
+    return decodeAtOnce(request, boundedReader)
   } catch (error) {
     // It has more elements, or it is malformed. Decoding in steps tells which.
     if (!(error instanceof WireError)) throw error
@@ -330,23 +346,26 @@ function decodeBody(request: RequestFrame, yielder: Yielder): Body {
   return { message, elementCount, reader: body }
 }
 
-function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): Body {
+function decodeAtOnce({ api, version }: RequestFrame, reader: Reader): DecodedBody {
   const message = api.request.decode(reader, version)
   return { message, elementCount: reader.elementCount, reader }
 }
 
-type Handled = ReturnType<Handler<never>['handle']>
-type EncodedResponse = Exchange['response']
+type HandlerResult = ReturnType<Handler<never>['handle']>
+type EncodedResponse = StartedRequest['response']
 
 /**
  * Handles an undecodable request by closing the connection, except for ApiVersions. A newer client
  * must be able to learn our versions, so it gets a version 0 response that lists only the range of
  * ApiVersions itself (KIP-511).
  */
-function refuse({ header, api, message }: Refusal, { session, refusedWrites }: Origin): Exchange {
+function rejectUndecodable(
+  { header, api, message }: Refusal,
+  { session, refusedWrites }: RequestOrigin,
+): StartedRequest {
   if (header === undefined) throw new WireError(message)
   if (header.apiKey === ProduceApi.key)
-    refusedWrites.noteUnsupported({ session, clientId: header.clientId }, message)
+    refusedWrites.recordUnsupportedVersion({ session, clientId: header.clientId }, message)
   if (api === undefined || api.key !== ApiVersionsRequest.key) {
     throw new UnsupportedRequest(header, message)
   }

@@ -6,7 +6,7 @@
  *
  * Either way the client does not know whether its records were stored, and retries.
  */
-export class LeaderInDoubt extends Error {
+export class LeadershipUnconfirmedError extends Error {
   constructor() {
     super('A write has timed out, and this node hears neither its followers nor the controller')
   }

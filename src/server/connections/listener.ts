@@ -10,19 +10,19 @@ import type { ListenerSecurity } from '../../security/index.ts'
 import { UnwritableError, WireError } from '../../wire/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
-import { LeaderInDoubt } from './leader-in-doubt.ts'
+import { LeadershipUnconfirmedError } from './leader-in-doubt.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
-import type { Admission, Caller } from '../admission/admission.ts'
+import type { Admission, CallerKind } from '../admission/admission.ts'
 import {
   OverflowConnections,
   OVERFLOW_CONNECTIONS_MAX,
   TooManyConnections,
 } from '../admission/overflow-connections.ts'
-import { FREE_REQUEST_BYTES } from '../admission/request-memory.ts'
+import { UNRESERVED_REQUEST_BYTES } from '../admission/request-memory.ts'
 import { UnsupportedRequest } from './unsupported-requests.ts'
-import type { UnsupportedLog } from './unsupported-requests.ts'
-import type { RateVerdict } from '../quotas/connection-rates.ts'
-import { WaitingConnections } from '../quotas/waiting-connections.ts'
+import type { UnsupportedRequestLog } from './unsupported-requests.ts'
+import type { ConnectionDelay } from '../quotas/connection-rates.ts'
+import { DelayedConnections } from '../quotas/waiting-connections.ts'
 import { Authenticator } from '../sasl/authenticator.ts'
 import { TlsHandshakes } from '../tls/tls-handshakes.ts'
 
@@ -33,7 +33,7 @@ import { TlsHandshakes } from '../tls/tls-handshakes.ts'
 const FRAME_MS_MAX = 30_000
 const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
 /** We do not read while a quota holds a request, so we cannot see whether its client has left. */
-const HELD_MS_MAX = 600_000
+const THROTTLED_MS_MAX = 600_000
 const SWEEP_MS = 1_000
 /**
  * A client that holds contended memory is disconnected if it transfers fewer than `PROGRESS_BYTES`
@@ -52,7 +52,7 @@ const STOP_POLL_MS = 2
 
 /** A client has held contended memory since its count of transferred bytes was `movedBytes`. */
 interface Stall {
-  readonly movedBytes: number
+  readonly transferredBytes: number
   /** Counted in sweeps, so that a pause of this node is not held against the client. */
   readonly sweeps: number
 }
@@ -63,9 +63,9 @@ export interface ListenerLimits {
   connectionsPerHostMax(host: string): number
   readonly idleMsMax: number
   /** Counts a new connection against the rate limits. Null: it is served at once. */
-  checkRate(host: string): RateVerdict | null
+  checkRate(host: string): ConnectionDelay | null
   /** True if other brokers connect here, and must get in when the listener is full. */
-  readonly hasPeers: boolean
+  readonly isSharedWithBrokers: boolean
 }
 
 export interface ListenerOptions {
@@ -78,10 +78,10 @@ export interface ListenerOptions {
   readonly io: Io
   readonly limits: ListenerLimits
   readonly admission: Admission
-  readonly isOfController: boolean
+  readonly isControllerListener: boolean
   readonly buffers: BufferPool
-  readonly unsupported: UnsupportedLog
-  readonly newStart: ClientConnectionOptions['newStart']
+  readonly unsupportedLog: UnsupportedRequestLog
+  readonly createRequestStarter: ClientConnectionOptions['createRequestStarter']
 }
 
 export class Listener {
@@ -94,15 +94,17 @@ export class Listener {
   readonly #overflow = new OverflowConnections()
   readonly #countByHost = new Map<string, number>()
   readonly #log: LogLimiter
-  readonly #waiting: WaitingConnections
-  #network: NetworkListener | null = null
+  readonly #delayedConnections: DelayedConnections
+  #serverSocket: NetworkListener | null = null
   #sweep: Timer | null = null
-  #holdsAppends = false
+  #areAppendsPaused = false
 
   constructor(options: ListenerOptions) {
     this.name = options.name
     this.#options = options
-    this.#waiting = new WaitingConnections(options.io.clock, (host) => this.#release(host))
+    this.#delayedConnections = new DelayedConnections(options.io.clock, (host) =>
+      this.#decrementHostCount(host),
+    )
     this.#log = new LogLimiter(options.io.telemetry, options.io.clock)
     const { protocol, tls } = options.security
     this.handshakes =
@@ -113,35 +115,37 @@ export class Listener {
         tls,
         onSecure: (connection, principal, acceptedMs) =>
           this.#serve(connection, principal, acceptedMs),
-        onClosed: (host) => this.#release(host),
+        onClosed: (host) => this.#decrementHostCount(host),
       })
   }
 
   /** The bound port; 0 before {@link open}. */
   get port(): number {
-    return this.#network?.port ?? 0
+    return this.#serverSocket?.port ?? 0
   }
 
   /** Clients on other machines cannot connect. */
   get isLocal(): boolean {
-    return this.#network?.isLocal ?? false
+    return this.#serverSocket?.isLocal ?? false
   }
 
   get connectionCount(): number {
-    return this.#clients.size + this.#waiting.count + (this.handshakes?.pendingCount ?? 0)
+    return (
+      this.#clients.size + this.#delayedConnections.count + (this.handshakes?.pendingCount ?? 0)
+    )
   }
 
   /** Notes who has sent a request. Throws WireError if the connection must close. */
-  identify(client: ClientConnection, caller: Caller): void {
-    client.identify(caller)
-    this.#overflow.identify(client, caller)
+  identifyCaller(client: ClientConnection, caller: CallerKind): void {
+    client.identifyCaller(caller)
+    this.#overflow.identifyCaller(client, caller)
   }
 
   /** Binds the address. Rejects with NetworkError. */
   async open(): Promise<void> {
     const { host, port, io } = this.#options
     const { handshakes } = this
-    this.#network = await (handshakes === null
+    this.#serverSocket = await (handshakes === null
       ? io.network.listen({ host, port }, (connection) => {
           if (this.#admit(connection))
             this.#applyRateLimit(connection, () => this.#serve(connection, null))
@@ -156,40 +160,40 @@ export class Listener {
    * Stops starting requests that append records. Resolves when those in flight have their
    * responses.
    */
-  async holdAppends(): Promise<void> {
-    this.#setHoldsAppends(true)
+  async pauseAppends(): Promise<void> {
+    this.#setAppendsPaused(true)
     await this.#waitWhile((client) => client.isAppending, DRAIN_TIMEOUT_MS)
   }
 
   resumeAppends(): void {
-    this.#setHoldsAppends(false)
+    this.#setAppendsPaused(false)
   }
 
-  #setHoldsAppends(isHeld: boolean): void {
-    this.#holdsAppends = isHeld
-    for (const client of this.#clients.keys()) client.holdAppends(isHeld)
+  #setAppendsPaused(isPaused: boolean): void {
+    this.#areAppendsPaused = isPaused
+    for (const client of this.#clients.keys()) client.setAppendsPaused(isPaused)
   }
 
   /**
    * Stops accepting and closes all connections.
    *
-   * @param drains if true, clients first get the responses to the requests that have started
+   * @param shouldDrain if true, clients first get the responses to the requests that have started
    */
-  async close(drains: boolean): Promise<void> {
+  async close(shouldDrain: boolean): Promise<void> {
     this.#sweep?.cancel()
     this.#sweep = null
-    const closed = this.#network?.close()
-    this.#waiting.close()
+    const closed = this.#serverSocket?.close()
+    this.#delayedConnections.close()
     this.handshakes?.close()
-    if (drains) await this.#drain()
+    if (shouldDrain) await this.#drain()
     for (const client of this.#clients.keys()) client.destroy()
     await closed
   }
 
   async #drain(): Promise<void> {
     const { clock } = this.#options.io
-    for (const client of this.#clients.keys()) client.stop()
-    await this.#waitWhile((client) => client.isBusy, DRAIN_TIMEOUT_MS)
+    for (const client of this.#clients.keys()) client.drain()
+    await this.#waitWhile((client) => client.hasRequestsInFlight, DRAIN_TIMEOUT_MS)
     await this.#waitWhile(
       ({ lastActiveMs }) => clock.monotonicMs() - lastActiveMs < LINGER_MS_MAX,
       LINGER_MS_MAX,
@@ -198,12 +202,12 @@ export class Listener {
 
   /** Resolves when `isWaitedFor` holds for no client, or after `waitMs`. */
   async #waitWhile(
-    isWaitedFor: (client: ClientConnection) => boolean,
+    isPending: (client: ClientConnection) => boolean,
     waitMs: number,
   ): Promise<void> {
     const { clock } = this.#options.io
-    const endMs = clock.monotonicMs() + waitMs
-    while (clock.monotonicMs() < endMs && [...this.#clients.keys()].some(isWaitedFor)) {
+    const deadlineMs = clock.monotonicMs() + waitMs
+    while (clock.monotonicMs() < deadlineMs && [...this.#clients.keys()].some(isPending)) {
       await sleep(clock, STOP_POLL_MS)
     }
   }
@@ -212,16 +216,17 @@ export class Listener {
   #admit(connection: Connection | TlsPeer): boolean {
     const { limits } = this.#options
     const host = connection.remoteHost
-    const ofHost = this.#countByHost.get(host) ?? 0
+    const hostCount = this.#countByHost.get(host) ?? 0
     const mayOverflow =
-      limits.hasPeers && this.connectionCount - this.#clients.size < OVERFLOW_CONNECTIONS_MAX
-    const whyFull = mayOverflow ? null : this.#whyFull(connection, this.connectionCount)
-    if (whyFull !== null) {
-      this.#refuse(host, whyFull)
-    } else if (ofHost >= limits.connectionsPerHostMax(host)) {
-      this.#logRefusal(host, `${ofHost} from there, see max.connections.per.ip`)
+      limits.isSharedWithBrokers &&
+      this.connectionCount - this.#clients.size < OVERFLOW_CONNECTIONS_MAX
+    const exceededLimit = mayOverflow ? null : this.#exceededLimit(connection, this.connectionCount)
+    if (exceededLimit !== null) {
+      this.#refuse(host, exceededLimit)
+    } else if (hostCount >= limits.connectionsPerHostMax(host)) {
+      this.#logRefusal(host, `${hostCount} from there, see max.connections.per.ip`)
     } else {
-      this.#countByHost.set(host, ofHost + 1)
+      this.#countByHost.set(host, hostCount + 1)
       return true
     }
     connection.destroy()
@@ -229,13 +234,13 @@ export class Listener {
   }
 
   /** The limit that keeps a client out if `count` others are connected, or null. */
-  #whyFull({ isOnReserve }: Connection | TlsPeer, count: number): string | null {
-    const { limits, isOfController } = this.#options
-    if (isOnReserve === true && !isOfController) {
+  #exceededLimit({ usesReservedFd }: Connection | TlsPeer, count: number): string | null {
+    const { limits, isControllerListener } = this.#options
+    if (usesReservedFd === true && !isControllerListener) {
       return 'the remaining descriptors are kept for nodes, health checks and files, see ulimit -n'
     }
-    const stayingCount = count - this.#overflow.count
-    return stayingCount >= limits.connectionsMax ? `${stayingCount}, see max.connections` : null
+    const regularCount = count - this.#overflow.count
+    return regularCount >= limits.connectionsMax ? `${regularCount}, see max.connections` : null
   }
 
   #refuse(host: string, limit: string): void {
@@ -251,11 +256,11 @@ export class Listener {
   /** Calls `serve` when the rate limits allow it, unless they close the connection. */
   #applyRateLimit(peer: Connection | TlsPeer, serve: () => void): void {
     const host = peer.remoteHost
-    const verdict = this.#options.limits.checkRate(host)
-    if (verdict === null) return serve()
-    this.#waiting.add(peer, verdict, serve)
-    if (verdict.refusedBy === null) return
-    const message = `Cannot accept a connection from ${host}: connections are opened too fast (see ${verdict.refusedBy})`
+    const delay = this.#options.limits.checkRate(host)
+    if (delay === null) return serve()
+    this.#delayedConnections.add(peer, delay, serve)
+    if (delay.exceededLimit === null) return
+    const message = `Cannot accept a connection from ${host}: connections are opened too fast (see ${delay.exceededLimit})`
     this.#log.log('warn', 'connection.throttled', message, { host })
   }
 
@@ -267,19 +272,20 @@ export class Listener {
     const client = new ClientConnection({
       connection,
       session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
-      authenticate: sasl && ((it) => new Authenticator(sasl, io.clock, it, anonymous, acceptedMs)),
+      authenticate:
+        sasl && ((accepted) => new Authenticator(sasl, io.clock, accepted, anonymous, acceptedMs)),
       clock: io.clock,
       admission,
-      isToController: this.#options.isOfController,
+      isControllerListener: this.#options.isControllerListener,
       buffers,
       frameBytesMax: limits.frameBytesMax,
-      newStart: this.#options.newStart,
-      onProblem: (it, problem) => this.#onProblem(it, problem),
-      onClosed: (it) => this.#onClosed(it),
+      createRequestStarter: this.#options.createRequestStarter,
+      onProblem: (accepted, problem) => this.#onProblem(accepted, problem),
+      onClosed: (accepted) => this.#onClosed(accepted),
     })
-    if (limits.hasPeers && this.#whyFull(connection, this.#clients.size) !== null)
+    if (limits.isSharedWithBrokers && this.#exceededLimit(connection, this.#clients.size) !== null)
       this.#overflow.add(client)
-    if (this.#holdsAppends) client.holdAppends(true)
+    if (this.#areAppendsPaused) client.setAppendsPaused(true)
     this.#clients.set(client, null)
   }
 
@@ -290,19 +296,19 @@ export class Listener {
         'the rest is kept for brokers; see max.connections and ulimit -n',
       )
     if (problem instanceof UnsupportedRequest) {
-      return this.#options.unsupported.note(client.session, problem.header, problem.message)
+      return this.#options.unsupportedLog.warn(client.session, problem.header, problem.message)
     }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
-    if (problem instanceof LeaderInDoubt)
+    if (problem instanceof LeadershipUnconfirmedError)
       return this.#log.log('info', 'connection.leader_in_doubt', message, { listener: this.name })
     const isBadInput = problem instanceof WireError && !(problem instanceof UnwritableError)
     if (problem instanceof Error && !isBadInput) {
       const { stack = '' } = problem
       // This is our bug. Limit the log rate per source location, so one bug cannot hide another.
-      const place = stack.split('\n').slice(1, 3).join()
+      const throwSite = stack.split('\n').slice(1, 3).join()
       const fields = { listener: this.name, stack }
-      this.#log.log('error', 'request.failed', message, fields, `request.failed${place}`)
+      this.#log.log('error', 'request.failed', message, fields, `request.failed${throwSite}`)
       return
     }
     const kind = problem instanceof Error ? problem.name : problem.kind
@@ -314,15 +320,15 @@ export class Listener {
     this.#overflow.delete(client)
     // A handshake that led to no login counts like a failed one.
     if (this.#options.security.protocol === 'SASL_SSL' && client.session.proof === 'none') {
-      this.handshakes?.pacer.charge(client.remoteHost)
+      this.handshakes?.rateLimiter.charge(client.remoteHost)
     }
-    this.#release(client.remoteHost)
+    this.#decrementHostCount(client.remoteHost)
   }
 
-  #release(host: string): void {
-    const left = (this.#countByHost.get(host) ?? 1) - 1
-    if (left === 0) this.#countByHost.delete(host)
-    else this.#countByHost.set(host, left)
+  #decrementHostCount(host: string): void {
+    const remainingCount = (this.#countByHost.get(host) ?? 1) - 1
+    if (remainingCount === 0) this.#countByHost.delete(host)
+    else this.#countByHost.set(host, remainingCount)
   }
 
   #scheduleSweep(): void {
@@ -332,12 +338,12 @@ export class Listener {
       for (const [client, stallBefore] of this.#clients) {
         const { awaitedResource } = client
         if (awaitedResource !== null) this.#options.admission.saturation.record(awaitedResource)
-        const stall = stallOf(client, stallBefore)
+        const stall = updateStall(client, stallBefore)
         const reason = this.#evictionReason(client, now, stall)
         if (reason !== null) this.#evict(client, reason)
         else if (stall !== stallBefore) this.#clients.set(client, stall)
       }
-      this.handshakes?.pacer.prune()
+      this.handshakes?.rateLimiter.prune()
       this.#scheduleSweep()
     })
   }
@@ -354,13 +360,13 @@ export class Listener {
       }
     }
     if (stall !== null && stall.sweeps >= STALL_SWEEPS_MAX) {
-      return `it stands still while others wait for the ${client.withheldBytes} bytes that it holds`
+      return `it stands still while others wait for the ${client.contendedBytesHeldByClient} bytes that it holds`
     }
-    if (client.throttle.isHolding) {
-      const isAbandoned = now - client.lastActiveMs > HELD_MS_MAX
-      return isAbandoned ? `a quota has held its request for ${HELD_MS_MAX} ms` : null
+    if (client.throttle.isDelayingRequest) {
+      const isAbandoned = now - client.lastActiveMs > THROTTLED_MS_MAX
+      return isAbandoned ? `a quota has held its request for ${THROTTLED_MS_MAX} ms` : null
     }
-    if (client.throttle.isDelayed) client.lastActiveMs = now
+    if (client.throttle.hasActiveDelay) client.lastActiveMs = now
     return now - client.lastActiveMs > limits.idleMsMax ? '' : null
   }
 
@@ -374,12 +380,12 @@ export class Listener {
   }
 }
 
-function stallOf(
-  { withheldBytes, movedBytes }: ClientConnection,
+function updateStall(
+  { contendedBytesHeldByClient, transferredBytes }: ClientConnection,
   before: Stall | null,
 ): Stall | null {
-  if (withheldBytes <= FREE_REQUEST_BYTES) return null
-  if (before === null || movedBytes - before.movedBytes >= PROGRESS_BYTES)
-    return { movedBytes, sweeps: 0 }
+  if (contendedBytesHeldByClient <= UNRESERVED_REQUEST_BYTES) return null
+  if (before === null || transferredBytes - before.transferredBytes >= PROGRESS_BYTES)
+    return { transferredBytes, sweeps: 0 }
   return { ...before, sweeps: before.sweeps + 1 }
 }

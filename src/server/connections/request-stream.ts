@@ -8,7 +8,7 @@ import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Admission } from '../admission/admission.ts'
 import { BULK_READ_BYTES } from '../admission/bulk-reads.ts'
-import { FREE_REQUEST_BYTES } from '../admission/request-memory.ts'
+import { UNRESERVED_REQUEST_BYTES } from '../admission/request-memory.ts'
 
 /**
  * A bulk read into a longer frame would save few system calls, and would copy the frame's start
@@ -35,8 +35,8 @@ export class RequestStream {
   readonly #onFrame = (frame: Buffer): void => void this.frames.push(frame)
   #frameStartedMs = 0
   #isPaused = false
-  #pausedMs = 0
-  #readBytesMax = FREE_REQUEST_BYTES
+  #pausedAtMs = 0
+  #readBytesMax = UNRESERVED_REQUEST_BYTES
   /**
    * The permit for bulk reads. The stream keeps it until none of the requests that were read with
    * it is waiting.
@@ -46,7 +46,7 @@ export class RequestStream {
 
   constructor(options: StreamOptions) {
     this.#options = options
-    this.reader = new FrameReader(options.frameBytesMax, options.buffers, FREE_REQUEST_BYTES)
+    this.reader = new FrameReader(options.frameBytesMax, options.buffers, UNRESERVED_REQUEST_BYTES)
   }
 
   get isPaused(): boolean {
@@ -59,12 +59,12 @@ export class RequestStream {
   }
 
   /** True while an incomplete frame has reached the size beyond which it needs a reservation. */
-  get isGrowing(): boolean {
-    return this.reader.isInsideFrame && this.reader.frameBytes >= FREE_REQUEST_BYTES
+  get isReceivingLargeFrame(): boolean {
+    return this.reader.isInsideFrame && this.reader.frameBytes >= UNRESERVED_REQUEST_BYTES
   }
 
   /** Applies the memory limits for a client that is logging in, or the usual ones for null. */
-  limitFrames(sizeBytesMax: number | null): void {
+  setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
     this.reader.spareBytesMax = sizeBytesMax === null ? Infinity : LOGIN_SPARE_BYTES
   }
@@ -80,18 +80,21 @@ export class RequestStream {
   }
 
   /** Call it after each read, when the requests that could start have started. */
-  limitNextRead(lastBytes: number, isLoggingIn: boolean): void {
+  limitNextRead(lastReadBytes: number, isLoggingIn: boolean): void {
     const { frameLength, frameBytes } = this.reader
     const permits = this.#options.admission.bulkReads
     // A full read has probably left more behind.
-    const isPipelining = lastBytes >= this.#readBytesMax && frameLength <= SHORT_FRAME_BYTES
-    const isUseful = isPipelining && !isLoggingIn && !this.#isPaused && permits.areUseful
-    this.#readsInBulk = isUseful && (this.#hasPermit ||= permits.tryAcquire())
+    const isPipelining = lastReadBytes >= this.#readBytesMax && frameLength <= SHORT_FRAME_BYTES
+    const wantsBulkRead =
+      isPipelining && !isLoggingIn && !this.#isPaused && permits.hasMemoryForBulkRead
+    this.#readsInBulk = wantsBulkRead && (this.#hasPermit ||= permits.tryAcquire())
     if (!this.#readsInBulk && !this.#isPaused) this.releasePermit()
     // The rest of a large frame is read only once it has a reservation. What follows it has none
     // yet.
-    const restBytes = this.isGrowing ? frameLength - frameBytes : 0
-    this.#readBytesMax = this.#readsInBulk ? BULK_READ_BYTES : restBytes + FREE_REQUEST_BYTES
+    const remainingFrameBytes = this.isReceivingLargeFrame ? frameLength - frameBytes : 0
+    this.#readBytesMax = this.#readsInBulk
+      ? BULK_READ_BYTES
+      : remainingFrameBytes + UNRESERVED_REQUEST_BYTES
     this.#options.connection.limitReads?.(this.#readBytesMax)
   }
 
@@ -100,11 +103,11 @@ export class RequestStream {
     const { clock, connection } = this.#options
     this.#isPaused = isPaused
     if (isPaused) {
-      this.#pausedMs = clock.monotonicMs()
+      this.#pausedAtMs = clock.monotonicMs()
       return connection.pause()
     }
     // Time spent paused does not count against the client's deadline for the frame.
-    this.#frameStartedMs += clock.monotonicMs() - this.#pausedMs
+    this.#frameStartedMs += clock.monotonicMs() - this.#pausedAtMs
     if (!this.#readsInBulk) this.releasePermit()
     connection.resume()
   }

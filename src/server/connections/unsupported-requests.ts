@@ -29,7 +29,7 @@ export class UnsupportedRequest extends WireError {
   }
 }
 
-export class UnsupportedLog {
+export class UnsupportedRequestLog {
   readonly #limiter: LogLimiter
 
   constructor({ telemetry, clock }: Io) {
@@ -37,17 +37,21 @@ export class UnsupportedLog {
   }
 
   /** Writes at most one line a minute for each address and client id. */
-  note({ listenerName: listener, clientHost: host }: Session, header: Header, why: string): void {
-    const clientId = shortId(header)
+  warn(
+    { listenerName: listener, clientHost: host }: Session,
+    header: Header,
+    reason: string,
+  ): void {
+    const clientId = truncatedClientId(header)
     const { apiKey } = header
     const api = (apis.get(apiKey) ?? ownApis.get(apiKey))?.name ?? String(apiKey)
-    const message = `Refused the client ${JSON.stringify(clientId)} at ${host}: ${why}`
+    const message = `Refused the client ${JSON.stringify(clientId)} at ${host}: ${reason}`
     const fields = { clientId, host, listener, api, version: header.apiVersion }
     this.#limiter.log('warn', 'request.unsupported', message, fields, `${host} ${clientId}`)
   }
 }
 
 /** A copy, because a slice would keep the whole id in memory. */
-function shortId({ clientId }: Header): string {
+function truncatedClientId({ clientId }: Header): string {
   return Buffer.from(clientId ?? '').toString('utf8', 0, CLIENT_ID_BYTES_MAX)
 }

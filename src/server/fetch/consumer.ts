@@ -1,12 +1,12 @@
 /** Reads for a consumer: up to the high watermark or the last stable offset, on any replica. */
-import { findPartition, forClients } from '../../leading/index.ts'
-import type { FoundPartition } from '../../leading/index.ts'
+import { findPartition, hideIfRestoring } from '../../leading/index.ts'
+import type { PartitionOrError } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { emptyFetch, failedFetch, storageError } from '../../replication/index.ts'
 import type { FetchOutcome, FetchTarget, Partition } from '../../replication/index.ts'
 import { READ_COMMITTED, topicRefOf } from './request.ts'
-import { specFor } from './state.ts'
-import type { Fetch, Read, Reader } from './state.ts'
+import { prepareReadSpec } from './state.ts'
+import type { FetchState, PartitionRead, FetchStrategy } from './state.ts'
 
 type Outcome = FetchOutcome | Promise<FetchOutcome>
 
@@ -19,29 +19,37 @@ const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
 /** The nodes and their consoles also fetch as consumers do. This name only chooses a counter, and gives no right. */
 const INTERNAL_CLIENT_ID = /^(broker-\d+-(backup|fetcher)|highwater-console)$/
 
-export const consumer: Reader = {
-  find: ({ broker, context: { apiVersion, useGate } }, target) =>
-    findPartition(broker, topicRefOf(target, apiVersion), target.partition, useGate),
+export const consumerStrategy: FetchStrategy = {
+  findPartition: ({ broker, context: { apiVersion, authorizeTopic } }, target) =>
+    findPartition(broker, topicRefOf(target, apiVersion), target.partition, authorizeTopic),
 
-  read(fetch, read, led) {
+  read(fetch, read, leaderOrError) {
     const { target } = read
-    const found = led === NOT_LEADER_OR_FOLLOWER ? followed(fetch, target) : led
-    if (typeof found === 'number') return failedFetch(found)
-    read.recovery = fetch.hasWaited ? null : found.awaitRecovery(fetch.broker.io.clock)
+    const partitionOrError =
+      leaderOrError === NOT_LEADER_OR_FOLLOWER ? findFollowerReplica(fetch, target) : leaderOrError
+    if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
+    read.recovery = fetch.hasWaited ? null : partitionOrError.awaitRecovery(fetch.broker.io.clock)
     if (read.recovery !== null) return failedFetch(OFFSET_NOT_AVAILABLE)
     try {
-      read.begin(found, found.replica.consumerFetches, found.highWatermark)
-      read.preferredReplica = preferredReplica(fetch, found, target)
-      if (read.preferredReplica >= 0) return emptyFetch(found.replica)
-      const outcome = found.fetch(specFor(fetch, read, target.fetchOffset < read.seenEnd))
-      if (!(outcome instanceof Promise)) return checkEnd(fetch, target, found, outcome)
-      return outcome.then((late) => checkEnd(fetch, target, found, late))
+      read.begin(
+        partitionOrError,
+        partitionOrError.replica.consumerFetches,
+        partitionOrError.highWatermark,
+      )
+      read.preferredReplica = preferredReplica(fetch, partitionOrError, target)
+      if (read.preferredReplica >= 0) return emptyFetch(partitionOrError.replica)
+      const outcome = partitionOrError.fetch(
+        prepareReadSpec(fetch, read, target.fetchOffset < read.endOffsetAtRead),
+      )
+      if (!(outcome instanceof Promise))
+        return validateEmptyFetch(fetch, target, partitionOrError, outcome)
+      return outcome.then((result) => validateEmptyFetch(fetch, target, partitionOrError, result))
     } catch (error) {
       return storageError(error)
     }
   },
 
-  isDue: (partition, seenEnd) => partition.highWatermark > seenEnd,
+  hasNewData: (partition, endOffsetAtRead) => partition.highWatermark > endOffsetAtRead,
   isUpToDate,
   waitMs: ({ request }) => request.maxWaitMs,
 
@@ -61,18 +69,30 @@ export const consumer: Reader = {
  * Without the controller's lease, leadership may become uncertain at any moment, and the next read
  * has to report that.
  */
-function isUpToDate(fetch: Fetch, { isQuiet, target, outcome }: Read): boolean {
-  return isQuiet && isAtEnd(fetch, target, outcome) && fetch.broker.partitions.hasControllerLease
+function isUpToDate(
+  fetch: FetchState,
+  { isEmptyAndUnchanged, target, outcome }: PartitionRead,
+): boolean {
+  return (
+    isEmptyAndUnchanged &&
+    isAtEnd(fetch, target, outcome) &&
+    fetch.broker.partitions.hasControllerLease
+  )
 }
 
 /** The local follower replica, if the consumer's version may read from one. */
-function followed({ broker, context }: Fetch, target: FetchTarget): FoundPartition {
+function findFollowerReplica(
+  { broker, context }: FetchState,
+  target: FetchTarget,
+): PartitionOrError {
   if (context.apiVersion < ANY_REPLICA_SINCE) return NOT_LEADER_OR_FOLLOWER
   const { topicId, topic, partition } = target
-  return forClients(broker.partitions.followed(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER)
+  return hideIfRestoring(
+    broker.partitions.followed(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER,
+  )
 }
 
-function preferredReplica(fetch: Fetch, partition: Partition, target: FetchTarget): number {
+function preferredReplica(fetch: FetchState, partition: Partition, target: FetchTarget): number {
   const { broker, request } = fetch
   // Followers copy the recovering leader's high watermark, and would report it as the end of the
   // partition.
@@ -88,37 +108,46 @@ function preferredReplica(fetch: Fetch, partition: Partition, target: FetchTarge
  * partition, and resets its offset after OFFSET_OUT_OF_RANGE. So a replica may report either only
  * if it is sure of it.
  */
-function checkEnd(
-  fetch: Fetch,
+function validateEmptyFetch(
+  fetch: FetchState,
   target: FetchTarget,
-  from: Partition,
-  found: FetchOutcome,
+  partition: Partition,
+  outcome: FetchOutcome,
 ): Outcome {
-  if (found.records.length > 0) return found
-  const isEnd = isAtEnd(fetch, target, found)
-  if (isEnd && from.isEndUnknown) return failedFetch(OFFSET_NOT_AVAILABLE)
-  const { leader } = from
-  const makesJump = found.errorCode === OFFSET_OUT_OF_RANGE || found.divergingEpoch !== null
-  if (!makesJump && (!isEnd || leader !== null)) return found
+  if (outcome.records.length > 0) return outcome
+  const isAtEndOffset = isAtEnd(fetch, target, outcome)
+  if (isAtEndOffset && partition.isEndUnknown) return failedFetch(OFFSET_NOT_AVAILABLE)
+  const { leader } = partition
+  const resetsPosition =
+    outcome.errorCode === OFFSET_OUT_OF_RANGE || outcome.divergingEpoch !== null
+  if (!resetsPosition && (!isAtEndOffset || leader !== null)) return outcome
   const { broker } = fetch
-  const foundIf = (knows: boolean) => (knows ? found : failedFetch(NOT_LEADER_OR_FOLLOWER))
+  const outcomeIf = (isAuthoritative: boolean) =>
+    isAuthoritative ? outcome : failedFetch(NOT_LEADER_OR_FOLLOWER)
   if (leader === null) {
-    const isr = broker.image().topics.byId(from.topicId)?.partitions[from.index]?.isr ?? []
+    const isr =
+      broker.image().topics.byId(partition.topicId)?.partitions[partition.index]?.isr ?? []
     // A consumer that sends no leader epoch may mistake this follower for the leader, and trust its
     // offsets.
-    return foundIf(isr.includes(broker.nodeId) && (isEnd || target.currentLeaderEpoch !== -1))
+    return outcomeIf(
+      isr.includes(broker.nodeId) && (isAtEndOffset || target.currentLeaderEpoch !== -1),
+    )
   }
-  if (target.fetchOffset < from.log.logStart) return found
+  if (target.fetchOffset < partition.log.logStart) return outcome
   // The consumer may have its position from a newer leader, of which this one has not heard.
   const nowMs = broker.io.clock.monotonicMs()
-  fetch.confirmEndMs ??= nowMs + CONFIRM_MS_MAX
-  const isConfirmed = leader.lease.confirm(Math.max(0, fetch.confirmEndMs - nowMs))
-  return isConfirmed instanceof Promise ? isConfirmed.then(foundIf) : foundIf(isConfirmed)
+  fetch.confirmDeadlineMs ??= nowMs + CONFIRM_MS_MAX
+  const isConfirmed = leader.lease.confirm(Math.max(0, fetch.confirmDeadlineMs - nowMs))
+  return isConfirmed instanceof Promise ? isConfirmed.then(outcomeIf) : outcomeIf(isConfirmed)
 }
 
 /** True if the consumer has all that it may read. */
-function isAtEnd({ request }: Fetch, { fetchOffset }: FetchTarget, found: FetchOutcome): boolean {
+function isAtEnd(
+  { request }: FetchState,
+  { fetchOffset }: FetchTarget,
+  outcome: FetchOutcome,
+): boolean {
   const end =
-    request.isolationLevel === READ_COMMITTED ? found.lastStableOffset : found.highWatermark
-  return found.errorCode === 0 && found.divergingEpoch === null && fetchOffset >= end
+    request.isolationLevel === READ_COMMITTED ? outcome.lastStableOffset : outcome.highWatermark
+  return outcome.errorCode === 0 && outcome.divergingEpoch === null && fetchOffset >= end
 }

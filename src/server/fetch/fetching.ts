@@ -8,10 +8,10 @@ import { errorCodes } from '../../protocol/index.ts'
 import { awaitBytes } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome } from '../../replication/index.ts'
 import { READ_COMMITTED } from './request.ts'
-import { responseOf } from './response.ts'
+import { buildFetchResponse } from './response.ts'
 import type { Response } from './response.ts'
-import { Read } from './state.ts'
-import type { Fetch } from './state.ts'
+import { PartitionRead } from './state.ts'
+import type { FetchState } from './state.ts'
 
 type FetchResult = Response | Promise<Response>
 
@@ -22,29 +22,31 @@ type FetchResult = Response | Promise<Response>
 const EMPTY_READS_PER_STEP = 16
 
 /** Reads the partitions from the index `first` on, and then responds or waits. */
-export function readFrom(fetch: Fetch, first: number): FetchResult {
-  const { reads, reader, yielder } = fetch
-  for (let index = first, emptyCount = 0; index < reads.length; index++) {
-    const read = reads[index] as Read
-    if (fetch.context.memory.isClosed) return abandon(fetch)
+export function readPartitionsFrom(fetch: FetchState, startIndex: number): FetchResult {
+  const { reads, strategy, yielder } = fetch
+  for (let index = startIndex, emptyCount = 0; index < reads.length; index++) {
+    const read = reads[index] as PartitionRead
+    if (fetch.context.memory.isConnectionClosed) return emptyResponse(fetch)
     // A partition that has not changed during the wait keeps its outcome.
     if (read.partition !== null) continue
     const isNewStep = emptyCount % EMPTY_READS_PER_STEP === 0
     if (isNewStep && !yielder.hasTimeLeft())
-      return yielder.yield().then(() => readFrom(fetch, index))
-    const found = reader.find(fetch, read.target)
+      return yielder.yield().then(() => readPartitionsFrom(fetch, index))
+    const partitionOrError = strategy.findPartition(fetch, read.target)
     const outcome =
-      found instanceof Promise
-        ? found.then((opened) => reader.read(fetch, read, opened))
-        : reader.read(fetch, read, found)
+      partitionOrError instanceof Promise
+        ? partitionOrError.then((opened) => strategy.read(fetch, read, opened))
+        : strategy.read(fetch, read, partitionOrError)
     if (outcome instanceof Promise) {
-      return outcome.then((late) => storeOutcome(fetch, index, late) ?? readFrom(fetch, index + 1))
+      return outcome.then(
+        (result) => storeOutcome(fetch, index, result) ?? readPartitionsFrom(fetch, index + 1),
+      )
     }
     const retry = storeOutcome(fetch, index, outcome)
     if (retry !== null) return retry
     emptyCount = outcome.records.length > 0 ? 0 : emptyCount + 1
   }
-  return fetch.hasWaited ? responseOf(fetch) : respondOrWait(fetch)
+  return fetch.hasWaited ? buildFetchResponse(fetch) : respondOrWait(fetch)
 }
 
 /**
@@ -52,59 +54,63 @@ export function readFrom(fetch: Fetch, first: number): FetchResult {
  * for the memory instead and resumes reading at this partition.
  */
 function storeOutcome(
-  fetch: Fetch,
+  fetch: FetchState,
   index: number,
   outcome: FetchOutcome,
 ): Promise<Response> | null {
   const { memory } = fetch.context
-  const read = fetch.reads[index] as Read
+  const read = fetch.reads[index] as PartitionRead
   if (outcome.neededBytes !== undefined) {
-    fetch.reads[index] = new Read(read.target)
-    return memory.reserveBatch(outcome.neededBytes).then(() => readFrom(fetch, index))
+    fetch.reads[index] = new PartitionRead(read.target)
+    return memory
+      .reserveFirstBatch(outcome.neededBytes)
+      .then(() => readPartitionsFrom(fetch, index))
   }
   read.outcome = outcome
-  memory.hold(outcome.records)
+  memory.holdRecords(outcome.records)
   fetch.readBytes += outcome.records.length
   return null
 }
 
-function respondOrWait(fetch: Fetch): FetchResult {
-  const { broker, request, context, reads, reader, readBytes } = fetch
+function respondOrWait(fetch: FetchState): FetchResult {
+  const { broker, request, context, reads, strategy, readBytes } = fetch
   if (reads.some(({ recovery }) => recovery !== null)) {
     // Wait for all new leaders together, so that their flushes overlap.
     const recoveries = reads.flatMap(({ recovery }) => recovery ?? [])
     dropRecords(fetch)
     return Promise.all(recoveries).then(() => readAgain(fetch))
   }
-  if (!shouldWait(fetch)) return responseOf(fetch)
+  if (!shouldWait(fetch)) return buildFetchResponse(fetch)
   const session = fetch.plan.partitions
-  const lists: DataWaiters[] = session === null ? [] : [session.waiters]
+  const waiterLists: DataWaiters[] = session === null ? [] : [session.waiters]
   // Records may have arrived during the disk reads, before we listened for them.
-  let isDue = session?.hasChanged === true
-  for (const { partition, waiters, seenEnd } of reads) {
-    isDue ||= partition?.isUsable === true && reader.isDue(partition, seenEnd)
-    if (waiters !== null) lists.push(waiters)
+  let hasNewData = session?.hasChanged === true
+  for (const { partition, waiters, endOffsetAtRead } of reads) {
+    hasNewData ||= partition?.isUsable === true && strategy.hasNewData(partition, endOffsetAtRead)
+    if (waiters !== null) waiterLists.push(waiters)
   }
   dropRecords(fetch)
   fetch.hasWaited = true
-  if (isDue) return readAgain(fetch)
+  if (hasNewData) return readAgain(fetch)
   const isReadCommitted = request.isolationLevel === READ_COMMITTED
-  const wanted = { minBytes: request.minBytes - readBytes, isReadCommitted }
-  const woken = awaitBytes(
+  const threshold = { minBytes: request.minBytes - readBytes, isReadCommitted }
+  const delayedFetch = awaitBytes(
     broker.io.clock,
-    lists,
-    wanted,
-    reader.waitMs(fetch),
+    waiterLists,
+    threshold,
+    strategy.waitMs(fetch),
     context.onDisconnect,
   )
-  return woken.then((isWanted) => (isWanted ? readInTurn(fetch) : abandon(fetch)))
+  return delayedFetch.then((isStillConnected) =>
+    isStillConnected ? readAgainWhenScheduled(fetch) : emptyResponse(fetch),
+  )
 }
 
 /**
  * One append wakes all waiting fetches. They are spread over turns of the event loop, so that the
  * next append need not wait for all of them.
  */
-function readInTurn(fetch: Fetch): FetchResult {
+function readAgainWhenScheduled(fetch: FetchState): FetchResult {
   const { turns } = fetch.context
   if (turns.hasTimeLeft()) return readAgain(fetch)
   // Read inside the callback, so that the time counts before the next one is called.
@@ -116,54 +122,54 @@ function readInTurn(fetch: Fetch): FetchResult {
  * False if there are enough records, no more would fit, or an error, a diverging epoch or a
  * preferred replica must be returned at once.
  */
-function shouldWait({ request, plan, reads, readBytes }: Fetch): boolean {
+function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
   if (request.maxWaitMs <= 0 || readBytes >= request.minBytes) return false
-  let isReadable = (plan.partitions?.idleCount ?? 0) > 0
-  for (const { outcome, preferredReplica, lacksRoom } of reads) {
+  let hasKnownPartition = (plan.partitions?.idleCount ?? 0) > 0
+  for (const { outcome, preferredReplica, wasLimitedByMemory } of reads) {
     const { errorCode } = outcome
     // As in Kafka, an unknown partition does not end the wait: the client asks for it in every
     // fetch until it has newer metadata.
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
     if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) continue
-    isReadable = true
+    hasKnownPartition = true
     // The high watermark of a new leader may arrive during the wait.
     if (errorCode === errorCodes.OFFSET_NOT_AVAILABLE) continue
     if (errorCode !== 0 || outcome.divergingEpoch !== null || preferredReplica >= 0) return false
-    if (outcome.hasMore || (lacksRoom && readBytes > 0 && outcome.records.length === 0))
+    if (outcome.hasMore || (wasLimitedByMemory && readBytes > 0 && outcome.records.length === 0))
       return false
   }
-  return isReadable
+  return hasKnownPartition
 }
 
 /**
  * Frees the records read so far, because a request may wait for weeks. They are read again after
  * the wait.
  */
-function dropRecords(fetch: Fetch): void {
+function dropRecords(fetch: FetchState): void {
   if (fetch.readBytes > 0) resetReads(fetch, ({ outcome }) => outcome.records.length > 0)
   fetch.readBytes = 0
-  fetch.context.memory.drop()
+  fetch.context.memory.releaseAndRecycle()
 }
 
-function readAgain(fetch: Fetch): FetchResult {
-  const { broker, context, reader } = fetch
+function readAgain(fetch: FetchState): FetchResult {
+  const { broker, context, strategy } = fetch
   const session = fetch.plan.partitions
   // Newer metadata may have other leaders or ACLs.
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
   fetch.yielder = new Yielder(context.turns)
   session?.readAgain(context.session, broker.io.clock.monotonicMs())
-  if (session === null) resetReads(fetch, (read) => isNewImage || !reader.isUpToDate(fetch, read))
-  else fetch.reads = session.takeDue().map((target) => new Read(target))
-  return readFrom(fetch, 0)
+  if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
+  else fetch.reads = session.takeDue().map((target) => new PartitionRead(target))
+  return readPartitionsFrom(fetch, 0)
 }
 
 /** Discards the outdated reads, so that their partitions are read again. */
-function resetReads(fetch: Fetch, isOutdated: (read: Read) => boolean): void {
-  fetch.reads = fetch.reads.map((read) => (isOutdated(read) ? new Read(read.target) : read))
+function resetReads(fetch: FetchState, isStale: (read: PartitionRead) => boolean): void {
+  fetch.reads = fetch.reads.map((read) => (isStale(read) ? new PartitionRead(read.target) : read))
 }
 
 /** The client has disconnected. */
-function abandon({ plan }: Fetch): Response {
+function emptyResponse({ plan }: FetchState): Response {
   return { sessionId: plan.sessionId, responses: [] }
 }

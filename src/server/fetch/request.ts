@@ -29,20 +29,20 @@ export function fetchingReplica(request: Request, apiVersion: number): FetchingR
 }
 
 /** The partitions that the request names. */
-export function targetsOf(request: Request): FetchTarget[] {
+export function fetchTargetsOf(request: Request): FetchTarget[] {
   const targets: FetchTarget[] = []
   for (const { topic, topicId, partitions } of request.topics) {
-    for (const part of partitions) {
+    for (const requested of partitions) {
       // Copy field by field: a spread costs a microsecond, and there may be tens of thousands.
       targets.push({
         topic,
         topicId,
-        partition: part.partition,
-        currentLeaderEpoch: part.currentLeaderEpoch,
-        fetchOffset: part.fetchOffset,
-        lastFetchedEpoch: part.lastFetchedEpoch,
-        logStartOffset: part.logStartOffset,
-        partitionMaxBytes: part.partitionMaxBytes,
+        partition: requested.partition,
+        currentLeaderEpoch: requested.currentLeaderEpoch,
+        fetchOffset: requested.fetchOffset,
+        lastFetchedEpoch: requested.lastFetchedEpoch,
+        logStartOffset: requested.logStartOffset,
+        partitionMaxBytes: requested.partitionMaxBytes,
       })
     }
   }

@@ -5,14 +5,14 @@ import type { FetchResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
 import { topicRefOf } from './request.ts'
-import type { Fetch } from './state.ts'
+import type { FetchState } from './state.ts'
 
 export type Response = Draft<typeof FetchResponse>
 type PartitionResponse = Response['responses'][number]['partitions'][number]
 type TopicResponse = { topic: string; topicId: string; partitions: PartitionResponse[] }
 
-export function responseOf(fetch: Fetch): Response {
-  const { broker, context, reads, reader } = fetch
+export function buildFetchResponse(fetch: FetchState): Response {
+  const { broker, context, reads, strategy } = fetch
   const { apiVersion } = context
   const { sessionId, partitions: session, isFull } = fetch.plan
   const responses: TopicResponse[] = []
@@ -20,29 +20,30 @@ export function responseOf(fetch: Fetch): Response {
   let hints: LeaderHints | null = null
   for (const read of reads) {
     const { target, partition, outcome, preferredReplica } = read
-    const isNew = session?.mustIncludeInResponse(target, outcome, preferredReplica >= 0) ?? true
+    const hasChanged =
+      session?.mustIncludeInResponse(target, outcome, preferredReplica >= 0) ?? true
     if (partition !== null) {
       partition.traffic.fetches += 1
       // As in Kafka, a wrong offset or epoch and a failed log dir are expected, and no failures.
       if (outcome.errorCode === errorCodes.CORRUPT_MESSAGE) partition.traffic.failedFetches += 1
-      reader.onResponse(fetch, read, partition)
+      strategy.onResponse(fetch, read, partition)
     }
-    if (!isNew && !isFull) continue
+    if (!hasChanged && !isFull) continue
     const key = target.topicId === ZERO_UUID ? target.topic : target.topicId
-    let answer = byTopic.get(key)
-    if (answer === undefined) {
-      answer = { topic: target.topic, topicId: target.topicId, partitions: [] }
-      byTopic.set(key, answer)
-      responses.push(answer)
+    let topicResponse = byTopic.get(key)
+    if (topicResponse === undefined) {
+      topicResponse = { topic: target.topic, topicId: target.topicId, partitions: [] }
+      byTopic.set(key, topicResponse)
+      responses.push(topicResponse)
     }
     let currentLeader
     if (needsLeaderHint(outcome.errorCode)) {
       hints ??= new LeaderHints(broker, context.session.listenerName)
       currentLeader = hints.leaderOf(topicRefOf(target, apiVersion), target.partition)
     }
-    answer.partitions.push({
+    topicResponse.partitions.push({
       partitionIndex: target.partition,
-      errorCode: errorCodeFor(outcome.errorCode, apiVersion),
+      errorCode: downgradeErrorCode(outcome.errorCode, apiVersion),
       highWatermark: outcome.highWatermark,
       lastStableOffset: outcome.lastStableOffset,
       logStartOffset: outcome.logStart,
@@ -57,9 +58,9 @@ export function responseOf(fetch: Fetch): Response {
 }
 
 /** Older clients would not retry after an error that their version does not know. */
-function errorCodeFor(errorCode: number, apiVersion: number): number {
-  const isUnknown =
+function downgradeErrorCode(errorCode: number, apiVersion: number): number {
+  const isTooNew =
     (errorCode === errorCodes.KAFKA_STORAGE_ERROR && apiVersion < 6) ||
     (errorCode === errorCodes.OFFSET_NOT_AVAILABLE && apiVersion < 11)
-  return isUnknown ? errorCodes.NOT_LEADER_OR_FOLLOWER : errorCode
+  return isTooNew ? errorCodes.NOT_LEADER_OR_FOLLOWER : errorCode
 }

@@ -14,7 +14,7 @@ describe.each([
   ['IncrementalAlterConfigs', incrementalAlterConfigs, controllerRequests.incrementalAlterConfigs],
 ])('%s on a broker', (_name, handler, controllerRequest) => {
   it('forwards changes to the controller, and refuses those for other brokers', async () => {
-    const ask = vi.fn(
+    const submit = vi.fn(
       (
         _what: unknown,
         { resources }: { resources: ReadonlyArray<{ resourceType: number; resourceName: string }> },
@@ -27,7 +27,7 @@ describe.each([
     )
     const services = {
       nodeId: 1,
-      controller: { ask },
+      controller: { submit },
     } as unknown as Broker
     const names: Array<[number, string]> = [
       [TOPIC, '2'],
@@ -44,8 +44,8 @@ describe.each([
     const { responses } = (await handler.handle(services, request, {} as RequestContext)) as Draft<
       typeof AlterConfigsResponse
     >
-    expect(ask).toHaveBeenCalledOnce()
-    const [what, forwarded] = ask.mock.calls[0] ?? []
+    expect(submit).toHaveBeenCalledOnce()
+    const [what, forwarded] = submit.mock.calls[0] ?? []
     expect(what).toBe(controllerRequest)
     expect(forwarded).toEqual({ resources: resources.slice(0, 3), validateOnly: false })
     const codes = responses.map(({ resourceType, resourceName, errorCode }) => {

@@ -11,12 +11,12 @@ import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
 import { alterWithLoggers, isLoggerResource } from '../loggers.ts'
 import { inRequestOrder } from '../resource-order.ts'
-import { serveAllowed } from '../rights.ts'
-import type { AuthorizationContext, Rights } from '../rights.ts'
+import { serveAuthorizedItems } from '../authorization.ts'
+import type { AuthorizationContext, AuthorizationRule } from '../authorization.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
-import { checkResource } from './describe-configs.ts'
+import { authorizeConfigResource } from './describe-configs.ts'
 
-type Altered = Draft<typeof AlterConfigsResponse>
+type AlterResponse = Draft<typeof AlterConfigsResponse>
 
 interface ChangedResource {
   readonly resourceType: number
@@ -24,7 +24,7 @@ interface ChangedResource {
   readonly configs: readonly { readonly name: string; readonly value?: string | null }[]
 }
 
-interface Change {
+interface AlterRequest {
   readonly resources: readonly ChangedResource[]
 }
 
@@ -36,14 +36,14 @@ const INCREMENTAL_FLEXIBLE_SINCE = 1
 
 /** Replaces all dynamic configuration of a resource; the older form of IncrementalAlterConfigs. */
 export const alterConfigs = defineHandler(AlterConfigsApi, {
-  rights: altering({ removesOthers: true }),
+  authorize: authorizeAlterConfigs({ replacesAllKeys: true }),
   handle: (services: NodeServices, request, context) =>
     changeConfigs(services, request, {
-      addsNotes: acceptsWarnings(context, ALTER_FLEXIBLE_SINCE),
+      addsWarnings: acceptsWarnings(context, ALTER_FLEXIBLE_SINCE),
       changesOf: ({ resourceType, configs }, current) =>
         replaceConfigs(resourceType, current, configs),
-      ask: (resources, validateOnly) =>
-        services.controller.ask(
+      forwardToController: (resources, validateOnly) =>
+        services.controller.submit(
           controllerRequests.alterConfigs,
           { ...request, resources, validateOnly },
           context,
@@ -53,15 +53,15 @@ export const alterConfigs = defineHandler(AlterConfigsApi, {
 
 /** Sets, deletes, appends to or subtracts from single keys (KIP-339). */
 export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi, {
-  rights: altering({ removesOthers: false }),
+  authorize: authorizeAlterConfigs({ replacesAllKeys: false }),
   handle: (services: NodeServices, request, context) =>
-    alterWithLoggers(services, request, context, (rest) =>
-      changeConfigs(services, rest, {
-        addsNotes: acceptsWarnings(context, INCREMENTAL_FLEXIBLE_SINCE),
+    alterWithLoggers(services, request, context, (withoutLoggers) =>
+      changeConfigs(services, withoutLoggers, {
+        addsWarnings: acceptsWarnings(context, INCREMENTAL_FLEXIBLE_SINCE),
         changesOf: ({ resourceType, configs }, current) =>
           editConfigs(resourceType, current, configs),
-        ask: (resources, validateOnly) =>
-          services.controller.ask(
+        forwardToController: (resources, validateOnly) =>
+          services.controller.submit(
             controllerRequests.incrementalAlterConfigs,
             { ...request, resources, validateOnly },
             context,
@@ -73,44 +73,53 @@ export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi,
 /** The same two on a controller, without a broker's checks and notes. */
 export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(AlterConfigsApi, {
-    rights: altering({ removesOthers: true }),
+    authorize: authorizeAlterConfigs({ replacesAllKeys: true }),
     handle: ({ controller }: ControllerServices, request, context) =>
-      controller.ask(controllerRequests.alterConfigs, request, infoOf(context)),
+      controller.submit(controllerRequests.alterConfigs, request, requestInfoOf(context)),
   }),
   defineHandler(IncrementalAlterConfigsApi, {
     // Apache Kafka's controllers ask for this right, and its brokers for ALTER_CONFIGS.
-    rights: altering({ removesOthers: false, forLoggers: 'CLUSTER_ACTION' }),
+    authorize: authorizeAlterConfigs({ replacesAllKeys: false, loggerOperation: 'CLUSTER_ACTION' }),
     handle: (services: ControllerServices, request, context) =>
-      alterWithLoggers(services, request, context, (rest) =>
-        services.controller.ask(controllerRequests.incrementalAlterConfigs, rest, infoOf(context)),
+      alterWithLoggers(services, request, context, (withoutLoggers) =>
+        services.controller.submit(
+          controllerRequests.incrementalAlterConfigs,
+          withoutLoggers,
+          requestInfoOf(context),
+        ),
       ),
   }),
 ]
 
-function infoOf(context: RequestContext): RequestInfo {
+function requestInfoOf(context: RequestContext): RequestInfo {
   return { ...context, skipsBroker: context.session.proof !== 'envelope' }
 }
 
-function altering<Request extends Change>({
-  removesOthers,
-  forLoggers = 'ALTER_CONFIGS',
+function authorizeAlterConfigs<Request extends AlterRequest>({
+  replacesAllKeys,
+  loggerOperation = 'ALTER_CONFIGS',
 }: {
-  readonly removesOthers: boolean
-  readonly forLoggers?: Operation
-}): Rights<Request, Altered> {
-  return async (request, guard) => {
-    const { responses } = await serveAllowed(request, guard, ['resources', 'responses'], (item) => {
-      const resource = item as ChangedResource
-      return (
-        checkResource(
-          guard.access,
-          isLoggerResource(resource) ? forLoggers : 'ALTER_CONFIGS',
-          resource,
-        ) ||
-        checkLogins(guard, resource, removesOthers) ||
-        checkDeadLetterTopic(guard, resource)
-      )
-    })
+  readonly replacesAllKeys: boolean
+  readonly loggerOperation?: Operation
+}): AuthorizationRule<Request, AlterResponse> {
+  return async (request, authContext) => {
+    const { responses } = await serveAuthorizedItems(
+      request,
+      authContext,
+      ['resources', 'responses'],
+      (item) => {
+        const resource = item as ChangedResource
+        return (
+          authorizeConfigResource(
+            authContext.access,
+            isLoggerResource(resource) ? loggerOperation : 'ALTER_CONFIGS',
+            resource,
+          ) ||
+          authorizeLoginConfigs(authContext, resource, replacesAllKeys) ||
+          authorizeDeadLetterTopic(authContext, resource)
+        )
+      },
+    )
     return { responses: inRequestOrder(request.resources, responses) }
   }
 }
@@ -120,13 +129,13 @@ function altering<Request extends Change>({
  * right as setting a SCRAM password. Apache Kafka asks only for ALTER_CONFIGS, but its running
  * brokers ignore a new JAAS entry.
  */
-function checkLogins(
+function authorizeLoginConfigs(
   { access, image }: AuthorizationContext,
   { resourceType, resourceName, configs }: ChangedResource,
-  removesOthers: boolean,
+  replacesAllKeys: boolean,
 ): number {
   if (resourceType !== configResourceTypes.BROKER) return 0
-  const removed = removesOthers ? image().configs.of(resourceType, resourceName).keys() : []
+  const removed = replacesAllKeys ? image().configs.of(resourceType, resourceName).keys() : []
   const keys = [...configs.map(({ name }) => name), ...removed]
   return keys.some((key) => LOGIN_KEY.test(key)) ? access.check('ALTER', 'CLUSTER') : 0
 }
@@ -136,7 +145,7 @@ function checkLogins(
  * needs WRITE on it, or could put any record into another team's topic. Apache Kafka asks only for
  * ALTER_CONFIGS on the group. To repeat the name that the group has already takes no more.
  */
-function checkDeadLetterTopic(
+function authorizeDeadLetterTopic(
   { access, image }: AuthorizationContext,
   { resourceType, resourceName, configs }: ChangedResource,
 ): number {

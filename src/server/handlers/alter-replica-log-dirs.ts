@@ -8,44 +8,44 @@ import { Yielder } from '../../io/index.ts'
 import { canMove, LogError } from '../../log/index.ts'
 import { AlterReplicaLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
-import { placeReplica } from './describe-log-dirs.ts'
+import { ensureReplicaLog } from './describe-log-dirs.ts'
 
 /** Each one takes a few syncs, and may have to open its log. */
-const REQUESTS_AT_ONCE = 8
+const CONCURRENT_MOVES_MAX = 8
 
 interface RequestedMove extends TopicPartition {
   readonly path: string
 }
 
 export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
-  rights: onCluster('ALTER'),
+  authorize: requireClusterAcl('ALTER'),
   async handle(broker, { dirs }, { turns }) {
     // As in Apache Kafka, the last log dir that names a partition counts.
-    const wishes = new Map<string, RequestedMove>()
+    const movesByPartition = new Map<string, RequestedMove>()
     const yielder = new Yielder(turns)
     for (const { path, topics } of dirs) {
       for (const { name: topic, partitions } of topics) {
         await yielder.map(partitions, (partition) => {
-          wishes.set(partitionName(topic, partition), { topic, partition, path })
+          movesByPartition.set(partitionName(topic, partition), { topic, partition, path })
         })
       }
     }
-    const answers = [...wishes.values()].map((wish) => ({ wish, errorCode: 0 }))
-    const open = answers.values()
-    const work = async (): Promise<void> => {
-      for (const answer of open) {
+    const moveResults = [...movesByPartition.values()].map((move) => ({ move, errorCode: 0 }))
+    const remaining = moveResults.values()
+    const runWorker = async (): Promise<void> => {
+      for (const result of remaining) {
         if (!yielder.hasTimeLeft()) await yielder.yield()
-        answer.errorCode = await alter(broker, answer.wish)
+        result.errorCode = await startMove(broker, result.move)
       }
     }
-    await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, work))
-    const byTopic = Map.groupBy(answers, ({ wish }) => wish.topic)
-    const results = Array.from(byTopic, ([topicName, ofTopic]) => ({
+    await Promise.all(Array.from({ length: CONCURRENT_MOVES_MAX }, runWorker))
+    const byTopic = Map.groupBy(moveResults, ({ move }) => move.topic)
+    const results = Array.from(byTopic, ([topicName, topicResults]) => ({
       topicName,
-      partitions: ofTopic.map(({ wish, errorCode }) => ({
-        partitionIndex: wish.partition,
+      partitions: topicResults.map(({ move, errorCode }) => ({
+        partitionIndex: move.partition,
         errorCode,
       })),
     }))
@@ -54,11 +54,11 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
 })
 
 /** The checks come in the order of `ReplicaManager.alterReplicaLogDirs` in Apache Kafka. */
-async function alter(broker: Broker, wish: RequestedMove): Promise<number> {
+async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const { logs, nodeId } = broker
-  const { topic: name, partition: index, path } = wish
-  if (!canMove(wish)) return errorCodes.INVALID_TOPIC_EXCEPTION
-  const dir = logs.dirs.find((one) => one.path === path && one.holdsPartitions)
+  const { topic: name, partition: index, path } = move
+  if (!canMove(move)) return errorCodes.INVALID_TOPIC_EXCEPTION
+  const dir = logs.dirs.find((candidate) => candidate.path === path && candidate.holdsPartitions)
   if (dir === undefined) return errorCodes.LOG_DIR_NOT_FOUND
   if (dir.failure !== null) return errorCodes.KAFKA_STORAGE_ERROR
   // A replica may stay in a cordoned log dir, so a move out of it can still be cancelled.
@@ -67,20 +67,20 @@ async function alter(broker: Broker, wish: RequestedMove): Promise<number> {
   }
   const topic = broker.image().topics.byName(name)
   const partition = topic?.partitions[index]
-  const isHere = partition?.replicas.includes(nodeId) === true
+  const isLocalReplica = partition?.replicas.includes(nodeId) === true
   // A reassignment asks before the replica comes, and asks again until it is here.
-  if (!isHere || logs.get(name, index) === null) logs.moves.prefer(wish, path)
+  if (!isLocalReplica || logs.get(name, index) === null) logs.moves.prefer(move, path)
   if (topic === undefined || partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
-  if (!isHere) return errorCodes.REPLICA_NOT_AVAILABLE
-  if (!(await placeReplica(broker, topic.id, index))) return errorCodes.KAFKA_STORAGE_ERROR
+  if (!isLocalReplica) return errorCodes.REPLICA_NOT_AVAILABLE
+  if (!(await ensureReplicaLog(broker, topic.id, index))) return errorCodes.KAFKA_STORAGE_ERROR
   try {
-    await logs.moves.request(wish, path)
+    await logs.moves.request(move, path)
     return 0
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     if (error.code === 'CLOSED') return errorCodes.REPLICA_NOT_AVAILABLE
     // The response has no place for the reason.
-    const fields = { partition: partitionName(wish), to: path }
+    const fields = { partition: partitionName(move), to: path }
     const message = `${fields.partition} cannot move to ${path}: ${error.message}`
     broker.io.telemetry.log('warn', 'log.move.failed', message, fields)
     return errorCodes.KAFKA_STORAGE_ERROR

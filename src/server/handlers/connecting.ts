@@ -9,40 +9,45 @@ import {
 import { OWN_SOFTWARE_NAME, ownApis } from '../../protocol/own/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { everybody } from '../rights.ts'
+import { allowEveryone } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
 
 /** Names and versions of client software (KIP-511). */
-const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
+const VALID_SOFTWARE_STRING = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 /**
  * What is served, which is exactly the list of handlers, and the features of the cluster
  * (KIP-35, KIP-511, KIP-584). Version 5 lets a client say whom it means to reach (KIP-1242).
  */
 export const apiVersions = defineHandler(ApiVersionsApi, {
-  rights: everybody,
+  authorize: allowEveryone,
   handle(services: NodeServices, request, { apiVersion }) {
     const { clientSoftwareName, clientSoftwareVersion, clusterId, nodeId } = request
     if (
       apiVersion >= 3 &&
-      !(SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion))
+      !(
+        VALID_SOFTWARE_STRING.test(clientSoftwareName) &&
+        VALID_SOFTWARE_STRING.test(clientSoftwareVersion)
+      )
     ) {
       return ApiVersionsApi.refuse(request, errorCodes.INVALID_REQUEST)
     }
-    const meansAnother =
+    const isMisrouted =
       (clusterId !== null && clusterId !== services.clusterId) ||
       (nodeId !== -1 && nodeId !== services.nodeId)
-    if (meansAnother) return ApiVersionsApi.refuse(request, errorCodes.REBOOTSTRAP_REQUIRED)
+    if (isMisrouted) return ApiVersionsApi.refuse(request, errorCodes.REBOOTSTRAP_REQUIRED)
     const { features, provenance } = services.image()
     const levels = new Map(features.levels)
     const { kraftVersion } = services.quorum
     if (kraftVersion > 0) levels.set(KRAFT_VERSION, kraftVersion)
     // Some clients guess a broker's release from this list, so Kafka's get only Kafka's keys.
-    const isOurs = clientSoftwareName === OWN_SOFTWARE_NAME
-    const listed = services.served.filter(({ api }) => isOurs || !ownApis.has(api.key))
+    const isHighwaterClient = clientSoftwareName === OWN_SOFTWARE_NAME
+    const advertisedApis = services.servedApis.filter(
+      ({ api }) => isHighwaterClient || !ownApis.has(api.key),
+    )
     return {
       errorCode: 0,
-      apiKeys: listed.map(({ api }) => ({
+      apiKeys: advertisedApis.map(({ api }) => ({
         apiKey: api.key,
         minVersion: api.advertised[0],
         maxVersion: api.advertised[1],
@@ -67,14 +72,14 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
  * Logins run in `sasl/authenticator.ts`. A request gets here only if the listener has no SASL, if
  * no login is in progress, or if the session cannot be renewed now.
  */
-export const outsideLogin: readonly Handler<NodeServices>[] = [
+export const unexpectedSaslHandlers: readonly Handler<NodeServices>[] = [
   defineHandler(SaslHandshakeApi, {
-    rights: everybody,
+    authorize: allowEveryone,
     handle: (_services: NodeServices, request) =>
       SaslHandshakeApi.refuse(request, errorCodes.ILLEGAL_SASL_STATE),
   }),
   defineHandler(SaslAuthenticateApi, {
-    rights: everybody,
+    authorize: allowEveryone,
     handle: (_services: NodeServices, request) =>
       SaslAuthenticateApi.refuse(
         request,

@@ -4,8 +4,8 @@
  */
 import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
-import { findRecovered } from '../../leading/index.ts'
-import type { TopicGate } from '../../leading/index.ts'
+import { findLeaderAfterRecovery } from '../../leading/index.ts'
+import type { TopicAuthorizer } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
 import { DeleteRecordsApi, errorCodes } from '../../protocol/index.ts'
 import type { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/index.ts'
@@ -13,7 +13,7 @@ import { awaitLogStart } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { gated, topicGate } from '../rights.ts'
+import { authorizeEachTopic, topicAuthorizerFor } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 
@@ -23,15 +23,15 @@ type PartitionResponse = Draft<typeof DeleteRecordsResponse>['topics'][number]['
 const HIGH_WATERMARK = -1
 
 export const deleteRecords = defineHandler(DeleteRecordsApi, {
-  rights: gated((asking) => topicGate(asking, 'DELETE')),
-  async handle(broker, request, { turns, useGate }) {
+  authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'DELETE')),
+  async handle(broker, request, { turns, authorizeTopic }) {
     const { clock } = broker.io
-    const endMs = clock.monotonicMs() + request.timeoutMs
+    const deadlineMs = clock.monotonicMs() + request.timeoutMs
     const yielder = new Yielder(turns)
     const topics: Array<{ name: string; partitions: LocalDeletion[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
       const partitions = await yielder.map([...offsets], ([partitionIndex, offset]) =>
-        deleteUpTo(broker, name, partitionIndex, offset, useGate),
+        deleteUpTo(broker, name, partitionIndex, offset, authorizeTopic),
       )
       topics.push({ name, partitions })
     }
@@ -41,7 +41,7 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
         topics.map(async ({ name, partitions }) => ({
           name,
           partitions: await Promise.all(
-            partitions.map((moved) => awaitFollowers(moved, clock, endMs)),
+            partitions.map((deletion) => awaitFollowers(deletion, clock, deadlineMs)),
           ),
         })),
       ),
@@ -51,20 +51,20 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
 
 /** The result of the local deletion. Followers may still have the records. */
 interface LocalDeletion {
-  readonly answer: PartitionResponse
+  readonly response: PartitionResponse
   /** Null: there is nothing to wait for. */
   readonly partition: Partition | null
 }
 
 async function awaitFollowers(
-  { answer, partition }: LocalDeletion,
+  { response, partition }: LocalDeletion,
   clock: Clock,
-  endMs: number,
+  deadlineMs: number,
 ): Promise<PartitionResponse> {
-  if (partition === null) return answer
-  const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
-  const errorCode = await awaitLogStart(partition, answer.lowWatermark ?? 0, clock, timeoutMs)
-  return errorCode === 0 ? answer : { ...answer, errorCode, lowWatermark: -1 }
+  if (partition === null) return response
+  const timeoutMs = Math.max(0, deadlineMs - clock.monotonicMs())
+  const errorCode = await awaitLogStart(partition, response.lowWatermark ?? 0, clock, timeoutMs)
+  return errorCode === 0 ? response : { ...response, errorCode, lowWatermark: -1 }
 }
 
 /**
@@ -86,26 +86,36 @@ async function deleteUpTo(
   name: string,
   partitionIndex: number,
   offset: number,
-  gate: TopicGate | undefined,
+  authorizeTopic: TopicAuthorizer | undefined,
 ): Promise<LocalDeletion> {
   const refuse = (errorCode: number): LocalDeletion => ({
-    answer: { partitionIndex, lowWatermark: -1, errorCode },
+    response: { partitionIndex, lowWatermark: -1, errorCode },
     partition: null,
   })
-  if (isInternalTopic(name)) return refuse(gate?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
-  const found = await findRecovered(broker, { name }, partitionIndex, gate)
-  if (typeof found === 'number') return refuse(found)
-  const { cleanupCompact, cleanupDelete } = found.log.config
+  if (isInternalTopic(name))
+    return refuse(authorizeTopic?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
+  const partitionOrError = await findLeaderAfterRecovery(
+    broker,
+    { name },
+    partitionIndex,
+    authorizeTopic,
+  )
+  if (typeof partitionOrError === 'number') return refuse(partitionOrError)
+  const { cleanupCompact, cleanupDelete } = partitionOrError.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
-  if (found.isEndUnknown && (offset === HIGH_WATERMARK || offset > found.highWatermark)) {
+  if (
+    partitionOrError.isEndUnknown &&
+    (offset === HIGH_WATERMARK || offset > partitionOrError.highWatermark)
+  ) {
     return refuse(errorCodes.LEADER_NOT_AVAILABLE)
   }
-  const target = offset === HIGH_WATERMARK ? found.highWatermark : offset
-  if (target < 0 || target > found.highWatermark) return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
-  return moveLogStart(found, target).then(
+  const newLogStart = offset === HIGH_WATERMARK ? partitionOrError.highWatermark : offset
+  if (newLogStart < 0 || newLogStart > partitionOrError.highWatermark)
+    return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
+  return advanceLogStart(partitionOrError, newLogStart).then(
     (lowWatermark): LocalDeletion => ({
-      answer: { partitionIndex, lowWatermark, errorCode: 0 },
-      partition: found,
+      response: { partitionIndex, lowWatermark, errorCode: 0 },
+      partition: partitionOrError,
     }),
     (error: unknown) => {
       if (error instanceof LogError) return refuse(errorCodes.KAFKA_STORAGE_ERROR)
@@ -115,6 +125,6 @@ async function deleteUpTo(
 }
 
 /** A closed log throws synchronously; `async` turns that into a rejection. */
-async function moveLogStart(partition: Partition, offset: number): Promise<number> {
+async function advanceLogStart(partition: Partition, offset: number): Promise<number> {
   return partition.log.trimBefore(offset)
 }

@@ -6,7 +6,7 @@ import { endpointOf } from '../../metadata/index.ts'
 import { DescribeClusterApi, errorCodes } from '../../protocol/index.ts'
 import type { DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { CLUSTER_OPERATIONS, withClusterOperations } from '../authorized-operations.ts'
+import { ALL_CLUSTER_OPERATIONS, withClusterOperations } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
@@ -22,10 +22,11 @@ const UNKNOWN = -1
 
 /** For the listeners of brokers. */
 export const describeCluster = defineHandler(DescribeClusterApi, {
-  rights: async (request, { access, serve }) => withClusterOperations(access, await serve(request)),
+  authorize: async (request, { access, serve }) =>
+    withClusterOperations(access, await serve(request)),
   handle(services: NodeServices, request, context) {
-    const refused = refusal(services, request, context, BROKERS)
-    if (refused !== null) return refused
+    const errorResponse = validateEndpointType(services, request, context, BROKERS)
+    if (errorResponse !== null) return errorResponse
     const { listenerName } = context.session
     const { cluster } = services.image()
     const nodes = request.includeFencedBrokers
@@ -38,20 +39,20 @@ export const describeCluster = defineHandler(DescribeClusterApi, {
       return [{ brokerId: node.id, host, port, rack: node.rack, isFenced: node.fenced }]
     })
     // Name this broker as the controller, because every broker forwards controller requests.
-    return answer(services, request, brokers, services.nodeId)
+    return buildResponse(services, request, brokers, services.nodeId)
   },
 })
 
 /** For the listeners of controllers: the controllers that have registered. */
 export const describeControllers = defineHandler(DescribeClusterApi, {
-  async rights(request, { access, serve, refuse }) {
+  async authorize(request, { access, serve, refuse }) {
     const errorCode = access.check('ALTER', 'CLUSTER')
     if (errorCode !== 0) return refuse(request, errorCode)
     return withClusterOperations(access, await serve(request))
   },
   handle(services: ControllerServices, request, context) {
-    const refused = refusal(services, request, context, CONTROLLERS)
-    if (refused !== null) return refused
+    const errorResponse = validateEndpointType(services, request, context, CONTROLLERS)
+    if (errorResponse !== null) return errorResponse
     const { cluster } = services.image()
     const controllers = [...cluster.controllers.values()].flatMap((node) => {
       const endpoint = endpointOf(node, context.session.listenerName)
@@ -60,30 +61,35 @@ export const describeControllers = defineHandler(DescribeClusterApi, {
     })
     // A new voter trusts the leader's list to be complete (quorum/format/new-voter.ts).
     const { isLoading, leaderId } = services.quorum
-    return answer(services, request, controllers, isLoading ? UNKNOWN : (leaderId ?? UNKNOWN))
+    return buildResponse(
+      services,
+      request,
+      controllers,
+      isLoading ? UNKNOWN : (leaderId ?? UNKNOWN),
+    )
   },
 })
 
 /** Returns an error response if the client asks the wrong kind of node, otherwise null. */
-function refusal(
+function validateEndpointType(
   { clusterId }: NodeServices,
   { endpointType }: Request,
   { apiVersion }: RequestContext,
-  served: number,
+  servedType: number,
 ): Response | null {
-  if (endpointType === served) return null
+  if (endpointType === servedType) return null
   const isKnown = endpointType === BROKERS || endpointType === CONTROLLERS
   const code = isKnown ? errorCodes.MISMATCHED_ENDPOINT_TYPE : errorCodes.UNSUPPORTED_ENDPOINT_TYPE
-  const owner = served === BROKERS ? 'broker' : 'controller'
+  const role = servedType === BROKERS ? 'broker' : 'controller'
   return {
     errorCode: apiVersion < ENDPOINT_TYPES_SINCE ? errorCodes.INVALID_REQUEST : code,
-    errorMessage: `Cannot describe endpoints of type ${endpointType}: this listener belongs to a ${owner}`,
+    errorMessage: `Cannot describe endpoints of type ${endpointType}: this listener belongs to a ${role}`,
     clusterId,
     brokers: [],
   }
 }
 
-function answer(
+function buildResponse(
   { clusterId }: NodeServices,
   { endpointType, includeClusterAuthorizedOperations }: Request,
   nodes: Response['brokers'],
@@ -97,7 +103,7 @@ function answer(
     controllerId: nodes.some(({ brokerId }) => brokerId === leader) ? leader : UNKNOWN,
     brokers: nodes,
     ...(includeClusterAuthorizedOperations
-      ? { clusterAuthorizedOperations: CLUSTER_OPERATIONS }
+      ? { clusterAuthorizedOperations: ALL_CLUSTER_OPERATIONS }
       : {}),
   }
 }

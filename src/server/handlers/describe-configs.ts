@@ -20,7 +20,7 @@ import { sumOf, TOPIC_CONFIG_ELEMENTS } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import { describeLoggers } from '../loggers.ts'
 import { resourceKeyOf } from '../resource-order.ts'
-import { serveAllowed } from '../rights.ts'
+import { serveAuthorizedItems } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
 
 type Request = Decoded<typeof DescribeConfigsRequest>
@@ -31,29 +31,38 @@ const BROKER_CONFIG_ELEMENTS = 500
 
 export const describeConfigs = defineHandler(DescribeConfigsApi, {
   sharesResponses: true,
-  responseElements: (_services: NodeServices, { resources }) => sumOf(resources, elementsOf),
-  rights: (request, guard) =>
-    serveAllowed(request, guard, ['resources', 'results'], (resource) =>
-      checkResource(guard.access, 'DESCRIBE_CONFIGS', resource),
+  estimateResponseElements: (_services: NodeServices, { resources }) =>
+    sumOf(resources, estimateElements),
+  authorize: (request, authContext) =>
+    serveAuthorizedItems(request, authContext, ['resources', 'results'], (resource) =>
+      authorizeConfigResource(authContext.access, 'DESCRIBE_CONFIGS', resource),
     ),
   async handle(services: NodeServices, request, { turns }) {
     // Use only the last entry for each resource: its response is hundreds of times larger.
-    const resources = new Map(request.resources.map((it) => [resourceKeyOf(it), it])).values()
+    const resources = new Map(
+      request.resources.map((resource) => [resourceKeyOf(resource), resource]),
+    ).values()
     const yielder = new Yielder(turns)
-    return { results: await yielder.map([...resources], (it) => describe(services, request, it)) }
+    return {
+      results: await yielder.map([...resources], (resource) =>
+        describe(services, request, resource),
+      ),
+    }
   },
 })
 
-function elementsOf({ resourceType, configurationKeys }: Resource): number {
+function estimateElements({ resourceType, configurationKeys }: Resource): number {
   const { BROKER, BROKER_LOGGER } = configResourceTypes
-  const isOfBroker = resourceType === BROKER || resourceType === BROKER_LOGGER
-  const all = isOfBroker ? BROKER_CONFIG_ELEMENTS : TOPIC_CONFIG_ELEMENTS
+  const isBrokerResource = resourceType === BROKER || resourceType === BROKER_LOGGER
+  const allKeysEstimate = isBrokerResource ? BROKER_CONFIG_ELEMENTS : TOPIC_CONFIG_ELEMENTS
   // Each key may come with a synonym.
-  return configurationKeys?.length ? Math.min(all, 1 + 2 * configurationKeys.length) : all
+  return configurationKeys?.length
+    ? Math.min(allKeysEstimate, 1 + 2 * configurationKeys.length)
+    : allKeysEstimate
 }
 
 /** Topics and groups have rights of their own. All other resources belong to the cluster. */
-export function checkResource(
+export function authorizeConfigResource(
   access: Access,
   operation: Operation,
   { resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>,
@@ -66,7 +75,7 @@ export function checkResource(
 
 function describe(services: NodeServices, request: Request, resource: Resource): Result {
   const { resourceType, resourceName } = resource
-  const rows = rowsOf(services, resource)
+  const rows = configRowsOrError(services, resource)
   if (typeof rows === 'number') {
     return {
       errorCode: rows,
@@ -83,7 +92,7 @@ function describe(services: NodeServices, request: Request, resource: Resource):
 }
 
 /** The rows of a resource, or the error code that says why there are none. */
-function rowsOf(
+function configRowsOrError(
   services: NodeServices,
   { resourceType, resourceName, configurationKeys }: Resource,
 ): ConfigRow[] | number {

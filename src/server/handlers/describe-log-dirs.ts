@@ -9,7 +9,7 @@ import type { DescribeLogDirsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
 type DirResponse = Draft<typeof DescribeLogDirsResponse>['results'][number]
@@ -17,30 +17,32 @@ type PartitionResponse = DirResponse['topics'][number]['partitions'][number]
 
 export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
   sharesResponses: true,
-  responseElements: (broker, { topics }) =>
+  estimateResponseElements: (broker, { topics }) =>
     topics === null
       ? broker.image().topics.partitionCount
       : sumOf(topics, ({ partitions }) => partitions.length),
-  rights: onCluster('DESCRIBE'),
+  authorize: requireClusterAcl('DESCRIBE'),
   async handle(broker, { topics }) {
-    const asked: RequestedPartitions =
-      topics === null ? null : new Map(topics.map((t) => [t.topic, new Set(t.partitions)]))
-    const unused = await placeAll(broker, asked)
-    const isAsked = ({ topic, partition }: TopicPartition): boolean =>
-      asked === null || asked.get(topic)?.has(partition) === true
+    const requested: RequestedPartitions =
+      topics === null
+        ? null
+        : new Map(topics.map((entry) => [entry.topic, new Set(entry.partitions)]))
+    const uncreated = await ensureRequestedLogs(broker, requested)
+    const isRequested = ({ topic, partition }: TopicPartition): boolean =>
+      requested === null || requested.get(topic)?.has(partition) === true
     // Take all lists synchronously, so that a replica that is just finishing its move is in one of
     // them.
-    const copies = [
+    const replicaLogs = [
       ...broker.logs.list(),
       ...broker.logs.moves.futures(),
-      ...unused.filter(({ topic, partition }) => broker.logs.get(topic, partition) === null),
-    ].filter(isAsked)
-    const byDir = Map.groupBy(copies, ({ logDir }) => logDir)
+      ...uncreated.filter(({ topic, partition }) => broker.logs.get(topic, partition) === null),
+    ].filter(isRequested)
+    const byDir = Map.groupBy(replicaLogs, ({ logDir }) => logDir)
     const results: DirResponse[] = []
     for (const dir of broker.logs.dirs) {
       if (!dir.holdsPartitions) continue
       results.push(
-        await describe(
+        await describeLogDir(
           broker,
           dir,
           Map.groupBy(byDir.get(dir.path) ?? [], ({ topic }) => topic),
@@ -55,7 +57,7 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
 type RequestedPartitions = ReadonlyMap<string, ReadonlySet<number>> | null
 
 /** A replica that nobody has used, and the log dir in which its log will be. */
-interface Unused extends TopicPartition {
+interface UncreatedLog extends TopicPartition {
   readonly logDir: string
 }
 
@@ -66,26 +68,30 @@ interface Unused extends TopicPartition {
  * A listing of all replicas must not wake thousands of idle partitions, though. If there is only one
  * log dir to choose from, they are returned instead, to be reported as empty.
  */
-async function placeAll(broker: Broker, asked: RequestedPartitions): Promise<Unused[]> {
+async function ensureRequestedLogs(
+  broker: Broker,
+  requested: RequestedPartitions,
+): Promise<UncreatedLog[]> {
   const dirs = broker.logs.dirs.filter(({ holdsPartitions }) => holdsPartitions)
-  const logDir = asked === null && dirs.length === 1 ? dirs[0]?.path : undefined
-  const unused: Unused[] = []
+  const logDir = requested === null && dirs.length === 1 ? dirs[0]?.path : undefined
+  const uncreated: UncreatedLog[] = []
   for (const topic of broker.image().topics) {
     const { id, name, partitions } = topic
-    const ofTopic = asked?.get(name)
-    if (asked !== null && ofTopic === undefined) continue
+    const requestedIndexes = requested?.get(name)
+    if (requested !== null && requestedIndexes === undefined) continue
     for (const { index, replicas, directories } of partitions) {
-      if (ofTopic?.has(index) === false || broker.logs.get(name, index) !== null) continue
-      const isIdle =
+      if (requestedIndexes?.has(index) === false || broker.logs.get(name, index) !== null) continue
+      const canStayUncreated =
         replicas.length === 1 &&
         replicas[0] === broker.nodeId &&
-        !isGone(broker, directories[0]) &&
+        !isLogDirUnavailable(broker, directories[0]) &&
         !broker.partitions.isUnopened(topic, index)
-      if (logDir !== undefined && isIdle) unused.push({ topic: name, partition: index, logDir })
-      else await placeReplica(broker, id, index)
+      if (logDir !== undefined && canStayUncreated)
+        uncreated.push({ topic: name, partition: index, logDir })
+      else await ensureReplicaLog(broker, id, index)
     }
   }
-  return unused
+  return uncreated
 }
 
 /**
@@ -94,12 +100,17 @@ async function placeAll(broker: Broker, asked: RequestedPartitions): Promise<Unu
  * It checks the newest metadata first: a log created for a removed replica would never be deleted.
  * And an empty log in place of a lost one would pass for it, and could become the leader.
  */
-export async function placeReplica(broker: Broker, topicId: Uuid, index: number): Promise<boolean> {
+export async function ensureReplicaLog(
+  broker: Broker,
+  topicId: Uuid,
+  index: number,
+): Promise<boolean> {
   const topic = broker.image().topics.byId(topicId)
   const partition = topic?.partitions[index]
   if (topic === undefined || partition?.replicas.includes(broker.nodeId) !== true) return false
   const directory = partition.directories[partition.replicas.indexOf(broker.nodeId)]
-  if (broker.logs.get(topic.name, index) === null && isGone(broker, directory)) return false
+  if (broker.logs.get(topic.name, index) === null && isLogDirUnavailable(broker, directory))
+    return false
   try {
     await broker.partitions.get(topic, partition)
     return true
@@ -110,28 +121,28 @@ export async function placeReplica(broker: Broker, topicId: Uuid, index: number)
 }
 
 /** True if the metadata places a replica in a log dir that this broker cannot use, or in none. */
-function isGone({ logs }: Broker, directory: Uuid | undefined): boolean {
+function isLogDirUnavailable({ logs }: Broker, directory: Uuid | undefined): boolean {
   if (directory === directoryIds.UNASSIGNED || directory === directoryIds.MIGRATING) return false
   return !logs.dirs.some((dir) => dir.directoryId === directory && dir.failure === null)
 }
 
-async function describe(
+async function describeLogDir(
   broker: Broker,
   dir: LogDirStatus,
-  logs: ReadonlyMap<string, (StoredLog | FutureLog | Unused)[]>,
+  logs: ReadonlyMap<string, (StoredLog | FutureLog | UncreatedLog)[]>,
 ): Promise<DirResponse> {
   const topics: Array<DirResponse['topics'][number]> = []
   for (const [name, partitions] of logs) {
-    const answers: PartitionResponse[] = []
+    const responses: PartitionResponse[] = []
     for (const log of partitions) {
       if ('offsetLag' in log) {
-        answers.push(futureLogResponse(log))
+        responses.push(futureLogResponse(log))
         continue
       }
       const sizeBytes = 'open' in log ? await sizeOf(log) : 0
-      if (sizeBytes !== null) answers.push(partitionResponse(log.partition, sizeBytes))
+      if (sizeBytes !== null) responses.push(partitionResponse(log.partition, sizeBytes))
     }
-    if (answers.length > 0) topics.push({ name, partitions: answers })
+    if (responses.length > 0) topics.push({ name, partitions: responses })
   }
   if (dir.failure !== null) {
     return { errorCode: errorCodes.KAFKA_STORAGE_ERROR, logDir: dir.path, topics: [] }

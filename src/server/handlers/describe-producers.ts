@@ -4,14 +4,14 @@
  */
 import { Yielder } from '../../io/index.ts'
 import { findLeader } from '../../leading/index.ts'
-import type { FoundPartition } from '../../leading/index.ts'
+import type { PartitionOrError } from '../../leading/index.ts'
 import { DescribeProducersApi, errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DescribeProducersResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { sumOf } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
-import { gated, topicGate } from '../rights.ts'
-import { NamedPartitions } from '../topic-names.ts'
+import { authorizeEachTopic, topicAuthorizerFor } from '../authorization.ts'
+import { TopicPartitionSet } from '../topic-names.ts'
 
 type TopicResponse = Draft<typeof DescribeProducersResponse>['topics'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
@@ -21,22 +21,22 @@ const PARTITION_ELEMENTS = 4
 
 export const describeProducers = defineHandler(DescribeProducersApi, {
   sharesResponses: true,
-  responseElements: (_broker, { topics }) =>
+  estimateResponseElements: (_broker, { topics }) =>
     sumOf(topics, ({ partitionIndexes }) => partitionIndexes.length * PARTITION_ELEMENTS),
-  rights: gated((asking) => topicGate(asking, 'READ')),
-  async handle(broker, request, { turns, useGate }) {
+  authorize: authorizeEachTopic((authContext) => topicAuthorizerFor(authContext, 'READ')),
+  async handle(broker, request, { turns, authorizeTopic }) {
     const yielder = new Yielder(turns)
     const topics: TopicResponse[] = []
-    const named = new NamedPartitions()
+    const seen = new TopicPartitionSet()
     for (const { name, partitionIndexes } of request.topics) {
       const partitions = await yielder.map(partitionIndexes, (index) => {
         // Refuse duplicates, because a partition may have a hundred thousand producers.
-        if (!named.add(name, index)) return refusal(index, errorCodes.INVALID_REQUEST)
+        if (!seen.add(name, index)) return errorResponse(index, errorCodes.INVALID_REQUEST)
         // Tools ask about all topics that DescribeTopicPartitions shows, also those under restore.
-        const found = findLeader(broker, { name }, index, useGate)
-        return found instanceof Promise
-          ? found.then((late) => describePartition(late, index))
-          : describePartition(found, index)
+        const partitionOrError = findLeader(broker, { name }, index, authorizeTopic)
+        return partitionOrError instanceof Promise
+          ? partitionOrError.then((opened) => describePartition(opened, index))
+          : describePartition(partitionOrError, index)
       })
       topics.push({ name, partitions })
     }
@@ -44,7 +44,7 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
   },
 })
 
-function refusal(partitionIndex: number, errorCode: number): PartitionResponse {
+function errorResponse(partitionIndex: number, errorCode: number): PartitionResponse {
   return {
     partitionIndex,
     errorCode,
@@ -53,10 +53,14 @@ function refusal(partitionIndex: number, errorCode: number): PartitionResponse {
   }
 }
 
-function describePartition(found: FoundPartition, partitionIndex: number): PartitionResponse {
-  if (typeof found === 'number') return refusal(partitionIndex, found)
-  if (found.isInDoubt) return refusal(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
-  const activeProducers = found.log
+function describePartition(
+  partitionOrError: PartitionOrError,
+  partitionIndex: number,
+): PartitionResponse {
+  if (typeof partitionOrError === 'number') return errorResponse(partitionIndex, partitionOrError)
+  if (partitionOrError.isInDoubt)
+    return errorResponse(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
+  const activeProducers = partitionOrError.log
     .activeProducers()
     .map(({ lastTimestampMs, ...producer }) => ({ ...producer, lastTimestamp: lastTimestampMs }))
   return { partitionIndex, errorCode: 0, activeProducers }

@@ -10,11 +10,11 @@ import type {
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { sumOf } from '../response-sizes.ts'
-import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
+import { ALL_TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
 import { isInternalTopic } from '../topic-names.ts'
-import { describeGate, withOperations } from './metadata.ts'
+import { describeAuthorizer, withAuthorizedOperations } from './metadata.ts'
 
 type Request = Decoded<typeof DescribeTopicPartitionsRequest>
 type Response = Draft<typeof DescribeTopicPartitionsResponse>
@@ -22,48 +22,56 @@ type TopicResponse = Response['topics'][number]
 
 export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi, {
   sharesResponses: true,
-  responseElements(broker, { topics: asked, responsePartitionLimit }) {
+  estimateResponseElements(broker, { topics: requested, responsePartitionLimit }) {
     const { topics } = broker.image()
     const partitionCount =
-      asked.length === 0
+      requested.length === 0
         ? topics.partitionCount
-        : sumOf(asked, ({ name }) => topics.byName(name)?.partitions.length ?? 0)
+        : sumOf(requested, ({ name }) => topics.byName(name)?.partitions.length ?? 0)
     const pageSize = Math.min(
       broker.settings.describedPartitionsMax,
       Math.max(1, responsePartitionLimit),
     )
     // A partition has twice as many lists here as in Metadata.
-    return asked.length + 2 * Math.min(partitionCount, pageSize)
+    return requested.length + 2 * Math.min(partitionCount, pageSize)
   },
-  async rights(request, guard) {
-    const response = await guard.serve(request, { useGate: describeGate(guard, request.topics) })
-    const topics = response.topics.map((topic) => withOperations(guard.access, topic))
+  async authorize(request, authContext) {
+    const response = await authContext.serve(request, {
+      authorizeTopic: describeAuthorizer(authContext, request.topics),
+    })
+    const topics = response.topics.map((topic) =>
+      withAuthorizedOperations(authContext.access, topic),
+    )
     return { ...response, topics }
   },
-  handle(broker, request, { useGate }) {
+  handle(broker, request, { authorizeTopic }) {
     const image = broker.image()
-    const refusal = cursorError(request)
-    if (refusal !== 0) return DescribeTopicPartitionsApi.refuse(request, refusal)
+    const errorCode = validateCursor(request)
+    if (errorCode !== 0) return DescribeTopicPartitionsApi.refuse(request, errorCode)
     const { describedPartitionsMax } = broker.settings
-    let left = Math.min(describedPartitionsMax, Math.max(1, request.responsePartitionLimit))
+    let remainingPartitions = Math.min(
+      describedPartitionsMax,
+      Math.max(1, request.responsePartitionLimit),
+    )
     const topics: TopicResponse[] = []
     for (const name of namesOf(image, request)) {
-      const denial = useGate?.(name) ?? 0
-      if (denial !== 0) {
+      const authorizationError = authorizeTopic?.(name) ?? 0
+      if (authorizationError !== 0) {
         // In a list of all topics, not even the cursor may name a hidden one.
-        if (request.topics.length > 0) topics.push(refusedTopic(name, denial))
+        if (request.topics.length > 0) topics.push(topicError(name, authorizationError))
         continue
       }
       const from = request.cursor?.topicName === name ? request.cursor.partitionIndex : 0
-      if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } }
+      if (remainingPartitions === 0)
+        return { topics, nextCursor: { topicName: name, partitionIndex: from } }
       const topic = image.topics.byName(name)
       if (topic === undefined) {
-        topics.push(refusedTopic(name, errorCodes.UNKNOWN_TOPIC_OR_PARTITION))
+        topics.push(topicError(name, errorCodes.UNKNOWN_TOPIC_OR_PARTITION))
         continue
       }
-      const to = Math.min(topic.partitions.length, from + left)
+      const to = Math.min(topic.partitions.length, from + remainingPartitions)
       topics.push(topicResponse(image, topic, from, to))
-      left -= Math.max(0, to - from)
+      remainingPartitions -= Math.max(0, to - from)
       if (to < topic.partitions.length)
         return { topics, nextCursor: { topicName: name, partitionIndex: to } }
     }
@@ -88,19 +96,19 @@ function allNamesOf({ topics }: MetadataImage): readonly string[] {
 }
 
 /** A cursor must lie in one of the topics asked for. */
-function cursorError({ topics, cursor }: Request): number {
+function validateCursor({ topics, cursor }: Request): number {
   if (cursor === null) return 0
-  const isAsked = topics.length === 0 || topics.some(({ name }) => name === cursor.topicName)
-  return isAsked && cursor.partitionIndex >= 0 ? 0 : errorCodes.INVALID_REQUEST
+  const isRequested = topics.length === 0 || topics.some(({ name }) => name === cursor.topicName)
+  return isRequested && cursor.partitionIndex >= 0 ? 0 : errorCodes.INVALID_REQUEST
 }
 
-function refusedTopic(name: string, errorCode: number): TopicResponse {
+function topicError(name: string, errorCode: number): TopicResponse {
   return {
     errorCode,
     name,
     topicId: ZERO_UUID,
     partitions: [],
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
+    topicAuthorizedOperations: ALL_TOPIC_OPERATIONS,
   }
 }
 
@@ -126,6 +134,6 @@ function topicResponse(
       lastKnownElr: [...partition.lastKnownElr],
       offlineReplicas: offlineReplicas(image, partition),
     })),
-    topicAuthorizedOperations: TOPIC_OPERATIONS,
+    topicAuthorizedOperations: ALL_TOPIC_OPERATIONS,
   }
 }

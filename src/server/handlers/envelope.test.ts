@@ -48,7 +48,7 @@ async function send(
     nodeId: 1,
     quorum: { leaderId },
     controller: {
-      ask(_what: unknown, request: { topics: Array<{ name: string }> }, info: RequestContext) {
+      submit(_what: unknown, request: { topics: Array<{ name: string }> }, info: RequestContext) {
         const { clientId, apiVersion } = info
         const { principal, clientHost } = info.session
         asked.push({ principal, clientId, apiVersion, clientHost, topic: request.topics[0]?.name })

@@ -17,8 +17,8 @@ import type { Decoded } from '../../wire/index.ts'
 import { validateRequest } from '../validate-request.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
-import { saysNotController } from '../not-controller.ts'
-import { onCluster } from '../rights.ts'
+import { hasNotControllerError } from '../not-controller.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { ControllerServices } from '../services.ts'
 
 const LENGTH_SIZE = 4
@@ -32,33 +32,33 @@ export function envelope(
   const byKey = new Map(handlers.map((handler) => [handler.api.key, handler]))
   return defineHandler(EnvelopeApi, {
     // The request inside passes the rule of its own API, with the session of the client.
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     async handle(services: ControllerServices, request, context) {
       const refuse = (errorCode: number) => EnvelopeApi.refuse(request, errorCode)
       if (services.quorum.leaderId !== services.nodeId) return refuse(errorCodes.NOT_CONTROLLER)
-      const opened = open(request)
-      if (typeof opened === 'number') return refuse(opened)
-      const { inner, principal, clientHost } = opened
+      const unwrapped = unwrap(request)
+      if (typeof unwrapped === 'number') return refuse(unwrapped)
+      const { inner, principal, clientHost } = unwrapped
       const handler = byKey.get(inner.api.key)
       if (handler === undefined) return refuse(errorCodes.INVALID_REQUEST)
       const { apiVersion, clientId } = inner.header
       const session = { ...context.session, principal, clientHost, proof: 'envelope' as const }
-      const forClient = { ...context, apiVersion, clientId: clientId ?? '', session }
-      const responseData = await answer(services, inner, handler, forClient)
+      const clientContext = { ...context, apiVersion, clientId: clientId ?? '', session }
+      const responseData = await handleForwarded(services, inner, handler, clientContext)
       if (typeof responseData === 'number') return refuse(responseData)
       return { errorCode: errorCodes.NONE, responseData }
     },
   })
 }
 
-interface Opened {
+interface ForwardedRequest {
   readonly inner: RequestFrame
   readonly principal: string
   readonly clientHost: string
 }
 
 /** Unpacks the envelope, or returns an error code if it is invalid. */
-function open(request: Decoded<typeof EnvelopeRequest>): Opened | number {
+function unwrap(request: Decoded<typeof EnvelopeRequest>): ForwardedRequest | number {
   const { requestData, requestPrincipal, clientHostAddress } = request
   const principal = requestPrincipal === null ? null : decodePrincipal(requestPrincipal)
   if (principal === null) return errorCodes.PRINCIPAL_DESERIALIZATION_FAILURE
@@ -69,7 +69,7 @@ function open(request: Decoded<typeof EnvelopeRequest>): Opened | number {
 }
 
 /** Returns the response to the inner request, or an error code of the envelope. */
-async function answer(
+async function handleForwarded(
   services: ControllerServices,
   { api, version, header, body }: RequestFrame,
   handler: Handler<ControllerServices>,
@@ -82,11 +82,11 @@ async function answer(
     if (error instanceof WireError) return errorCodes.UNSUPPORTED_VERSION
     throw error
   }
-  const handled = validateRequest(api, decoded, body) ?? handler.handle(services, decoded, context)
-  const response = await handled
+  const result = validateRequest(api, decoded, body) ?? handler.handle(services, decoded, context)
+  const response = await result
   // Brokers try again only when the envelope itself has this error. They would show an inner one to
   // the client.
-  if (saysNotController(response)) return errorCodes.NOT_CONTROLLER
+  if (hasNotControllerError(response)) return errorCodes.NOT_CONTROLLER
   try {
     const frame = encodeResponse(api.response, version, header.correlationId, response)
     return Buffer.concat(frame).subarray(LENGTH_SIZE)

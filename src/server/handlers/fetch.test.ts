@@ -154,7 +154,7 @@ describe('the memory of a Fetch', () => {
   })
 
   test('is waited for if the first batch has no room, and the response then waits for no more', async () => {
-    const others = budget.pool('fetch').take(4_000 * KIB, () => {})
+    const others = budget.pool('fetch').reserve(4_000 * KIB, () => {})
     const { sizes } = send(2, 1e6)
     await readOnce()
     expect([allowed, budget.usedBytes]).toEqual([[64 * KIB], 4_000 * KIB])
@@ -163,7 +163,7 @@ describe('the memory of a Fetch', () => {
   })
 
   test('is not waited for after the client has disconnected', async () => {
-    budget.pool('fetch').take(4_000 * KIB, () => {})
+    budget.pool('fetch').reserve(4_000 * KIB, () => {})
     const { sizes, leave } = send(1, 0)
     await readOnce()
     leave()
@@ -171,7 +171,7 @@ describe('the memory of a Fetch', () => {
   })
 
   test('is not limited for a follower', async () => {
-    budget.pool('fetch').take(4_000 * KIB, () => {})
+    budget.pool('fetch').reserve(4_000 * KIB, () => {})
     expect(await send(2, 1, true).sizes()).toEqual([200, 200])
     expect(budget.usedBytes).toBe(4_000 * KIB)
   })

@@ -9,7 +9,7 @@ import type { FindCoordinatorResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { serveAllowed } from '../rights.ts'
+import { serveAuthorizedItems } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
 type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinators']>[number]
@@ -19,40 +19,40 @@ const TRANSACTION = coordinatorTopics['transactional id'].keyType
 const SHARE = coordinatorTopics['share partition'].keyType
 const SHARE_SINCE = 6
 const SHARE_KEY = /.:[\w-]{22}:\d{1,10}$/s
-const SHARE_KEY_WANTED = `Key type ${SHARE} needs version ${SHARE_SINCE}, and a key such as group:topicId:partition`
+const INVALID_SHARE_KEY_MESSAGE = `Key type ${SHARE} needs version ${SHARE_SINCE}, and a key such as group:topicId:partition`
 /** From this version on, a request has many keys and each gets its own error code. */
 const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorApi, {
   sharesResponses: true,
-  rights(request, guard) {
-    const check = (key: string): number => checkKey(guard.access, request.keyType, key)
-    if (guard.apiVersion >= BATCHED_SINCE) {
-      return serveAllowed(request, guard, ['coordinatorKeys', 'coordinators'], check)
+  authorize(request, authContext) {
+    const check = (key: string): number => authorizeKey(authContext.access, request.keyType, key)
+    if (authContext.apiVersion >= BATCHED_SINCE) {
+      return serveAuthorizedItems(request, authContext, ['coordinatorKeys', 'coordinators'], check)
     }
     const errorCode = check(request.key)
-    return errorCode === 0 ? guard.serve(request) : guard.refuse(request, errorCode)
+    return errorCode === 0 ? authContext.serve(request) : authContext.refuse(request, errorCode)
   },
   async handle(broker, request, { apiVersion, session, turns }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
     const coordinators = await new Yielder(turns).map(keys, (key) =>
       request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
-        ? refusal(key, errorCodes.INVALID_REQUEST, SHARE_KEY_WANTED)
-        : find(broker, request.keyType, key, session.listenerName),
+        ? errorResponse(key, errorCodes.INVALID_REQUEST, INVALID_SHARE_KEY_MESSAGE)
+        : lookUpCoordinator(broker, request.keyType, key, session.listenerName),
     )
     if (apiVersion >= BATCHED_SINCE) return { coordinators }
-    const [only] = coordinators
-    return { ...only }
+    const [coordinator] = coordinators
+    return { ...coordinator }
   },
 })
 
-function checkKey(access: Access, keyType: number, key: string): number {
+function authorizeKey(access: Access, keyType: number, key: string): number {
   if (keyType === GROUP) return access.check('DESCRIBE', 'GROUP', key)
   if (keyType === TRANSACTION) return access.check('DESCRIBE', 'TRANSACTIONAL_ID', key)
   return access.check('CLUSTER_ACTION', 'CLUSTER')
 }
 
-async function find(
+async function lookUpCoordinator(
   broker: Broker,
   keyType: number,
   key: string,
@@ -61,14 +61,14 @@ async function find(
   const coordinator = broker.coordinators.find(({ topic }) => topic.keyType === keyType)
   if (coordinator === undefined) {
     const message = `Highwater has coordinators only for groups, transactions and share-partitions, not for key type ${keyType}`
-    return refusal(key, errorCodes.INVALID_REQUEST, message)
+    return errorResponse(key, errorCodes.INVALID_REQUEST, message)
   }
   const topic = coordinator.topic.name
   if (broker.image().topics.byName(topic) === undefined) {
     const errorCode = await broker.controller.ensureTopic(topic)
     if (errorCode !== 0) {
       const message = `Cannot create ${topic}: ${errorMessage(errorCode)}`
-      return refusal(key, errorCodes.COORDINATOR_NOT_AVAILABLE, message)
+      return errorResponse(key, errorCodes.COORDINATOR_NOT_AVAILABLE, message)
     }
   }
   const image = broker.image()
@@ -78,14 +78,18 @@ async function find(
   if (
     node === undefined ||
     endpoint === undefined ||
-    broker.isLost(node.id) ||
-    coordinator.isInDoubt(key)
+    broker.isUnreachable(node.id) ||
+    coordinator.isLeadershipUnconfirmed(key)
   )
-    return refusal(key, errorCodes.COORDINATOR_NOT_AVAILABLE)
+    return errorResponse(key, errorCodes.COORDINATOR_NOT_AVAILABLE)
   const { host, port } = endpoint
   return { key, nodeId: node.id, host, port, errorCode: 0, errorMessage: null }
 }
 
-function refusal(key: string, errorCode: number, message = errorMessage(errorCode)): Coordinator {
+function errorResponse(
+  key: string,
+  errorCode: number,
+  message = errorMessage(errorCode),
+): Coordinator {
   return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage: message }
 }

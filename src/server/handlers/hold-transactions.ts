@@ -1,7 +1,7 @@
 /** HoldTransactions: keeps `__transaction_state` still while a backup reads the ends of all logs. */
 import { HOLD_MS_MAX } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'
-import { findPartition, findRecovered } from '../../leading/index.ts'
+import { findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { HoldTransactionsApi } from '../../protocol/own/index.ts'
@@ -9,7 +9,7 @@ import type { HoldTransactionsRequest } from '../../protocol/own/index.ts'
 import { PendingAcks } from '../../replication/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
 type Request = Decoded<typeof HoldTransactionsRequest>
@@ -17,14 +17,16 @@ type Request = Decoded<typeof HoldTransactionsRequest>
 const TOPIC = { name: TRANSACTIONS_TOPIC }
 
 export const holdTransactions = defineHandler(HoldTransactionsApi, {
-  rights: onCluster('CLUSTER_ACTION'),
+  authorize: requireClusterAcl('CLUSTER_ACTION'),
   async handle(broker, request, { turns }) {
     const { hold } = broker.transactions.options
     if (request.holdMs > 0) {
       hold.begin(request.holdMs)
       await awaitCommits(broker, request)
     }
-    const partitions = await new Yielder(turns).map(request.partitions, (one) => endOf(broker, one))
+    const partitions = await new Yielder(turns).map(request.partitions, (requested) =>
+      highWatermarkOf(broker, requested),
+    )
     if (request.holdMs <= 0) hold.end()
     return { partitions }
   },
@@ -44,12 +46,16 @@ function awaitCommits(broker: Broker, { partitions, holdMs }: Request): Promise<
   return pending.settled(broker.io.clock, Math.min(holdMs, HOLD_MS_MAX))
 }
 
-async function endOf(broker: Broker, asked: Request['partitions'][number]) {
-  const { partitionIndex, currentLeaderEpoch } = asked
-  const found = await findRecovered(broker, TOPIC, partitionIndex, undefined)
-  if (typeof found === 'number') return { partitionIndex, errorCode: found }
+async function highWatermarkOf(broker: Broker, requested: Request['partitions'][number]) {
+  const { partitionIndex, currentLeaderEpoch } = requested
+  const partitionOrError = await findLeaderAfterRecovery(broker, TOPIC, partitionIndex, undefined)
+  if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
   const errorCode =
-    found.checkEpoch(currentLeaderEpoch) ||
-    (found.isEndUnknown ? errorCodes.OFFSET_NOT_AVAILABLE : errorCodes.NONE)
-  return { partitionIndex, errorCode, offset: errorCode === 0 ? found.highWatermark : -1 }
+    partitionOrError.checkEpoch(currentLeaderEpoch) ||
+    (partitionOrError.isEndUnknown ? errorCodes.OFFSET_NOT_AVAILABLE : errorCodes.NONE)
+  return {
+    partitionIndex,
+    errorCode,
+    offset: errorCode === 0 ? partitionOrError.highWatermark : -1,
+  }
 }

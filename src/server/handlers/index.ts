@@ -4,9 +4,9 @@ import type { ControllerServices, NodeServices } from '../services.ts'
 import { alterConfigs, controllerConfigHandlers, incrementalAlterConfigs } from './alter-configs.ts'
 import { alterReplicaLogDirs } from './alter-replica-log-dirs.ts'
 import { appendAtEnd } from './append-at-end.ts'
-import { apiVersions, outsideLogin } from './connecting.ts'
+import { apiVersions, unexpectedSaslHandlers } from './connecting.ts'
 import { actAsUser, httpCall } from './console.ts'
-import { clusterAdminHandlers, fromNodes } from './controller-requests.ts'
+import { clusterAdminHandlers, interNodeHandlers } from './controller-requests.ts'
 import { deleteRecords } from './delete-records.ts'
 import { describeCluster, describeControllers } from './describe-cluster.ts'
 import { describeConfigs } from './describe-configs.ts'
@@ -23,7 +23,7 @@ import { listOffsets } from './list-offsets.ts'
 import { metadata } from './metadata.ts'
 import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts'
 import { offsetHandlers } from './offsets.ts'
-import { withOlderForms } from './older-senders.ts'
+import { withLegacyEncodings } from './older-senders.ts'
 import { produce } from './produce.ts'
 import { quorumAdminHandlers, quorumForwarders, quorumHandlers } from './quorum.ts'
 import { restoreAppend } from './restore-append.ts'
@@ -35,14 +35,14 @@ import { topicHandlers } from './topics.ts'
 import { transactionAdminHandlers } from './transaction-admin.ts'
 import { transactionHandlers } from './transactions.ts'
 import { consumerGroupHandlers } from './consumer-groups.ts'
-import { unsupported } from './unsupported.ts'
+import { unsupportedApiHandlers } from './unsupported.ts'
 
-const onEveryNode = [apiVersions, ...outsideLogin, describeAcls, describeConfigs]
-const toController = [...topicHandlers, ...clusterAdminHandlers]
+const commonHandlers = [apiVersions, ...unexpectedSaslHandlers, describeAcls, describeConfigs]
+const controllerBoundHandlers = [...topicHandlers, ...clusterAdminHandlers]
 
-export const handlers = forBroker([
-  ...onEveryNode,
-  ...toController,
+export const handlers = brokerHandlerList([
+  ...commonHandlers,
+  ...controllerBoundHandlers,
   produce,
   fetch,
   ...shareFetchHandlers,
@@ -69,7 +69,7 @@ export const handlers = forBroker([
   describeUserScramCredentials,
   ...quorumForwarders,
   ...consumerGroupHandlers,
-  ...unsupported,
+  ...unsupportedApiHandlers,
   httpCall,
   actAsUser,
   restoreAppend,
@@ -78,29 +78,33 @@ export const handlers = forBroker([
 ])
 
 /** What brokers may pass on for their clients. */
-const forwardable = [...toController, ...controllerConfigHandlers, ...quorumAdminHandlers]
+const forwardable = [
+  ...controllerBoundHandlers,
+  ...controllerConfigHandlers,
+  ...quorumAdminHandlers,
+]
 
-export const controllerHandlers = byKey<ControllerServices>([
-  ...onEveryNode,
+export const controllerHandlers = sortByApiKey<ControllerServices>([
+  ...commonHandlers,
   ...forwardable,
   envelope(forwardable),
-  ...fromNodes,
+  ...interNodeHandlers,
   ...quorumHandlers,
   describeControllers,
 ])
 
-function forBroker(list: readonly Handler[]): readonly Handler[] {
-  return byKey(withOlderForms(list))
+function brokerHandlerList(list: readonly Handler[]): readonly Handler[] {
+  return sortByApiKey(withLegacyEncodings(list))
 }
 
-function byKey<Services extends NodeServices>(
+function sortByApiKey<Services extends NodeServices>(
   list: Handler<Services>[],
 ): readonly Handler<Services>[] {
   return list.sort((a, b) => a.api.key - b.api.key)
 }
 
 /** What the archiver of a backup may ask on its broker's private port. */
-export const archiverHandlers = forBroker([
+export const archiverHandlers = brokerHandlerList([
   apiVersions,
   fetch,
   listOffsets,

@@ -2,8 +2,8 @@
  * ListOffsets (2): offsets by time, and the special timestamps (KIP-79, KIP-734, KIP-405).
  */
 import { Yielder } from '../../io/index.ts'
-import { findLeader, findPartition, findRecovered } from '../../leading/index.ts'
-import type { FoundPartition } from '../../leading/index.ts'
+import { findLeader, findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
+import type { PartitionOrError } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, ListOffsetsApi } from '../../protocol/index.ts'
 import type { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'
@@ -12,9 +12,9 @@ import { offsetTimestamps } from '../../rpc/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
-import { gated, isArchiver, topicGate } from '../rights.ts'
+import { authorizeEachTopic, isBackupArchiver, topicAuthorizerFor } from '../authorization.ts'
 import type { Broker } from '../services.ts'
-import { NamedPartitions } from '../topic-names.ts'
+import { TopicPartitionSet } from '../topic-names.ts'
 
 type Request = Decoded<typeof ListOffsetsRequest>
 type PartitionRequest = Request['topics'][number]['partitions'][number]
@@ -35,7 +35,7 @@ const CONSUMER = -1
 const NOT_AVAILABLE_SINCE = 5
 
 /** The special timestamps, each with the version that brought it. */
-const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
+const MIN_VERSION_BY_TIMESTAMP: ReadonlyMap<number, number> = new Map([
   [LATEST, 0],
   [EARLIEST, 0],
   [MAX_TIMESTAMP, 7],
@@ -47,7 +47,9 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
   sharesResponses: true,
-  rights: gated((asking) => (isArchiver(asking) ? () => 0 : topicGate(asking, 'DESCRIBE'))),
+  authorize: authorizeEachTopic((authContext) =>
+    isBackupArchiver(authContext) ? () => 0 : topicAuthorizerFor(authContext, 'DESCRIBE'),
+  ),
   handle: listAll,
 })
 
@@ -58,16 +60,16 @@ async function listAll(
 ): Promise<Draft<typeof ListOffsetsResponse>> {
   const yielder = new Yielder(context.turns)
   const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
-  const named = new NamedPartitions()
+  const seen = new TopicPartitionSet()
   for (const { name, partitions } of request.topics) {
-    const answers = await yielder.map(partitions, (asked) => {
-      const { partitionIndex } = asked
+    const responses = await yielder.map(partitions, (requested) => {
+      const { partitionIndex } = requested
       // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
-      if (!named.add(name, partitionIndex))
+      if (!seen.add(name, partitionIndex))
         return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
-      return listPartition(broker, request, context, name, asked)
+      return listPartition(broker, request, context, name, requested)
     })
-    topics.push({ name, partitions: answers })
+    topics.push({ name, partitions: responses })
   }
   return { topics }
 }
@@ -77,81 +79,87 @@ function listPartition(
   request: Request,
   context: RequestContext,
   name: string,
-  asked: PartitionRequest,
+  requested: PartitionRequest,
 ): PartitionResponse | Promise<PartitionResponse> {
-  const { partitionIndex, timestamp } = asked
-  const { apiVersion, useGate } = context
-  if (timestamp < 0 && apiVersion < (SPECIAL_SINCE.get(timestamp) ?? Infinity)) {
+  const { partitionIndex, timestamp } = requested
+  const { apiVersion, authorizeTopic } = context
+  if (timestamp < 0 && apiVersion < (MIN_VERSION_BY_TIMESTAMP.get(timestamp) ?? Infinity)) {
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
-  const view = viewOf(request)
-  const findForClient = needsHighWatermark(view, timestamp) ? findRecovered : findPartition
-  const find = view === 'replica' ? findLeader : findForClient
-  const found = find(broker, { name }, partitionIndex, useGate)
-  return found instanceof Promise
-    ? found.then((late) => lookUpOffset(late, view, apiVersion, asked))
-    : lookUpOffset(found, view, apiVersion, asked)
+  const visibility = visibilityOf(request)
+  const findForClient = needsHighWatermark(visibility, timestamp)
+    ? findLeaderAfterRecovery
+    : findPartition
+  const find = visibility === 'replica' ? findLeader : findForClient
+  const partitionOrError = find(broker, { name }, partitionIndex, authorizeTopic)
+  return partitionOrError instanceof Promise
+    ? partitionOrError.then((opened) => lookUpOffset(opened, visibility, apiVersion, requested))
+    : lookUpOffset(partitionOrError, visibility, apiVersion, requested)
 }
 
-function needsHighWatermark(view: View, timestamp: number): boolean {
-  const isAboutStart =
+function needsHighWatermark(visibility: Visibility, timestamp: number): boolean {
+  const isLogStartQuery =
     timestamp === EARLIEST || timestamp === EARLIEST_LOCAL || timestamp === EXPIRED_END
-  return view !== 'replica' && !isAboutStart
+  return visibility !== 'replica' && !isLogStartQuery
 }
 
 function lookUpOffset(
-  found: FoundPartition,
-  view: View,
+  partitionOrError: PartitionOrError,
+  visibility: Visibility,
   apiVersion: number,
-  asked: PartitionRequest,
+  requested: PartitionRequest,
 ): PartitionResponse | Promise<PartitionResponse> {
-  const { partitionIndex, timestamp } = asked
-  if (typeof found === 'number') return { partitionIndex, errorCode: found }
-  const fenced = found.checkEpoch(asked.currentLeaderEpoch)
-  if (fenced !== 0) return { partitionIndex, errorCode: fenced }
-  if (found.isEndUnknown && needsHighWatermark(view, timestamp)) {
+  const { partitionIndex, timestamp } = requested
+  if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
+  const epochError = partitionOrError.checkEpoch(requested.currentLeaderEpoch)
+  if (epochError !== 0) return { partitionIndex, errorCode: epochError }
+  if (partitionOrError.isEndUnknown && needsHighWatermark(visibility, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
     const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
     return { partitionIndex, errorCode }
   }
-  const failed = (error: unknown): PartitionResponse => {
+  const toStorageError = (error: unknown): PartitionResponse => {
     if (!(error instanceof LogError)) throw error
     return { partitionIndex, errorCode: errorCodes.KAFKA_STORAGE_ERROR }
   }
   try {
-    const special = specialOffset(found, timestamp, view)
+    const special = specialOffset(partitionOrError, timestamp, visibility)
     if (special !== null) return { partitionIndex, errorCode: 0, ...special }
   } catch (error) {
-    return failed(error)
+    return toStorageError(error)
   }
-  return search(found, timestamp, view).then(
+  return searchByTimestamp(partitionOrError, timestamp, visibility).then(
     (result): PartitionResponse => ({ partitionIndex, errorCode: 0, ...result }),
-    failed,
+    toStorageError,
   )
 }
 
 /** How far the caller may see: a consumer by its isolation level, a follower to the log end. */
-type View = 'committed' | 'uncommitted' | 'replica'
+type Visibility = 'committed' | 'uncommitted' | 'replica'
 
-function viewOf({ replicaId, isolationLevel }: Request): View {
+function visibilityOf({ replicaId, isolationLevel }: Request): Visibility {
   if (replicaId !== CONSUMER) return 'replica'
   return isolationLevel === READ_COMMITTED ? 'committed' : 'uncommitted'
 }
 
-interface Found {
+interface TimestampAndOffset {
   readonly offset: number
   readonly timestamp: number
   readonly leaderEpoch: number
 }
 
-const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+const NOT_FOUND: TimestampAndOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
 /** Answers the special timestamps that need no search. Returns null for all others. */
-function specialOffset(partition: Partition, timestamp: number, view: View): Found | null {
+function specialOffset(
+  partition: Partition,
+  timestamp: number,
+  visibility: Visibility,
+): TimestampAndOffset | null {
   const { log, leaderEpoch } = partition
   switch (timestamp) {
     case LATEST:
-      return { offset: endOf(partition, view), timestamp: -1, leaderEpoch }
+      return { offset: visibleEndOffset(partition, visibility), timestamp: -1, leaderEpoch }
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { offset: log.logStart, timestamp: -1, leaderEpoch: log.epochAt(log.logStart) }
@@ -165,8 +173,8 @@ function specialOffset(partition: Partition, timestamp: number, view: View): Fou
   }
 }
 
-function endOf(partition: Partition, view: View): number {
-  switch (view) {
+function visibleEndOffset(partition: Partition, visibility: Visibility): number {
+  switch (visibility) {
     case 'committed':
       return partition.lastStableOffset
     case 'uncommitted':
@@ -176,12 +184,16 @@ function endOf(partition: Partition, view: View): number {
   }
 }
 
-async function search(partition: Partition, timestamp: number, view: View): Promise<Found> {
+async function searchByTimestamp(
+  partition: Partition,
+  timestamp: number,
+  visibility: Visibility,
+): Promise<TimestampAndOffset> {
   const { log } = partition
   const found =
     timestamp === MAX_TIMESTAMP
       ? await log.offsetOfMaxTimestamp()
       : await log.offsetForTimestamp(timestamp)
-  if (found === null || found.offset >= endOf(partition, view)) return NOT_FOUND
+  if (found === null || found.offset >= visibleEndOffset(partition, visibility)) return NOT_FOUND
   return { offset: found.offset, timestamp: found.timestampMs, leaderEpoch: found.leaderEpoch }
 }

@@ -54,8 +54,8 @@ async function ask(situation: Situation): Promise<Draft<typeof MetadataResponse>
     nodeId: 1,
     clusterId: 'cluster',
     image: () => situation.image ?? image,
-    isLost: (id: number) => situation.lost?.includes(id),
-    hasJustLeft: (id: number) => situation.left?.includes(id),
+    isUnreachable: (id: number) => situation.lost?.includes(id),
+    wasRecentlyFenced: (id: number) => situation.left?.includes(id),
     settings: { autoCreateTopics: false },
   } as unknown as Broker
   const request = {

@@ -4,7 +4,7 @@
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { topicNameProblem } from '../../controller/index.ts'
-import type { TopicGate } from '../../leading/index.ts'
+import type { TopicAuthorizer } from '../../leading/index.ts'
 import { endpointOf, isRestoring } from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { errorCodes, MetadataApi } from '../../protocol/index.ts'
@@ -12,9 +12,9 @@ import type { MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import {
-  CLUSTER_OPERATIONS,
-  operationsOn,
-  TOPIC_OPERATIONS,
+  ALL_CLUSTER_OPERATIONS,
+  authorizedOperationsOn,
+  ALL_TOPIC_OPERATIONS,
   withClusterOperations,
 } from '../authorized-operations.ts'
 import { sumOf } from '../response-sizes.ts'
@@ -23,8 +23,8 @@ import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
 import { ensureTopicWithinQuota } from '../quotas/mutations.ts'
-import { createTopic, topicGate } from '../rights.ts'
-import type { AuthorizationContext, NamedTopic } from '../rights.ts'
+import { authorizeTopicCreation, topicAuthorizerFor } from '../authorization.ts'
+import type { AuthorizationContext, TopicNameOrId } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 
@@ -36,33 +36,36 @@ const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataApi, {
   sharesResponses: true,
-  responseElements,
-  async rights(request, guard) {
-    const { access, serve } = guard
+  estimateResponseElements,
+  async authorize(request, authContext) {
+    const { access, serve } = authContext
     const response = await serve(request, {
-      useGate: describeGate(guard, request.topics ?? []),
-      createGate: (name) => createTopic(access, name),
+      authorizeTopic: describeAuthorizer(authContext, request.topics ?? []),
+      authorizeAutoCreate: (name) => authorizeTopicCreation(access, name),
     })
-    const topics = response.topics.map((topic) => withOperations(access, topic))
+    const topics = response.topics.map((topic) => withAuthorizedOperations(access, topic))
     return withClusterOperations(access, { ...response, topics })
   },
   async handle(broker, request, context) {
-    const { apiVersion, session, useGate, createGate } = context
-    const isRefused = apiVersion < TOPIC_IDS_SINCE && namesTopicsById(request)
-    const failures = new Map<string, number>()
-    for (const name of isRefused ? [] : missingTopics(broker, request)) {
-      const refusal = useGate?.(name) || createGate?.(name)
-      failures.set(name, refusal || (await ensureTopicWithinQuota(broker, name, context)))
+    const { apiVersion, session, authorizeTopic, authorizeAutoCreate } = context
+    const hasUnsupportedTopicIds = apiVersion < TOPIC_IDS_SINCE && namesTopicsById(request)
+    const creationResults = new Map<string, number>()
+    for (const name of hasUnsupportedTopicIds ? [] : topicsToAutoCreate(broker, request)) {
+      const authorizationError = authorizeTopic?.(name) || authorizeAutoCreate?.(name)
+      creationResults.set(
+        name,
+        authorizationError || (await ensureTopicWithinQuota(broker, name, context)),
+      )
     }
-    if (failures.size > 0) {
-      const created = [...failures.keys()].filter((name) => failures.get(name) === 0)
+    if (creationResults.size > 0) {
+      const created = [...creationResults.keys()].filter((name) => creationResults.get(name) === 0)
       await waitForTopicMetadata(broker, created)
     }
     const image = broker.image()
-    const listed = [...image.cluster.brokers.values()]
-      .filter(({ id, fenced }) => !fenced || broker.hasJustLeft(id))
+    const advertisedBrokers = [...image.cluster.brokers.values()]
+      .filter(({ id, fenced }) => !fenced || broker.wasRecentlyFenced(id))
       .toSorted((a, b) => a.id - b.id)
-    const brokers = listed.flatMap((node) => {
+    const brokers = advertisedBrokers.flatMap((node) => {
       const endpoint = endpointOf(node, session.listenerName)
       if (endpoint === undefined) return []
       return [{ nodeId: node.id, host: endpoint.host, port: endpoint.port, rack: node.rack }]
@@ -72,34 +75,41 @@ export const metadata = defineHandler(MetadataApi, {
       clusterId: broker.clusterId,
       // Any broker forwards to the controller, so any that is alive will do.
       controllerId: brokers.some(({ nodeId }) => nodeId === broker.nodeId) ? broker.nodeId : -1,
-      topics: authorized(
+      topics: withTopicOperations(
         request,
-        isRefused
+        hasUnsupportedTopicIds
           ? MetadataApi.refuse(request, errorCodes.INVALID_REQUEST).topics
-          : topicsOf(broker, request, context, failures),
+          : topicsOf(broker, request, context, creationResults),
       ),
       ...(request.includeClusterAuthorizedOperations
-        ? { clusterAuthorizedOperations: CLUSTER_OPERATIONS }
+        ? { clusterAuthorizedOperations: ALL_CLUSTER_OPERATIONS }
         : {}),
     }
   },
 })
 
-function responseElements(broker: Broker, { topics: asked }: Request, apiVersion: number): number {
+function estimateResponseElements(
+  broker: Broker,
+  { topics: requested }: Request,
+  apiVersion: number,
+): number {
   const { topics } = broker.image()
-  const all = topics.size + topics.partitionCount
-  if (asked === null || (apiVersion === 0 && asked.length === 0)) return all
-  const named = sumOf(asked, ({ name, topicId }) => {
+  const allElements = topics.size + topics.partitionCount
+  if (requested === null || (apiVersion === 0 && requested.length === 0)) return allElements
+  const requestedPartitionCount = sumOf(requested, ({ name, topicId }) => {
     const topic = topicId === ZERO_UUID ? topics.byName(name ?? '') : topics.byId(topicId)
     return topic?.partitions.length ?? 0
   })
-  return asked.length + Math.min(named, all)
+  return requested.length + Math.min(requestedPartitionCount, allElements)
 }
 
 /** Adds each topic's authorized operations if the client asked for them. */
-function authorized(request: Request, topics: readonly TopicResponse[]): readonly TopicResponse[] {
+function withTopicOperations(
+  request: Request,
+  topics: readonly TopicResponse[],
+): readonly TopicResponse[] {
   if (!request.includeTopicAuthorizedOperations) return topics
-  return topics.map((topic) => ({ ...topic, topicAuthorizedOperations: TOPIC_OPERATIONS }))
+  return topics.map((topic) => ({ ...topic, topicAuthorizedOperations: ALL_TOPIC_OPERATIONS }))
 }
 
 function namesTopicsById({ topics }: Request): boolean {
@@ -107,7 +117,7 @@ function namesTopicsById({ topics }: Request): boolean {
 }
 
 /** The topics to create automatically. A request for all topics creates none. */
-function missingTopics(broker: Broker, request: Request): Set<string> {
+function topicsToAutoCreate(broker: Broker, request: Request): Set<string> {
   const missing = new Set<string>()
   if (!request.allowAutoTopicCreation || !broker.settings.autoCreateTopics) return missing
   const { topics } = broker.image()
@@ -120,49 +130,50 @@ function missingTopics(broker: Broker, request: Request): Set<string> {
 
 function topicsOf(
   broker: Broker,
-  { topics: asked }: Request,
-  { apiVersion, useGate = () => 0 }: RequestContext,
-  failures: ReadonlyMap<string, number>,
+  { topics: requested }: Request,
+  { apiVersion, authorizeTopic = () => 0 }: RequestContext,
+  creationResults: ReadonlyMap<string, number>,
 ): TopicResponse[] {
   const image = broker.image()
-  const isAll = asked === null || (apiVersion === 0 && asked.length === 0)
+  const isAll = requested === null || (apiVersion === 0 && requested.length === 0)
   if (isAll) {
     const visible = [...image.topics].filter(
-      ({ name }) => !isRestoring(image.configs.ofTopic(name)) && useGate(name) === 0,
+      ({ name }) => !isRestoring(image.configs.ofTopic(name)) && authorizeTopic(name) === 0,
     )
     return visible.map((topic) => topicResponse(broker, image, topic))
   }
   // Each topic once, however often it was named, as in Kafka.
-  const answers = new Map<string, TopicResponse>()
-  for (const { name, topicId } of asked) {
+  const responses = new Map<string, TopicResponse>()
+  for (const { name, topicId } of requested) {
     const byId = topicId !== ZERO_UUID
     const key = byId ? topicId : `/${name}`
-    if (answers.has(key)) continue
+    if (responses.has(key)) continue
     const topic = byId ? image.topics.byId(topicId) : image.topics.byName(name ?? '')
     const knownName = byId ? topic?.name : (name ?? '')
-    const refusal = knownName === undefined ? 0 : useGate(knownName)
-    if (refusal !== 0) answers.set(key, unknownTopic(refusal, byId ? null : name, topicId))
-    else if (topic !== undefined) answers.set(key, topicResponse(broker, image, topic))
-    else if (byId) answers.set(key, unknownTopic(errorCodes.UNKNOWN_TOPIC_ID, null, topicId))
+    const authorizationError = knownName === undefined ? 0 : authorizeTopic(knownName)
+    if (authorizationError !== 0)
+      responses.set(key, topicError(authorizationError, byId ? null : name, topicId))
+    else if (topic !== undefined) responses.set(key, topicResponse(broker, image, topic))
+    else if (byId) responses.set(key, topicError(errorCodes.UNKNOWN_TOPIC_ID, null, topicId))
     else {
-      const errorCode = errorOfUnknown(name ?? '', failures)
-      answers.set(key, unknownTopic(errorCode, name ?? '', ZERO_UUID))
+      const errorCode = missingTopicError(name ?? '', creationResults)
+      responses.set(key, topicError(errorCode, name ?? '', ZERO_UUID))
     }
   }
-  return [...answers.values()]
+  return [...responses.values()]
 }
 
-function errorOfUnknown(name: string, failures: ReadonlyMap<string, number>): number {
-  const failure = failures.get(name)
+function missingTopicError(name: string, creationResults: ReadonlyMap<string, number>): number {
+  const creationResult = creationResults.get(name)
   // Error code 0 means that the topic was created, but this node's metadata lags. Clients retry
   // after LEADER_NOT_AVAILABLE.
-  if (failure !== undefined) return failure || errorCodes.LEADER_NOT_AVAILABLE
+  if (creationResult !== undefined) return creationResult || errorCodes.LEADER_NOT_AVAILABLE
   return topicNameProblem(name) === null
     ? errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     : errorCodes.INVALID_TOPIC_EXCEPTION
 }
 
-function unknownTopic(errorCode: number, name: string | null, topicId: string): TopicResponse {
+function topicError(errorCode: number, name: string | null, topicId: string): TopicResponse {
   return { errorCode, name, topicId, isInternal: false, partitions: [] }
 }
 
@@ -170,7 +181,7 @@ function topicResponse(broker: Broker, image: MetadataImage, topic: TopicImage):
   // Clients must not see such a topic: a group would assign its partitions before their offsets are
   // back. DescribeTopicPartitions shows it to admin tools.
   if (isRestoring(image.configs.ofTopic(topic.name))) {
-    return unknownTopic(errorCodes.LEADER_NOT_AVAILABLE, topic.name, topic.id)
+    return topicError(errorCodes.LEADER_NOT_AVAILABLE, topic.name, topic.id)
   }
   return {
     errorCode: 0,
@@ -187,7 +198,7 @@ function partitionResponse(
   partition: PartitionImage,
 ): TopicResponse['partitions'][number] {
   const { index, leader, leaderEpoch, replicas, isr } = partition
-  const hasLeader = leader >= 0 && image.cluster.isAlive(leader) && !broker.isLost(leader)
+  const hasLeader = leader >= 0 && image.cluster.isAlive(leader) && !broker.isUnreachable(leader)
   return {
     errorCode: hasLeader ? 0 : errorCodes.LEADER_NOT_AVAILABLE,
     partitionIndex: index,
@@ -200,20 +211,25 @@ function partitionResponse(
 }
 
 /** A request that names no topics asks for all. Filtering that list is not audited. */
-export function describeGate(asking: AuthorizationContext, named: readonly unknown[]): TopicGate {
-  if (named.length > 0) return topicGate(asking, 'DESCRIBE')
+export function describeAuthorizer(
+  authContext: AuthorizationContext,
+  requestedPartitionCount: readonly unknown[],
+): TopicAuthorizer {
+  if (requestedPartitionCount.length > 0) return topicAuthorizerFor(authContext, 'DESCRIBE')
   return (name) =>
-    asking.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
+    authContext.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
 }
 
-export function withOperations<
-  T extends NamedTopic & { errorCode: number; topicAuthorizedOperations?: number | undefined },
+export function withAuthorizedOperations<
+  T extends TopicNameOrId & { errorCode: number; topicAuthorizedOperations?: number | undefined },
 >(access: Access, topic: T): T {
   if (topic.topicAuthorizedOperations === undefined) return topic
   const { name, errorCode } = topic
   const isVisible = typeof name === 'string' && errorCode !== errorCodes.TOPIC_AUTHORIZATION_FAILED
   return {
     ...topic,
-    topicAuthorizedOperations: isVisible ? operationsOn(access, 'TOPIC', name) : undefined,
+    topicAuthorizedOperations: isVisible
+      ? authorizedOperationsOn(access, 'TOPIC', name)
+      : undefined,
   }
 }

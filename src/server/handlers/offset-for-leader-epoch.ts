@@ -4,7 +4,7 @@
  */
 import { Yielder } from '../../io/index.ts'
 import { withPartition } from '../../leading/index.ts'
-import type { FoundPartition } from '../../leading/index.ts'
+import type { PartitionOrError } from '../../leading/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes, OffsetForLeaderEpochApi } from '../../protocol/index.ts'
 import type {
@@ -13,7 +13,7 @@ import type {
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { gated, topicGate } from '../rights.ts'
+import { authorizeEachTopic, topicAuthorizerFor } from '../authorization.ts'
 
 type PartitionRequest = Decoded<
   typeof OffsetForLeaderEpochRequest
@@ -24,32 +24,41 @@ type PartitionResponse = Draft<
 
 export const offsetForLeaderEpoch = defineHandler(OffsetForLeaderEpochApi, {
   sharesResponses: true,
-  rights: gated((asking) =>
-    asking.access.has('CLUSTER_ACTION', 'CLUSTER') ? () => 0 : topicGate(asking, 'DESCRIBE'),
+  authorize: authorizeEachTopic((authContext) =>
+    authContext.access.has('CLUSTER_ACTION', 'CLUSTER')
+      ? () => 0
+      : topicAuthorizerFor(authContext, 'DESCRIBE'),
   ),
-  async handle(broker, request, { turns, useGate }) {
+  async handle(broker, request, { turns, authorizeTopic }) {
     const yielder = new Yielder(turns)
     const topics: Draft<typeof OffsetForLeaderEpochResponse>['topics'][number][] = []
     for (const { topic, partitions } of request.topics) {
-      const answers = await yielder.map(partitions, (asked) =>
-        withPartition(broker, { name: topic }, asked.partition, useGate, (found) =>
-          lookUpEpochEnd(found, asked),
+      const responses = await yielder.map(partitions, (requested) =>
+        withPartition(
+          broker,
+          { name: topic },
+          requested.partition,
+          authorizeTopic,
+          (partitionOrError) => lookUpEpochEnd(partitionOrError, requested),
         ),
       )
-      topics.push({ topic, partitions: answers })
+      topics.push({ topic, partitions: responses })
     }
     return { topics }
   },
 })
 
 function lookUpEpochEnd(
-  found: FoundPartition,
+  partitionOrError: PartitionOrError,
   { partition, currentLeaderEpoch, leaderEpoch }: PartitionRequest,
 ): PartitionResponse {
-  const errorCode = typeof found === 'number' ? found : found.checkEpoch(currentLeaderEpoch)
-  if (typeof found === 'number' || errorCode !== 0) return { partition, errorCode }
+  const errorCode =
+    typeof partitionOrError === 'number'
+      ? partitionOrError
+      : partitionOrError.checkEpoch(currentLeaderEpoch)
+  if (typeof partitionOrError === 'number' || errorCode !== 0) return { partition, errorCode }
   try {
-    return { partition, errorCode: 0, ...found.log.epochEndOffset(leaderEpoch) }
+    return { partition, errorCode: 0, ...partitionOrError.log.epochEndOffset(leaderEpoch) }
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     return { partition, errorCode: errorCodes.KAFKA_STORAGE_ERROR }

@@ -1,32 +1,47 @@
 /** Serves our own APIs to Highwater 0.1, which sends them inside Kafka's: `protocol/own/older-forms.ts`. */
-import { olderForms } from '../../protocol/own/index.ts'
-import type { OlderForm } from '../../protocol/own/index.ts'
-import type { Handled, Handler } from '../handler.ts'
+import { legacyEncodings } from '../../protocol/own/index.ts'
+import type { LegacyEncoding } from '../../protocol/own/index.ts'
+import type { HandlerResult, Handler } from '../handler.ts'
 
 /** Returns the same handlers. Those of carriers pass our own requests on to their handlers. */
-export function withOlderForms(handlers: readonly Handler[]): Handler[] {
+export function withLegacyEncodings(handlers: readonly Handler[]): Handler[] {
   return handlers.map((handler) => {
-    const form = olderForms.find(({ carrier }) => carrier === handler.api)
-    const own = handlers.find(({ api }) => api === form?.api)
-    return form === undefined || own === undefined ? handler : carrying(handler, form, own)
+    const encoding = legacyEncodings.find(({ carrier }) => carrier === handler.api)
+    const privateHandler = handlers.find(({ api }) => api === encoding?.api)
+    return encoding === undefined || privateHandler === undefined
+      ? handler
+      : wrapCarrierHandler(handler, encoding, privateHandler)
   })
 }
 
-function carrying(carrier: Handler, form: OlderForm, own: Handler): Handler {
+function wrapCarrierHandler(
+  carrier: Handler,
+  encoding: LegacyEncoding,
+  privateHandler: Handler,
+): Handler {
   return {
     ...carrier,
-    handle(broker, carried, context) {
+    handle(broker, carrierRequest, context) {
       const request =
-        context.apiVersion < form.carrierSince
+        context.apiVersion < encoding.carrierSince
           ? null
-          : form.unpackRequest(carried, context.clientId)
-      if (request === null) return carrier.handle(broker, carried, context)
-      return packed(own.handle(broker, request, { ...context, apiVersion: 0 }), form, carried)
+          : encoding.unpackRequest(carrierRequest, context.clientId)
+      if (request === null) return carrier.handle(broker, carrierRequest, context)
+      return packIntoCarrierResponse(
+        privateHandler.handle(broker, request, { ...context, apiVersion: 0 }),
+        encoding,
+        carrierRequest,
+      )
     },
   }
 }
 
-function packed(handled: Handled<unknown>, form: OlderForm, carried: unknown): Handled<unknown> {
-  if (handled instanceof Promise) return handled.then((late) => packed(late, form, carried))
-  return form.packResponse(handled, carried)
+function packIntoCarrierResponse(
+  result: HandlerResult<unknown>,
+  encoding: LegacyEncoding,
+  carrierRequest: unknown,
+): HandlerResult<unknown> {
+  if (result instanceof Promise)
+    return result.then((response) => packIntoCarrierResponse(response, encoding, carrierRequest))
+  return encoding.packResponse(result, carrierRequest)
 }

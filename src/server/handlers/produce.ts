@@ -10,8 +10,8 @@
  * flush. acks=all waits for the high watermark.
  */
 import { Yielder } from '../../io/index.ts'
-import { askGate, findTopic, findWritable } from '../../leading/index.ts'
-import type { FoundPartition, TopicRef } from '../../leading/index.ts'
+import { authorizeTopicRef, findTopic, findWritable } from '../../leading/index.ts'
+import type { PartitionOrError, TopicRef } from '../../leading/index.ts'
 import { errorCodes, errorMessage, ProduceApi } from '../../protocol/index.ts'
 import type { ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
 import {
@@ -25,16 +25,16 @@ import { AbandonedAppends, PendingAcks } from '../../replication/index.ts'
 import type { Acks, Partition, PendingAck } from '../../replication/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { LeaderInDoubt } from '../connections/leader-in-doubt.ts'
+import { LeadershipUnconfirmedError } from '../connections/leader-in-doubt.ts'
 import { defineHandler } from '../handler.ts'
-import type { Handled, RequestContext } from '../handler.ts'
+import type { HandlerResult, RequestContext } from '../handler.ts'
 import { needsLeaderHint, LeaderHints } from '../leader-hints.ts'
-import { topicGate } from '../rights.ts'
+import { topicAuthorizerFor } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { summarizeInThreads } from '../summaries/summarizer.ts'
 import type { BatchSummaries } from '../summaries/summarizer.ts'
 import { isInternalTopic } from '../topic-names.ts'
-import { verifyProduce, withoutTransactionalId } from '../produce-verification.ts'
+import { verifyProduce, rejectTransactionalBatch } from '../produce-verification.ts'
 
 type Request = Decoded<typeof ProduceRequest>
 type Response = Draft<typeof ProduceResponse>
@@ -61,7 +61,7 @@ interface TopicResult {
 
 /** An append whose result may still turn into an error. */
 interface UnackedAppend extends PendingAck {
-  readonly producing: ProduceCall
+  readonly produceCall: ProduceCall
   readonly topic: TopicData
   readonly data: PartitionData
   readonly result: PartitionResult
@@ -85,7 +85,7 @@ const TOPIC_IDS_SINCE = 13
 /** The one client that may write internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client'
 
-const errorOfRefusal: Readonly<Record<Refusal['kind'], number>> = {
+const errorCodeByRejection: Readonly<Record<Refusal['kind'], number>> = {
   corrupt: errorCodes.CORRUPT_MESSAGE,
   invalidRecord: errorCodes.INVALID_RECORD,
   invalidTimestamp: errorCodes.INVALID_TIMESTAMP,
@@ -108,17 +108,17 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
  * A request yields after decompressing this many bytes, even if it has time left. The reason is
  * that lz4 frees its memory only between event loop turns.
  */
-const TURN_BYTES = 16 * 1024 * 1024
+const DECOMPRESSED_BYTES_PER_YIELD = 16 * 1024 * 1024
 
 export const produce = defineHandler(ProduceApi, {
-  keepsNoBytes: true,
-  rights(request, guard) {
-    const { access, serve } = guard
+  canRecycleFrame: true,
+  authorize(request, authContext) {
+    const { access, serve } = authContext
     const id = request.transactionalId
-    const needsId = id !== null && hasTransactionalBatch(request)
-    const errorCode = needsId ? access.check('WRITE', 'TRANSACTIONAL_ID', id) : 0
+    const needsTransactionalIdAcl = id !== null && hasTransactionalBatch(request)
+    const errorCode = needsTransactionalIdAcl ? access.check('WRITE', 'TRANSACTIONAL_ID', id) : 0
     return serve(request, {
-      useGate: errorCode === 0 ? topicGate(guard, 'WRITE') : () => errorCode,
+      authorizeTopic: errorCode === 0 ? topicAuthorizerFor(authContext, 'WRITE') : () => errorCode,
     })
   },
   handle: (broker, request, context) => new ProduceCall(broker, request, context).start(),
@@ -135,13 +135,13 @@ class ProduceCall {
   readonly #responses: TopicResult[]
   readonly #yielder: Yielder
   #summaries: BatchSummaries | null = null
-  #pending: PendingAcks | null = null
+  #pendingAcks: PendingAcks | null = null
   #topicIndex = 0
-  #turnBytes = 0
+  #decompressedSinceYield = 0
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
-  #hasTimedOutInDoubt = false
-  #checkTransaction = withoutTransactionalId
+  #hasTimedOutUnconfirmed = false
+  #checkTransaction = rejectTransactionalBatch
   /** The wall clock in this turn. */
   #nowMs = 0
 
@@ -154,9 +154,9 @@ class ProduceCall {
   }
 
   /** The usual request is appended at once, and needs a promise only to wait for its acks. */
-  start(): Handled<Response> {
+  start(): HandlerResult<Response> {
     const summarizing = summarizeInThreads(this.#broker, this.#request, this.#context)
-    if (summarizing !== null || !this.#context.order.isFirst)
+    if (summarizing !== null || !this.#context.order.isHeadOfLine)
       return this.#appendInOrder(summarizing)
     return this.#append()
   }
@@ -168,90 +168,97 @@ class ProduceCall {
   async #appendInOrder(summarizing: Promise<BatchSummaries> | null): Promise<Response | null> {
     const { order, turns, chargeTime } = this.#context
     if (summarizing !== null) this.#summaries = await summarizing
-    if (!order.isFirst) await order.whenFirst()
+    if (!order.isHeadOfLine) await order.waitUntilHeadOfLine()
     while (!turns.hasTimeLeft()) await this.#yielder.yield()
-    const handled = this.#isAbandoned ? null : this.#append()
+    const response = this.#hasClientDisconnected ? null : this.#append()
     chargeTime?.(this.#summaries?.spentMs ?? 0)
-    return handled
+    return response
   }
 
-  #append(): Handled<Response> {
+  #append(): HandlerResult<Response> {
     const { transactionalId, topicData } = this.#request
     if (transactionalId === null)
-      return this.#appendRest()?.then(() => this.#respond()) ?? this.#respond()
+      return this.#appendRemaining()?.then(() => this.#respond()) ?? this.#respond()
     return verifyProduce(this.#broker, transactionalId, topicData, this.#context, async (check) => {
       this.#checkTransaction = check
-      await this.#appendRest()
+      await this.#appendRemaining()
     }).then(() => this.#respond())
   }
 
   /** Appends the partitions that have no result yet. Returns a promise if it must wait on the way. */
-  #appendRest(): Promise<void> | null {
-    this.#turnBytes = 0
+  #appendRemaining(): Promise<void> | null {
+    this.#decompressedSinceYield = 0
     this.#nowMs = this.#broker.io.clock.wallMs()
     for (; this.#topicIndex < this.#responses.length; this.#topicIndex++) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
-      const ref = this.#refOf(topic)
+      const ref = this.#topicRefOf(topic)
       const image = findTopic(this.#broker, ref)
       while (results.length < topic.partitionData.length) {
-        if (this.#turnBytes >= TURN_BYTES || !this.#yielder.hasTimeLeft())
+        if (
+          this.#decompressedSinceYield >= DECOMPRESSED_BYTES_PER_YIELD ||
+          !this.#yielder.hasTimeLeft()
+        )
           return this.#resumeLater(null)
         const data = topic.partitionData[results.length] as PartitionData
-        const found = isAcks(this.#request.acks)
-          ? findWritable(this.#broker, ref, data.index, this.#context.useGate, image)
+        const partitionOrError = isAcks(this.#request.acks)
+          ? findWritable(this.#broker, ref, data.index, this.#context.authorizeTopic, image)
           : errorCodes.INVALID_REQUIRED_ACKS
-        if (found instanceof Promise) return this.#resumeLater(found)
-        results.push(this.#resultOf(topic, data, found))
+        if (partitionOrError instanceof Promise) return this.#resumeLater(partitionOrError)
+        results.push(this.#appendAndRecordStats(topic, data, partitionOrError))
       }
     }
     return null
   }
 
   /** @param opening the next partition, whose log is being opened or moved. Null: the time is up. */
-  async #resumeLater(opening: Promise<FoundPartition> | null): Promise<void> {
-    const found = await (opening ?? this.#yielder.yield())
-    if (found !== undefined) {
+  async #resumeLater(opening: Promise<PartitionOrError> | null): Promise<void> {
+    const partitionOrError = await (opening ?? this.#yielder.yield())
+    if (partitionOrError !== undefined) {
       const topic = this.#request.topicData[this.#topicIndex] as TopicData
       const results = (this.#responses[this.#topicIndex] as TopicResult).partitionResponses
       this.#nowMs = this.#broker.io.clock.wallMs()
       results.push(
-        this.#resultOf(topic, topic.partitionData[results.length] as PartitionData, found),
+        this.#appendAndRecordStats(
+          topic,
+          topic.partitionData[results.length] as PartitionData,
+          partitionOrError,
+        ),
       )
     }
-    if (!this.#isAbandoned) await this.#appendRest()
+    if (!this.#hasClientDisconnected) await this.#appendRemaining()
   }
 
   /**
    * A client that has disconnected may have resent these records, and later ones, on a new
    * connection.
    */
-  get #isAbandoned(): boolean {
-    return this.#context.memory.isClosed && this.#request.acks !== 0
+  get #hasClientDisconnected(): boolean {
+    return this.#context.memory.isConnectionClosed && this.#request.acks !== 0
   }
 
-  #respond(): Handled<Response> {
+  #respond(): HandlerResult<Response> {
     const context = this.#context
-    const pending = this.#pending
+    const pending = this.#pendingAcks
     if (this.#request.acks === 0) throwOnError(this.#request, this.#responses, context)
-    context.order.tookEffect()
+    context.order.markApplied()
     if (this.#request.acks === 0) return null
-    if (pending === null) return this.#response()
-    const stopWatching = context.onDisconnect(() => pending.giveUp())
+    if (pending === null) return this.#buildResponse()
+    const removeCloseListener = context.onDisconnect(() => pending.giveUp())
     return pending.settled(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
-      stopWatching()
-      if (this.#hasTimedOutInDoubt) throw new LeaderInDoubt()
-      return this.#response()
+      removeCloseListener()
+      if (this.#hasTimedOutUnconfirmed) throw new LeadershipUnconfirmedError()
+      return this.#buildResponse()
     })
   }
 
   /** Builds the response, with leader hints for the partitions that this node does not lead. */
-  #response(): Response {
+  #buildResponse(): Response {
     const responses = this.#responses
     if (!this.#needsLeaderHints) return { responses }
     const hints = new LeaderHints(this.#broker, this.#context.session.listenerName)
     for (const { name, topicId, partitionResponses } of responses) {
-      const ref = this.#refOf({ name, topicId })
+      const ref = this.#topicRefOf({ name, topicId })
       for (const result of partitionResponses) {
         if (needsLeaderHint(result.errorCode))
           result.currentLeader = hints.leaderOf(ref, result.index)
@@ -260,12 +267,12 @@ class ProduceCall {
     return { responses, nodeEndpoints: hints.endpoints() }
   }
 
-  #refOf({ name, topicId }: { name: string; topicId: string }): TopicRef {
+  #topicRefOf({ name, topicId }: { name: string; topicId: string }): TopicRef {
     return this.#context.apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name }
   }
 
   /** Returns a shared object, which the next call overwrites, even from another request. */
-  #rulesOf({ produceRules }: Partition): ProduceRules {
+  #validationRulesOf({ produceRules }: Partition): ProduceRules {
     let rules = reusedRules.get(produceRules)
     if (rules === undefined) {
       reusedRules.set(produceRules, (rules = { ...produceRules, nowMs: 0, zstdAllowed: false }))
@@ -275,7 +282,7 @@ class ProduceCall {
     return rules
   }
 
-  #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
+  #setError(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
     if (needsLeaderHint(errorCode)) this.#needsLeaderHints = true
     result.errorCode = errorCode
     result.errorMessage = message ?? errorMessage(errorCode)
@@ -283,37 +290,52 @@ class ProduceCall {
     return result
   }
 
-  #noteOldClient({ kind, message }: Refusal): void {
-    const { unsupported, session, apiVersion, clientId } = this.#context
+  #logUnsupportedFormat({ kind, message }: Refusal): void {
+    const { unsupportedLog, session, apiVersion, clientId } = this.#context
     const lacksZstd = kind === 'unsupportedCompression' && apiVersion < ZSTD_SINCE
     if (kind !== 'unsupportedFormat' && !lacksZstd) return
-    unsupported.note(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
+    unsupportedLog.warn(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
   }
 
-  #rememberRefused(
+  #rememberRejectedBatch(
     { name, topicId }: TopicData,
     { index, records }: PartitionData,
     errorCode: number,
   ): void {
     if (records === null || records.length < BATCH_HEADER_SIZE) return
     // A remembered batch holds up its producer id, so only the topic's writers may leave one.
-    if (askGate(this.#broker, this.#refOf({ name, topicId }), this.#context.useGate) !== 0) return
+    if (
+      authorizeTopicRef(
+        this.#broker,
+        this.#topicRefOf({ name, topicId }),
+        this.#context.authorizeTopic,
+      ) !== 0
+    )
+      return
     const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
     this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0), errorCode)
   }
 
-  #resultOf(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
-    const result = this.#produceTo(topic, data, found)
-    if (result.errorCode !== 0) this.#rememberRefused(topic, data, result.errorCode)
-    if (typeof found !== 'number') {
-      found.traffic.produces += 1
+  #appendAndRecordStats(
+    topic: TopicData,
+    data: PartitionData,
+    partitionOrError: PartitionOrError,
+  ): PartitionResult {
+    const result = this.#validateAndAppend(topic, data, partitionOrError)
+    if (result.errorCode !== 0) this.#rememberRejectedBatch(topic, data, result.errorCode)
+    if (typeof partitionOrError !== 'number') {
+      partitionOrError.traffic.produces += 1
       if (result.errorCode !== 0 && !EXPECTED_ERRORS.has(result.errorCode))
-        found.traffic.failedProduces += 1
+        partitionOrError.traffic.failedProduces += 1
     }
     return result
   }
 
-  #produceTo(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
+  #validateAndAppend(
+    topic: TopicData,
+    data: PartitionData,
+    partitionOrError: PartitionOrError,
+  ): PartitionResult {
     const acks = this.#request.acks as Acks
     const result: PartitionResult = {
       index: data.index,
@@ -324,18 +346,18 @@ class ProduceCall {
       recordErrors: NO_RECORD_ERRORS,
       errorMessage: null,
     }
-    if (typeof found === 'number') return this.#refuse(result, found)
-    if (isInternalTopic(found.topic) && this.#context.clientId !== ADMIN_CLIENT_ID) {
-      return this.#refuse(result, errorCodes.INVALID_TOPIC_EXCEPTION)
+    if (typeof partitionOrError === 'number') return this.#setError(result, partitionOrError)
+    if (isInternalTopic(partitionOrError.topic) && this.#context.clientId !== ADMIN_CLIENT_ID) {
+      return this.#setError(result, errorCodes.INVALID_TOPIC_EXCEPTION)
     }
-    const { replica } = found
+    const { replica } = partitionOrError
     if (acks === -1 && replica.abandoned?.isOverLimit(replica.highWatermark) === true) {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
-      return this.#refuse(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
+      return this.#setError(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
     const summary = this.#summaries?.byRecords.get(data.records)
-    const checked = checkProduced(data.records, this.#rulesOf(found), summary)
-    this.#turnBytes += checked.decompressedBytes
+    const checked = checkProduced(data.records, this.#validationRulesOf(partitionOrError), summary)
+    this.#decompressedSinceYield += checked.decompressedBytes
     this.#context.memory.decompressedBytes += decompressedSizeOf(checked, summary)
     if (!checked.ok) {
       const { kind, message, recordErrors } = checked.refusal
@@ -343,46 +365,52 @@ class ProduceCall {
         batchIndex: error.index,
         batchIndexErrorMessage: error.message,
       }))
-      this.#noteOldClient(checked.refusal)
-      return this.#refuse(result, errorOfRefusal[kind], message)
+      this.#logUnsupportedFormat(checked.refusal)
+      return this.#setError(result, errorCodeByRejection[kind], message)
     }
     const { header } = checked.batch
-    const refusal = isTransactional(header) ? this.#checkTransaction(found, header) : null
-    if (refusal !== null) return this.#refuse(result, refusal.errorCode, refusal.message)
-    const appended = this.#broker.refusedBatches.appendInOrder(found, checked.batch, acks)
-    if (!appended.ok) return this.#refuse(result, appended.errorCode, appended.message)
-    result.logStartOffset = found.log.logStart
+    const refusal = isTransactional(header)
+      ? this.#checkTransaction(partitionOrError, header)
+      : null
+    if (refusal !== null) return this.#setError(result, refusal.errorCode, refusal.message)
+    const appended = this.#broker.refusedBatches.appendInOrder(
+      partitionOrError,
+      checked.batch,
+      acks,
+    )
+    if (!appended.ok) return this.#setError(result, appended.errorCode, appended.message)
+    result.logStartOffset = partitionOrError.log.logStart
     result.baseOffset = appended.baseOffset
     result.logAppendTimeMs = appended.logAppendTimeMs
     if (appended.isAcked) return result
     const unacked: UnackedAppend = {
-      partition: found,
+      partition: partitionOrError,
       acks,
       offsetEnd: appended.offsetEnd,
       // It refers to no local variable, which would double the memory of a waiting append.
       done(errorCode) {
-        if (errorCode !== 0) this.producing.#refuseLate(this, errorCode)
+        if (errorCode !== 0) this.produceCall.#onAckFailed(this, errorCode)
       },
-      producing: this,
+      produceCall: this,
       topic,
       data,
       result,
     }
-    this.#pending ??= new PendingAcks()
-    this.#pending.add(unacked)
+    this.#pendingAcks ??= new PendingAcks()
+    this.#pendingAcks.add(unacked)
     return result
   }
 
-  #refuseLate(append: UnackedAppend, errorCode: number): void {
+  #onAckFailed(append: UnackedAppend, errorCode: number): void {
     const { partition, acks, offsetEnd, topic, data, result } = append
     if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
-      this.#hasTimedOutInDoubt ||= partition.isInDoubt
+      this.#hasTimedOutUnconfirmed ||= partition.isInDoubt
       const { replica } = partition
       replica.abandoned ??= new AbandonedAppends()
       replica.abandoned.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
     }
-    this.#refuse(result, errorCode)
-    this.#rememberRefused(topic, data, errorCode)
+    this.#setError(result, errorCode)
+    this.#rememberRejectedBatch(topic, data, errorCode)
   }
 }
 
@@ -407,7 +435,7 @@ function throwOnError(request: Request, responses: TopicResult[], context: Reque
   for (const { name, partitionResponses } of responses) {
     for (const { errorCode, errorMessage: message } of partitionResponses) {
       if (errorCode === 0) continue
-      context.refusedWrites.note(context, ProduceApi, request, { responses })
+      context.refusedWrites.recordErrors(context, ProduceApi, request, { responses })
       throw new WireError(`Cannot produce to ${name} with acks=0: ${message}`)
     }
   }

@@ -12,13 +12,13 @@ import {
 } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 
 /** What voters and observers ask of each other. */
 export const quorumHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(FetchApi, {
-    rights(request, { access, serve, refuse }) {
+    authorize(request, { access, serve, refuse }) {
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
       // As in Kafka, the error stands only at the top.
       return errorCode === 0 ? serve(request) : refuse({ ...request, topics: [] }, errorCode)
@@ -26,23 +26,23 @@ export const quorumHandlers: readonly Handler<ControllerServices>[] = [
     handle: (services: NodeServices, request) => services.quorum.fetch(request),
   }),
   defineHandler(FetchSnapshotApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: NodeServices, request) => services.quorum.fetchSnapshot(request),
   }),
   defineHandler(VoteApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: NodeServices, request) => services.quorum.vote(request),
   }),
   defineHandler(BeginQuorumEpochApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: NodeServices, request) => services.quorum.beginQuorumEpoch(request),
   }),
   defineHandler(EndQuorumEpochApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: NodeServices, request) => services.quorum.endQuorumEpoch(request),
   }),
   defineHandler(UpdateRaftVoterApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: NodeServices, request) => services.quorum.updateRaftVoter(request),
   }),
 ]
@@ -50,15 +50,15 @@ export const quorumHandlers: readonly Handler<ControllerServices>[] = [
 /** What administrators ask of the leader. */
 export const quorumAdminHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(DescribeQuorumApi, {
-    rights: onCluster('DESCRIBE'),
+    authorize: requireClusterAcl('DESCRIBE'),
     handle: (services: NodeServices, request) => services.quorum.describeQuorum(request),
   }),
   defineHandler(AddRaftVoterApi, {
-    rights: onCluster('ALTER'),
+    authorize: requireClusterAcl('ALTER'),
     handle: (services: NodeServices, request) => services.quorum.addRaftVoter(request),
   }),
   defineHandler(RemoveRaftVoterApi, {
-    rights: onCluster('ALTER'),
+    authorize: requireClusterAcl('ALTER'),
     handle: (services: NodeServices, request) => services.quorum.removeRaftVoter(request),
   }),
 ]
@@ -66,15 +66,15 @@ export const quorumAdminHandlers: readonly Handler<ControllerServices>[] = [
 /** The same on a broker, which passes them on to the leader. */
 export const quorumForwarders: readonly Handler[] = [
   defineHandler(DescribeQuorumApi, {
-    rights: onCluster('DESCRIBE'),
-    handle: (broker, request, context) => broker.voters.describeQuorum(request, context),
+    authorize: requireClusterAcl('DESCRIBE'),
+    handle: (broker, request, context) => broker.quorumAdmin.describeQuorum(request, context),
   }),
   defineHandler(AddRaftVoterApi, {
-    rights: onCluster('ALTER'),
-    handle: (broker, request, context) => broker.voters.addRaftVoter(request, context),
+    authorize: requireClusterAcl('ALTER'),
+    handle: (broker, request, context) => broker.quorumAdmin.addRaftVoter(request, context),
   }),
   defineHandler(RemoveRaftVoterApi, {
-    rights: onCluster('ALTER'),
-    handle: (broker, request, context) => broker.voters.removeRaftVoter(request, context),
+    authorize: requireClusterAcl('ALTER'),
+    handle: (broker, request, context) => broker.quorumAdmin.removeRaftVoter(request, context),
   }),
 ]

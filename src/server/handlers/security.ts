@@ -25,7 +25,7 @@ import {
 import { SCRAM_MECHANISMS } from '../../security/sasl/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
 
 type Resource = Pick<Acl, 'resourceType' | 'patternType' | 'resourceName'> & { acls: Acl[] }
@@ -34,8 +34,8 @@ type Result = Draft<typeof DescribeUserScramCredentialsResponse>['results'][numb
 /** The ACLs that match a filter, grouped by resource pattern (KIP-140). */
 export const describeAcls = defineHandler(DescribeAclsApi, {
   sharesResponses: true,
-  responseElements: (services: NodeServices) => services.image().acls.byId.size,
-  rights: onCluster('DESCRIBE'),
+  estimateResponseElements: (services: NodeServices) => services.image().acls.byId.size,
+  authorize: requireClusterAcl('DESCRIBE'),
   async handle(services: NodeServices, filter, { turns }) {
     if (services.authorizer === null) {
       const errorMessage = 'This node has no authorizer: set authorizer.class.name on every node'
@@ -62,8 +62,8 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
 export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
   sharesResponses: true,
   // An entry has a list for its entity, and one for its values.
-  responseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
-  rights: onCluster('DESCRIBE_CONFIGS'),
+  estimateResponseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
+  authorize: requireClusterAcl('DESCRIBE_CONFIGS'),
   handle(broker, filter) {
     const problem = filterProblem(filter)
     if (problem !== null) return errorResponse(DescribeClientQuotasApi, filter, problem)
@@ -82,32 +82,36 @@ export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
 /** The mechanisms and iteration counts of users (KIP-554). */
 export const describeUserScramCredentials = defineHandler(DescribeUserScramCredentialsApi, {
   sharesResponses: true,
-  responseElements: (broker, { users }) => 2 * (users?.length || broker.image().scram.byKey.size),
-  rights: onCluster('DESCRIBE'),
+  estimateResponseElements: (broker, { users }) =>
+    2 * (users?.length || broker.image().scram.byKey.size),
+  authorize: requireClusterAcl('DESCRIBE'),
   handle(broker, { users }) {
     const { scram } = broker.image()
-    const asked = (users ?? []).map(({ name }) => name)
-    const names = asked.length > 0 ? asked : new Set([...scram].map(({ name }) => name).sort())
+    const requestedNames = (users ?? []).map(({ name }) => name)
+    const names =
+      requestedNames.length > 0
+        ? requestedNames
+        : new Set([...scram].map(({ name }) => name).sort())
     const results = new Map<string, Result>()
     for (const user of names) {
       const result = results.has(user)
-        ? refuse(user, errorCodes.DUPLICATE_RESOURCE, 'The request names this user twice')
-        : describe(scram, user)
+        ? userError(user, errorCodes.DUPLICATE_RESOURCE, 'The request names this user twice')
+        : describeUser(scram, user)
       results.set(user, result)
     }
     return { errorCode: errorCodes.NONE, errorMessage: null, results: [...results.values()] }
   },
 })
 
-function describe(scram: ScramImage, user: string): Result {
+function describeUser(scram: ScramImage, user: string): Result {
   const credentialInfos = SCRAM_MECHANISMS.flatMap(
     ({ type }) => scram.credential(type, user) ?? [],
   ).map(({ mechanism, iterations }) => ({ mechanism, iterations }))
   if (credentialInfos.length === 0)
-    return refuse(user, errorCodes.RESOURCE_NOT_FOUND, 'The user has no SCRAM credential')
+    return userError(user, errorCodes.RESOURCE_NOT_FOUND, 'The user has no SCRAM credential')
   return { user, errorCode: errorCodes.NONE, errorMessage: null, credentialInfos }
 }
 
-function refuse(user: string, errorCode: number, errorMessage: string): Result {
+function userError(user: string, errorCode: number, errorMessage: string): Result {
   return { user, errorCode, errorMessage, credentialInfos: [] }
 }

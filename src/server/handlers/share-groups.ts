@@ -10,11 +10,21 @@ import {
   ShareGroupDescribeApi,
   ShareGroupHeartbeatApi,
 } from '../../protocol/index.ts'
-import { describedGroups, noReservation, shareOffsets, sumOf } from '../response-sizes.ts'
-import { operationsOn } from '../authorized-operations.ts'
+import {
+  estimateDescribedGroups,
+  skipMemoryReservation,
+  estimateShareOffsets,
+  sumOf,
+} from '../response-sizes.ts'
+import { authorizedOperationsOn } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { needs, readGroup, serveAllowed, split } from '../rights.ts'
+import {
+  requireAcl,
+  authorizeGroupRead,
+  serveAuthorizedItems,
+  splitByAuthorization,
+} from '../authorization.ts'
 
 /** Each offset takes calls to the share coordinator and to the partition's leader. */
 const SHARE_OFFSET_ELEMENTS = 5
@@ -27,24 +37,30 @@ const DENIED = {
 
 export const shareGroupHandlers: readonly Handler[] = [
   defineHandler(ShareGroupHeartbeatApi, {
-    responseElements: noReservation,
-    rights: needs((access, request) => {
+    estimateResponseElements: skipMemoryReservation,
+    authorize: requireAcl((access, request) => {
       const names = request.subscribedTopicNames ?? []
       const isDenied = (name: string): boolean => access.check('DESCRIBE', 'TOPIC', name) !== 0
-      return readGroup(access, request) || (names.some(isDenied) ? TOPIC_AUTHORIZATION_FAILED : 0)
+      return (
+        authorizeGroupRead(access, request) ||
+        (names.some(isDenied) ? TOPIC_AUTHORIZATION_FAILED : 0)
+      )
     }),
     handle: (broker, request, context) =>
-      broker.groups.ask(groupRequests.shareGroupHeartbeat, request, context),
+      broker.groups.submit(groupRequests.shareGroupHeartbeat, request, context),
   }),
 
   // A group that is assigned a topic which the caller may not see is refused as a whole.
   defineHandler(ShareGroupDescribeApi, {
     sharesResponses: true,
-    responseElements: (broker, { groupIds }) => describedGroups(broker, groupIds),
-    async rights(request, guard) {
-      const { access, refuse } = guard
-      const response = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>
-        access.check('DESCRIBE', 'GROUP', groupId),
+    estimateResponseElements: (broker, { groupIds }) => estimateDescribedGroups(broker, groupIds),
+    async authorize(request, authContext) {
+      const { access, refuse } = authContext
+      const response = await serveAuthorizedItems(
+        request,
+        authContext,
+        ['groupIds', 'groups'],
+        (groupId) => access.check('DESCRIBE', 'GROUP', groupId),
       )
       const groups = response.groups.flatMap((group) => {
         const { groupId, errorCode, members } = group
@@ -53,32 +69,45 @@ export const shareGroupHandlers: readonly Handler[] = [
           return refuse({ ...request, groupIds: [groupId] }, TOPIC_AUTHORIZATION_FAILED).groups
         }
         if (errorCode !== 0 || !request.includeAuthorizedOperations) return [group]
-        return [{ ...group, authorizedOperations: operationsOn(access, 'GROUP', groupId) }]
+        return [
+          { ...group, authorizedOperations: authorizedOperationsOn(access, 'GROUP', groupId) },
+        ]
       })
       return { groups }
     },
     handle: (broker, request, context) =>
-      broker.groups.ask(groupRequests.shareGroupDescribe, request, context),
+      broker.groups.submit(groupRequests.shareGroupDescribe, request, context),
   }),
 
   // Topics that the caller may not see are refused if it names them, and else left out.
   defineHandler(DescribeShareGroupOffsetsApi, {
     sharesResponses: true,
-    responseElements(broker, { groups }) {
-      const whole = groups.filter(({ topics }) => topics === null).map(({ groupId }) => groupId)
-      const named = sumOf(groups, ({ topics }) =>
+    estimateResponseElements(broker, { groups }) {
+      const allTopicsGroupIds = groups
+        .filter(({ topics }) => topics === null)
+        .map(({ groupId }) => groupId)
+      const requestedPartitionCount = sumOf(groups, ({ topics }) =>
         sumOf(topics ?? [], ({ partitions }) => partitions.length),
       )
-      return groups.length + (named + shareOffsets(broker, whole)) * SHARE_OFFSET_ELEMENTS
-    },
-    async rights(request, guard) {
-      const { access } = guard
-      const response = await serveAllowed(request, guard, ['groups', 'groups'], ({ groupId }) =>
-        access.check('DESCRIBE', 'GROUP', groupId),
+      return (
+        groups.length +
+        (requestedPartitionCount + estimateShareOffsets(broker, allTopicsGroupIds)) *
+          SHARE_OFFSET_ELEMENTS
       )
-      const askedFor = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]))
+    },
+    async authorize(request, authContext) {
+      const { access } = authContext
+      const response = await serveAuthorizedItems(
+        request,
+        authContext,
+        ['groups', 'groups'],
+        ({ groupId }) => access.check('DESCRIBE', 'GROUP', groupId),
+      )
+      const requestedTopicsByGroup = new Map(
+        request.groups.map(({ groupId, topics }) => [groupId, topics]),
+      )
       const groups = response.groups.map((group) => {
-        const [allowed, denied] = split(
+        const [allowed, denied] = splitByAuthorization(
           group.topics,
           ({ topicName }) => access.check('DESCRIBE', 'TOPIC', topicName),
           ({ topicName, partitions }) => ({
@@ -89,22 +118,25 @@ export const shareGroupHandlers: readonly Handler[] = [
             }),
           }),
         )
-        return { ...group, topics: askedFor.get(group.groupId) ? [...allowed, ...denied] : allowed }
+        return {
+          ...group,
+          topics: requestedTopicsByGroup.get(group.groupId) ? [...allowed, ...denied] : allowed,
+        }
       })
       return { groups }
     },
     handle: (broker, request, context) =>
-      broker.groups.ask(groupRequests.describeShareGroupOffsets, request, context),
+      broker.groups.submit(groupRequests.describeShareGroupOffsets, request, context),
   }),
 
   defineHandler(AlterShareGroupOffsetsApi, {
-    async rights(request, { access, image, serve, refuse }) {
-      const errorCode = readGroup(access, request)
+    async authorize(request, { access, image, serve, refuse }) {
+      const errorCode = authorizeGroupRead(access, request)
       if (errorCode !== 0) return refuse(request, errorCode)
       // Apache Kafka tells everybody the id of a refused topic. Here that takes DESCRIBE.
       const idOf = (name: string) =>
         access.has('DESCRIBE', 'TOPIC', name) ? image().topics.byName(name)?.id : undefined
-      const [topics, denied] = split(
+      const [topics, denied] = splitByAuthorization(
         request.topics,
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
         ({ topicName, partitions }) => ({
@@ -117,14 +149,14 @@ export const shareGroupHandlers: readonly Handler[] = [
       return { ...response, responses: [...response.responses, ...denied] }
     },
     handle: (broker, request, context) =>
-      broker.groups.ask(groupRequests.alterShareGroupOffsets, request, context),
+      broker.groups.submit(groupRequests.alterShareGroupOffsets, request, context),
   }),
 
   defineHandler(DeleteShareGroupOffsetsApi, {
-    async rights(request, { access, serve, refuse }) {
+    async authorize(request, { access, serve, refuse }) {
       const errorCode = access.check('DELETE', 'GROUP', request.groupId)
       if (errorCode !== 0) return refuse(request, errorCode)
-      const [topics, denied] = split(
+      const [topics, denied] = splitByAuthorization(
         request.topics,
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
         ({ topicName }) => ({ topicName, topicId: ZERO_UUID, ...DENIED }),
@@ -133,6 +165,6 @@ export const shareGroupHandlers: readonly Handler[] = [
       return { ...response, responses: [...response.responses, ...denied] }
     },
     handle: (broker, request, context) =>
-      broker.groups.ask(groupRequests.deleteShareGroupOffsets, request, context),
+      broker.groups.submit(groupRequests.deleteShareGroupOffsets, request, context),
   }),
 ]

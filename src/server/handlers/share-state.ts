@@ -16,39 +16,39 @@ import {
 } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
-import { onCluster } from '../rights.ts'
+import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 
 export const shareStateHandlers: readonly Handler[] = [
   defineHandler(InitializeShareGroupStateApi, {
-    rights: onCluster('CLUSTER_ACTION'),
-    handle: (...asked) => forEachPartition(shareStateRequests.initialize, ...asked),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
+    handle: (...args) => forEachPartition(shareStateRequests.initialize, ...args),
   }),
 
   defineHandler(ReadShareGroupStateApi, {
-    rights: onCluster('CLUSTER_ACTION'),
-    handle: (...asked) => forEachPartition(shareStateRequests.read, ...asked),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
+    handle: (...args) => forEachPartition(shareStateRequests.read, ...args),
   }),
 
   defineHandler(WriteShareGroupStateApi, {
-    rights: onCluster('CLUSTER_ACTION'),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle(broker, request, context) {
       const written = forEachPartition(shareStateRequests.write, broker, request, context)
       // A request names one group. Those of other groups must not wait for its commit, and the
       // order of writes does not matter.
-      context.order.tookEffect()
+      context.order.markApplied()
       return written
     },
   }),
 
   defineHandler(DeleteShareGroupStateApi, {
-    rights: onCluster('CLUSTER_ACTION'),
-    handle: (...asked) => forEachPartition(shareStateRequests.delete, ...asked),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
+    handle: (...args) => forEachPartition(shareStateRequests.delete, ...args),
   }),
 
   defineHandler(ReadShareGroupStateSummaryApi, {
-    rights: onCluster('CLUSTER_ACTION'),
-    handle: (...asked) => forEachPartition(shareStateRequests.summary, ...asked),
+    authorize: requireClusterAcl('CLUSTER_ACTION'),
+    handle: (...args) => forEachPartition(shareStateRequests.summary, ...args),
   }),
 ]
 
@@ -67,15 +67,15 @@ async function forEachPartition<Item extends { partition: number }, Result exten
   const calls = topics.flatMap(({ topicId, partitions }) =>
     partitions.map((item) => ({ ...item, groupId, topicId })),
   )
-  const answers = await new Yielder(turns).all(calls, async (call) => ({
-    ...(await shareCoordinator.ask(request, call)),
+  const partitionResults = await new Yielder(turns).all(calls, async (call) => ({
+    ...(await shareCoordinator.submit(request, call)),
     partition: call.partition,
   }))
   let end = 0
   return {
     results: topics.map(({ topicId, partitions }) => ({
       topicId,
-      partitions: answers.slice(end, (end += partitions.length)),
+      partitions: partitionResults.slice(end, (end += partitions.length)),
     })),
   }
 }

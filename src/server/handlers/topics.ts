@@ -7,66 +7,77 @@ import type { Draft } from '../../wire/index.ts'
 import { TOPIC_CONFIG_ELEMENTS } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { askWithinQuota } from '../quotas/mutations.ts'
-import { createTopic, serveAllowed, topicName } from '../rights.ts'
-import type { AuthorizationContext, NamedTopic } from '../rights.ts'
+import { submitWithMutationQuota } from '../quotas/mutations.ts'
+import { authorizeTopicCreation, serveAuthorizedItems, resolveTopicName } from '../authorization.ts'
+import type { AuthorizationContext, TopicNameOrId } from '../authorization.ts'
 import type { NodeServices } from '../services.ts'
-import { decided } from './controller-requests.ts'
+import { controllerHandler } from './controller-requests.ts'
 
-type Created = Draft<typeof CreateTopicsResponse>['topics'][number]
+type CreateTopicResult = Draft<typeof CreateTopicsResponse>['topics'][number]
 
-const REFUSED = errorCodes.TOPIC_AUTHORIZATION_FAILED
+const UNAUTHORIZED = errorCodes.TOPIC_AUTHORIZATION_FAILED
 
 export const topicHandlers: readonly Handler<NodeServices>[] = [
   defineHandler(controllerRequests.createTopics, {
-    responseElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
-    async rights(request, guard) {
-      const { access } = guard
-      const response = await serveAllowed(request, guard, ['topics', 'topics'], ({ name }) =>
-        createTopic(access, name),
+    estimateResponseElements: (_services, { topics }) => topics.length * TOPIC_CONFIG_ELEMENTS,
+    async authorize(request, authContext) {
+      const { access } = authContext
+      const response = await serveAuthorizedItems(
+        request,
+        authContext,
+        ['topics', 'topics'],
+        ({ name }) => authorizeTopicCreation(access, name),
       )
-      return { ...response, topics: response.topics.map((it) => visiblePart(access, it)) }
+      return {
+        ...response,
+        topics: response.topics.map((result) => redactUnauthorized(access, result)),
+      }
     },
     async handle(node: NodeServices, request, context) {
-      const response = await askWithinQuota(node, controllerRequests.createTopics, request, context)
-      return { ...response, topics: retriableIfLeaving(node, response.topics) }
+      const response = await submitWithMutationQuota(
+        node,
+        controllerRequests.createTopics,
+        request,
+        context,
+      )
+      return { ...response, topics: makeRetriableDuringShutdown(node, response.topics) }
     },
   }),
 
-  decided(controllerRequests.deleteTopics, async (request, guard) => {
-    const { access, serve, refuse } = guard
+  controllerHandler(controllerRequests.deleteTopics, async (request, authContext) => {
+    const { access, serve, refuse } = authContext
     if (access.has('DELETE', 'CLUSTER')) return serve(request)
     // A request has names before version 6, and topics from then on.
     if (request.topics.length === 0) {
-      return serveAllowed(request, guard, ['topicNames', 'responses'], (name) =>
-        checkDelete(guard, { name }),
+      return serveAuthorizedItems(request, authContext, ['topicNames', 'responses'], (name) =>
+        authorizeDeletion(authContext, { name }),
       )
     }
     const refuseByName: typeof refuse = (refused, errorCode) => {
-      const topics = refused.topics.map((topic) => withVisibleName(guard, topic))
+      const topics = refused.topics.map((topic) => withVisibleName(authContext, topic))
       return refuse({ ...refused, topics }, errorCode)
     }
-    return serveAllowed(
+    return serveAuthorizedItems(
       request,
-      { ...guard, refuse: refuseByName },
+      { ...authContext, refuse: refuseByName },
       ['topics', 'responses'],
-      (topic) => checkDelete(guard, topic),
+      (topic) => authorizeDeletion(authContext, topic),
     )
   }),
 
   defineHandler(controllerRequests.createPartitions, {
-    rights: (request, guard) =>
-      serveAllowed(request, guard, ['topics', 'results'], ({ name }) =>
-        guard.access.check('ALTER', 'TOPIC', name),
+    authorize: (request, authContext) =>
+      serveAuthorizedItems(request, authContext, ['topics', 'results'], ({ name }) =>
+        authContext.access.check('ALTER', 'TOPIC', name),
       ),
     async handle(node: NodeServices, request, context) {
-      const response = await askWithinQuota(
+      const response = await submitWithMutationQuota(
         node,
         controllerRequests.createPartitions,
         request,
         context,
       )
-      return { ...response, results: retriableIfLeaving(node, response.results) }
+      return { ...response, results: makeRetriableDuringShutdown(node, response.results) }
     },
   }),
 ]
@@ -75,11 +86,11 @@ export const topicHandlers: readonly Handler<NodeServices>[] = [
  * A broker that stops takes no new replicas, so too few may be left. Clients give up after
  * INVALID_REPLICATION_FACTOR, but they retry NOT_CONTROLLER, and so outlast a restart.
  */
-function retriableIfLeaving<Result extends { readonly errorCode?: number }>(
+function makeRetriableDuringShutdown<Result extends { readonly errorCode?: number }>(
   node: NodeServices,
   results: readonly Result[],
 ): readonly Result[] {
-  if (node.isLeaving?.() !== true) return results
+  if (node.isShuttingDown?.() !== true) return results
   return results.map((result) =>
     result.errorCode === errorCodes.INVALID_REPLICATION_FACTOR
       ? { ...result, errorCode: errorCodes.NOT_CONTROLLER }
@@ -88,24 +99,26 @@ function retriableIfLeaving<Result extends { readonly errorCode?: number }>(
 }
 
 /** Removes what the caller may not know from the result of a creation. */
-function visiblePart(access: Access, created: Created): Created {
+function redactUnauthorized(access: Access, created: CreateTopicResult): CreateTopicResult {
   const { name, topicId, errorCode } = created
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
-    const mayKnow = access.has('CREATE', 'TOPIC', name) || access.may('DESCRIBE', 'TOPIC', name)
-    return mayKnow ? created : { name, errorCode: REFUSED, errorMessage: errorMessage(REFUSED) }
+    const maySeeTopic = access.has('CREATE', 'TOPIC', name) || access.may('DESCRIBE', 'TOPIC', name)
+    return maySeeTopic
+      ? created
+      : { name, errorCode: UNAUTHORIZED, errorMessage: errorMessage(UNAUTHORIZED) }
   }
   // A valid name that is refused collides with another topic, which the message names.
   if (errorCode === errorCodes.INVALID_TOPIC_EXCEPTION && topicNameProblem(name) === null) {
     return { name, errorCode, errorMessage: `Topic names must differ in more than '.' and '_'` }
   }
   if (errorCode !== 0 || access.has('DESCRIBE_CONFIGS', 'TOPIC', name)) return created
-  return { name, topicId, errorCode, errorMessage: null, topicConfigErrorCode: REFUSED }
+  return { name, topicId, errorCode, errorMessage: null, topicConfigErrorCode: UNAUTHORIZED }
 }
 
 /** Only a caller who may describe a name learns that no such topic exists. */
-function checkDelete(asking: AuthorizationContext, topic: NamedTopic): number {
-  const { access, image } = asking
-  const name = topicName(asking, topic)
+function authorizeDeletion(authContext: AuthorizationContext, topic: TopicNameOrId): number {
+  const { access, image } = authContext
+  const name = resolveTopicName(authContext, topic)
   if (name === undefined) return errorCodes.UNKNOWN_TOPIC_ID
   const errorCode = access.check('DELETE', 'TOPIC', name) || access.check('DESCRIBE', 'TOPIC', name)
   if (errorCode === 0 || !access.has('DESCRIBE', 'TOPIC', name)) return errorCode
@@ -115,11 +128,11 @@ function checkDelete(asking: AuthorizationContext, topic: NamedTopic): number {
 }
 
 /** Names a topic that was given by id, if the caller may describe it. */
-function withVisibleName<Topic extends NamedTopic>(
-  asking: AuthorizationContext,
+function withVisibleName<Topic extends TopicNameOrId>(
+  authContext: AuthorizationContext,
   topic: Topic,
 ): Topic {
-  const name = topicName(asking, topic)
-  const isVisible = name !== undefined && asking.access.has('DESCRIBE', 'TOPIC', name)
+  const name = resolveTopicName(authContext, topic)
+  const isVisible = name !== undefined && authContext.access.has('DESCRIBE', 'TOPIC', name)
   return isVisible ? { ...topic, name } : topic
 }

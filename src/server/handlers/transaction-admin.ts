@@ -4,10 +4,10 @@ import type { Re2Pattern } from '../../base/index.ts'
 import { STATES, transactionRequests } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'
 import { DescribeTransactionsApi, errorCodes, ListTransactionsApi } from '../../protocol/index.ts'
-import { allTransactions } from '../response-sizes.ts'
+import { estimateAllTransactions } from '../response-sizes.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { serveAllowed } from '../rights.ts'
+import { serveAuthorizedItems } from '../authorization.ts'
 
 /** Apache Kafka has two more states, which it never stores. */
 const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
@@ -20,13 +20,13 @@ export const transactionAdminHandlers: readonly Handler[] = [
   // The state and the partitions of transactions (KIP-664).
   defineHandler(DescribeTransactionsApi, {
     sharesResponses: true,
-    responseElements: (_broker, { transactionalIds }) =>
+    estimateResponseElements: (_broker, { transactionalIds }) =>
       transactionalIds.length * TRANSACTION_ELEMENTS,
-    async rights(request, guard) {
-      const { access } = guard
-      const response = await serveAllowed(
+    async authorize(request, authContext) {
+      const { access } = authContext
+      const response = await serveAuthorizedItems(
         request,
-        guard,
+        authContext,
         ['transactionalIds', 'transactionStates'],
         (id) => access.check('DESCRIBE', 'TRANSACTIONAL_ID', id),
       )
@@ -39,7 +39,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
     async handle(broker, request, { turns }) {
       const ids = [...new Set(request.transactionalIds)]
       const states = await new Yielder(turns).all(ids, async (transactionalId) => {
-        const txn = await broker.transactions.ask(
+        const txn = await broker.transactions.submit(
           transactionRequests.describeTransaction,
           transactionalId,
         )
@@ -65,8 +65,8 @@ export const transactionAdminHandlers: readonly Handler[] = [
   // The transactional ids that this node coordinates (KIP-664, 994, 1152).
   defineHandler(ListTransactionsApi, {
     sharesResponses: true,
-    responseElements: allTransactions,
-    async rights(request, { access, serve }) {
+    estimateResponseElements: estimateAllTransactions,
+    async authorize(request, { access, serve }) {
       const response = await serve(request)
       const transactionStates = response.transactionStates.filter(({ transactionalId }) =>
         access.has('DESCRIBE', 'TRANSACTIONAL_ID', transactionalId),
@@ -78,22 +78,27 @@ export const transactionAdminHandlers: readonly Handler[] = [
       const pattern = transactionalIdPattern ? compileRe2(transactionalIdPattern) : null
       if (pattern instanceof SyntaxError)
         return ListTransactionsApi.refuse(request, errorCodes.INVALID_REGULAR_EXPRESSION)
-      const all = await broker.transactions.ask(transactionRequests.listTransactions)
-      if (typeof all === 'number') return ListTransactionsApi.refuse(request, all)
+      const transactions = await broker.transactions.submit(transactionRequests.listTransactions)
+      if (typeof transactions === 'number') return ListTransactionsApi.refuse(request, transactions)
       const states = new Set(request.stateFilters)
       const producerIds = new Set(request.producerIdFilters)
       const { durationFilter } = request
       const nowMs = broker.io.clock.wallMs()
       const yielder = new Yielder(turns)
-      const listed = await yielder.map(all, ([transactionalId, { state, producerId, startMs }]) => {
-        const isWanted =
-          (states.size === 0 || states.has(state)) &&
-          (producerIds.size === 0 || producerIds.has(producerId)) &&
-          (durationFilter < 0 || nowMs - startMs > durationFilter)
-        return isWanted ? { transactionalId, producerId, transactionState: state } : null
-      })
-      const wanted = listed.filter((one) => one !== null)
-      const transactionStates = pattern ? await withMatchingIds(wanted, pattern, yielder) : wanted
+      const listings = await yielder.map(
+        transactions,
+        ([transactionalId, { state, producerId, startMs }]) => {
+          const matchesFilters =
+            (states.size === 0 || states.has(state)) &&
+            (producerIds.size === 0 || producerIds.has(producerId)) &&
+            (durationFilter < 0 || nowMs - startMs > durationFilter)
+          return matchesFilters ? { transactionalId, producerId, transactionState: state } : null
+        },
+      )
+      const matching = listings.filter((listing) => listing !== null)
+      const transactionStates = pattern
+        ? await withMatchingIds(matching, pattern, yielder)
+        : matching
       if (transactionStates === null)
         return ListTransactionsApi.refuse(request, errorCodes.INVALID_REGULAR_EXPRESSION)
       return {

@@ -17,10 +17,10 @@ import type { Decoded } from '../../wire/index.ts'
 import { waitForTopicMetadata } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { needs, readGroup, writeTransaction } from '../rights.ts'
+import { requireAcl, authorizeGroupRead, authorizeTransactionWrite } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
-import { abortableSince, fencedSince } from '../old-clients.ts'
+import { downgradeTransactionAbortable, downgradeProducerFenced } from '../old-clients.ts'
 
 type TransactionRequest = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 
@@ -32,8 +32,8 @@ const BUMPS_EPOCH_SINCE = 5
 export const transactionHandlers: readonly Handler[] = [
   // An id and epoch for an idempotent or transactional producer (KIP-98).
   defineHandler(InitProducerIdApi, {
-    rights: needs((access, { transactionalId }) => {
-      if (transactionalId !== null) return writeTransaction(access, { transactionalId })
+    authorize: requireAcl((access, { transactionalId }) => {
+      if (transactionalId !== null) return authorizeTransactionWrite(access, { transactionalId })
       return access.mayWriteSomeTopic() ? 0 : access.check('IDEMPOTENT_WRITE', 'CLUSTER')
     }),
     async handle(broker, request, { apiVersion }) {
@@ -48,54 +48,64 @@ export const transactionHandlers: readonly Handler[] = [
       }
       if (transactionalId !== null) {
         const call = { transactionalId, producerId, producerEpoch, timeoutMs }
-        const { errorCode, producer } = await broker.transactions.ask(
+        const { errorCode, producer } = await broker.transactions.submit(
           transactionRequests.initProducerId,
           call,
         )
-        return { errorCode: fencedSince(4, apiVersion, errorCode), producerEpoch: -1, ...producer }
+        return {
+          errorCode: downgradeProducerFenced(4, apiVersion, errorCode),
+          producerEpoch: -1,
+          ...producer,
+        }
       }
-      const next = await broker.producerIds.next()
-      if (next === null)
+      const newProducerId = await broker.producerIds.next()
+      if (newProducerId === null)
         return InitProducerIdApi.refuse(request, errorCodes.COORDINATOR_LOAD_IN_PROGRESS)
-      return { errorCode: 0, producerId: next, producerEpoch: 0 }
+      return { errorCode: 0, producerId: newProducerId, producerEpoch: 0 }
     },
   }),
 
   // Up to version 3, a producer adds partitions to its transaction. From version 4 on, a partition
   // leader adds or verifies them for many producers (KIP-890).
   defineHandler(AddPartitionsToTxnApi, {
-    rights(request, { access, apiVersion, serve, refuse }) {
-      if (apiVersion < BATCHED_SINCE) return refuseProducer(access, request) ?? serve(request)
+    authorize(request, { access, apiVersion, serve, refuse }) {
+      if (apiVersion < BATCHED_SINCE)
+        return authorizeProducerRequest(access, request) ?? serve(request)
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
       return errorCode === 0 ? serve(request) : refuse(request, errorCode)
     },
     async handle(broker, request, { apiVersion, turns }) {
       if (apiVersion >= BATCHED_SINCE) {
-        const resultsByTransaction = await new Yielder(turns).all(request.transactions, (asked) =>
-          add(broker, asked, apiVersion),
+        const resultsByTransaction = await new Yielder(turns).all(
+          request.transactions,
+          (transaction) => addPartitions(broker, transaction, apiVersion),
         )
         return { resultsByTransaction }
       }
-      const asked = {
+      const transaction = {
         transactionalId: request.v3AndBelowTransactionalId,
         producerId: request.v3AndBelowProducerId,
         producerEpoch: request.v3AndBelowProducerEpoch,
         topics: request.v3AndBelowTopics,
         verifyOnly: false,
       }
-      return { resultsByTopicV3AndBelow: (await add(broker, asked, apiVersion)).topicResults }
+      return {
+        resultsByTopicV3AndBelow: (await addPartitions(broker, transaction, apiVersion))
+          .topicResults,
+      }
     },
   }),
 
   // Adds a group's partition of `__consumer_offsets` to a transaction.
   defineHandler(AddOffsetsToTxnApi, {
-    rights: needs(
-      (access, request) => writeTransaction(access, request) || readGroup(access, request),
+    authorize: requireAcl(
+      (access, request) =>
+        authorizeTransactionWrite(access, request) || authorizeGroupRead(access, request),
     ),
     async handle(broker, request, { apiVersion }) {
       await ensureOffsetsTopic(broker)
       const partition = broker.groups.partitionFor(request.groupId)
-      const errors = await broker.transactions.ask(transactionRequests.addPartitionsToTxn, {
+      const errors = await broker.transactions.submit(transactionRequests.addPartitionsToTxn, {
         ...request,
         partitions: [{ topic: OFFSETS_TOPIC, partition }],
         verifyOnly: false,
@@ -104,27 +114,27 @@ export const transactionHandlers: readonly Handler[] = [
       const [errorCode = errorCodes.UNKNOWN_SERVER_ERROR] = errors.values()
       return errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
         ? { errorCode: errorCodes.COORDINATOR_LOAD_IN_PROGRESS }
-        : { errorCode: fencedSince(2, apiVersion, errorCode) }
+        : { errorCode: downgradeProducerFenced(2, apiVersion, errorCode) }
     },
   }),
 
   // Commits or aborts a transaction.
   defineHandler(EndTxnApi, {
-    rights: needs(writeTransaction),
+    authorize: requireAcl(authorizeTransactionWrite),
     async handle(broker, request, { apiVersion }) {
-      const { errorCode, producer } = await broker.transactions.ask(transactionRequests.endTxn, {
+      const { errorCode, producer } = await broker.transactions.submit(transactionRequests.endTxn, {
         ...request,
         isCommit: request.committed,
         bumpsEpoch: apiVersion >= BUMPS_EPOCH_SINCE,
       })
-      return { errorCode: fencedSince(2, apiVersion, errorCode), ...producer }
+      return { errorCode: downgradeProducerFenced(2, apiVersion, errorCode), ...producer }
     },
   }),
 
   // A coordinator ends transactions in the partitions that this node leads. Admin tools use it to
   // abort a hanging transaction (KIP-664).
   defineHandler(WriteTxnMarkersApi, {
-    rights: needs((access) =>
+    authorize: requireAcl((access) =>
       access.has('ALTER', 'CLUSTER') ? 0 : access.check('CLUSTER_ACTION', 'CLUSTER'),
     ),
     async handle(broker, request, { turns }) {
@@ -145,7 +155,7 @@ export const transactionHandlers: readonly Handler[] = [
         ),
       )
       await new Yielder(turns).all(writes, async ({ marker, topic, result }) => {
-        result.errorCode = await broker.markers.write(marker, {
+        result.errorCode = await broker.markerWriter.write(marker, {
           topic,
           partition: result.partitionIndex,
         })
@@ -156,47 +166,52 @@ export const transactionHandlers: readonly Handler[] = [
 ]
 
 /** A producer adds all of its partitions or none. Returns null if it may add all. */
-function refuseProducer(access: Access, request: Decoded<typeof AddPartitionsToTxnRequest>) {
+function authorizeProducerRequest(
+  access: Access,
+  request: Decoded<typeof AddPartitionsToTxnRequest>,
+) {
   const { v3AndBelowTransactionalId: transactionalId, v3AndBelowTopics: topics } = request
   const { OPERATION_NOT_ATTEMPTED, TOPIC_AUTHORIZATION_FAILED } = errorCodes
-  const errorOfId = writeTransaction(access, { transactionalId })
+  const transactionalIdError = authorizeTransactionWrite(access, { transactionalId })
   const errors = topics.map(
     ({ name }) =>
-      errorOfId ||
+      transactionalIdError ||
       (isInternalTopic(name) ? TOPIC_AUTHORIZATION_FAILED : access.check('WRITE', 'TOPIC', name)),
   )
-  if (errorOfId === 0 && errors.every((errorCode) => errorCode === 0)) return null
+  if (transactionalIdError === 0 && errors.every((errorCode) => errorCode === 0)) return null
   return {
     resultsByTopicV3AndBelow: topics.flatMap((topic, index) => {
       const errorCode = errors[index] || OPERATION_NOT_ATTEMPTED
-      const refusal = AddPartitionsToTxnApi.refuse(
+      const errorResponse = AddPartitionsToTxnApi.refuse(
         { ...request, v3AndBelowTopics: [topic] },
         errorCode,
       )
-      return refusal.resultsByTopicV3AndBelow ?? []
+      return errorResponse.resultsByTopicV3AndBelow ?? []
     }),
   }
 }
 
-async function add(broker: Broker, asked: TransactionRequest, apiVersion: number) {
-  const errors = await broker.transactions.ask(transactionRequests.addPartitionsToTxn, {
-    ...asked,
-    partitions: asked.topics.flatMap(({ name, partitions }) => partitionsOf(name, partitions)),
+async function addPartitions(broker: Broker, transaction: TransactionRequest, apiVersion: number) {
+  const errors = await broker.transactions.submit(transactionRequests.addPartitionsToTxn, {
+    ...transaction,
+    partitions: transaction.topics.flatMap(({ name, partitions }) =>
+      partitionsOf(name, partitions),
+    ),
     isFromLeader: apiVersion >= BATCHED_SINCE,
   })
-  const topicResults = asked.topics.map(({ name, partitions }) => ({
+  const topicResults = transaction.topics.map(({ name, partitions }) => ({
     name,
-    resultsByPartition: partitionsOf(name, partitions).map((one) => {
-      const errorCode = errors.get(partitionName(one)) ?? errorCodes.UNKNOWN_SERVER_ERROR
-      const partitionErrorCode = abortableSince(
+    resultsByPartition: partitionsOf(name, partitions).map((topicPartition) => {
+      const errorCode = errors.get(partitionName(topicPartition)) ?? errorCodes.UNKNOWN_SERVER_ERROR
+      const partitionErrorCode = downgradeTransactionAbortable(
         5,
         apiVersion,
-        fencedSince(2, apiVersion, errorCode),
+        downgradeProducerFenced(2, apiVersion, errorCode),
       )
-      return { partitionIndex: one.partition, partitionErrorCode }
+      return { partitionIndex: topicPartition.partition, partitionErrorCode }
     }),
   }))
-  return { transactionalId: asked.transactionalId, topicResults }
+  return { transactionalId: transaction.transactionalId, topicResults }
 }
 
 /**

@@ -5,15 +5,16 @@
 import { errorCodes, StreamsGroupHeartbeatApi } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
-import { needs, readGroup } from '../rights.ts'
+import { requireAcl, authorizeGroupRead } from '../authorization.ts'
 
-export const unsupported: readonly Handler[] = [
+export const unsupportedApiHandlers: readonly Handler[] = [
   defineHandler(StreamsGroupHeartbeatApi, {
-    rights: needs(readGroup),
-    handle(_broker, request, { unsupported: log, session, apiVersion, clientId }) {
-      const why = 'Highwater does not support group.protocol=streams: use group.protocol=classic'
-      log.note(session, { apiKey: StreamsGroupHeartbeatApi.key, apiVersion, clientId }, why)
-      return StreamsGroupHeartbeatApi.refuse(request, errorCodes.UNSUPPORTED_VERSION, why)
+    authorize: requireAcl(authorizeGroupRead),
+    handle(_broker, request, { unsupportedLog: log, session, apiVersion, clientId }) {
+      const message =
+        'Highwater does not support group.protocol=streams: use group.protocol=classic'
+      log.warn(session, { apiKey: StreamsGroupHeartbeatApi.key, apiVersion, clientId }, message)
+      return StreamsGroupHeartbeatApi.refuse(request, errorCodes.UNSUPPORTED_VERSION, message)
     },
   }),
 ]

@@ -1,13 +1,13 @@
-/** Samples a broker's {@link LastHour} by the wall clock, and answers the routes from it. */
+/** Samples a broker's {@link HourlyHistory} by the wall clock, and answers the routes from it. */
 import type { MetricsHistory } from '../../http/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
-import { LastHour } from './last-hour.ts'
-import { STEP_MS } from './slots.ts'
+import { HourlyHistory } from './last-hour.ts'
+import { SAMPLE_INTERVAL_MS } from './slots.ts'
 
 /** A later sample would not fit those of the other nodes. */
-const LATE_MS_MAX = 5_000
+const SAMPLE_SKEW_MS_MAX = 5_000
 
 export interface RunningMetricsHistory extends MetricsHistory {
   close(): void
@@ -15,32 +15,37 @@ export interface RunningMetricsHistory extends MetricsHistory {
 
 export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
   const { clock } = broker.io
-  let hour = new LastHour(broker)
+  let history = new HourlyHistory(broker)
   let lastSlot: number | null = null
   let timer: Timer | null = null
 
-  const sampleLater = (): void => {
-    timer = clock.after(STEP_MS - (clock.wallMs() % STEP_MS), () => void sample())
+  const scheduleNextSample = (): void => {
+    timer = clock.after(
+      SAMPLE_INTERVAL_MS - (clock.wallMs() % SAMPLE_INTERVAL_MS),
+      () => void sample(),
+    )
   }
 
   const sample = async (): Promise<void> => {
     const nowMs = clock.wallMs()
-    const slot = Math.round(nowMs / STEP_MS)
-    if (slot !== lastSlot && Math.abs(nowMs - slot * STEP_MS) <= LATE_MS_MAX) {
+    const slot = Math.round(nowMs / SAMPLE_INTERVAL_MS)
+    if (slot !== lastSlot && Math.abs(nowMs - slot * SAMPLE_INTERVAL_MS) <= SAMPLE_SKEW_MS_MAX) {
       // After the clock was set back, the samples lie in the future.
-      if (lastSlot !== null && slot < lastSlot) hour = new LastHour(broker)
-      const isWhole = lastSlot === null || slot === lastSlot + 1
+      if (lastSlot !== null && slot < lastSlot) history = new HourlyHistory(broker)
+      const coversOneInterval = lastSlot === null || slot === lastSlot + 1
       lastSlot = slot
-      await finish(clock, hour.sample(slot, isWhole))
+      await runInBackground(clock, history.sample(slot, coversOneInterval))
     }
-    if (timer !== null) sampleLater()
+    if (timer !== null) scheduleNextSample()
   }
 
-  sampleLater()
+  scheduleNextSample()
   return {
-    traffic: (topic, sees) => finish(clock, hour.traffic(topic, sees)),
-    commits: (groupId, sees) => finish(clock, hour.commits(groupId, sees)),
-    ends: (topics) => finish(clock, hour.ends(topics)),
+    traffic: (topic, isTopicVisible) =>
+      runInBackground(clock, history.traffic(topic, isTopicVisible)),
+    commits: (groupId, isTopicVisible) =>
+      runInBackground(clock, history.commits(groupId, isTopicVisible)),
+    ends: (topics) => runInBackground(clock, history.ends(topics)),
     close() {
       timer?.cancel()
       timer = null
@@ -48,7 +53,7 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
   }
 }
 
-async function finish<T>(clock: Clock, steps: Iterator<void, T>): Promise<T> {
+async function runInBackground<T>(clock: Clock, steps: Iterator<void, T>): Promise<T> {
   const budget = new Budget(clock, 'background')
   for (;;) {
     const step = steps.next()

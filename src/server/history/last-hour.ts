@@ -10,92 +10,98 @@ import { consumedTopics } from '../../coordinators/groups/index.ts'
 import type {
   CommitsReport,
   EndsReport,
-  Remembered,
+  SampledValue,
   TopicFilter,
-  TrafficFigure,
+  TrafficMetric,
   TrafficReport,
 } from '../../http/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
-import { ledOffsets } from '../metrics/exporter/led-offsets.ts'
-import { positionsIn } from '../metrics/exporter/positions.ts'
+import { leaderOffsets } from '../metrics/exporter/leader-offsets.ts'
+import { committedPositions } from '../metrics/exporter/positions.ts'
 import type { Broker } from '../services.ts'
-import { OffsetTracks } from './offset-tracks.ts'
+import { OffsetHistory } from './offset-tracks.ts'
 import type { Label } from './offset-tracks.ts'
-import { SLOTS, STEP_MS, stepsOf } from './slots.ts'
-import { FIGURES, TrafficTracks } from './traffic-tracks.ts'
-import type { Amounts } from './traffic-tracks.ts'
+import { SLOTS_PER_HOUR, SAMPLE_INTERVAL_MS, runLengthEncode } from './slots.ts'
+import { TRAFFIC_METRICS, TrafficHistory } from './traffic-tracks.ts'
+import type { TrafficCounts } from './traffic-tracks.ts'
 
 /** With these, all series together take at most 8 MB. docs/reference/limits.md names them. */
-const BUSY_TOPICS_MAX = 500
-const BUSY_PARTITIONS_MAX = 2_000
-const BUSY_GROUP_TOPICS_MAX = 1_000
+const ACTIVE_TOPICS_MAX = 500
+const ACTIVE_PARTITIONS_MAX = 2_000
+const ACTIVE_GROUP_TOPICS_MAX = 1_000
 
-const NO_TRAFFIC: Amounts = { recordsIn: 0, bytesIn: 0, bytesOut: 0 }
+const NO_TRAFFIC: TrafficCounts = { recordsIn: 0, bytesIn: 0, bytesOut: 0 }
 
-export class LastHour {
+export class HourlyHistory {
   readonly #broker: Broker
-  readonly #traffic = new TrafficTracks(BUSY_TOPICS_MAX)
-  readonly #ends = new OffsetTracks({ seriesMax: BUSY_PARTITIONS_MAX, isMonotonic: true })
+  readonly #traffic = new TrafficHistory(ACTIVE_TOPICS_MAX)
+  readonly #highWatermarks = new OffsetHistory({
+    seriesMax: ACTIVE_PARTITIONS_MAX,
+    isMonotonic: true,
+  })
   /** By `topic group`. A topic's name has no space. */
-  readonly #commits = new OffsetTracks({ seriesMax: BUSY_GROUP_TOPICS_MAX, isMonotonic: false })
+  readonly #commits = new OffsetHistory({ seriesMax: ACTIVE_GROUP_TOPICS_MAX, isMonotonic: false })
   /** Each topic's counters at the last sample. They count from 0, and go with their topic. */
-  readonly #counted = new WeakMap<Amounts, Amounts>()
+  readonly #previousCounters = new WeakMap<TrafficCounts, TrafficCounts>()
   #slots: readonly number[] = []
 
   constructor(broker: Broker) {
     this.#broker = broker
   }
 
-  /** @param isWhole false if the traffic since the last sample is not that of one step */
-  *sample(slot: number, isWhole: boolean): Generator<void> {
-    const firstSlot = slot - SLOTS + 1
+  /** @param coversOneInterval false if the traffic since the last sample is not that of one step */
+  *sample(slot: number, coversOneInterval: boolean): Generator<void> {
+    const firstSlot = slot - SLOTS_PER_HOUR + 1
     // Offsets first: they must be read at the moment at which the other nodes read theirs.
-    yield* this.#noteCommits(slot)
-    yield* this.#noteEnds(slot)
-    yield* this.#traffic.begin(slot, firstSlot)
-    yield* this.#noteTraffic(slot)
-    this.#slots = [...this.#slots.filter((it) => it >= firstSlot), ...(isWhole ? [slot] : [])]
-    yield* this.#commits.forgetBefore(firstSlot)
-    yield* this.#ends.forgetBefore(firstSlot)
+    yield* this.#sampleCommits(slot)
+    yield* this.#sampleHighWatermarks(slot)
+    yield* this.#traffic.beginSlot(slot, firstSlot)
+    yield* this.#sampleTraffic(slot)
+    this.#slots = [
+      ...this.#slots.filter((sampled) => sampled >= firstSlot),
+      ...(coversOneInterval ? [slot] : []),
+    ]
+    yield* this.#commits.evictBefore(firstSlot)
+    yield* this.#highWatermarks.evictBefore(firstSlot)
   }
 
-  *traffic(topic: string | null, sees: TopicFilter): Generator<void, TrafficReport> {
+  *traffic(topic: string | null, isTopicVisible: TopicFilter): Generator<void, TrafficReport> {
     const slots = this.#slots
-    const seen: string[] = []
-    let seesAll = topic === null
+    const visibleTopics: string[] = []
+    let areAllVisible = topic === null
     for (const name of topic === null ? this.#traffic.topics() : [topic]) {
-      if (sees(name)) seen.push(name)
-      else seesAll = false
+      if (isTopicVisible(name)) visibleTopics.push(name)
+      else areAllVisible = false
       yield
     }
-    const figures: Partial<Record<TrafficFigure, TrafficReport['figures'][TrafficFigure]>> = {}
-    for (const figure of FIGURES) {
-      const sums = new Map<number, Remembered>()
+    const figures: Partial<Record<TrafficMetric, TrafficReport['figures'][TrafficMetric]>> = {}
+    for (const metric of TRAFFIC_METRICS) {
+      const sums = new Map<number, SampledValue>()
       for (const slot of slots) {
-        sums.set(slot, this.#sumOf(seesAll ? [null] : seen, figure, slot))
+        sums.set(slot, this.#sumOf(areAllVisible ? [null] : visibleTopics, metric, slot))
         yield
       }
-      figures[figure] = stepsOf(slots, (slot) => sums.get(slot) ?? null)
+      figures[metric] = runLengthEncode(slots, (slot) => sums.get(slot) ?? null)
     }
-    return { stepMs: STEP_MS, slots, figures: figures as TrafficReport['figures'] }
+    return { stepMs: SAMPLE_INTERVAL_MS, slots, figures: figures as TrafficReport['figures'] }
   }
 
-  *commits(groupId: string, sees: TopicFilter): Generator<void, CommitsReport> {
+  *commits(groupId: string, isTopicVisible: TopicFilter): Generator<void, CommitsReport> {
     const slots = this.#slots
     const topics: Array<CommitsReport['topics'][number]> = []
     for (const key of this.#commits.keys()) {
       const topic = key.slice(0, key.indexOf(' '))
-      if (key === `${topic} ${groupId}` && sees(topic)) {
-        const labels = stepsOf(slots, (slot) => this.#commits.labelAt(key, slot))
+      if (key === `${topic} ${groupId}` && isTopicVisible(topic)) {
+        const labels = runLengthEncode(slots, (slot) => this.#commits.labelAt(key, slot))
         topics.push({
           topic,
-          partitions: labels.map(([slot, label]) => [slot, partitionsOf(label)]),
-          sums: stepsOf(slots, (slot) => this.#commits.valueAt(key, slot) ?? null),
+          partitions: labels.map(([slot, label]) => [slot, decodePartitionSet(label)]),
+          sums: runLengthEncode(slots, (slot) => this.#commits.valueAt(key, slot) ?? null),
         })
       }
       yield
     }
-    return { stepMs: STEP_MS, slots, topics }
+    return { stepMs: SAMPLE_INTERVAL_MS, slots, topics }
   }
 
   *ends(names: readonly string[]): Generator<void, EndsReport> {
@@ -103,62 +109,62 @@ export class LastHour {
     const partitions: Array<EndsReport['partitions'][number]> = []
     for (const topic of names.flatMap((name) => this.#broker.image().topics.byName(name) ?? [])) {
       for (const image of topic.partitions) {
-        const ends = stepsOf(slots, this.#endsOf(topic, image))
+        const ends = runLengthEncode(slots, this.#highWatermarkReader(topic, image))
         if (ends.some(([, end]) => end !== null))
           partitions.push({ topic: topic.name, partition: image.index, ends })
         yield
       }
     }
-    return { stepMs: STEP_MS, slots, partitions }
+    return { stepMs: SAMPLE_INTERVAL_MS, slots, partitions }
   }
 
-  *#noteCommits(slot: number): Generator<void> {
+  *#sampleCommits(slot: number): Generator<void> {
     for (const consumed of consumedTopics(this.#broker.groups)) {
       const indexes: number[] = []
       let sum = 0
-      for (const { partition, committed } of positionsIn(consumed, this.#broker.image())) {
+      for (const { partition, committed } of committedPositions(consumed, this.#broker.image())) {
         indexes.push(partition.index)
         sum += committed
       }
       const key = `${consumed.topic} ${consumed.groupId}`
-      if (indexes.length > 0) this.#commits.note(key, slot, sum, labelOf(indexes))
+      if (indexes.length > 0) this.#commits.record(key, slot, sum, encodePartitionSet(indexes))
       yield
     }
   }
 
-  *#noteEnds(slot: number): Generator<void> {
+  *#sampleHighWatermarks(slot: number): Generator<void> {
     for (const partition of this.#broker.partitions.active()) {
       if (partition.isUsable && partition.leader !== null && !partition.isEndUnknown) {
         const { topic, index, highWatermark, endWhileClosed } = partition
         const key = partitionName(topic, index)
-        if (highWatermark !== endWhileClosed || this.#ends.has(key))
-          this.#ends.note(key, slot, highWatermark)
+        if (highWatermark !== endWhileClosed || this.#highWatermarks.has(key))
+          this.#highWatermarks.record(key, slot, highWatermark)
       }
       yield
     }
   }
 
-  *#noteTraffic(slot: number): Generator<void> {
+  *#sampleTraffic(slot: number): Generator<void> {
     for (const { id, name } of this.#broker.image().topics) {
-      const now = this.#broker.partitions.trafficOf(id) ?? NO_TRAFFIC
-      const then = this.#counted.get(now) ?? NO_TRAFFIC
-      if (FIGURES.some((figure) => now[figure] !== then[figure])) {
-        const { recordsIn, bytesIn, bytesOut } = now
-        this.#counted.set(now, { recordsIn, bytesIn, bytesOut })
+      const current = this.#broker.partitions.trafficOf(id) ?? NO_TRAFFIC
+      const previous = this.#previousCounters.get(current) ?? NO_TRAFFIC
+      if (TRAFFIC_METRICS.some((metric) => current[metric] !== previous[metric])) {
+        const { recordsIn, bytesIn, bytesOut } = current
+        this.#previousCounters.set(current, { recordsIn, bytesIn, bytesOut })
         this.#traffic.add(name, slot, {
-          recordsIn: recordsIn - then.recordsIn,
-          bytesIn: bytesIn - then.bytesIn,
-          bytesOut: bytesOut - then.bytesOut,
+          recordsIn: recordsIn - previous.recordsIn,
+          bytesIn: bytesIn - previous.bytesIn,
+          bytesOut: bytesOut - previous.bytesOut,
         })
       }
       yield
     }
   }
 
-  #sumOf(topics: ReadonlyArray<string | null>, figure: TrafficFigure, slot: number): Remembered {
+  #sumOf(topics: ReadonlyArray<string | null>, metric: TrafficMetric, slot: number): SampledValue {
     let sum = 0
     for (const topic of topics) {
-      const amount = this.#traffic.amountAt(topic, figure, slot)
+      const amount = this.#traffic.countAt(topic, metric, slot)
       if (amount === 'dropped') return amount
       sum += amount
     }
@@ -166,27 +172,27 @@ export class LastHour {
   }
 
   /** A log with one replica opens at its first use. Until then its end stood still, and nothing was noted. */
-  #endsOf(topic: TopicImage, image: PartitionImage): (slot: number) => Remembered {
+  #highWatermarkReader(topic: TopicImage, image: PartitionImage): (slot: number) => SampledValue {
     const key = partitionName(topic.name, image.index)
-    const open = this.#broker.partitions.peek(topic.id, image.index)
-    if (open === undefined) {
-      const end = ledOffsets(this.#broker, topic, image)?.highWatermark ?? null
-      return (slot) => this.#ends.valueAt(key, slot) ?? end
+    const openPartition = this.#broker.partitions.peek(topic.id, image.index)
+    if (openPartition === undefined) {
+      const end = leaderOffsets(this.#broker, topic, image)?.highWatermark ?? null
+      return (slot) => this.#highWatermarks.valueAt(key, slot) ?? end
     }
     return (slot) => {
-      const end = this.#ends.valueAt(key, slot)
-      return end === undefined ? open.endWhileClosed : end
+      const end = this.#highWatermarks.valueAt(key, slot)
+      return end === undefined ? openPartition.endWhileClosed : end
     }
   }
 }
 
 /** Usually a group has committed in the partitions from 0 on. Then their number is enough. */
-function labelOf(indexes: readonly number[]): Label {
+function encodePartitionSet(indexes: readonly number[]): Label {
   const isFromZero = indexes.every((index) => index < indexes.length)
   return isFromZero ? indexes.length : indexes.toSorted((a, b) => a - b).join()
 }
 
-function partitionsOf(label: Label): number[] {
+function decodePartitionSet(label: Label): number[] {
   return typeof label === 'number'
     ? Array.from({ length: label }, (_, index) => index)
     : label.split(',').map(Number)

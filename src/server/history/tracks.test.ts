@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { OffsetTracks } from './offset-tracks.ts'
-import { SLOTS } from './slots.ts'
-import { TrafficTracks } from './traffic-tracks.ts'
+import { OffsetHistory } from './offset-tracks.ts'
+import { SLOTS_PER_HOUR } from './slots.ts'
+import { TrafficHistory } from './traffic-tracks.ts'
 
 const ONE = { recordsIn: 1, bytesIn: 70, bytesOut: 0 }
 
@@ -10,13 +10,13 @@ function run(steps: Iterable<void>): void {
 }
 
 test('offsets at rest take no series, and one beyond the limit is dropped until a series is free', () => {
-  const tracks = new OffsetTracks({ seriesMax: 1, isMonotonic: true })
+  const tracks = new OffsetHistory({ seriesMax: 1, isMonotonic: true })
   const at = (key: string, ...slots: number[]) => slots.map((slot) => tracks.valueAt(key, slot))
   const sample = (slot: number): void => {
-    tracks.note('idle', slot, 7)
-    tracks.note('first', slot, Math.min(slot, 2))
-    tracks.note('second', slot, slot)
-    run(tracks.forgetBefore(slot - SLOTS + 1))
+    tracks.record('idle', slot, 7)
+    tracks.record('first', slot, Math.min(slot, 2))
+    tracks.record('second', slot, slot)
+    run(tracks.evictBefore(slot - SLOTS_PER_HOUR + 1))
   }
   for (let slot = 1; slot <= 3; slot++) sample(slot)
   expect(at('idle', 0, 1, 3, 4)).toEqual([undefined, 7, 7, null])
@@ -25,7 +25,7 @@ test('offsets at rest take no series, and one beyond the limit is dropped until 
   for (let slot = 4; slot <= 250; slot++) sample(slot)
   expect(at('first', 11, 250)).toEqual([2, 2])
   expect(at('second', 240, 241, 250)).toEqual(['dropped', 241, 250])
-  run(tracks.forgetBefore(251))
+  run(tracks.evictBefore(251))
   expect([...tracks.keys()]).toEqual([])
 })
 
@@ -34,18 +34,18 @@ test.each([
   [true, 6, null],
   [false, 5, null],
 ])('monotonic %s: between 5 and %i, noted with a pause, lies %s', (isMonotonic, after, between) => {
-  const tracks = new OffsetTracks({ seriesMax: 1, isMonotonic })
-  tracks.note('k', 1, 5)
-  tracks.note('k', 3, after)
+  const tracks = new OffsetHistory({ seriesMax: 1, isMonotonic })
+  tracks.record('k', 1, 5)
+  tracks.record('k', 3, after)
   expect([1, 2, 3].map((slot) => tracks.valueAt('k', slot))).toEqual([5, between, after])
 })
 
 test('a topic beyond the limit is dropped, never 0, and still counts for the node', () => {
-  const tracks = new TrafficTracks(1)
+  const tracks = new TrafficHistory(1)
   const records = (slot: number) =>
-    ['first', 'second', 'idle', null].map((topic) => tracks.amountAt(topic, 'recordsIn', slot))
+    ['first', 'second', 'idle', null].map((topic) => tracks.countAt(topic, 'recordsIn', slot))
   for (let slot = 1; slot <= 300; slot++) {
-    run(tracks.begin(slot, slot - SLOTS + 1))
+    run(tracks.beginSlot(slot, slot - SLOTS_PER_HOUR + 1))
     if (slot === 1) tracks.add('first', slot, ONE)
     tracks.add('second', slot, ONE)
     if (slot === 1) expect(records(1)).toEqual([1, 'dropped', 0, 2])

@@ -1,24 +1,24 @@
 /** Records and bytes of each step of the last hour, for the node and by topic. Pure. A topic without traffic has no entry. */
-import type { Remembered, TrafficFigure } from '../../http/index.ts'
+import type { SampledValue, TrafficMetric } from '../../http/index.ts'
 import { RING_SLOTS } from './slots.ts'
 
-export type Amounts = Readonly<Record<TrafficFigure, number>>
+export type TrafficCounts = Readonly<Record<TrafficMetric, number>>
 
-export const FIGURES = ['recordsIn', 'bytesIn', 'bytesOut'] as const
+export const TRAFFIC_METRICS = ['recordsIn', 'bytesIn', 'bytesOut'] as const
 
-interface Track {
+interface TopicEntry {
   /** Null while no series is free. */
   values: Float32Array | null
   /** The last slot with traffic. */
-  busySlot: number
+  lastActiveSlot: number
   /** Traffic before this slot may have been dropped. */
-  droppedEnd: number
+  droppedBeforeSlot: number
 }
 
-export class TrafficTracks {
+export class TrafficHistory {
   readonly #seriesMax: number
   readonly #total = newSeries()
-  readonly #topics = new Map<string, Track>()
+  readonly #topics = new Map<string, TopicEntry>()
   #seriesCount = 0
 
   constructor(seriesMax: number) {
@@ -30,10 +30,10 @@ export class TrafficTracks {
   }
 
   /** Sets `slot` to zero, and forgets the topics without traffic since `firstSlot`. Yields at each. */
-  *begin(slot: number, firstSlot: number): Generator<void> {
+  *beginSlot(slot: number, firstSlot: number): Generator<void> {
     clear(this.#total, slot)
-    for (const [topic, { values, busySlot }] of this.#topics) {
-      if (busySlot < firstSlot) {
+    for (const [topic, { values, lastActiveSlot }] of this.#topics) {
+      if (lastActiveSlot < firstSlot) {
         this.#topics.delete(topic)
         if (values !== null) this.#seriesCount -= 1
       } else if (values !== null) clear(values, slot)
@@ -41,44 +41,49 @@ export class TrafficTracks {
     }
   }
 
-  /** Call {@link begin} first. */
-  add(topic: string, slot: number, amounts: Amounts): void {
-    const track = this.#topics.get(topic) ?? { values: null, busySlot: slot, droppedEnd: 0 }
-    this.#topics.set(topic, track)
-    track.busySlot = slot
-    if (track.values === null && this.#seriesCount < this.#seriesMax) {
-      track.values = newSeries()
+  /** Call {@link beginSlot} first. */
+  add(topic: string, slot: number, counts: TrafficCounts): void {
+    const entry = this.#topics.get(topic) ?? {
+      values: null,
+      lastActiveSlot: slot,
+      droppedBeforeSlot: 0,
+    }
+    this.#topics.set(topic, entry)
+    entry.lastActiveSlot = slot
+    if (entry.values === null && this.#seriesCount < this.#seriesMax) {
+      entry.values = newSeries()
       this.#seriesCount += 1
     }
-    if (track.values === null) track.droppedEnd = slot + 1
-    else add(track.values, slot, amounts)
-    add(this.#total, slot, amounts)
+    if (entry.values === null) entry.droppedBeforeSlot = slot + 1
+    else add(entry.values, slot, counts)
+    add(this.#total, slot, counts)
   }
 
   /** @param topic null for all topics, also those without a series */
-  amountAt(topic: string | null, figure: TrafficFigure, slot: number): Exclude<Remembered, null> {
-    const track = topic === null ? { values: this.#total, droppedEnd: 0 } : this.#topics.get(topic)
-    if (track !== undefined && slot < track.droppedEnd) return 'dropped'
-    return track?.values?.[placeOf(slot) + FIGURES.indexOf(figure)] ?? 0
+  countAt(topic: string | null, metric: TrafficMetric, slot: number): Exclude<SampledValue, null> {
+    const entry =
+      topic === null ? { values: this.#total, droppedBeforeSlot: 0 } : this.#topics.get(topic)
+    if (entry !== undefined && slot < entry.droppedBeforeSlot) return 'dropped'
+    return entry?.values?.[ringIndexOf(slot) + TRAFFIC_METRICS.indexOf(metric)] ?? 0
   }
 }
 
 /** Seven digits are enough for a chart. */
 function newSeries(): Float32Array {
-  return new Float32Array(RING_SLOTS * FIGURES.length)
+  return new Float32Array(RING_SLOTS * TRAFFIC_METRICS.length)
 }
 
-function placeOf(slot: number): number {
-  return (slot % RING_SLOTS) * FIGURES.length
+function ringIndexOf(slot: number): number {
+  return (slot % RING_SLOTS) * TRAFFIC_METRICS.length
 }
 
 function clear(values: Float32Array, slot: number): void {
-  values.fill(0, placeOf(slot), placeOf(slot) + FIGURES.length)
+  values.fill(0, ringIndexOf(slot), ringIndexOf(slot) + TRAFFIC_METRICS.length)
 }
 
-function add(values: Float32Array, slot: number, amounts: Amounts): void {
-  for (const [index, figure] of FIGURES.entries()) {
-    const place = placeOf(slot) + index
-    values[place] = (values[place] ?? 0) + amounts[figure]
+function add(values: Float32Array, slot: number, counts: TrafficCounts): void {
+  for (const [index, metric] of TRAFFIC_METRICS.entries()) {
+    const ringIndex = ringIndexOf(slot) + index
+    values[ringIndex] = (values[ringIndex] ?? 0) + counts[metric]
   }
 }

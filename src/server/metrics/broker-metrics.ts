@@ -104,36 +104,36 @@ function registerLogs(broker: Broker): void {
     help: 'Log end offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byExtent(broker, 'logEnd'),
+    collect: () => byLogExtent(broker, 'logEnd'),
   })
   metrics.register({
     name: 'kafka_log_log_logstartoffset',
     help: 'Log start offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byExtent(broker, 'logStart'),
+    collect: () => byLogExtent(broker, 'logStart'),
   })
   metrics.register({
     name: 'kafka_log_log_size',
     help: 'Bytes of records of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byExtent(broker, 'sizeBytes'),
+    collect: () => byLogExtent(broker, 'sizeBytes'),
   })
 }
 
-function* byTopic(broker: Broker, total: keyof TopicTraffic): Samples {
+function* byTopic(broker: Broker, counter: keyof TopicTraffic): Samples {
   for (const { id, name } of broker.image().topics) {
     const traffic = broker.partitions.trafficOf(id)
-    yield traffic === undefined ? null : { labels: { topic: name }, value: traffic[total] }
+    yield traffic === undefined ? null : { labels: { topic: name }, value: traffic[counter] }
   }
 }
 
-function byExtent(broker: Broker, figure: keyof LogExtent): Samples {
+function byLogExtent(broker: Broker, field: keyof LogExtent): Samples {
   const { logs } = broker
   return byReplica(broker, ({ index }, { name }) => {
     const stored = logs.get(name, index)
-    if (stored !== null) return stored.extent?.[figure] ?? null
+    if (stored !== null) return stored.extent?.[field] ?? null
     // A replica that nobody has used has no log yet. But a failed log dir may hold one.
     return logs.dirs.every(({ failure }) => failure === null) ? 0 : null
   })

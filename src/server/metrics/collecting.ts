@@ -11,18 +11,18 @@ import type { Broker } from '../services.ts'
 export const MS_PER_SECOND = 1000
 
 /** A number for one partition. Null gives no sample. */
-export type PartitionFigure = (partition: PartitionImage, topic: TopicImage) => number | null
+export type PartitionGauge = (partition: PartitionImage, topic: TopicImage) => number | null
 
 /** The sample of a metric without labels; none if the value is not known. */
-export function single(value: number | null | undefined): Sample[] {
+export function singleSample(value: number | null | undefined): Sample[] {
   return value === null || value === undefined ? [] : [{ value }]
 }
 
 /** One sample for each partition that has a replica on this broker, whether it is open or not. */
-export function* byReplica(broker: Broker, figure: PartitionFigure): Samples {
+export function* byReplica(broker: Broker, valueOf: PartitionGauge): Samples {
   for (const topic of broker.image().topics) {
     for (const image of topic.partitions) {
-      const value = image.replicas.includes(broker.nodeId) ? figure(image, topic) : null
+      const value = image.replicas.includes(broker.nodeId) ? valueOf(image, topic) : null
       if (value === null) yield null
       else yield { labels: { topic: topic.name, partition: String(image.index) }, value }
     }
@@ -32,19 +32,19 @@ export function* byReplica(broker: Broker, figure: PartitionFigure): Samples {
 /** One sample for each partition in use. */
 export function byPartition(
   broker: Broker,
-  figure: (partition: Partition) => number | null,
+  valueOf: (partition: Partition) => number | null,
 ): Samples {
   return byReplica(broker, ({ index }, { id }) => {
     const partition = broker.partitions.peek(id, index)
-    return partition?.isUsable === true ? figure(partition) : null
+    return partition?.isUsable === true ? valueOf(partition) : null
   })
 }
 
 /** One sample for each open log. Background work also opens those of idle partitions. */
-export function byOpenLog(broker: Broker, figure: (log: PartitionLog) => number | null): Samples {
+export function byOpenLog(broker: Broker, valueOf: (log: PartitionLog) => number | null): Samples {
   return byReplica(broker, ({ index }, topic) => {
     const log = openLogOf(broker, topic, index)
-    return log === null ? null : figure(log)
+    return log === null ? null : valueOf(log)
   })
 }
 

@@ -5,7 +5,7 @@
 import type { Controller } from '../../controller/index.ts'
 import type { Metrics, Samples } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { countPartitions, single } from './collecting.ts'
+import { countPartitions, singleSample } from './collecting.ts'
 
 type IfActive = (collect: (image: MetadataImage) => Samples) => Samples
 
@@ -16,26 +16,26 @@ export function registerControllerMetrics(
   image: () => MetadataImage,
   { isController }: { readonly isController: boolean },
 ): void {
-  const ifActive: IfActive = (collect) => (controller.isActive ? collect(image()) : single(0))
+  const ifActive: IfActive = (collect) => (controller.isActive ? collect(image()) : singleSample(0))
   // Brokers have these too. Otherwise the sum would vanish with the last controller, and an alert
   // on `!= 1` would stay silent.
   metrics.register({
     name: 'kafka_controller_kafkacontroller_activecontrollercount',
     help: '1 on the active controller',
     kind: 'gauge',
-    collect: () => ifActive(() => single(1)),
+    collect: () => ifActive(() => singleSample(1)),
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_globalpartitioncount',
     help: 'Partitions of the cluster',
     kind: 'gauge',
-    collect: () => ifActive(({ topics }) => single(topics.partitionCount)),
+    collect: () => ifActive(({ topics }) => singleSample(topics.partitionCount)),
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_offlinepartitionscount',
     help: 'Partitions without a leader',
     kind: 'gauge',
-    collect: () => ifActive((now) => countPartitions(now, ({ leader }) => leader < 0)),
+    collect: () => ifActive((current) => countPartitions(current, ({ leader }) => leader < 0)),
   })
   if (isController) registerOnControllers(metrics, controller, ifActive)
 }
@@ -45,32 +45,34 @@ function registerOnControllers(metrics: Metrics, controller: Controller, ifActiv
     name: 'kafka_controller_kafkacontroller_globaltopiccount',
     help: 'Topics of the cluster',
     kind: 'gauge',
-    collect: () => ifActive(({ topics }) => single(topics.size)),
+    collect: () => ifActive(({ topics }) => singleSample(topics.size)),
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_preferredreplicaimbalancecount',
     help: 'Partitions that their first replica does not lead',
     kind: 'gauge',
     collect: () =>
-      ifActive((now) => countPartitions(now, ({ leader, replicas }) => leader !== replicas[0])),
+      ifActive((current) =>
+        countPartitions(current, ({ leader, replicas }) => leader !== replicas[0]),
+      ),
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_activebrokercount',
     help: 'Registered brokers that are not fenced',
     kind: 'gauge',
-    collect: () => ifActive(({ cluster }) => single(cluster.aliveBrokers().length)),
+    collect: () => ifActive(({ cluster }) => singleSample(cluster.aliveBrokers().length)),
   })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_fencedbrokercount',
     help: 'Registered brokers that are fenced: stopped, cut off, or still starting',
     kind: 'gauge',
     collect: () =>
-      ifActive(({ cluster }) => single(cluster.brokers.size - cluster.aliveBrokers().length)),
+      ifActive(({ cluster }) => singleSample(cluster.brokers.size - cluster.aliveBrokers().length)),
   })
   metrics.register({
     name: 'kafka_controller_controllerstats_uncleanleaderelections_total',
     help: 'Leaders that this node has elected although they may lack committed records',
     kind: 'counter',
-    collect: () => single(controller.uncleanElectionCount),
+    collect: () => singleSample(controller.uncleanElectionCount),
   })
 }

@@ -1,8 +1,8 @@
 /** Metrics of the group coordinator: Kafka's `group-coordinator-metrics` (GroupCoordinatorMetrics). */
-import { groupCensus } from '../../coordinators/groups/index.ts'
+import { groupSummaries } from '../../coordinators/groups/index.ts'
 import type { Samples } from '../../io/index.ts'
 import type { Broker } from '../services.ts'
-import { single } from './collecting.ts'
+import { singleSample } from './collecting.ts'
 import { CachedScan } from './readings.ts'
 
 /** The states that each kind has. They have samples even while no group is in them. */
@@ -13,23 +13,24 @@ const STATES = {
 } as const
 
 /** More groups than this are counted only once a minute. */
-const FEW_GROUPS_MAX = 10_000
+const UNCACHED_GROUPS_MAX = 10_000
 
 /** How many groups there are, by kind and state. */
-type Tally = Map<string, Map<string, number>>
+type GroupCounts = Map<string, Map<string, number>>
 
 export function registerCoordinatorMetrics(broker: Broker): void {
   registerGroups(broker)
-  registerWork(broker)
+  registerRebalancesAndCommits(broker)
 }
 
 function registerGroups(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   const scan = new CachedScan(
     broker.io.clock,
-    () => tallyOf(broker),
-    (tally) =>
-      sumOf([...tally.values()].flatMap((counts) => [...counts.values()])) > FEW_GROUPS_MAX,
+    () => countGroups(broker),
+    (groupCounts) =>
+      sumOf([...groupCounts.values()].flatMap((counts) => [...counts.values()])) >
+      UNCACHED_GROUPS_MAX,
   )
   function* byKind(): Samples {
     for (const [protocol, counts] of yield* scan.result()) {
@@ -37,8 +38,8 @@ function registerGroups(broker: Broker): void {
     }
   }
   function* byState(kind: keyof typeof STATES): Samples {
-    const tally = yield* scan.result()
-    for (const [state, value] of tally.get(kind) ?? []) yield { labels: { state }, value }
+    const groupCounts = yield* scan.result()
+    for (const [state, value] of groupCounts.get(kind) ?? []) yield { labels: { state }, value }
   }
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_group_count',
@@ -70,45 +71,45 @@ function registerGroups(broker: Broker): void {
   })
 }
 
-function registerWork({ io, groups }: Broker): void {
+function registerRebalancesAndCommits({ io, groups }: Broker): void {
   const { metrics } = io.telemetry
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_group_completed_rebalance_count',
     help: 'Rebalances that classic groups have completed',
     kind: 'counter',
-    collect: () => single(groups.totalOf('classic rebalances')),
+    collect: () => singleSample(groups.totalOf('classic rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_consumer_group_rebalance_count',
     help: 'New epochs of consumer groups',
     kind: 'counter',
-    collect: () => single(groups.totalOf('consumer rebalances')),
+    collect: () => singleSample(groups.totalOf('consumer rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_share_group_rebalance_count',
     help: 'New epochs of share groups',
     kind: 'counter',
-    collect: () => single(groups.totalOf('share rebalances')),
+    collect: () => singleSample(groups.totalOf('share rebalances')),
   })
   metrics.register({
     name: 'kafka_server_group_coordinator_metrics_offset_commit_count',
     help: 'Committed offsets, one for each partition, also those in transactions',
     kind: 'counter',
-    collect: () => single(groups.totalOf('offset commits')),
+    collect: () => singleSample(groups.totalOf('offset commits')),
   })
 }
 
-function* tallyOf({ groups }: Broker): Generator<null, Tally> {
-  const tally: Tally = new Map()
+function* countGroups({ groups }: Broker): Generator<null, GroupCounts> {
+  const groupCounts: GroupCounts = new Map()
   for (const [kind, states] of Object.entries(STATES)) {
-    tally.set(kind, new Map(states.map((state) => [state, 0])))
+    groupCounts.set(kind, new Map(states.map((state) => [state, 0])))
   }
-  for (const { type, state } of groupCensus(groups)) {
-    const counts = tally.get(type) ?? new Map<string, number>()
-    tally.set(type, counts.set(state, (counts.get(state) ?? 0) + 1))
+  for (const { type, state } of groupSummaries(groups)) {
+    const counts = groupCounts.get(type) ?? new Map<string, number>()
+    groupCounts.set(type, counts.set(state, (counts.get(state) ?? 0) + 1))
     yield null
   }
-  return tally
+  return groupCounts
 }
 
 function sumOf(counts: readonly number[]): number {

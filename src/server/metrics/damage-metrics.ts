@@ -4,7 +4,7 @@ import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 import { byOpenLog } from './collecting.ts'
 
-type Damage = PartitionLog['damage'][number]
+type DamagedRange = PartitionLog['damage'][number]
 
 /** Registers them all. Call once. */
 export function registerDamageMetrics(broker: Broker): void {
@@ -14,7 +14,7 @@ export function registerDamageMetrics(broker: Broker): void {
     help: 'Ranges of a log that are damaged and not served; no sample for a log without any',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => damaged(broker, (damage) => damage.length),
+    collect: () => byDamagedLog(broker, (damage) => damage.length),
   })
   metrics.register({
     name: 'highwater_log_damaged_bytes',
@@ -22,7 +22,7 @@ export function registerDamageMetrics(broker: Broker): void {
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      damaged(broker, (damage) =>
+      byDamagedLog(broker, (damage) =>
         sum(damage.map(({ position, positionEnd }) => positionEnd - position)),
       ),
   })
@@ -32,7 +32,9 @@ export function registerDamageMetrics(broker: Broker): void {
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      damaged(broker, (damage) => sum(damage.map(({ offset, offsetEnd }) => offsetEnd - offset))),
+      byDamagedLog(broker, (damage) =>
+        sum(damage.map(({ offset, offsetEnd }) => offsetEnd - offset)),
+      ),
   })
   registerRepair(broker)
   registerScrub(broker)
@@ -82,7 +84,7 @@ function registerScrub(broker: Broker): void {
   })
 }
 
-function damaged(broker: Broker, value: (damage: readonly Damage[]) => number): Samples {
+function byDamagedLog(broker: Broker, value: (damage: readonly DamagedRange[]) => number): Samples {
   return byOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : value(damage)))
 }
 

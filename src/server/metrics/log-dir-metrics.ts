@@ -3,8 +3,8 @@ import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskSpace, Io, Metrics, Sample } from '../../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
 import type { LogDirStatus } from '../../log/index.ts'
-import { histogramSamples, single } from './collecting.ts'
-import { SlowReading } from './readings.ts'
+import { histogramSamples, singleSample } from './collecting.ts'
+import { AsyncGauge } from './readings.ts'
 
 /** Registers failures and flush times. Call once. */
 export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {
@@ -12,7 +12,7 @@ export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly Log
     name: 'kafka_log_logmanager_offlinelogdirectorycount',
     help: 'Log directories that failed',
     kind: 'gauge',
-    collect: () => single(dirs().filter(({ failure }) => failure !== null).length),
+    collect: () => singleSample(dirs().filter(({ failure }) => failure !== null).length),
   })
   metrics.register({
     name: 'kafka_log_logmanager_logdirectoryoffline',
@@ -40,15 +40,15 @@ export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly Log
 /** Registers the free and the total space. Call once. */
 export function registerSpaceMetrics({ disk, telemetry }: Io, dirs: readonly LogDirStatus[]): void {
   const { metrics } = telemetry
-  const measured = dirs.map((dir) => ({ dir, space: new SlowReading(() => spaceOf(disk, dir)) }))
+  const measured = dirs.map((dir) => ({ dir, space: new AsyncGauge(() => spaceOf(disk, dir)) }))
   const refresh = async (): Promise<void> => {
     await Promise.all(measured.map(({ space }) => space.refresh()))
   }
-  const byDir = (figure: 'freeBytes' | 'totalBytes'): Sample[] =>
+  const byDir = (field: 'freeBytes' | 'totalBytes'): Sample[] =>
     measured.flatMap(({ dir, space }) =>
       space.value === null || dir.failure !== null
         ? []
-        : { labels: { logdirectory: dir.path }, value: space.value[figure] },
+        : { labels: { logdirectory: dir.path }, value: space.value[field] },
     )
   metrics.register({
     name: 'highwater_log_dir_free_bytes',

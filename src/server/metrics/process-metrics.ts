@@ -1,8 +1,8 @@
 /** Metrics of the process and its event loop, under the names that Prometheus's clients use. */
 import { LATENCY_BUCKETS_MS } from '../../io/index.ts'
 import type { Io, Metrics, Sample, Usage } from '../../io/index.ts'
-import { histogramSamples, MS_PER_SECOND, single } from './collecting.ts'
-import { RecentQuotient, SlowReading } from './readings.ts'
+import { histogramSamples, MS_PER_SECOND, singleSample } from './collecting.ts'
+import { WindowedRatio, AsyncGauge } from './readings.ts'
 
 /** Registers them all. Call once. */
 export function registerProcessMetrics(io: Io): void {
@@ -14,7 +14,7 @@ export function registerProcessMetrics(io: Io): void {
 }
 
 function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void {
-  const idleShare = new RecentQuotient(clock, () => {
+  const idleShare = new WindowedRatio(clock, () => {
     const { busyMs = 0, idleMs = 0 } = usage.loopTimes() ?? {}
     return [idleMs, busyMs + idleMs]
   })
@@ -36,13 +36,13 @@ function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void
     name: 'kafka_network_socketserver_networkprocessoravgidle_percent',
     help: 'Share of the recent time in which the event loop was idle, from 0 to 1',
     kind: 'gauge',
-    collect: () => single(idleShare.value()),
+    collect: () => singleSample(idleShare.value()),
   })
   metrics.register({
     name: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
     help: 'The same share, because the event loop also handles the requests',
     kind: 'gauge',
-    collect: () => single(idleShare.value()),
+    collect: () => singleSample(idleShare.value()),
   })
 }
 
@@ -64,48 +64,48 @@ function registerCpuAndMemory(io: Io, usage: Usage): void {
     name: 'process_resident_memory_bytes',
     help: 'Resident memory',
     kind: 'gauge',
-    collect: () => single(usage.residentBytes() ?? Number.NaN),
+    collect: () => singleSample(usage.residentBytes() ?? Number.NaN),
   })
   metrics.register({
     name: 'nodejs_heap_size_used_bytes',
     help: 'Memory of JavaScript objects, garbage included',
     kind: 'gauge',
-    collect: () => single(usage.heapUsedBytes()),
+    collect: () => singleSample(usage.heapUsedBytes()),
   })
   metrics.register({
     name: 'highwater_memory_limit_bytes',
     help: "The container's memory limit, or else the machine's memory",
     kind: 'gauge',
-    collect: () => single(io.memoryBytesMax),
+    collect: () => singleSample(io.memoryBytesMax),
   })
 }
 
 function registerFiles(metrics: Metrics, usage: Usage): void {
-  const openFiles = new SlowReading(() => usage.countOpenFiles())
+  const openFiles = new AsyncGauge(() => usage.countOpenFiles())
   metrics.register({
     name: 'process_open_fds',
     help: 'Open files and sockets, on Linux and macOS',
     kind: 'gauge',
     refresh: () => openFiles.refresh(),
-    collect: () => single(openFiles.value),
+    collect: () => singleSample(openFiles.value),
   })
   metrics.register({
     name: 'process_max_fds',
     help: 'Limit of open files and sockets, except on Windows',
     kind: 'gauge',
-    collect: () => single(usage.openFilesMax()),
+    collect: () => singleSample(usage.openFilesMax()),
   })
   metrics.register({
     name: 'kafka_server_kafkaserver_linux_disk_read_bytes',
     help: 'Bytes read from storage devices since the start, on Linux. Reads of the page cache do not count',
     kind: 'gauge',
-    collect: () => single(usage.deviceBytes()?.read),
+    collect: () => singleSample(usage.deviceBytes()?.read),
   })
   metrics.register({
     name: 'kafka_server_kafkaserver_linux_disk_write_bytes',
     help: 'Bytes written for storage devices since the start, on Linux',
     kind: 'gauge',
-    collect: () => single(usage.deviceBytes()?.written),
+    collect: () => singleSample(usage.deviceBytes()?.written),
   })
 }
 

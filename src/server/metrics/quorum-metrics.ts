@@ -1,8 +1,8 @@
 /** Metrics of the metadata quorum, under the names of Kafka's JMX exporter where Kafka has them. */
 import type { Io, Metrics } from '../../io/index.ts'
 import type { Quorum } from '../../quorum/index.ts'
-import { MS_PER_SECOND, single } from './collecting.ts'
-import { RecentQuotient } from './readings.ts'
+import { MS_PER_SECOND, singleSample } from './collecting.ts'
+import { WindowedRatio } from './readings.ts'
 
 /** Kafka's value for an id or an offset that is not known. */
 const UNKNOWN = -1
@@ -28,25 +28,25 @@ function registerElection(metrics: Metrics, quorum: Quorum): void {
     name: 'kafka_server_raftmetrics_current_leader',
     help: "Node id of the quorum's leader; -1 if this node knows none",
     kind: 'gauge',
-    collect: () => single(quorum.leaderId ?? UNKNOWN),
+    collect: () => singleSample(quorum.leaderId ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_current_epoch',
     help: 'Epoch of the quorum, which grows with each election',
     kind: 'gauge',
-    collect: () => single(quorum.epoch),
+    collect: () => singleSample(quorum.epoch),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_current_vote',
     help: 'Node id for which this node has voted in this epoch; -1 for none',
     kind: 'gauge',
-    collect: () => single(quorum.stats.votedId ?? UNKNOWN),
+    collect: () => singleSample(quorum.stats.votedId ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_number_of_voters',
     help: 'Voters of the quorum, alive or not',
     kind: 'gauge',
-    collect: () => single(quorum.voters.length),
+    collect: () => singleSample(quorum.voters.length),
   })
 }
 
@@ -55,13 +55,13 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
     name: 'kafka_server_raftmetrics_high_watermark',
     help: 'High watermark of the metadata log; -1 if this node knows none',
     kind: 'gauge',
-    collect: () => single(quorum.stats.highWatermark ?? UNKNOWN),
+    collect: () => singleSample(quorum.stats.highWatermark ?? UNKNOWN),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_log_end_offset',
     help: "End of this node's metadata log",
     kind: 'gauge',
-    collect: () => single(quorum.nextOffset),
+    collect: () => singleSample(quorum.nextOffset),
   })
   metrics.register({
     name: 'highwater_quorum_voter_lag',
@@ -79,26 +79,26 @@ function registerProgress(metrics: Metrics, quorum: Quorum): void {
 function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): void {
   const { records } = quorum.stats
   const seconds = (): number => clock.monotonicMs() / MS_PER_SECOND
-  const appendRate = new RecentQuotient(clock, () => [records.appended, seconds()])
-  const fetchRate = new RecentQuotient(clock, () => [records.fetched, seconds()])
-  const commitMs = new RecentQuotient(clock, () => [records.commitMs, records.commits])
+  const appendRate = new WindowedRatio(clock, () => [records.appended, seconds()])
+  const fetchRate = new WindowedRatio(clock, () => [records.fetched, seconds()])
+  const commitMs = new WindowedRatio(clock, () => [records.commitMs, records.commits])
   metrics.register({
     name: 'kafka_server_raftmetrics_append_records_rate',
     help: 'Metadata records per second that this node has recently appended as leader',
     kind: 'gauge',
-    collect: () => single(appendRate.value()),
+    collect: () => singleSample(appendRate.value()),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_fetch_records_rate',
     help: 'Metadata records per second that this node has recently copied from the leader',
     kind: 'gauge',
-    collect: () => single(fetchRate.value()),
+    collect: () => singleSample(fetchRate.value()),
   })
   metrics.register({
     name: 'kafka_server_raftmetrics_commit_latency_avg',
     help: "Milliseconds from append to commit, averaged over this leader's recent batches; NaN without any",
     kind: 'gauge',
-    collect: () => single(commitMs.value()),
+    collect: () => singleSample(commitMs.value()),
   })
 }
 
@@ -108,24 +108,24 @@ function registerTraffic(metrics: Metrics, quorum: Quorum): void {
     name: 'kafka_server_raftchannelmetrics_request_total',
     help: 'Requests that this node has sent to voters',
     kind: 'counter',
-    collect: () => single(traffic.requests),
+    collect: () => singleSample(traffic.requests),
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_response_total',
     help: 'Responses to those requests',
     kind: 'counter',
-    collect: () => single(traffic.responses),
+    collect: () => singleSample(traffic.responses),
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_outgoing_byte_total',
     help: 'Bytes of those requests',
     kind: 'counter',
-    collect: () => single(traffic.bytesOut),
+    collect: () => singleSample(traffic.bytesOut),
   })
   metrics.register({
     name: 'kafka_server_raftchannelmetrics_incoming_byte_total',
     help: 'Bytes of those responses',
     kind: 'counter',
-    collect: () => single(traffic.bytesIn),
+    collect: () => singleSample(traffic.bytesIn),
   })
 }

@@ -1,40 +1,40 @@
 /** Metrics of client quotas and connection rates. Everything here runs only during a scrape. */
 import type { Samples } from '../../io/index.ts'
-import type { Account } from '../../security/quotas/index.ts'
+import type { QuotaBucket } from '../../security/quotas/index.ts'
 import type { ConnectionRates } from '../quotas/connection-rates.ts'
 import type { NodeServices } from '../services.ts'
-import { Shortlist } from './shortlist.ts'
+import { CardinalityLimiter } from './cardinality-limiter.ts'
 
 export function registerQuotaMetrics(node: NodeServices, rates: ConnectionRates): void {
   const { metrics } = node.io.telemetry
-  const accounts = new Shortlist<Account>(node, 'quotas', {
-    all: () => node.quotas.accounts(),
-    again: (account) => account,
-    seriesOf: () => 2,
-    namesOf: ({ owner: { user = '', clientId = '', ip = '' } }) => user + clientId + ip,
+  const buckets = new CardinalityLimiter<QuotaBucket>(node, 'quotas', {
+    all: () => node.quotas.buckets(),
+    refresh: (bucket) => bucket,
+    seriesCountOf: () => 2,
+    labelTextOf: ({ owner: { user = '', clientId = '', ip = '' } }) => user + clientId + ip,
     rankOf: ({ throttledMs, used }) => [throttledMs, used],
   })
-  const byAccount = (valueOf: (account: Account) => number): Samples =>
-    accounts.flatMap((account) => {
-      const { user = '', clientId, ip = '' } = account.owner
+  const byBucket = (valueOf: (bucket: QuotaBucket) => number): Samples =>
+    buckets.flatMap((bucket) => {
+      const { user = '', clientId, ip = '' } = bucket.owner
       // An empty label means all client ids, so the empty id needs another spelling.
       const id = clientId === '' ? '<empty>' : (clientId ?? '')
-      const labels = { quota: account.quota, user, client_id: id, ip }
-      return [{ labels, value: valueOf(account) }]
+      const labels = { quota: bucket.quota, user, client_id: id, ip }
+      return [{ labels, value: valueOf(bucket) }]
     })
   metrics.register({
     name: 'highwater_quota_used_total',
     help: 'What clients have used of a quota. Its rate per second has the unit of the quota',
     kind: 'counter',
     labels: ['quota', 'user', 'client_id', 'ip'],
-    collect: () => byAccount(({ used }) => used),
+    collect: () => byBucket(({ used }) => used),
   })
   metrics.register({
     name: 'highwater_quota_throttle_seconds_total',
     help: 'Delays that a quota has imposed on clients',
     kind: 'counter',
     labels: ['quota', 'user', 'client_id', 'ip'],
-    collect: () => byAccount(({ throttledMs }) => throttledMs / 1000),
+    collect: () => byBucket(({ throttledMs }) => throttledMs / 1000),
   })
   metrics.register({
     name: 'highwater_connections_throttled_total',

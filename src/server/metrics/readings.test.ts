@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 import type { Clock } from '../../io/index.ts'
-import { RecentQuotient } from './readings.ts'
+import { WindowedRatio } from './readings.ts'
 
 test('a recent rate forgets a burst after a minute, however often it is read', () => {
   let [nowMs, total] = [0, 0]
   const clock = { monotonicMs: () => nowMs } as Clock
-  const rate = new RecentQuotient(clock, () => [total, nowMs / 1000])
+  const rate = new WindowedRatio(clock, () => [total, nowMs / 1000])
   const at = (seconds: number): number => {
     nowMs = seconds * 1000
     return rate.value()

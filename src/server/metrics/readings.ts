@@ -10,7 +10,7 @@ type Totals = readonly [dividend: number, divisor: number]
  * The quotient of two growing totals over the recent past, for Kafka's gauges of rates and
  * averages. It covers the last 30 to 60 seconds, or more if scrapes are rarer.
  */
-export class RecentQuotient {
+export class WindowedRatio {
   readonly #clock: Clock
   readonly #read: () => Totals
   #older: Totals
@@ -41,20 +41,20 @@ export class RecentQuotient {
  * The last result of a call that runs off the event loop. At most one runs at a time, so a device
  * that hangs takes one thread of the pool, and not one for each scrape.
  */
-export class SlowReading<T> {
+export class AsyncGauge<T> {
   /** Null until a call has given a value. */
   value: T | null = null
   readonly #read: () => Promise<T | null>
-  #running: Promise<void> | null = null
+  #inFlight: Promise<void> | null = null
 
   constructor(read: () => Promise<T | null>) {
     this.#read = read
   }
 
   refresh(): Promise<void> {
-    return (this.#running ??= this.#read()
+    return (this.#inFlight ??= this.#read()
       .then((value) => void (this.value = value))
-      .finally(() => (this.#running = null)))
+      .finally(() => (this.#inFlight = null)))
   }
 }
 
@@ -67,23 +67,23 @@ export const FULL_SCAN_INTERVAL_MS = 60_000
  */
 export class CachedScan<T> {
   readonly #clock: Clock
-  readonly #walk: () => Generator<null, T>
-  readonly #wasLong: (result: T) => boolean
-  #kept: { readonly result: T; readonly endMs: number } | null = null
+  readonly #scan: () => Generator<null, T>
+  readonly #shouldCache: (result: T) => boolean
+  #cached: { readonly result: T; readonly expiresAtMs: number } | null = null
 
-  constructor(clock: Clock, walk: () => Generator<null, T>, wasLong: (result: T) => boolean) {
+  constructor(clock: Clock, scan: () => Generator<null, T>, shouldCache: (result: T) => boolean) {
     this.#clock = clock
-    this.#walk = walk
-    this.#wasLong = wasLong
+    this.#scan = scan
+    this.#shouldCache = shouldCache
   }
 
   /** Yields at each step of the walk. */
   *result(): Generator<null, T> {
-    if (this.#kept !== null && this.#clock.monotonicMs() < this.#kept.endMs)
-      return this.#kept.result
-    const result = yield* this.#walk()
-    const endMs = this.#clock.monotonicMs() + FULL_SCAN_INTERVAL_MS
-    this.#kept = this.#wasLong(result) ? { result, endMs } : null
+    if (this.#cached !== null && this.#clock.monotonicMs() < this.#cached.expiresAtMs)
+      return this.#cached.result
+    const result = yield* this.#scan()
+    const expiresAtMs = this.#clock.monotonicMs() + FULL_SCAN_INTERVAL_MS
+    this.#cached = this.#shouldCache(result) ? { result, expiresAtMs } : null
     return result
   }
 }

@@ -15,10 +15,10 @@ type Condition = (partition: PartitionImage, topic: TopicImage, broker: Broker) 
 /** Registers them all. Call once. */
 export function registerReplicationMetrics(broker: Broker): void {
   registerReplicas(broker)
-  registerInSyncSets(broker)
+  registerIsr(broker)
   registerPartitions(broker)
   registerLags(broker)
-  registerExposure(broker)
+  registerRecordsAtRisk(broker)
 }
 
 function registerReplicas(broker: Broker): void {
@@ -27,47 +27,47 @@ function registerReplicas(broker: Broker): void {
     name: 'kafka_server_replicamanager_leadercount',
     help: 'Partitions that this node leads',
     kind: 'gauge',
-    collect: () => countLed(broker, () => true),
+    collect: () => countLeaderPartitions(broker, () => true),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_partitioncount',
     help: 'Partitions of the cluster that this node has a replica of',
     kind: 'gauge',
-    collect: () => countLocal(broker, () => true),
+    collect: () => countLocalReplicas(broker, () => true),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_reassigningpartitions',
     help: 'Led partitions that get other replicas',
     kind: 'gauge',
-    collect: () => countLed(broker, isReassigning),
+    collect: () => countLeaderPartitions(broker, isReassigning),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_offlinereplicacount',
     help: 'Replicas of this node whose log cannot be used',
     kind: 'gauge',
-    collect: () => countLocal(broker, isOffline),
+    collect: () => countLocalReplicas(broker, isOffline),
   })
 }
 
-function registerInSyncSets(broker: Broker): void {
+function registerIsr(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_replicamanager_underreplicatedpartitions',
     help: 'Led partitions with replicas out of sync',
     kind: 'gauge',
-    collect: () => countLed(broker, isUnderReplicated),
+    collect: () => countLeaderPartitions(broker, isUnderReplicated),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_underminisrpartitioncount',
     help: 'Led partitions with fewer replicas in sync than min.insync.replicas',
     kind: 'gauge',
-    collect: () => countLed(broker, isUnderMinIsr),
+    collect: () => countLeaderPartitions(broker, isUnderMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_atminisrpartitioncount',
     help: 'Led partitions with just as many replicas in sync as min.insync.replicas',
     kind: 'gauge',
-    collect: () => countLed(broker, isAtMinIsr),
+    collect: () => countLeaderPartitions(broker, isAtMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_isrexpands_total',
@@ -92,30 +92,30 @@ function registerInSyncSets(broker: Broker): void {
 /** As in Kafka, every replica has a sample, and only the leader's is not 0. */
 function registerPartitions(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const byLed = (figure: (...args: Parameters<Condition>) => number | boolean): Samples =>
+  const leaderGauge = (valueOf: (...args: Parameters<Condition>) => number | boolean): Samples =>
     byReplica(broker, (partition, topic) =>
-      partition.leader === broker.nodeId ? Number(figure(partition, topic, broker)) : 0,
+      partition.leader === broker.nodeId ? Number(valueOf(partition, topic, broker)) : 0,
     )
   metrics.register({
     name: 'kafka_cluster_partition_replicascount',
     help: 'Replication factor of a partition on its leader; 0 on followers',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLed(replicationFactor),
+    collect: () => leaderGauge(replicationFactor),
   })
   metrics.register({
     name: 'kafka_cluster_partition_underminisr',
     help: '1 on the leader of a partition with fewer replicas in sync than min.insync.replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLed(isUnderMinIsr),
+    collect: () => leaderGauge(isUnderMinIsr),
   })
   metrics.register({
     name: 'kafka_cluster_partition_atminisr',
     help: '1 on the leader of a partition with just as many replicas in sync as min.insync.replicas',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byLed(isAtMinIsr),
+    collect: () => leaderGauge(isAtMinIsr),
   })
 }
 
@@ -133,39 +133,40 @@ function registerLags(broker: Broker): void {
     help: 'Records of the leader that a follower has not acknowledged, by partition and follower',
     kind: 'gauge',
     labels: ['topic', 'partition', 'follower'],
-    collect: () => followersOfLed(broker),
+    collect: () => followerLags(broker),
   })
 }
 
-function registerExposure(broker: Broker): void {
+function registerRecordsAtRisk(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_exposure_records',
     help: 'Committed records of led partitions that are on fewer disks than the label says, as far as their leader knows',
     kind: 'gauge',
     labels: ['topic', 'partition', 'fewer_than_disks'],
-    collect: () => exposureByPartition(broker),
+    collect: () => atRiskByPartition(broker),
   })
   metrics.register({
     name: 'highwater_exposure_rack_records',
     help: 'Committed records of led partitions that would be lost if the rack lost power now',
     kind: 'gauge',
     labels: ['rack'],
-    collect: () => exposureByRack(broker),
+    collect: () => atRiskByRack(broker),
   })
 }
 
-function countLocal(broker: Broker, matches: Condition): Samples {
+function countLocalReplicas(broker: Broker, matches: Condition): Samples {
   return countPartitions(
     broker.image(),
-    (one, topic) => one.replicas.includes(broker.nodeId) && matches(one, topic, broker),
+    (partition, topic) =>
+      partition.replicas.includes(broker.nodeId) && matches(partition, topic, broker),
   )
 }
 
-function countLed(broker: Broker, matches: Condition): Samples {
+function countLeaderPartitions(broker: Broker, matches: Condition): Samples {
   return countPartitions(
     broker.image(),
-    (one, topic) => one.leader === broker.nodeId && matches(one, topic, broker),
+    (partition, topic) => partition.leader === broker.nodeId && matches(partition, topic, broker),
   )
 }
 
@@ -197,8 +198,8 @@ function minIsr({ replicas }: PartitionImage, { name }: TopicImage, broker: Brok
 /** For a replica that is not open, the metadata tells whether its log dir has failed. */
 function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
   const { partitions, nodeId } = broker
-  const open = partitions.peek(topic.id, partition.index)
-  if (open !== undefined) return !open.isUsable
+  const openPartition = partitions.peek(topic.id, partition.index)
+  if (openPartition !== undefined) return !openPartition.isUsable
   if (partitions.isUnopened(topic, partition.index)) return true
   return !isDirectoryOnline(broker.image().cluster, partition, nodeId)
 }
@@ -222,7 +223,7 @@ function* maxFollowerLag(broker: Broker): Samples {
   yield { labels: { clientid: 'Replica' }, value }
 }
 
-function followersOfLed(broker: Broker): Samples {
+function followerLags(broker: Broker): Samples {
   return visitUsable(broker, ({ leader, log, topic, index }) =>
     leader?.state.followers.map(({ nodeId, ackedEnd }) => ({
       labels: { topic, partition: String(index), follower: String(nodeId) },
@@ -231,7 +232,7 @@ function followersOfLed(broker: Broker): Samples {
   )
 }
 
-function exposureByPartition(broker: Broker): Samples {
+function atRiskByPartition(broker: Broker): Samples {
   return visitUsable(broker, ({ leader, log, topic, index, highWatermark }) => {
     if (leader === null) return []
     const ends = leader.replicaEnds()
@@ -242,7 +243,7 @@ function exposureByPartition(broker: Broker): Samples {
   })
 }
 
-function* exposureByRack(broker: Broker): Samples {
+function* atRiskByRack(broker: Broker): Samples {
   const { cluster } = broker.image()
   const rackOf = (id: number): string => cluster.broker(id)?.rack ?? ''
   const lost = new Map<string, number>()

@@ -57,12 +57,12 @@ export class RequestMetrics {
    * @returns true if the response has an error
    */
   observe(api: Api, version: number, response: unknown, elapsedMs: number): boolean {
-    const stats = this.#stats.get(api.key) ?? this.#begin(api)
+    const stats = this.#stats.get(api.key) ?? this.#createStats(api)
     stats.times.add(elapsedMs)
     return response !== null && stats.errors.add(response, version)
   }
 
-  #begin({ key, name, response }: Api): ApiStats {
+  #createStats({ key, name, response }: Api): ApiStats {
     const times = new Histogram(LATENCY_BUCKETS_MS)
     const stats = { labels: { request: name }, times, errors: new ErrorCounts(response.shape) }
     this.#stats.set(key, stats)

@@ -4,11 +4,11 @@
  */
 import { queueOfDeadLetters } from '../../base/index.ts'
 import type { Samples } from '../../io/index.ts'
-import type { ShareCensus } from '../../leading/index.ts'
+import type { SharePartitionStats } from '../../leading/index.ts'
 import type { Broker } from '../services.ts'
-import { single } from './collecting.ts'
-import { ledOffsets } from './exporter/led-offsets.ts'
-import { Shortlist } from './shortlist.ts'
+import { singleSample } from './collecting.ts'
+import { leaderOffsets } from './exporter/leader-offsets.ts'
+import { CardinalityLimiter } from './cardinality-limiter.ts'
 
 const ACK_TYPES = {
   Accept: 'accepted',
@@ -20,20 +20,24 @@ const ACK_TYPES = {
 /** The metrics below that have a label `group`. */
 const SERIES_PER_PARTITION = 7
 
-type Loaded = Shortlist<ShareCensus>
+type LoadedSharePartitions = CardinalityLimiter<SharePartitionStats>
 
 export function registerShareMetrics(broker: Broker): void {
   const { shares } = broker
-  const loaded: Loaded = new Shortlist<ShareCensus>(broker, 'share_partitions', {
-    all: () => shares.census(),
-    again: (share) => shares.censusOf(share),
-    seriesOf: () => SERIES_PER_PARTITION,
-    namesOf: ({ groupId, topic }) => groupId + topic,
-    rankOf: ({ deadLetterProblem, counts }) => [
-      deadLetterProblem === null ? 0 : 1,
-      counts.deliveries,
-    ],
-  })
+  const loaded: LoadedSharePartitions = new CardinalityLimiter<SharePartitionStats>(
+    broker,
+    'share_partitions',
+    {
+      all: () => shares.partitionStats(),
+      refresh: (stats) => shares.partitionStatsOf(stats),
+      seriesCountOf: () => SERIES_PER_PARTITION,
+      labelTextOf: ({ groupId, topic }) => groupId + topic,
+      rankOf: ({ deadLetterProblem, counts }) => [
+        deadLetterProblem === null ? 0 : 1,
+        counts.deliveries,
+      ],
+    },
+  )
   registerTotals(broker)
   registerPartitions(broker, loaded)
   registerDeadLetters(broker, loaded)
@@ -45,13 +49,13 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
     name: 'kafka_server_sharesessioncache_sharesessionscount',
     help: 'Share sessions: one for each member that fetches from this broker',
     kind: 'gauge',
-    collect: () => single(shares.sessionCount),
+    collect: () => singleSample(shares.sessionCount),
   })
   metrics.register({
     name: 'kafka_server_sharesessioncache_sharepartitionscount',
     help: 'Partitions in those sessions',
     kind: 'gauge',
-    collect: () => single(shares.sessionPartitionCount),
+    collect: () => singleSample(shares.sessionPartitionCount),
   })
   metrics.register({
     name: 'kafka_server_sharegroupmetrics_recordacknowledgements_total',
@@ -68,77 +72,78 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
     name: 'kafka_server_share_coordinator_metrics_write_total',
     help: "Writes of a partition's share state that this node has stored as share coordinator",
     kind: 'counter',
-    collect: () => single(shareCoordinator.totalOf('share state writes')),
+    collect: () => singleSample(shareCoordinator.totalOf('share state writes')),
   })
 }
 
-function registerPartitions(broker: Broker, loaded: Loaded): void {
+function registerPartitions(broker: Broker, loaded: LoadedSharePartitions): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_inflightmessagecount',
     help: 'Offsets from the start offset to the last delivered record, whatever their state',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ startOffset, endOffset }) => endOffset - startOffset),
+    collect: () =>
+      bySharePartition(loaded, ({ startOffset, endOffset }) => endOffset - startOffset),
   })
   metrics.register({
     name: 'highwater_share_acquired_records',
     help: 'Records that members have locked now',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ acquired }) => acquired),
+    collect: () => bySharePartition(loaded, ({ acquired }) => acquired),
   })
   metrics.register({
     name: 'highwater_share_waiting_records',
     help: 'Records that wait to be delivered again',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ waiting }) => waiting),
+    collect: () => bySharePartition(loaded, ({ waiting }) => waiting),
   })
   metrics.register({
     name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
     help: 'Records whose lock ended before they were acknowledged',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ counts }) => counts.lockTimeouts),
+    collect: () => bySharePartition(loaded, ({ counts }) => counts.lockTimeouts),
   })
   metrics.register({
     name: 'highwater_share_redeliveries_total',
     help: "Deliveries that were not a record's first",
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ counts }) => counts.redeliveries),
+    collect: () => bySharePartition(loaded, ({ counts }) => counts.redeliveries),
   })
   metrics.register({
     name: 'highwater_share_dead_records_total',
     help: 'Records that were rejected, or have used up their deliveries',
     kind: 'counter',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(loaded, ({ counts }) => counts.dead),
+    collect: () => bySharePartition(loaded, ({ counts }) => counts.dead),
   })
 }
 
-function registerDeadLetters(broker: Broker, loaded: Loaded): void {
+function registerDeadLetters(broker: Broker, loaded: LoadedSharePartitions): void {
   const { metrics } = broker.io.telemetry
   const { shares } = broker
   metrics.register({
     name: 'kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count',
     help: 'Dead letters that this broker has written',
     kind: 'counter',
-    collect: () => single(shares.totals.deadLettersWritten),
+    collect: () => singleSample(shares.totals.deadLettersWritten),
   })
   metrics.register({
     name: 'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total',
     help: 'Attempts to write dead letters that failed',
     kind: 'counter',
-    collect: () => single(shares.totals.deadLetterFailures),
+    collect: () => singleSample(shares.totals.deadLetterFailures),
   })
   metrics.register({
     name: 'highwater_queue_dead_letters',
     help: 'Dead letters of a job queue that nobody has run again or deleted, from their leader',
     kind: 'gauge',
     labels: ['queue', 'partition'],
-    collect: () => waitingDeadLetters(broker),
+    collect: () => pendingDeadLetters(broker),
   })
   metrics.register({
     name: 'highwater_share_dead_letters_failing',
@@ -146,19 +151,19 @@ function registerDeadLetters(broker: Broker, loaded: Loaded): void {
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
     collect: () =>
-      byShare(loaded, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+      bySharePartition(loaded, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
   })
 }
 
 /** A job queue deletes the letters that were dealt with, so its topic holds just the others. */
-function* waitingDeadLetters(broker: Broker): Samples {
+function* pendingDeadLetters(broker: Broker): Samples {
   const { topics } = broker.image()
   for (const topic of topics) {
     yield null
     const queue = queueOfDeadLetters(topic.name, (name) => topics.byName(name) !== undefined)
     if (queue === null) continue
     for (const partition of topic.partitions) {
-      const offsets = ledOffsets(broker, topic, partition)
+      const offsets = leaderOffsets(broker, topic, partition)
       const labels = { queue, partition: String(partition.index) }
       yield offsets && { labels, value: offsets.highWatermark - offsets.logStart }
     }
@@ -166,10 +171,13 @@ function* waitingDeadLetters(broker: Broker): Samples {
 }
 
 /** One sample for each group in each partition that this broker leads and has loaded for it. */
-function byShare(loaded: Loaded, figure: (share: ShareCensus) => number | null): Samples {
-  return loaded.flatMap((share) => {
-    const value = figure(share)
-    const labels = { group: share.groupId, topic: share.topic, partition: String(share.partition) }
+function bySharePartition(
+  loaded: LoadedSharePartitions,
+  valueOf: (stats: SharePartitionStats) => number | null,
+): Samples {
+  return loaded.flatMap((stats) => {
+    const value = valueOf(stats)
+    const labels = { group: stats.groupId, topic: stats.topic, partition: String(stats.partition) }
     return [value === null ? null : { labels, value }]
   })
 }

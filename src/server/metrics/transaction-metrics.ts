@@ -13,7 +13,7 @@ export function registerTransactionMetrics(broker: Broker): void {
     name: 'kafka_server_addpartitionstotxnmanager_verificationfailurerate_total',
     help: 'Transactional writes that the coordinator did not confirm',
     kind: 'counter',
-    collect: () => [{ value: broker.verifier.failureCount }],
+    collect: () => [{ value: broker.transactionVerifier.failureCount }],
   })
   metrics.register({
     name: 'kafka_server_replicamanager_partitionswithlatetransactionscount',
@@ -78,10 +78,12 @@ function registerCoordinator({ io, transactions }: Broker): void {
 function hasLateTransaction(broker: Broker, log: PartitionLog | null): boolean {
   if (log === null || log.firstUnstableOffset === null) return false
   const timeoutMs = broker.brokerSettings().get('transaction.max.timeout.ms')
-  const lateMs = broker.io.clock.wallMs() - timeoutMs - LATE_AFTER_MS
+  const cutoffMs = broker.io.clock.wallMs() - timeoutMs - LATE_AFTER_MS
   return log
     .activeProducers()
-    .some((one) => one.currentTxnStartOffset !== -1 && one.lastTimestampMs < lateMs)
+    .some(
+      (producer) => producer.currentTxnStartOffset !== -1 && producer.lastTimestampMs < cutoffMs,
+    )
 }
 
 function sum(values: readonly number[]): number {

@@ -3,17 +3,17 @@ import { INT32_MAX, TokenBucket } from '../../base/index.ts'
 import { planListeners } from '../../metadata/index.ts'
 import { IP_QUOTA } from '../../security/quotas/index.ts'
 import type { NodeServices } from '../services.ts'
-import { PAUSE_MS_MAX } from './throttle.ts'
+import { MUTE_MS_MAX } from './throttle.ts'
 
 const RATE_KEY = 'max.connection.creation.rate'
 /** Clients give up after about this time, so a longer queue would serve nobody. */
 const WAIT_MS_MAX = 10_000
 
 /** What happens to a new connection. */
-export interface RateVerdict {
+export interface ConnectionDelay {
   readonly delayMs: number
   /** The limit that closes the connection after the delay; null if it is served then. */
-  readonly refusedBy: string | null
+  readonly exceededLimit: string | null
 }
 
 type Services = Pick<NodeServices, 'io' | 'quotas' | 'brokerSettings'>
@@ -24,45 +24,45 @@ export class ConnectionRates {
   readonly #node: Services
   /** By listener name; null is the whole broker. */
   readonly #buckets = new Map<string | null, TokenBucket>()
-  #reserved: readonly string[] | null = null
+  #internalListeners: readonly string[] | null = null
 
   constructor(node: Services) {
     this.#node = node
   }
 
   /** Counts a new connection. Returns null if it is served at once. */
-  admit(listenerName: string, host: string): RateVerdict | null {
-    const admission = this.#byAddress(listenerName, host) ?? this.#byListener(listenerName)
-    if (admission !== null) this.counts[admission.refusedBy === null ? 'delayed' : 'closed'] += 1
-    return admission
+  admit(listenerName: string, host: string): ConnectionDelay | null {
+    const delay = this.#checkIpQuota(listenerName, host) ?? this.#checkListenerRate(listenerName)
+    if (delay !== null) this.counts[delay.exceededLimit === null ? 'delayed' : 'closed'] += 1
+    return delay
   }
 
-  #byAddress(listenerName: string, host: string): RateVerdict | null {
+  #checkIpQuota(listenerName: string, host: string): ConnectionDelay | null {
     const { quotas, io } = this.#node
-    if (!quotas.hasQuotas || this.#isReserved(listenerName)) return null
-    const account = quotas.ofAddress(host, io.clock.monotonicMs())
-    if (account === null) return null
-    account.spend(1)
-    const delayMs = account.throttle(PAUSE_MS_MAX)
+    if (!quotas.hasQuotas || this.#isInternalListener(listenerName)) return null
+    const ipQuota = quotas.bucketForIp(host, io.clock.monotonicMs())
+    if (ipQuota === null) return null
+    ipQuota.recordUsage(1)
+    const delayMs = ipQuota.throttle(MUTE_MS_MAX)
     if (delayMs === 0) return null
-    account.spend(-1)
-    return { delayMs, refusedBy: IP_QUOTA }
+    ipQuota.recordUsage(-1)
+    return { delayMs, exceededLimit: IP_QUOTA }
   }
 
-  #byListener(name: string): RateVerdict | null {
+  #checkListenerRate(name: string): ConnectionDelay | null {
     const settings = this.#node.brokerSettings()
     const brokerRate = settings.get(RATE_KEY)
     const buckets: TokenBucket[] = []
-    if (brokerRate < INT32_MAX && !this.#isReserved(name))
+    if (brokerRate < INT32_MAX && !this.#isInternalListener(name))
       buckets.push(this.#bucket(null, brokerRate))
     if (settings.isSetForListener(name, RATE_KEY)) {
       buckets.push(this.#bucket(name, settings.getForListener(name, RATE_KEY)))
     }
     if (buckets.some(({ debtMs }) => debtMs >= WAIT_MS_MAX))
-      return { delayMs: 0, refusedBy: RATE_KEY }
+      return { delayMs: 0, exceededLimit: RATE_KEY }
     for (const bucket of buckets) bucket.tokens -= 1
     const delayMs = Math.max(0, ...buckets.map(({ debtMs }) => debtMs))
-    return delayMs === 0 ? null : { delayMs, refusedBy: null }
+    return delayMs === 0 ? null : { delayMs, exceededLimit: null }
   }
 
   #bucket(name: string | null, rate: number): TokenBucket {
@@ -78,15 +78,15 @@ export class ConnectionRates {
    * Listeners that are reserved for nodes obey only their own limit, so clients cannot keep nodes
    * apart. The inter-broker listener is reserved if clients have another one.
    */
-  #isReserved(listenerName: string): boolean {
-    if (this.#reserved === null) {
+  #isInternalListener(listenerName: string): boolean {
+    if (this.#internalListeners === null) {
       const { listeners, controllerNames, interBrokerName } = planListeners(
         this.#node.brokerSettings(),
       ).plan
-      const ofNodes = [...controllerNames, interBrokerName]
-      const hasOthers = listeners.some(({ name }) => !ofNodes.includes(name))
-      this.#reserved = hasOthers ? ofNodes : controllerNames
+      const nodeListeners = [...controllerNames, interBrokerName]
+      const hasClientListener = listeners.some(({ name }) => !nodeListeners.includes(name))
+      this.#internalListeners = hasClientListener ? nodeListeners : controllerNames
     }
-    return this.#reserved.includes(listenerName)
+    return this.#internalListeners.includes(listenerName)
   }
 }

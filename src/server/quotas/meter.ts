@@ -3,75 +3,75 @@ import type { Clock, TurnSource } from '../../io/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import { AppendAtEndRequest } from '../../protocol/own/index.ts'
 import type { AppendAtEndResponse } from '../../protocol/own/index.ts'
-import type { Account, ClientQuotaKey, QuotaLedger } from '../../security/quotas/index.ts'
+import type { QuotaBucket, ClientQuotaKey, QuotaManager } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
-import { isAppend, isFetch, PAUSE_MS_MAX } from './throttle.ts'
+import { isAppend, isFetch, MUTE_MS_MAX } from './throttle.ts'
 import type { Throttle } from './throttle.ts'
 
 /** A `request_percentage` of 1 allows 10 ms in each second. */
 const MS_PER_PERCENT = 10
 
-export class Meter {
-  readonly time: RequestTime
-  readonly #ledger: QuotaLedger
+export class QuotaMeter {
+  readonly time: RequestTimer
+  readonly #quotas: QuotaManager
   readonly #throttle: Throttle
   readonly #apiKey: number
-  readonly #account: (quota: ClientQuotaKey) => Account | null
+  readonly #bucketOf: (quota: ClientQuotaKey) => QuotaBucket | null
   #fetchBytesMax = Infinity
-  #isCounted = false
+  #isSubjectToQuotas = false
 
   constructor(
-    ledger: QuotaLedger,
+    quotas: QuotaManager,
     clock: Clock,
     throttle: Throttle,
     apiKey: number,
     context: RequestContext,
   ) {
     const { session, clientId, turns } = context
-    throttle.noteStart(session)
-    this.#ledger = ledger
+    throttle.onRequestStart(session)
+    this.#quotas = quotas
     this.#throttle = throttle
     this.#apiKey = apiKey
-    this.#account = (quota) =>
-      ledger.ofClient(quota, session.principal, clientId, clock.monotonicMs())
-    this.time = new RequestTime(clock, turns)
+    this.#bucketOf = (quota) =>
+      quotas.bucketForClient(quota, session.principal, clientId, clock.monotonicMs())
+    this.time = new RequestTimer(clock, turns)
     this.time.tick()
   }
 
   /** Runs the handler. A request that does not go through here is exempt from quotas. */
   run<T>(frameBytes: number, context: RequestContext, handle: (context: RequestContext) => T): T {
-    this.#isCounted = true
+    this.#isSubjectToQuotas = true
     // Produce requests overlap, so the next one must be stopped before this one is answered.
-    const bringsRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
-    if (bringsRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
+    const hasRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
+    if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
     const chargeTime = (spentMs: number): void => this.time.add(spentMs)
-    const handled = handle({
+    const result = handle({
       ...context,
       turns: this.time,
       quotaBytesMax: this.#fetchBytesMax,
       chargeTime,
     })
     this.time.tick()
-    return handled
+    return result
   }
 
   /** Returns the response with its throttle time, and makes the connection wait that long. */
   finish(response: unknown): unknown {
-    if (!this.#isCounted) return response
-    const draft = response as { readonly throttleTimeMs?: number } | null
+    if (!this.#isSubjectToQuotas) return response
+    const message = response as { readonly throttleTimeMs?: number } | null
     // Only the controller sets this field, for the mutation quota.
-    if (draft?.throttleTimeMs) this.#throttle.delay(this.#apiKey, draft.throttleTimeMs)
+    if (message?.throttleTimeMs) this.#throttle.delay(this.#apiKey, message.throttleTimeMs)
     if (this.#apiKey === AppendAtEndRequest.key)
-      this.#chargeReturned(response as Draft<typeof AppendAtEndResponse>)
-    const apiMs = isFetch(this.#apiKey)
+      this.#chargeReturnedRecords(response as Draft<typeof AppendAtEndResponse>)
+    const apiDelayMs = isFetch(this.#apiKey)
       ? this.#chargeFetch(response as Draft<typeof FetchResponse>)
       : (this.#throttle.remainingMs(this.#apiKey) ?? 0)
-    const throttleTimeMs = Math.max(apiMs, this.#chargeTime()?.throttle(PAUSE_MS_MAX) ?? 0)
+    const throttleTimeMs = Math.max(apiDelayMs, this.#chargeTime()?.throttle(MUTE_MS_MAX) ?? 0)
     if (throttleTimeMs === 0) return response
-    this.#throttle.pause(throttleTimeMs)
-    return draft && { ...draft, throttleTimeMs }
+    this.#throttle.mute(throttleTimeMs)
+    return message && { ...message, throttleTimeMs }
   }
 
   /** The response is already final, so the time of its encoding delays the next request. */
@@ -82,36 +82,36 @@ export class Meter {
   }
 
   /** Charges the time that the request has used since the last call. */
-  #chargeTime(): Account | null {
-    const account = this.#isCounted ? this.#account('request_percentage') : null
-    if (account === null) return null
+  #chargeTime(): QuotaBucket | null {
+    const bucket = this.#isSubjectToQuotas ? this.#bucketOf('request_percentage') : null
+    if (bucket === null) return null
     this.time.tick()
-    account.spend(this.time.spentMs / MS_PER_PERCENT)
+    bucket.recordUsage(this.time.spentMs / MS_PER_PERCENT)
     this.time.spentMs = 0
     // This quota's delay has a limit, so without this one the debt could grow forever.
-    const debtMax = account.perSecond * this.#ledger.burstSeconds('request_percentage')
-    account.tokens = Math.max(account.tokens, -debtMax)
-    return account
+    const debtMax = bucket.perSecond * this.#quotas.burstSeconds('request_percentage')
+    bucket.tokens = Math.max(bucket.tokens, -debtMax)
+    return bucket
   }
 
   #chargeBytes(quota: ClientQuotaKey, sizeBytes: number): void {
-    const accountOf = this.#account
-    const account = accountOf(quota)
-    if (account === null) return
-    account.spend(sizeBytes)
-    this.#throttle.delay(this.#apiKey, account.throttle(), () => Boolean(accountOf(quota)?.debtMs))
+    const bucketOf = this.#bucketOf
+    const bucket = bucketOf(quota)
+    if (bucket === null) return
+    bucket.recordUsage(sizeBytes)
+    this.#throttle.delay(this.#apiKey, bucket.throttle(), () => Boolean(bucketOf(quota)?.debtMs))
   }
 
   /** Both byte quotas delay the next AppendAtEnd, so the longer delay counts. */
-  #chargeReturned({ records }: Draft<typeof AppendAtEndResponse>): void {
-    const accountOf = this.#account
-    const account = records?.length ? accountOf('consumer_byte_rate') : null
-    if (account === null) return
-    account.spend(records?.length ?? 0)
-    const delayMs = account.throttle()
+  #chargeReturnedRecords({ records }: Draft<typeof AppendAtEndResponse>): void {
+    const bucketOf = this.#bucketOf
+    const bucket = records?.length ? bucketOf('consumer_byte_rate') : null
+    if (bucket === null) return
+    bucket.recordUsage(records?.length ?? 0)
+    const delayMs = bucket.throttle()
     if (delayMs <= (this.#throttle.remainingMs(this.#apiKey) ?? 0)) return
     this.#throttle.delay(this.#apiKey, delayMs, () =>
-      Boolean(accountOf('consumer_byte_rate')?.debtMs),
+      Boolean(bucketOf('consumer_byte_rate')?.debtMs),
     )
   }
 
@@ -120,13 +120,13 @@ export class Meter {
    * Otherwise one consumer could starve the others that share its quota.
    */
   #fetchAllowance(): number {
-    const account = this.#account('consumer_byte_rate')
-    if (account === null) return Infinity
+    const bucket = this.#bucketOf('consumer_byte_rate')
+    if (bucket === null) return Infinity
     // A new connection first waits for the existing debt, so reconnecting gains nothing.
-    const isNew = this.#throttle.remainingMs(this.#apiKey) === null
-    if (isNew) this.#chargeBytes('consumer_byte_rate', 0)
+    const isNewConnection = this.#throttle.remainingMs(this.#apiKey) === null
+    if (isNewConnection) this.#chargeBytes('consumer_byte_rate', 0)
     if (this.#throttle.remainingMs(this.#apiKey) !== 0) return 0
-    return Math.ceil(Math.max(account.tokens, account.perSecond))
+    return Math.ceil(Math.max(bucket.tokens, bucket.perSecond))
   }
 
   /**
@@ -134,17 +134,17 @@ export class Meter {
    * over several responses.
    */
   #chargeFetch({ responses }: Draft<typeof FetchResponse>): number {
-    const wasRefused = this.#fetchBytesMax === 0
-    if (!wasRefused) {
+    const wasThrottled = this.#fetchBytesMax === 0
+    if (!wasThrottled) {
       let sizeBytes = 0
       for (const { partitions } of responses) {
         for (const { records } of partitions) sizeBytes += records?.length ?? 0
       }
       this.#chargeBytes('consumer_byte_rate', sizeBytes)
     }
-    const delayMs = Math.min(this.#throttle.remainingMs(this.#apiKey) ?? 0, PAUSE_MS_MAX)
+    const delayMs = Math.min(this.#throttle.remainingMs(this.#apiKey) ?? 0, MUTE_MS_MAX)
     // The Java client accepts a response without partitions only if it has a throttle time.
-    return wasRefused ? Math.max(delayMs, 1) : delayMs
+    return wasThrottled ? Math.max(delayMs, 1) : delayMs
   }
 }
 
@@ -153,13 +153,13 @@ export class Meter {
  * free. A long request asks for its turn between all its steps, so this class takes the place of
  * `Turns` and reads the clock there.
  */
-class RequestTime implements TurnSource {
+class RequestTimer implements TurnSource {
   spentMs = 0
   readonly #clock: Clock
   /** The turns of the request's class. */
   turns: TurnSource
   /** When the request was last seen running; null while it waits. */
-  #seenMs: number | null = null
+  #lastTickMs: number | null = null
 
   constructor(clock: Clock, turns: TurnSource) {
     this.#clock = clock
@@ -169,9 +169,9 @@ class RequestTime implements TurnSource {
   /** Counts the time since the last call, unless the request has waited in between. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
-    if (this.#seenMs === null) queueMicrotask(() => (this.#seenMs = null))
-    else this.spentMs += nowMs - this.#seenMs
-    this.#seenMs = nowMs
+    if (this.#lastTickMs === null) queueMicrotask(() => (this.#lastTickMs = null))
+    else this.spentMs += nowMs - this.#lastTickMs
+    this.#lastTickMs = nowMs
   }
 
   /** Counts work that another thread has done for the request. */

@@ -6,13 +6,13 @@ import {
   DeleteTopicsRequest,
   errorCodes,
 } from '../../protocol/index.ts'
-import type { Account } from '../../security/quotas/index.ts'
-import { callerOf } from '../admission/caller.ts'
+import type { QuotaBucket } from '../../security/quotas/index.ts'
+import { classifyCaller } from '../admission/caller.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
 /** From these versions on, clients understand a refusal. Older ones are served and then delayed. */
-const REFUSED_SINCE = new Map([
+const STRICT_QUOTA_SINCE = new Map([
   [CreateTopicsRequest.key, 6],
   [CreatePartitionsRequest.key, 3],
   [DeleteTopicsRequest.key, 5],
@@ -22,30 +22,32 @@ const REFUSED_SINCE = new Map([
  * Asks the controller for a client. Only the active controller calls `admit`, so the node that
  * runs it keeps the accounts for the whole cluster.
  */
-export function askWithinQuota<Request, Response>(
+export function submitWithMutationQuota<Request, Response>(
   node: NodeServices,
-  what: ControllerRequest<Request, Response>,
+  requestType: ControllerRequest<Request, Response>,
   request: Request,
   context: RequestContext,
 ): Promise<Response> {
   const { controller } = node
-  const { key } = what
-  const refusedSince = REFUSED_SINCE.get(key)
-  if (refusedSince === undefined) return controller.ask(what, request, context)
-  const account = accountOf(node, context)
-  if (account === null || callerOf(node, key, request, context) !== 'client')
-    return controller.ask(what, request, context)
-  const isStrict = context.apiVersion >= refusedSince
-  let mustWait = false
+  const { key } = requestType
+  const strictSince = STRICT_QUOTA_SINCE.get(key)
+  if (strictSince === undefined) return controller.submit(requestType, request, context)
+  const bucket = mutationBucketOf(node, context)
+  if (bucket === null || classifyCaller(node, key, request, context) !== 'client')
+    return controller.submit(requestType, request, context)
+  const isStrict = context.apiVersion >= strictSince
+  let isThrottled = false
   const admit = (partitionCount: number): boolean => {
-    const isRefused = isStrict && account.debtMs > 0
-    mustWait ||= isRefused || !isStrict
-    if (!isRefused) account.spend(partitionCount)
-    return !isRefused
+    const isRejected = isStrict && bucket.debtMs > 0
+    isThrottled ||= isRejected || !isStrict
+    if (!isRejected) bucket.recordUsage(partitionCount)
+    return !isRejected
   }
   return controller
-    .ask(what, request, { ...context, admit })
-    .then((response) => (mustWait ? { ...response, throttleTimeMs: account.throttle() } : response))
+    .submit(requestType, request, { ...context, admit })
+    .then((response) =>
+      isThrottled ? { ...response, throttleTimeMs: bucket.throttle() } : response,
+    )
 }
 
 /**
@@ -57,22 +59,23 @@ export function ensureTopicWithinQuota(
   name: string,
   context: RequestContext,
 ): Promise<number> | number {
-  const account = accountOf(node, context)
-  if (account === null) return node.controller.ensureTopic(name)
+  const bucket = mutationBucketOf(node, context)
+  if (bucket === null) return node.controller.ensureTopic(name)
   // Clients ask again after this error.
-  if (account.debtMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
+  if (bucket.debtMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
   return node.controller.ensureTopic(name).then((errorCode) => {
-    if (errorCode === errorCodes.NONE) account.spend(node.brokerSettings().get('num.partitions'))
+    if (errorCode === errorCodes.NONE)
+      bucket.recordUsage(node.brokerSettings().get('num.partitions'))
     return errorCode
   })
 }
 
-function accountOf(
+function mutationBucketOf(
   { quotas, io }: NodeServices,
   { session, clientId }: RequestContext,
-): Account | null {
+): QuotaBucket | null {
   if (!quotas.hasQuotas) return null
-  return quotas.ofClient(
+  return quotas.bucketForClient(
     'controller_mutation_rate',
     session.principal,
     clientId,

@@ -10,17 +10,17 @@ import { RestoreAppendRequest } from '../../protocol/own/index.ts'
 import type { Session } from '../../security/index.ts'
 
 /** The longest time for which one response stops all requests. */
-export const PAUSE_MS_MAX = 1_000
+export const MUTE_MS_MAX = 1_000
 /**
  * A client cannot renew its SASL session while its earlier requests wait here. So shortly before
  * the session ends, as many requests pass as an idempotent producer can have in flight.
  */
-const RENEWAL_MARGIN_MS = 3_000
-const RENEWAL_PASSES = 5
+const REAUTH_MARGIN_MS = 3_000
+const REAUTH_EXEMPT_REQUESTS = 5
 
 interface Delay {
   readonly endMs: number
-  readonly isInDebt: () => boolean
+  readonly isOverQuota: () => boolean
 }
 
 /** True for the APIs that append records, and that `producer_byte_rate` limits. */
@@ -35,39 +35,39 @@ export function isFetch(apiKey: number | undefined): boolean {
 
 export class Throttle {
   readonly #clock: Clock
-  readonly #onDue: () => void
+  readonly #onDelayElapsed: () => void
   /** By API key; null until a quota applies to this connection. */
   #delays: Map<number | undefined, Delay> | null = null
-  #pauseEndMs: number | null = null
+  #muteEndMs: number | null = null
   #timer: Timer | null = null
   /** How many requests have started within the margin of the session that ends at this time. */
-  #passes = { expiresAtMs: Infinity, count: 0 }
+  #exemptions = { expiresAtMs: Infinity, count: 0 }
 
-  /** @param onDue called when it is time to ask {@link holds} again */
-  constructor(clock: Clock, onDue: () => void) {
+  /** @param onDelayElapsed called when it is time to ask {@link mustDelay} again */
+  constructor(clock: Clock, onDelayElapsed: () => void) {
     this.#clock = clock
-    this.#onDue = onDue
+    this.#onDelayElapsed = onDelayElapsed
   }
 
   /** True while a request waits for the end of a delay. */
-  get isHolding(): boolean {
+  get isDelayingRequest(): boolean {
     return this.#timer !== null
   }
 
-  /** Stops all requests for `delayMs`, but not for longer than {@link PAUSE_MS_MAX}. */
-  pause(delayMs: number): void {
-    const endMs = this.#clock.monotonicMs() + Math.min(delayMs, PAUSE_MS_MAX)
-    this.#pauseEndMs = Math.max(this.#pauseEndMs ?? endMs, endMs)
+  /** Stops all requests for `delayMs`, but not for longer than {@link MUTE_MS_MAX}. */
+  mute(delayMs: number): void {
+    const endMs = this.#clock.monotonicMs() + Math.min(delayMs, MUTE_MS_MAX)
+    this.#muteEndMs = Math.max(this.#muteEndMs ?? endMs, endMs)
   }
 
   /**
    * Delays the next request of one API.
    *
-   * @param isInDebt false ends the delay early, for example when the quota was raised
+   * @param isOverQuota false ends the delay early, for example when the quota was raised
    */
-  delay(apiKey: number, delayMs: number, isInDebt = (): boolean => true): void {
+  delay(apiKey: number, delayMs: number, isOverQuota = (): boolean => true): void {
     this.#delays ??= new Map()
-    this.#delays.set(apiKey, { endMs: this.#clock.monotonicMs() + delayMs, isInDebt })
+    this.#delays.set(apiKey, { endMs: this.#clock.monotonicMs() + delayMs, isOverQuota })
   }
 
   /** What remains of the API's delay; null if it never had one. */
@@ -75,28 +75,28 @@ export class Throttle {
     const delay = this.#delays?.get(apiKey)
     if (delay === undefined) return null
     const remainingMs = Math.ceil(delay.endMs - this.#clock.monotonicMs())
-    return remainingMs > 0 && delay.isInDebt() ? Math.min(remainingMs, INT32_MAX) : 0
+    return remainingMs > 0 && delay.isOverQuota() ? Math.min(remainingMs, INT32_MAX) : 0
   }
 
   /**
    * True if the request must wait. A Fetch does not wait for its own delay, because heartbeats may
    * be queued behind it. It gets an empty response instead.
    */
-  holds(session: Session, apiKey: number): boolean {
-    if (this.#delays === null && this.#pauseEndMs === null) return false
-    const ownMs = isFetch(apiKey) ? 0 : (this.remainingMs(apiKey) ?? 0)
-    const waitMs = Math.max(ownMs, (this.#pauseEndMs ?? -Infinity) - this.#clock.monotonicMs())
-    if (waitMs <= 0 || this.#passesLeft(session) > 0) return false
-    this.#timer ??= this.#clock.after(Math.min(Math.ceil(waitMs), PAUSE_MS_MAX), () => {
+  mustDelay(session: Session, apiKey: number): boolean {
+    if (this.#delays === null && this.#muteEndMs === null) return false
+    const apiDelayMs = isFetch(apiKey) ? 0 : (this.remainingMs(apiKey) ?? 0)
+    const waitMs = Math.max(apiDelayMs, (this.#muteEndMs ?? -Infinity) - this.#clock.monotonicMs())
+    if (waitMs <= 0 || this.#exemptionsLeft(session) > 0) return false
+    this.#timer ??= this.#clock.after(Math.min(Math.ceil(waitMs), MUTE_MS_MAX), () => {
       this.#timer = null
-      this.#onDue()
+      this.#onDelayElapsed()
     })
     return true
   }
 
   /** Call this when a request starts. */
-  noteStart(session: Session): void {
-    if (this.#passesLeft(session) > 0) this.#passes.count += 1
+  onRequestStart(session: Session): void {
+    if (this.#exemptionsLeft(session) > 0) this.#exemptions.count += 1
   }
 
   close(): void {
@@ -104,14 +104,14 @@ export class Throttle {
     this.#timer = null
   }
 
-  #passesLeft({ expiresAtMs }: Session): number {
-    if (expiresAtMs - this.#clock.wallMs() > RENEWAL_MARGIN_MS) return 0
-    if (this.#passes.expiresAtMs !== expiresAtMs) this.#passes = { expiresAtMs, count: 0 }
-    return RENEWAL_PASSES - this.#passes.count
+  #exemptionsLeft({ expiresAtMs }: Session): number {
+    if (expiresAtMs - this.#clock.wallMs() > REAUTH_MARGIN_MS) return 0
+    if (this.#exemptions.expiresAtMs !== expiresAtMs) this.#exemptions = { expiresAtMs, count: 0 }
+    return REAUTH_EXEMPT_REQUESTS - this.#exemptions.count
   }
 
   /** True while any delay lasts. A client that waits as it was told is not idle. */
-  get isDelayed(): boolean {
+  get hasActiveDelay(): boolean {
     return (
       this.#delays !== null &&
       [...this.#delays.keys()].some((apiKey) => this.remainingMs(apiKey) !== 0)

@@ -1,8 +1,8 @@
 import type { Clock, Connection, Timer, TlsPeer } from '../../io/index.ts'
-import type { RateVerdict } from './connection-rates.ts'
+import type { ConnectionDelay } from './connection-rates.ts'
 
 /** New connections that a rate limit delays. Nothing is read from them meanwhile. */
-export class WaitingConnections {
+export class DelayedConnections {
   readonly #clock: Clock
   readonly #onClosed: (host: string) => void
   readonly #timers = new Map<Connection | TlsPeer, Timer>()
@@ -17,16 +17,20 @@ export class WaitingConnections {
     return this.#timers.size
   }
 
-  add(peer: Connection | TlsPeer, { delayMs, refusedBy }: RateVerdict, serve: () => void): void {
+  add(
+    peer: Connection | TlsPeer,
+    { delayMs, exceededLimit }: ConnectionDelay,
+    serve: () => void,
+  ): void {
     // A TLS peer reads nothing until it is watched.
-    const plain = 'pause' in peer ? peer : null
-    plain?.pause()
-    plain?.onClose(() => this.#drop(peer))
+    const plaintext = 'pause' in peer ? peer : null
+    plaintext?.pause()
+    plaintext?.onClose(() => this.#drop(peer))
     const timer = this.#clock.after(delayMs, () => {
-      if (refusedBy !== null) return this.#drop(peer)
+      if (exceededLimit !== null) return this.#drop(peer)
       this.#timers.delete(peer)
       serve()
-      plain?.resume()
+      plaintext?.resume()
     })
     this.#timers.set(peer, timer)
   }

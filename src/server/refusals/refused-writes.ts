@@ -30,8 +30,8 @@ const LOG_EVERY_MS = 60_000
 /** Clients retry sooner than this. After a longer pause, a retriable error starts a new streak. */
 const RETRY_GAP_MS_MAX = 10_000
 /** Two brief failures do not make a streak, however many requests were in flight. */
-const ROUNDS_MIN = 3
-const ROUND_MS = 1_000
+const FAILING_SECONDS_MIN = 3
+const SECOND_MS = 1_000
 /** Longer than a failover takes, even with Apache Kafka's timeouts. */
 const FAILOVER_MS = 30_000
 /** kafkajs gives up after about 9 s. */
@@ -52,13 +52,13 @@ interface Client {
 }
 
 /** The refusals of one client, in one topic, with one error code. Times are monotonic. */
-interface Streak {
+interface ErrorStreak {
   readonly firstMs: number
   readonly lastMs: number
   /** In how many different seconds a refusal came. */
-  readonly rounds: number
+  readonly failingSeconds: number
   /** Retries have not helped, or the error is not retriable. Only such a streak is reported. */
-  readonly isLasting: boolean
+  readonly isPersistent: boolean
   readonly refusal: Omit<RefusedWrite, 'lastAgoMs'>
 }
 
@@ -67,7 +67,7 @@ export class RefusedWrites {
   readonly #clock: Clock
   readonly #limiter: LogLimiter
   /** Ordered by their last refusal, oldest first. */
-  readonly #streaks = new Map<string, Streak>()
+  readonly #streaks = new Map<string, ErrorStreak>()
 
   constructor(node: Pick<NodeServices, 'io' | 'image'>) {
     const { clock, telemetry } = node.io
@@ -77,56 +77,67 @@ export class RefusedWrites {
   }
 
   /** Takes a response of any API that has an error, also one that acks=0 leaves unsent. */
-  note(client: Client, api: Pick<Api, 'key' | 'name'>, request: unknown, response: unknown): void {
-    let topics = 0
+  recordErrors(
+    client: Client,
+    api: Pick<Api, 'key' | 'name'>,
+    request: unknown,
+    response: unknown,
+  ): void {
+    let topicCount = 0
     for (const error of writeErrorsOf(api.key, request, response, this.#node.image())) {
-      const { key, streak } = this.#count(client, api.name, error)
-      if (streak.isLasting) this.#log(key, streak.refusal)
-      if (++topics === TOPICS_PER_RESPONSE_MAX) return
+      const { key, streak } = this.#updateStreak(client, api.name, error)
+      if (streak.isPersistent) this.#log(key, streak.refusal)
+      if (++topicCount === TOPICS_PER_RESPONSE_MAX) return
     }
   }
 
   /** Takes a Produce whose version cannot be decoded. `request.unsupported` is its log line. */
-  noteUnsupported(client: Client, message: string): void {
+  recordUnsupportedVersion(client: Client, message: string): void {
     const errorCode = errorCodes.UNSUPPORTED_VERSION
-    this.#count(client, ProduceApi.name, { topic: null, errorCode, message })
+    this.#updateStreak(client, ProduceApi.name, { topic: null, errorCode, message })
   }
 
   /** The lasting refusals of the last ten minutes, the newest first. */
   recent(): RefusedWrite[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#streaks.values()]
-      .filter(({ isLasting, lastMs }) => isLasting && nowMs - lastMs <= RETENTION_MS)
+      .filter(({ isPersistent, lastMs }) => isPersistent && nowMs - lastMs <= RETENTION_MS)
       .map(({ refusal, lastMs }) => ({ ...refusal, lastAgoMs: Math.round(nowMs - lastMs) }))
       .toReversed()
   }
 
-  #count(client: Client, api: string, error: WriteError): { key: string; streak: Streak } {
+  #updateStreak(
+    client: Client,
+    api: string,
+    error: WriteError,
+  ): { key: string; streak: ErrorStreak } {
     const { errorCode } = error
-    const who = {
-      clientId: shortened(client.clientId ?? ''),
+    const identity = {
+      clientId: truncate(client.clientId ?? ''),
       host: client.session.clientHost,
-      principal: shortened(client.session.principal),
+      principal: truncate(client.session.principal),
       api,
-      topic: error.topic === null ? null : shortened(error.topic),
+      topic: error.topic === null ? null : truncate(error.topic),
       error: errorName(errorCode),
     }
-    const key = JSON.stringify(who)
+    const key = JSON.stringify(identity)
     const nowMs = this.#clock.monotonicMs()
     const graceMs = isRetriable(errorCode) ? (GRACE_MS.get(errorCode) ?? FAILOVER_MS) : 0
-    const known = this.#streaks.get(key)
+    const existing = this.#streaks.get(key)
     const gapMsMax = graceMs === 0 ? RETENTION_MS : RETRY_GAP_MS_MAX
-    const old = known && nowMs - known.lastMs <= gapMsMax ? known : undefined
-    const firstMs = old?.firstMs ?? nowMs
-    const isNewRound = !old || Math.floor(nowMs / ROUND_MS) > Math.floor(old.lastMs / ROUND_MS)
-    const rounds = (old?.rounds ?? 0) + Number(isNewRound)
-    const message = shortened(error.message || errorMessage(errorCode))
+    const ongoing = existing && nowMs - existing.lastMs <= gapMsMax ? existing : undefined
+    const firstMs = ongoing?.firstMs ?? nowMs
+    const isNewSecond =
+      !ongoing || Math.floor(nowMs / SECOND_MS) > Math.floor(ongoing.lastMs / SECOND_MS)
+    const failingSeconds = (ongoing?.failingSeconds ?? 0) + Number(isNewSecond)
+    const message = truncate(error.message || errorMessage(errorCode))
     const streak = {
       firstMs,
       lastMs: nowMs,
-      rounds,
-      isLasting: graceMs === 0 || (nowMs - firstMs >= graceMs && rounds >= ROUNDS_MIN),
-      refusal: { ...who, message, count: (old?.refusal.count ?? 0) + 1 },
+      failingSeconds,
+      isPersistent:
+        graceMs === 0 || (nowMs - firstMs >= graceMs && failingSeconds >= FAILING_SECONDS_MIN),
+      refusal: { ...identity, message, count: (ongoing?.refusal.count ?? 0) + 1 },
     }
     this.#streaks.delete(key)
     this.#streaks.set(key, streak)
@@ -137,7 +148,7 @@ export class RefusedWrites {
     return { key, streak }
   }
 
-  #log(key: string, refusal: Streak['refusal']): void {
+  #log(key: string, refusal: ErrorStreak['refusal']): void {
     const { clientId, host, principal, api, topic, error, message, count } = refusal
     // Clients choose these names. A line break in one must not look like a new log line.
     const where = topic === null ? '' : ` for topic ${JSON.stringify(topic)}`
@@ -148,6 +159,6 @@ export class RefusedWrites {
 }
 
 /** A copy, because a slice would keep the whole text in memory. */
-function shortened(text: string): string {
+function truncate(text: string): string {
   return Buffer.from(text).toString('utf8', 0, TEXT_BYTES_MAX)
 }

@@ -32,7 +32,7 @@ export interface WriteError {
 const TRANSACTION_KEY_TYPE = 1
 
 /** These say only that another partition was refused, or that the last transaction is just ending. */
-const NO_CAUSES: ReadonlySet<number> = new Set([
+const IGNORED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.NONE,
   errorCodes.OPERATION_NOT_ATTEMPTED,
   errorCodes.CONCURRENT_TRANSACTIONS,
@@ -49,12 +49,12 @@ export function* writeErrorsOf(
     case ProduceRequest.key: {
       const { responses } = response as Draft<typeof ProduceResponse>
       for (const { name, topicId, partitionResponses } of responses) {
-        const refused = partitionResponses.find(({ errorCode }) => !NO_CAUSES.has(errorCode))
-        if (refused === undefined) continue
+        const failed = partitionResponses.find(({ errorCode }) => !IGNORED_ERRORS.has(errorCode))
+        if (failed === undefined) continue
         const topic = name || (topicId && (image.topics.byId(topicId)?.name ?? topicId)) || ''
         // The first bad record tells more than the message about its batch.
-        const message = refused.recordErrors?.[0]?.batchIndexErrorMessage ?? refused.errorMessage
-        yield { topic, errorCode: refused.errorCode, message }
+        const message = failed.recordErrors?.[0]?.batchIndexErrorMessage ?? failed.errorMessage
+        yield { topic, errorCode: failed.errorCode, message }
       }
       return
     }
@@ -67,23 +67,25 @@ export function* writeErrorsOf(
     }
     case FindCoordinatorRequest.key: {
       const { keyType } = request as Decoded<typeof FindCoordinatorRequest>
-      const answer = response as Draft<typeof FindCoordinatorResponse>
-      const { errorCode = 0, errorMessage } = answer.coordinators?.[0] ?? answer
+      const found = response as Draft<typeof FindCoordinatorResponse>
+      const { errorCode = 0, errorMessage } = found.coordinators?.[0] ?? found
       if (keyType === TRANSACTION_KEY_TYPE && errorCode !== 0)
         yield { topic: null, errorCode, message: errorMessage }
       return
     }
     case InitProducerIdRequest.key: {
       const { errorCode } = response as Draft<typeof InitProducerIdResponse>
-      if (!NO_CAUSES.has(errorCode)) yield { topic: null, errorCode }
+      if (!IGNORED_ERRORS.has(errorCode)) yield { topic: null, errorCode }
       return
     }
     case AddPartitionsToTxnRequest.key: {
       // Later versions come from brokers, which pass the error on in their response to the Produce.
       const { resultsByTopicV3AndBelow = [] } = response as Draft<typeof AddPartitionsToTxnResponse>
       for (const { name, resultsByPartition } of resultsByTopicV3AndBelow) {
-        const refused = resultsByPartition.find((it) => !NO_CAUSES.has(it.partitionErrorCode))
-        if (refused !== undefined) yield { topic: name, errorCode: refused.partitionErrorCode }
+        const failed = resultsByPartition.find(
+          (result) => !IGNORED_ERRORS.has(result.partitionErrorCode),
+        )
+        if (failed !== undefined) yield { topic: name, errorCode: failed.partitionErrorCode }
       }
     }
   }

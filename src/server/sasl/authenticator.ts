@@ -19,11 +19,16 @@ import {
 import type { ListenerSasl, Session } from '../../security/index.ts'
 import type { Login, Offer, ServerStep } from '../../security/sasl/index.ts'
 import { WireError } from '../../wire/index.ts'
-import { bareMessage, illegalStateResponse, openRequest, wrappedMessage } from './sasl-frames.ts'
+import {
+  rawSaslToken,
+  illegalStateResponse,
+  decodeLoginRequest,
+  saslAuthenticateToken,
+} from './sasl-frames.ts'
 import type { SaslMessage } from './sasl-frames.ts'
 
 const LOGIN_MS_MAX = 10_000
-const RENEWAL_PAUSE_MS = 1_000
+const REAUTH_INTERVAL_MS_MIN = 1_000
 /** Some clients pass the lifetime to `setTimeout`, which fires at once above 2^31 ms. */
 const LIFETIME_MS_MAX = 24 * 24 * 60 * 60 * 1000
 /** A client may repeat ApiVersions if its version was too new for us. */
@@ -31,9 +36,9 @@ const API_VERSIONS_TRIES = 3
 
 /** What the authenticator needs of its connection. */
 export interface SaslConnection {
-  readonly movedBytes: number
-  limitFrames(sizeBytesMax: number | null): void
-  finish(): void
+  readonly transferredBytes: number
+  setLoginFrameLimit(sizeBytesMax: number | null): void
+  closeAfterPendingResponses(): void
   destroy(): void
   onceClosed(handler: () => void): void
 }
@@ -41,7 +46,7 @@ export interface SaslConnection {
 interface Exchanging {
   readonly name: 'exchanging'
   readonly offer: Offer
-  readonly isBare: boolean
+  readonly usesRawTokens: boolean
   readonly step: ServerStep
 }
 
@@ -55,10 +60,10 @@ export class Authenticator {
   #session: Session
   #state: State = { name: 'new' }
   #apiVersionsLeft = API_VERSIONS_TRIES
-  #deadline: Timer
+  #loginTimer: Timer
   /** These two use the monotonic clock, so that a clock change cannot extend a session. */
   #sessionEndMs = Infinity
-  #renewedMs = -Infinity
+  #lastReauthMs = -Infinity
   #isReported = false
 
   /** @param acceptedMs monotonic time of the TCP accept: a TLS handshake counts towards the deadline */
@@ -73,10 +78,10 @@ export class Authenticator {
     this.#clock = clock
     this.#connection = connection
     this.#session = anonymous
-    this.#deadline = this.#beginLogin(acceptedMs)
+    this.#loginTimer = this.#beginLogin(acceptedMs)
     connection.onceClosed(() => {
       // A refused client that keeps its side open is still cut off at the deadline.
-      if (this.#state.name !== 'closing') this.#deadline.cancel()
+      if (this.#state.name !== 'closing') this.#loginTimer.cancel()
     })
   }
 
@@ -84,7 +89,7 @@ export class Authenticator {
     return this.#session
   }
 
-  get isOpen(): boolean {
+  get isAuthenticated(): boolean {
     return this.#state.name === 'open'
   }
 
@@ -93,24 +98,27 @@ export class Authenticator {
     if (this.#mayDispatch(frame)) return null
     return this.#respond(frame).catch((error: unknown) => {
       if (!(error instanceof WireError)) throw error
-      return this.#refuse('it sent a malformed request', null)
+      return this.#failLogin('it sent a malformed request', null)
     })
   }
 
   /** Counts and logs a failed login, at most once for a connection. */
-  report(reason: string): void {
+  reportFailure(reason: string): void {
     if (this.#isReported) return
     this.#isReported = true
-    const result = this.#isRenewal ? 'failed_reauthentication_total' : 'failed_authentication_total'
+    const result = this.#isReauthentication
+      ? 'failed_reauthentication_total'
+      : 'failed_authentication_total'
     this.#sasl.report.fail(result, this.#session, reason)
   }
 
-  get #isRenewal(): boolean {
+  get #isReauthentication(): boolean {
     return this.#session.proof !== 'none'
   }
 
   #mayDispatch(frame: Buffer): boolean {
-    if (this.isOpen) return this.#clock.monotonicMs() < this.#sessionEndMs && !this.#renews(frame)
+    if (this.isAuthenticated)
+      return this.#clock.monotonicMs() < this.#sessionEndMs && !this.#startsReauthentication(frame)
     const isAllowed = this.#state.name === 'new' && this.#apiVersionsLeft > 0
     if (!isAllowed || apiKeyOf(frame) !== ApiVersionsRequest.key) return false
     const isTooNew = frame.readInt16BE(2) > ApiVersionsRequest.versions[1]
@@ -119,50 +127,50 @@ export class Authenticator {
   }
 
   /** Any other handshake in an open session goes to its handler, which refuses it. */
-  #renews(frame: Buffer): boolean {
+  #startsReauthentication(frame: Buffer): boolean {
     if (apiKeyOf(frame) !== SaslHandshakeRequest.key || this.#sessionEndMs === Infinity)
       return false
-    return this.#clock.monotonicMs() - this.#renewedMs >= RENEWAL_PAUSE_MS
+    return this.#clock.monotonicMs() - this.#lastReauthMs >= REAUTH_INTERVAL_MS_MIN
   }
 
   async #respond(frame: Buffer): Promise<Response> {
     const state = this.#state
     if (state.name === 'closing') return null
     if (state.name === 'exchanging') {
-      if (state.isBare) return this.#exchange(state, bareMessage(frame))
-      const request = openRequest(frame)
+      if (state.usesRawTokens) return this.#exchange(state, rawSaslToken(frame))
+      const request = decodeLoginRequest(frame)
       if (request.api.key === SaslAuthenticateRequest.key)
-        return this.#exchange(state, wrappedMessage(request))
-      return this.#refuse(
+        return this.#exchange(state, saslAuthenticateToken(request))
+      return this.#failLogin(
         `it sent ${request.api.name} during its login`,
         illegalStateResponse(request),
       )
     }
     if (state.name === 'open') {
-      if (!this.#renews(frame)) return this.#expire()
-      this.#renewedMs = this.#clock.monotonicMs()
-      this.#deadline = this.#beginLogin(this.#renewedMs)
+      if (!this.#startsReauthentication(frame)) return this.#expire()
+      this.#lastReauthMs = this.#clock.monotonicMs()
+      this.#loginTimer = this.#beginLogin(this.#lastReauthMs)
     }
     return this.#handshake(frame)
   }
 
   #beginLogin(startMs: number): Timer {
-    this.#connection.limitFrames(this.#sasl.settings().frameBytesMax)
+    this.#connection.setLoginFrameLimit(this.#sasl.settings().frameBytesMax)
     return this.#clock.after(
       Math.max(0, startMs + LOGIN_MS_MAX - this.#clock.monotonicMs()),
       () => {
         // Health checks and other nodes open connections without sending anything.
-        if (this.#connection.movedBytes > 0)
-          this.report(`it did not log in within ${LOGIN_MS_MAX} ms`)
+        if (this.#connection.transferredBytes > 0)
+          this.reportFailure(`it did not log in within ${LOGIN_MS_MAX} ms`)
         this.#connection.destroy()
       },
     )
   }
 
   async #handshake(frame: Buffer): Promise<Response> {
-    const { api, header, body, version } = openRequest(frame)
+    const { api, header, body, version } = decodeLoginRequest(frame)
     if (api.key !== SaslHandshakeRequest.key) {
-      return this.#refuse(
+      return this.#failLogin(
         `it sent ${api.name} before logging in. Check the client's security.protocol`,
         null,
       )
@@ -175,57 +183,57 @@ export class Authenticator {
         errorCode,
         mechanisms,
       })
-    const offer = offers.find((it) => it.mechanism === mechanism)
+    const offer = offers.find((candidate) => candidate.mechanism === mechanism)
     if (offer === undefined) {
       const reason = `its sasl.mechanism is not one of ${mechanisms.join(', ')}`
-      return this.#refuse(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
+      return this.#failLogin(reason, response(errorCodes.UNSUPPORTED_SASL_MECHANISM))
     }
-    if (this.#isRenewal && mechanism !== this.#session.proof) {
-      return this.#refuse('it changed its mechanism', response(errorCodes.NONE))
+    if (this.#isReauthentication && mechanism !== this.#session.proof) {
+      return this.#failLogin('it changed its mechanism', response(errorCodes.NONE))
     }
     // Close without an error code, so that the client tries again.
     if (!this.#sasl.knowsUsers(offer.mechanism))
-      return this.#refuse('this node is still starting', null)
-    this.#state = { name: 'exchanging', offer, isBare: version === 0, step: offer.firstStep }
+      return this.#failLogin('this node is still starting', null)
+    this.#state = { name: 'exchanging', offer, usesRawTokens: version === 0, step: offer.firstStep }
     return response(errorCodes.NONE)
   }
 
   async #exchange(state: Exchanging, message: SaslMessage): Promise<Response> {
-    const verdict = await state.step(message.bytes)
-    if (verdict.kind === 'unavailable') return this.#refuse(verdict.reason, null)
-    if (verdict.kind === 'challenge') {
-      this.#state = { ...state, step: verdict.next }
-      return message.reply(verdict.reply)
+    const stepResult = await state.step(message.bytes)
+    if (stepResult.kind === 'unavailable') return this.#failLogin(stepResult.reason, null)
+    if (stepResult.kind === 'challenge') {
+      this.#state = { ...state, step: stepResult.next }
+      return message.reply(stepResult.reply)
     }
-    if (verdict.kind === 'refused') {
-      const { reply, ...refusal } = verdict
+    if (stepResult.kind === 'refused') {
+      const { reply, ...refusal } = stepResult
       if (reply === undefined)
-        return this.#refuse(refusal.reason, message.refusal(refusalText(state.offer)))
-      this.report(refusal.reason)
+        return this.#failLogin(refusal.reason, message.errorResponse(failureMessage(state.offer)))
+      this.reportFailure(refusal.reason)
       this.#state = { ...state, step: () => refusal }
-      return this.#delayed(message.reply(reply))
+      return this.#afterFailureDelay(message.reply(reply))
     }
-    if (this.#isRenewal && verdict.login.principal !== this.#session.principal) {
+    if (this.#isReauthentication && stepResult.login.principal !== this.#session.principal) {
       const text = 'Cannot change principals during re-authentication'
-      return this.#refuse('it changed its principal', message.refusal(text))
+      return this.#failLogin('it changed its principal', message.errorResponse(text))
     }
-    return message.reply(verdict.reply, this.#open(verdict.login, state.offer))
+    return message.reply(stepResult.reply, this.#openSession(stepResult.login, state.offer))
   }
 
   /** Begins the session, and returns its lifetime; 0 means unlimited. */
-  #open(login: Login, { sessionMsMax }: Offer): number {
-    const result = this.#isRenewal
+  #openSession(login: Login, { sessionMsMax }: Offer): number {
+    const result = this.#isReauthentication
       ? 'successful_reauthentication_total'
       : 'successful_authentication_total'
     this.#sasl.report.count(result, this.#session)
     const wallMs = this.#clock.wallMs()
-    const leftMs = Math.max(1, Math.floor(Math.min(sessionMsMax, login.expiresAtMs - wallMs)))
-    const lifetimeMs = leftMs === Infinity ? Infinity : Math.min(leftMs, LIFETIME_MS_MAX)
+    const remainingMs = Math.max(1, Math.floor(Math.min(sessionMsMax, login.expiresAtMs - wallMs)))
+    const lifetimeMs = remainingMs === Infinity ? Infinity : Math.min(remainingMs, LIFETIME_MS_MAX)
     this.#session = { ...this.#session, ...login, expiresAtMs: wallMs + lifetimeMs }
     this.#sessionEndMs = this.#clock.monotonicMs() + lifetimeMs
     this.#state = { name: 'open' }
-    this.#deadline.cancel()
-    this.#connection.limitFrames(null)
+    this.#loginTimer.cancel()
+    this.#connection.setLoginFrameLimit(null)
     return lifetimeMs === Infinity ? 0 : lifetimeMs
   }
 
@@ -237,18 +245,18 @@ export class Authenticator {
     return null
   }
 
-  #refuse(reason: string, response: Response): Promise<Response> {
-    this.report(reason)
+  #failLogin(reason: string, response: Response): Promise<Response> {
+    this.reportFailure(reason)
     this.#close()
-    return this.#delayed(response)
+    return this.#afterFailureDelay(response)
   }
 
   #close(): void {
     this.#state = { name: 'closing' }
-    this.#connection.finish()
+    this.#connection.closeAfterPendingResponses()
   }
 
-  #delayed(response: Response): Promise<Response> {
+  #afterFailureDelay(response: Response): Promise<Response> {
     const { failureDelayMs } = this.#sasl.settings()
     return new Promise((resolve) => this.#clock.after(failureDelayMs, () => resolve(response)))
   }
@@ -260,6 +268,6 @@ function apiKeyOf(frame: Buffer): number {
 }
 
 /** The text is the same for every cause, so that it does not reveal which users exist. */
-function refusalText({ mechanism }: Offer): string {
+function failureMessage({ mechanism }: Offer): string {
   return `Authentication failed: ${mechanism === 'OAUTHBEARER' ? 'invalid_token' : 'Invalid username or password'}`
 }

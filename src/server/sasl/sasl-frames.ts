@@ -18,11 +18,11 @@ const ELEMENTS_MAX = 32
 export interface SaslMessage {
   readonly bytes: Buffer
   reply(bytes: Buffer, sessionLifetimeMs?: number): Buffer[]
-  refusal(errorMessage: string): Buffer[] | null
+  errorResponse(errorMessage: string): Buffer[] | null
 }
 
 /** Throws WireError. */
-export function openRequest(frame: Buffer): RequestFrame {
+export function decodeLoginRequest(frame: Buffer): RequestFrame {
   const request = decodeRequest(frame)
   if (!request.ok) throw new WireError(request.message)
   request.body.elementCountMax = ELEMENTS_MAX
@@ -30,25 +30,25 @@ export function openRequest(frame: Buffer): RequestFrame {
 }
 
 /** After SaslHandshake version 0, messages are bare frames, which cannot carry an error. */
-export function bareMessage(frame: Buffer): SaslMessage {
+export function rawSaslToken(frame: Buffer): SaslMessage {
   const reply = (bytes: Buffer): Buffer[] => {
     const framed = Buffer.concat([Buffer.alloc(4), bytes])
     framed.writeInt32BE(bytes.length)
     return [framed]
   }
-  return { bytes: frame, reply, refusal: () => null }
+  return { bytes: frame, reply, errorResponse: () => null }
 }
 
 /** Reads a SaslAuthenticate request. Throws WireError. */
-export function wrappedMessage({ header, body, version }: RequestFrame): SaslMessage {
-  const encode = (draft: Draft<typeof SaslAuthenticateResponse>): Buffer[] =>
-    encodeResponse(SaslAuthenticateResponse, version, header.correlationId, draft)
+export function saslAuthenticateToken({ header, body, version }: RequestFrame): SaslMessage {
+  const encode = (response: Draft<typeof SaslAuthenticateResponse>): Buffer[] =>
+    encodeResponse(SaslAuthenticateResponse, version, header.correlationId, response)
   const request = SaslAuthenticateRequest.decode(body, version)
   return {
     bytes: request.authBytes,
     reply: (authBytes, sessionLifetimeMs) =>
       encode({ errorCode: errorCodes.NONE, errorMessage: null, authBytes, sessionLifetimeMs }),
-    refusal: (errorMessage) =>
+    errorResponse: (errorMessage) =>
       encode(
         SaslAuthenticateApi.refuse(request, errorCodes.SASL_AUTHENTICATION_FAILED, errorMessage),
       ),

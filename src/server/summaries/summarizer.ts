@@ -7,7 +7,7 @@
  */
 import { threadEntry } from '../../base/index.ts'
 import type { Io, JobDone, JobPool } from '../../io/index.ts'
-import { askGate } from '../../leading/index.ts'
+import { authorizeTopicRef } from '../../leading/index.ts'
 import type { ProduceRequest } from '../../protocol/index.ts'
 import { isCompressedBatch, summarizeBatch } from '../../records/index.ts'
 import type { BatchSummary } from '../../records/index.ts'
@@ -32,7 +32,7 @@ export function openSummaryPool({ openJobPool }: Io): JobPool | null {
 export function summarizeInThreads(
   broker: Broker,
   request: Request,
-  { useGate }: RequestContext,
+  { authorizeTopic }: RequestContext,
 ): Promise<BatchSummaries> | null {
   const { summaryPool } = broker
   if (!summaryPool) return null
@@ -41,7 +41,8 @@ export function summarizeInThreads(
     for (const { records } of partitionData) {
       if (records === null || !isCompressedBatch(records)) continue
       // Only a topic's writers may occupy the threads.
-      if (askGate(broker, name === '' ? { topicId } : { name }, useGate) !== 0) break
+      if (authorizeTopicRef(broker, name === '' ? { topicId } : { name }, authorizeTopic) !== 0)
+        break
       jobs ??= new SummaryJobs()
       jobs.offer(summaryPool, records)
     }

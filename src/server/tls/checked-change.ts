@@ -7,51 +7,63 @@ import { configResourceTypes } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { NodeServices } from '../services.ts'
 
-interface Named {
+interface ConfigResource {
   readonly resourceType: number
   readonly resourceName: string
 }
 
-interface Result extends Named {
+interface Result extends ConfigResource {
   readonly errorCode: number
   readonly errorMessage: string | null
 }
 
-type Values = ReadonlyMap<string, string>
+type ConfigValues = ReadonlyMap<string, string>
 
 export interface ConfigChange<R> {
   /** The changed keys (null: removed), or the error for a malformed change. */
-  changesOf(resource: R, current: Values): ReadonlyMap<string, string | null> | { code: number }
+  changesOf(
+    resource: R,
+    current: ConfigValues,
+  ): ReadonlyMap<string, string | null> | { code: number }
   /** Sends the resources to the controller in the name of the client. */
-  ask(resources: R[], validateOnly: boolean): Promise<{ readonly responses: readonly Result[] }>
+  forwardToController(
+    resources: R[],
+    validateOnly: boolean,
+  ): Promise<{ readonly responses: readonly Result[] }>
 }
 
 /** Forwards the request, without this broker's own resource if that would break a listener. */
-export function askWithSecurityCheck<R extends Named>(
+export function forwardWithSecurityCheck<R extends ConfigResource>(
   services: NodeServices,
   { resources, validateOnly }: { readonly resources: R[]; readonly validateOnly: boolean },
   change: ConfigChange<R>,
-): ReturnType<ConfigChange<R>['ask']> {
+): ReturnType<ConfigChange<R>['forwardToController']> {
   const { nodeId, checkSecurity } = services
-  const isOwn = ({ resourceType, resourceName }: Named): boolean =>
+  const isThisBroker = ({ resourceType, resourceName }: ConfigResource): boolean =>
     resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
-  const own = resources.find(isOwn)
-  if (own === undefined || !checkSecurity) return change.ask(resources, validateOnly)
+  const thisBroker = resources.find(isThisBroker)
+  if (thisBroker === undefined || !checkSecurity)
+    return change.forwardToController(resources, validateOnly)
 
-  const refusalOfOwn = async (): Promise<Result | null> => {
+  const validateThisBroker = async (): Promise<Result | null> => {
     // Ask the controller first, so that only an authorized client can make this broker open a file.
-    const [verdict] = (await change.ask([own], true)).responses
-    if (verdict?.errorCode) return verdict
-    const changes = change.changesOf(own, services.image().configs.ofBroker(nodeId))
+    const [dryRunResult] = (await change.forwardToController([thisBroker], true)).responses
+    if (dryRunResult?.errorCode) return dryRunResult
+    const changes = change.changesOf(thisBroker, services.image().configs.ofBroker(nodeId))
     const errorMessage = 'code' in changes ? null : await checkSecurity(changes)
     if (errorMessage === null) return null
-    const { resourceType, resourceName } = own
+    const { resourceType, resourceName } = thisBroker
     const error = errorFields({ code: errorCodes.INVALID_REQUEST, message: errorMessage })
     return { resourceType, resourceName, ...error }
   }
-  return refusalOfOwn().then(async (refusal) => {
-    if (refusal === null) return change.ask(resources, validateOnly)
-    const others = resources.filter((resource) => !isOwn(resource))
-    return { responses: [refusal, ...(await change.ask(others, validateOnly)).responses] }
+  return validateThisBroker().then(async (errorResult) => {
+    if (errorResult === null) return change.forwardToController(resources, validateOnly)
+    const others = resources.filter((resource) => !isThisBroker(resource))
+    return {
+      responses: [
+        errorResult,
+        ...(await change.forwardToController(others, validateOnly)).responses,
+      ],
+    }
   })
 }

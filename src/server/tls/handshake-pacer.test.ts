@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { HandshakePacer } from './handshake-pacer.ts'
+import { HandshakeRateLimiter } from './handshake-pacer.ts'
 
 test('TLS handshakes start round-robin by address, and only addresses whose handshakes fail are throttled', async () => {
   const world = new World({ seed: 1 })
-  const pacer = new HandshakePacer(world.machine('a').process('node').io.clock)
+  const pacer = new HandshakeRateLimiter(world.machine('a').process('node').io.clock)
   const started: string[] = []
   for (const host of ['bad', 'good', 'worse']) {
     for (let count = 0; count < 500; count++) {
-      pacer.wait(host, () => {
+      pacer.enqueue(host, () => {
         started.push(host)
         if (host === 'good') pacer.refund(host)
         if (host === 'worse') pacer.charge(host, 3)
@@ -16,7 +16,7 @@ test('TLS handshakes start round-robin by address, and only addresses whose hand
     }
   }
   const cancelled = (): void => void started.push('gone')
-  pacer.wait('gone', cancelled)
+  pacer.enqueue('gone', cancelled)
   pacer.cancel('gone', cancelled)
   await world.run({ forMs: 2_000 })
   expect(started.slice(0, 4)).toEqual(['bad', 'good', 'worse', 'bad'])

@@ -10,12 +10,12 @@ const BURST = 100
 /** After that, it gets one handshake in this time. */
 const COST_MS = 50
 
-export class HandshakePacer {
+export class HandshakeRateLimiter {
   readonly #clock: Clock
   /** By address. The address that was served last is at the end. */
   readonly #waiting = new Map<string, Set<() => void>>()
   /** The time at which each address has paid for its handshakes, at {@link COST_MS} for each. */
-  readonly #paidAtMs = new Map<string, number>()
+  readonly #debtFreeAtMs = new Map<string, number>()
   #isScheduled = false
   #timer: Timer | null = null
 
@@ -24,7 +24,7 @@ export class HandshakePacer {
   }
 
   /** Calls `start` in a later turn, and charges the address for it. */
-  wait(host: string, start: () => void): void {
+  enqueue(host: string, start: () => void): void {
     this.#waiting.set(host, (this.#waiting.get(host) ?? new Set()).add(start))
     this.#schedule()
   }
@@ -48,17 +48,17 @@ export class HandshakePacer {
 
   /** Forgets the addresses that owe nothing. Call it from time to time. */
   prune(): void {
-    for (const host of this.#paidAtMs.keys()) {
-      if (this.#debtMs(host) === 0) this.#paidAtMs.delete(host)
+    for (const host of this.#debtFreeAtMs.keys()) {
+      if (this.#debtMs(host) === 0) this.#debtFreeAtMs.delete(host)
     }
   }
 
   #debtMs(host: string): number {
-    return Math.max(0, (this.#paidAtMs.get(host) ?? -Infinity) - this.#clock.monotonicMs())
+    return Math.max(0, (this.#debtFreeAtMs.get(host) ?? -Infinity) - this.#clock.monotonicMs())
   }
 
   #setDebt(host: string, debtMs: number): void {
-    this.#paidAtMs.set(host, this.#clock.monotonicMs() + debtMs)
+    this.#debtFreeAtMs.set(host, this.#clock.monotonicMs() + debtMs)
   }
 
   #schedule(): void {

@@ -3,12 +3,12 @@ import { LogLimiter } from '../../io/index.ts'
 import type { Connection, Io, TlsFailure, TlsPeer } from '../../io/index.ts'
 import type { SecurityProtocol } from '../../metadata/index.ts'
 import type { ListenerTls } from '../../security/index.ts'
-import { HandshakePacer } from './handshake-pacer.ts'
+import { HandshakeRateLimiter } from './handshake-pacer.ts'
 
 const HANDSHAKE_MS_MAX = 10_000
 const LOG_EVERY_MS = 60_000
 /** A refused renegotiation has cost two slow TLS 1.2 handshakes, so it counts as this many. */
-const VIOLATION_HANDSHAKES = 4
+const RENEGOTIATION_COST_HANDSHAKES = 4
 
 export interface TlsHandshakesOptions {
   readonly io: Pick<Io, 'clock' | 'telemetry'>
@@ -32,14 +32,14 @@ const TIMED_OUT: Failure = {
   kind: 'timeout',
   reason: `the handshake took more than ${HANDSHAKE_MS_MAX} ms`,
 }
-const NO_RULE: Failure = {
+const NO_MAPPING_RULE: Failure = {
   kind: 'principal',
   reason: "no rule of ssl.principal.mapping.rules matches the subject of the client's certificate",
 }
 
 export class TlsHandshakes {
   readonly counts = { ok: 0, plaintext: 0, certificate: 0, principal: 0, protocol: 0, timeout: 0 }
-  readonly pacer: HandshakePacer
+  readonly rateLimiter: HandshakeRateLimiter
   readonly #options: TlsHandshakesOptions
   readonly #log: LogLimiter
   /** The unfinished handshakes, each with a function that cancels its timer and its turn. */
@@ -48,7 +48,7 @@ export class TlsHandshakes {
   constructor(options: TlsHandshakesOptions) {
     const { clock, telemetry } = options.io
     this.#options = options
-    this.pacer = new HandshakePacer(clock)
+    this.rateLimiter = new HandshakeRateLimiter(clock)
     this.#log = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
   }
 
@@ -64,20 +64,20 @@ export class TlsHandshakes {
     let failureAtDeadline: Failure | null = null
     const deadline = io.clock.after(HANDSHAKE_MS_MAX, () => this.#drop(peer, failureAtDeadline))
     const start = (): void => peer.handshake(tls.options)
-    const queue = (): void => {
+    const enqueue = (): void => {
       failureAtDeadline = TIMED_OUT
-      if (this.#pending.has(peer)) this.pacer.wait(host, start)
+      if (this.#pending.has(peer)) this.rateLimiter.enqueue(host, start)
     }
     this.#pending.set(peer, () => {
       deadline.cancel()
-      this.pacer.cancel(host, start)
+      this.rateLimiter.cancel(host, start)
     })
     peer.watch({
-      onHello: () => void ready.then(queue),
+      onHello: () => void ready.then(enqueue),
       onFailure: (failure) => this.#drop(peer, failure),
       onSecure: (connection) => this.#finish(peer, connection, acceptedMs),
       onViolation: (failure) => {
-        this.pacer.charge(host, VIOLATION_HANDSHAKES)
+        this.rateLimiter.charge(host, RENEGOTIATION_COST_HANDSHAKES)
         this.#report(peer, failure)
       },
     })
@@ -94,22 +94,22 @@ export class TlsHandshakes {
     const principal = certificate === null ? null : tls.principalOf(certificate)
     if (certificate !== null && principal === null) {
       connection.destroy()
-      return this.#drop(peer, NO_RULE)
+      return this.#drop(peer, NO_MAPPING_RULE)
     }
-    this.#forget(peer)
+    this.#removePending(peer)
     this.counts.ok += 1
-    this.pacer.refund(peer.remoteHost)
+    this.rateLimiter.refund(peer.remoteHost)
     this.#options.onSecure(connection, principal, acceptedMs)
   }
 
   #drop(peer: TlsPeer, failure: Failure | null): void {
-    this.#forget(peer)
+    this.#removePending(peer)
     peer.destroy()
     if (failure !== null) this.#report(peer, failure)
     this.#options.onClosed(peer.remoteHost)
   }
 
-  #forget(peer: TlsPeer): void {
+  #removePending(peer: TlsPeer): void {
     this.#pending.get(peer)?.()
     this.#pending.delete(peer)
   }

@@ -304,7 +304,7 @@ class RunningGroups {
   longestLockMs(except: ReadonlySet<string>): number {
     let longestMs = 0
     for (const { membership } of this.#nodes.all) {
-      for (const { groupId, acquired } of membership?.shares?.census() ?? []) {
+      for (const { groupId, acquired } of membership?.shares?.partitionStats() ?? []) {
         const lockMs = this.#settingsOf(groupId)?.get('share.record.lock.duration.ms') ?? 0
         if (acquired > 0 && !except.has(groupId)) longestMs = Math.max(longestMs, lockMs + STORE_MS)
       }

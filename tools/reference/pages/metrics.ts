@@ -128,7 +128,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'The scrape',
     text: 'On every node. The series of groups and quotas have [a limit](limits.md#metrics).',
-    files: ['server/metrics/shortlist.ts'],
+    files: ['server/metrics/cardinality-limiter.ts'],
   },
   {
     title: 'Security',

@@ -5,7 +5,7 @@
  */
 import { apis, type Api } from '../../../src/protocol/index.ts'
 import { controllerHandlers, handlers } from '../../../src/server/handlers/index.ts'
-import { unsupported } from '../../../src/server/handlers/unsupported.ts'
+import { unsupportedApiHandlers } from '../../../src/server/handlers/unsupported.ts'
 import { table } from '../markdown.ts'
 
 type Listener = Api['listeners'][number]
@@ -156,7 +156,7 @@ const TOOLS = [
 const SERVED = { broker: handlers, controller: controllerHandlers }
 
 function isServed({ key }: Api, listener: Listener): boolean {
-  const isRefused = unsupported.some(({ api }) => api.key === key)
+  const isRefused = unsupportedApiHandlers.some(({ api }) => api.key === key)
   return !isRefused && SERVED[listener].some(({ api }) => api.key === key)
 }
 

@@ -33,7 +33,7 @@ describe('a subscription by regular expression', () => {
   test('passes over topics that the member may not describe, until the ACLs change', () => {
     const core = new Harness(new Cluster({}, { open: 1, secret: 1 }))
     const hidden = new Set(['secret'])
-    core.context = { ...core.context, useGate: (name) => (hidden.has(name) ? 29 : 0) }
+    core.context = { ...core.context, authorizeTopic: (name) => (hidden.has(name) ? 29 : 0) }
     expect(core.enter('a', by('.*'))).toBe('2 [open0]')
     hidden.clear()
     const right = {

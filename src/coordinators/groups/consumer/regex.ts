@@ -49,7 +49,7 @@ export function searchIfDue(
   step: GroupStep,
   group: ConsumerGroup,
   regex: string,
-  { useGate }: CallContext,
+  { authorizeTopic }: CallContext,
 ): void {
   const last = group.searches.get(regex)
   if (regex === '' || last?.isRunning === true) return
@@ -79,8 +79,8 @@ export function searchIfDue(
       const name = names[index] as string
       pattern.steps += STEPS_PER_NAME
       if (!pattern.matches(name)) continue
-      if (useGate !== undefined) pattern.steps += STEPS_PER_ACL_CHECK
-      if (useGate === undefined || useGate(name) === 0) found.push(name)
+      if (authorizeTopic !== undefined) pattern.steps += STEPS_PER_ACL_CHECK
+      if (authorizeTopic === undefined || authorizeTopic(name) === 0) found.push(name)
     }
     if (index < names.length) {
       const key = `regex/${groupId.length}/${groupId}/${regex}`

@@ -28,7 +28,7 @@ async function coordinator() {
   groups.onElected(0, 1)
   await settle()
   const beat = (fields: Partial<Heartbeat>, apiVersion = 1) =>
-    groups.ask(groupRequests.consumerGroupHeartbeat, heartbeatOf(fields), context(apiVersion))
+    groups.submit(groupRequests.consumerGroupHeartbeat, heartbeatOf(fields), context(apiVersion))
   return { cluster, log, groups, beat }
 }
 
@@ -70,7 +70,7 @@ test('an upgrade that does not fit a batch leaves the classic group whole', asyn
     protocols: [{ name: 'range', metadata }],
     reason: null,
   }
-  void groups.ask(groupRequests.joinGroup, call, context(3))
+  void groups.submit(groupRequests.joinGroup, call, context(3))
   await settle()
   const { logEnd } = log
   log.batchBytesMax = 1_500
@@ -85,7 +85,7 @@ test('OffsetFetch and TxnOffsetCommit check the epoch of a member that names its
   await beat(JOIN)
   const fetch = async (memberId: string | null, memberEpoch: number) => {
     const call = fetchOf({ groups: [{ groupId: 'g', memberId, memberEpoch, topics: null }] })
-    const answer = await groups.ask(groupRequests.offsetFetch, call, context(9))
+    const answer = await groups.submit(groupRequests.offsetFetch, call, context(9))
     return answer.groups?.[0]?.errorCode ?? 0
   }
   const fetched = [fetch('a', 2), fetch('a', 1), fetch('b', 2), fetch(null, -1)]
@@ -103,7 +103,7 @@ test('OffsetFetch and TxnOffsetCommit check the epoch of a member that names its
       generationIdOrMemberEpoch,
       topics: [{ name: 't', topicId, partitions: [partition(0)] }],
     }
-    const { topics } = await groups.ask(groupRequests.txnOffsetCommit, call, context(version))
+    const { topics } = await groups.submit(groupRequests.txnOffsetCommit, call, context(version))
     return topics[0]?.partitions[0]?.errorCode
   }
   const committed = [commit('a', 2, 5), commit('a', 1, 5), commit('a', 1, 6), commit('', -1, 5)]

@@ -66,7 +66,7 @@ export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVe
 })
 
 /** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */
-export function vouchForTxnOffsets(
+export function lookUpTxnOffsetEpochs(
   groups: GroupCoordinator,
   call: TxnOffsetCommit,
   { apiVersion }: CallContext,

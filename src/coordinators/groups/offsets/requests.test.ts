@@ -31,7 +31,7 @@ const GONE_ID = 'NmM1Zrg1QcSTPYwOwS5EFQ'
 describe('OffsetCommit', () => {
   it('by name refuses what does not exist, and stores the topic id with the rest', async () => {
     const { groups } = await new Bench().elect()
-    const answer = await groups.ask(
+    const answer = await groups.submit(
       groupRequests.offsetCommit,
       commitOf([
         { name: 't', topicId: ZERO_UUID, partitions: [partition(0), partition(2)] },
@@ -47,7 +47,7 @@ describe('OffsetCommit', () => {
 
   it('by id refuses ids that do not exist', async () => {
     const { groups } = await new Bench().elect()
-    const answer = await groups.ask(
+    const answer = await groups.submit(
       groupRequests.offsetCommit,
       commitOf([
         { name: '', topicId: TOPIC.id, partitions: [partition(0)] },
@@ -64,7 +64,7 @@ describe('OffsetCommit', () => {
   it('of nothing that exists needs no coordinator', async () => {
     const { groups } = new Bench()
     const topics = [{ name: 'u', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    const answer = await groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    const answer = await groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     expect(answer.topics[0]?.partitions[0]?.errorCode).toBe(UNKNOWN_TOPIC_OR_PARTITION)
   })
 
@@ -73,7 +73,11 @@ describe('OffsetCommit', () => {
     bench.log().appendError = NOT_ENOUGH_REPLICAS
     const parts = [partition(0), partition(9)]
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: parts }]
-    const answer = await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    const answer = await bench.groups.submit(
+      groupRequests.offsetCommit,
+      commitOf(topics),
+      context(9),
+    )
     const errors = answer.topics[0]?.partitions.map(({ errorCode }) => errorCode)
     expect(errors).toEqual([COORDINATOR_NOT_AVAILABLE, UNKNOWN_TOPIC_OR_PARTITION])
   })
@@ -81,7 +85,7 @@ describe('OffsetCommit', () => {
   it('is deleted with its topic', async () => {
     const { groups } = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    await groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    await groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     groups.onTopicsDeleted([TOPIC])
     expect(groupIdsOf(groups)).toEqual([])
   })
@@ -89,7 +93,7 @@ describe('OffsetCommit', () => {
   it('loses it also when that is deleted while the partition is being read', async () => {
     const bench = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    await bench.groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     let read = (): void => {}
     bench.log().beforeRead = () => new Promise((resolve) => (read = resolve))
     await bench.elect(0, 2)
@@ -105,20 +109,20 @@ describe('OffsetFetch', () => {
   async function committed(): Promise<Bench> {
     const bench = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0)] }]
-    await bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    await bench.groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     return bench
   }
 
   it('answers in the form of one group before version 8', async () => {
     const { groups } = await committed()
     const call = fetchOf({ groupId: 'g', topics: [{ name: 't', partitionIndexes: [0, 1] }] })
-    const answer = await groups.ask(groupRequests.offsetFetch, call, context(7))
+    const answer = await groups.submit(groupRequests.offsetFetch, call, context(7))
     expect(answer.errorCode).toBe(0)
     expect(answer.topics).toMatchObject([
       { name: 't', partitions: [{ committedOffset: 7 }, { committedOffset: -1 }] },
     ])
     expect(
-      await groups.ask(
+      await groups.submit(
         groupRequests.offsetFetch,
         fetchOf({ groupId: 'g', topics: null }),
         context(2),
@@ -141,7 +145,7 @@ describe('OffsetFetch', () => {
       memberEpoch: -1,
       topics: null,
     }))
-    const answer = await bench.groups.ask(
+    const answer = await bench.groups.submit(
       groupRequests.offsetFetch,
       fetchOf({ groups }),
       context(8),
@@ -156,7 +160,7 @@ describe('OffsetFetch', () => {
     const { groups } = await committed()
     const ask = async (topics: OffsetFetch['groups'][number]['topics']) => {
       const group = { groupId: 'g', memberId: null, memberEpoch: -1, topics }
-      const answer = await groups.ask(
+      const answer = await groups.submit(
         groupRequests.offsetFetch,
         fetchOf({ groups: [group] }),
         context(10),
@@ -178,11 +182,11 @@ describe('OffsetFetch', () => {
   it('reports a failure with an error code that its version knows', async () => {
     const bench = new Bench()
     const call = fetchOf({ groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] })
-    expect(await bench.groups.ask(groupRequests.offsetFetch, call, context(2))).toEqual({
+    expect(await bench.groups.submit(groupRequests.offsetFetch, call, context(2))).toEqual({
       topics: [],
       errorCode: NOT_COORDINATOR,
     })
-    expect(await bench.groups.ask(groupRequests.offsetFetch, call, context(1))).toMatchObject({
+    expect(await bench.groups.submit(groupRequests.offsetFetch, call, context(1))).toMatchObject({
       topics: [{ name: 't', partitions: [{ errorCode: NOT_COORDINATOR, committedOffset: -1 }] }],
     })
   })
@@ -191,9 +195,9 @@ describe('OffsetFetch', () => {
     const bench = await committed()
     bench.log().holdsCommits = true
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(0, 8)] }]
-    const committing = bench.groups.ask(groupRequests.offsetCommit, commitOf(topics), context(9))
+    const committing = bench.groups.submit(groupRequests.offsetCommit, commitOf(topics), context(9))
     const call = fetchOf({ groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] })
-    const fetching = bench.groups.ask(groupRequests.offsetFetch, call, context(7))
+    const fetching = bench.groups.submit(groupRequests.offsetFetch, call, context(7))
     await bench.clock.advance(5_000)
     expect((await fetching).errorCode).toBe(NOT_COORDINATOR)
     const late = await committing
@@ -209,7 +213,7 @@ describe('offsets in a transaction', () => {
 
   async function send({ groups }: Bench, producerId: number, call: OffsetCommit) {
     const request = { ...call, transactionalId: 'a', producerId, producerEpoch: 0 }
-    const { topics } = await groups.ask(groupRequests.txnOffsetCommit, request, context(5))
+    const { topics } = await groups.submit(groupRequests.txnOffsetCommit, request, context(5))
     return topics[0]?.partitions.map(({ errorCode }) => errorCode)
   }
 
@@ -225,7 +229,7 @@ describe('offsets in a transaction', () => {
       topics: [{ name: 't', partitionIndexes: [0, 1] }],
       requireStable: true,
     })
-    const { topics } = await groups.ask(groupRequests.offsetFetch, call, context(7))
+    const { topics } = await groups.submit(groupRequests.offsetFetch, call, context(7))
     return topics?.[0]?.partitions.map((one) => -one.errorCode || one.committedOffset)
   }
 
@@ -253,7 +257,7 @@ describe('offsets in a transaction', () => {
   it('lose against a later plain commit, live and after a replay (Redpanda #31483)', async () => {
     const bench = await new Bench().elect()
     await send(bench, 1, commitOf(ofTopic(partition(0), partition(1))))
-    await bench.groups.ask(
+    await bench.groups.submit(
       groupRequests.offsetCommit,
       commitOf(ofTopic(partition(1, 3))),
       context(8),
@@ -265,7 +269,7 @@ describe('offsets in a transaction', () => {
 
   it('are fenced by the generation of the group, but accepted during a rebalance (KIP-447)', async () => {
     const bench = await new Bench().elect()
-    const joined = bench.groups.ask(groupRequests.joinGroup, joinOf(), context(3))
+    const joined = bench.groups.submit(groupRequests.joinGroup, joinOf(), context(3))
     await bench.clock.advance(0)
     const { memberId } = await joined
     const as = (id: string, generationIdOrMemberEpoch: number) =>

@@ -102,7 +102,7 @@ export class ShareBench {
     return async (call: Call, isWanted?: () => boolean): Promise<Result> => {
       const fate = await this.fate(name)
       if (isWanted?.() === false) return request.refuse(errorCodes.NOT_COORDINATOR)
-      const result = fate === 'lost' ? null : await this.#shares.ask(request, call)
+      const result = fate === 'lost' ? null : await this.#shares.submit(request, call)
       const failure = request.refuse(errorCodes.COORDINATOR_NOT_AVAILABLE)
       return fate === 'served' && result !== null ? result : failure
     }
@@ -158,7 +158,7 @@ export class ShareBench {
   async beat(memberId: string, topics: string[] | null = null, epoch?: number) {
     const memberEpoch = epoch ?? this.members.get(memberId)?.epoch ?? 0
     const call = { groupId: 'g', memberId, memberEpoch, rackId: null, subscribedTopicNames: topics }
-    const answer = await this.groups.ask(groupRequests.shareGroupHeartbeat, call, CALLER)
+    const answer = await this.groups.submit(groupRequests.shareGroupHeartbeat, call, CALLER)
     if (answer.errorCode === 0) {
       const told = answer.assignment?.topicPartitions.flatMap(({ topicId, partitions }) =>
         partitions.map((one) => `${this.cluster.image.topics.byId(topicId)?.name}${one}`),
@@ -188,16 +188,20 @@ export class ShareBench {
       return { partitionIndex: Number(index), startOffset }
     })
     const call = { groupId: 'g', topics: [{ topicName, partitions }] }
-    return this.groups.ask(groupRequests.alterShareGroupOffsets, call, CALLER)
+    return this.groups.submit(groupRequests.alterShareGroupOffsets, call, CALLER)
   }
 
   deleteOffsets(...names: string[]) {
     const call = { groupId: 'g', topics: names.map((topicName) => ({ topicName })) }
-    return this.groups.ask(groupRequests.deleteShareGroupOffsets, call, CALLER)
+    return this.groups.submit(groupRequests.deleteShareGroupOffsets, call, CALLER)
   }
 
   async deleteGroup(): Promise<number | undefined> {
-    const answer = await this.groups.ask(groupRequests.deleteGroups, { groupsNames: ['g'] }, CALLER)
+    const answer = await this.groups.submit(
+      groupRequests.deleteGroups,
+      { groupsNames: ['g'] },
+      CALLER,
+    )
     return answer.results[0]?.errorCode
   }
 

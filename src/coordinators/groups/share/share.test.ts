@@ -354,8 +354,8 @@ describe('with age', () => {
     const createOthers = async (): Promise<number[]> => {
       const { groups } = bench
       const answers = [
-        await groups.ask(groupRequests.shareGroupHeartbeat, { ...join, groupId: 'h' }, CALLER),
-        await groups.ask(groupRequests.alterShareGroupOffsets, { groupId: 'i', topics }, CALLER),
+        await groups.submit(groupRequests.shareGroupHeartbeat, { ...join, groupId: 'h' }, CALLER),
+        await groups.submit(groupRequests.alterShareGroupOffsets, { groupId: 'i', topics }, CALLER),
       ]
       return answers.map(({ errorCode }) => errorCode)
     }
@@ -382,7 +382,11 @@ describe('operators', () => {
     })
     bench.endOffset = 130
     const describing = { groupIds: ['g', 'h', ''], includeAuthorizedOperations: false }
-    const { groups } = await bench.groups.ask(groupRequests.shareGroupDescribe, describing, CALLER)
+    const { groups } = await bench.groups.submit(
+      groupRequests.shareGroupDescribe,
+      describing,
+      CALLER,
+    )
     const assignment = { topicPartitions: [{ topicName: 't', partitions: [0, 1] }] }
     expect(groups).toMatchObject([
       { groupState: 'Stable', members: [{ clientHost: '/127.0.0.1', assignment }] },
@@ -391,7 +395,11 @@ describe('operators', () => {
     ])
     const offsetsOf = async (topics: Array<{ topicName: string; partitions: number[] }> | null) => {
       const call = { groups: [{ groupId: 'g', topics }] }
-      const answer = await bench.groups.ask(groupRequests.describeShareGroupOffsets, call, CALLER)
+      const answer = await bench.groups.submit(
+        groupRequests.describeShareGroupOffsets,
+        call,
+        CALLER,
+      )
       const partitions = answer.groups[0]?.topics.flatMap((topic) => topic.partitions)
       return partitions?.map(({ startOffset, lag }) => `${startOffset} ${lag}`)
     }

@@ -45,7 +45,7 @@ export class GroupTask {
   /** False once another node may have coordinated the group since the first step. */
   readonly isCurrent = (): boolean =>
     this.groups.states().some((state) => state === this.#state) &&
-    !this.groups.isInDoubt(this.groupId)
+    !this.groups.isLeadershipUnconfirmed(this.groupId)
 
   /** Starts a call for each item, over several turns of the event loop if there are many. */
   async callEach<Item, Result>(

@@ -19,7 +19,7 @@ const AT_ONCE_BYTES_MIN = 64 * 1024
 const LINGER_MS = 5_000
 const NO_BYTES = Buffer.alloc(0)
 
-type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort' | 'isOnReserve'>
+type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort' | 'usesReservedFd'>
 
 /** What the socket gets in one write, and the callbacks of the writes that end in it. */
 interface Piece {
@@ -73,7 +73,7 @@ export class NodeConnection implements Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
-  readonly isOnReserve: boolean
+  readonly usesReservedFd: boolean
   readonly #socket: Socket
   readonly #sink: ByteSink
   /** What the socket has not got yet. A function is called when all before it is sent. */
@@ -103,7 +103,7 @@ export class NodeConnection implements Connection {
     const isEncrypted = 'encrypted' in socket
     this.#pieceSize = new PieceSize(isEncrypted)
     this.#threaded = isEncrypted ? null : new ThreadedWrites(socket)
-    this.isOnReserve = remote?.isOnReserve ?? false
+    this.usesReservedFd = remote?.usesReservedFd ?? false
     this.remoteHost = remote?.remoteHost ?? remoteHostOf(socket)
     this.remotePort = remote?.remotePort ?? socket.remotePort ?? 0
     this.localPort = socket.localPort ?? 0

@@ -8,7 +8,7 @@ import { NodeConnection, remoteHostOf } from './connection.ts'
 import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
-import { isOnReserve, refuseIfOutOfFiles } from './refuse.ts'
+import { usesReservedFd, refuseIfOutOfFiles } from './refuse.ts'
 import { newSink, receiveAccepted } from './receive.ts'
 import { NodeTlsPeer } from './tls-peer.ts'
 import { tryHandshake } from './tls-server.ts'
@@ -38,7 +38,7 @@ function plainConnection(accepted: Socket): Connection {
   const peer = {
     remoteHost: remoteHostOf(accepted),
     remotePort,
-    isOnReserve: isOnReserve(),
+    usesReservedFd: usesReservedFd(),
   }
   return new NodeConnection(receiveAccepted(accepted, sink), sink, peer)
 }

@@ -22,6 +22,6 @@ export function refuseIfOutOfFiles(accepted: Socket): NetworkError | null {
 }
 
 /** True if clients have used up their descriptors. The rest is for nodes and health checks. */
-export function isOnReserve(): boolean {
+export function usesReservedFd(): boolean {
   return isReservedForPeers(nextDescriptor())
 }

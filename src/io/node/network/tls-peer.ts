@@ -3,7 +3,7 @@ import type { TlsFailure, TlsPeer, TlsPeerEvents, TlsServerOptions } from '../..
 import { isTlsError, tlsReason } from '../errors.ts'
 import { remoteHostOf, TlsConnection } from './connection.ts'
 import { newSink, receiveDecrypted } from './receive.ts'
-import { isOnReserve } from './refuse.ts'
+import { usesReservedFd } from './refuse.ts'
 import { acceptTls } from './tls-server.ts'
 
 /** The first byte of a TLS handshake record (RFC 8446, 5.1). */
@@ -13,7 +13,7 @@ const HANDSHAKE_RECORD = 0x16
 export class NodeTlsPeer implements TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
-  readonly isOnReserve: boolean
+  readonly usesReservedFd: boolean
   readonly #raw: Socket
   /** Null before `watch`, after the handshake and after `destroy`. */
   #events: TlsPeerEvents | null = null
@@ -25,7 +25,7 @@ export class NodeTlsPeer implements TlsPeer {
     raw.on('error', () => {})
     this.remoteHost = remoteHostOf(raw)
     this.remotePort = raw.remotePort ?? 0
-    this.isOnReserve = isOnReserve()
+    this.usesReservedFd = usesReservedFd()
   }
 
   watch(events: TlsPeerEvents): void {

@@ -1,8 +1,8 @@
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import { consumerAssignorOf } from '../broker/groups.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
-import { hinderedOnBroker } from '../hindered.ts'
-import { noteOnHindered } from '../ineffective.ts'
+import { conflictingBrokerConfigs } from '../hindered.ts'
+import { conflictingConfigsWarning } from '../ineffective.ts'
 import type { ConfigProblem } from '../value.ts'
 
 /** Finds values that are valid on their own but contradict each other. */
@@ -115,8 +115,8 @@ export function warnOfContradictions(settings: BrokerSettings): ConfigProblem[] 
 
 /** A startup warning for topics' defaults that cannot take effect. */
 export function warnOfHindered(settings: BrokerSettings): ConfigProblem[] {
-  const reasons = hinderedOnBroker(settings)
-  const message = noteOnHindered(reasons)
+  const reasons = conflictingBrokerConfigs(settings)
+  const message = conflictingConfigsWarning(reasons)
   return message === null ? [] : [{ key: [...reasons.keys()].join(), value: null, message }]
 }
 

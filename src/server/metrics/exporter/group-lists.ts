@@ -2,37 +2,37 @@
 import {
   consumedTopic,
   consumedTopics,
-  countedGroup,
-  groupCensus,
+  groupSummary,
+  groupSummaries,
 } from '../../../coordinators/groups/index.ts'
-import type { ConsumedTopic, CountedGroup } from '../../../coordinators/groups/index.ts'
+import type { ConsumedTopic, GroupSummary } from '../../../coordinators/groups/index.ts'
 import { shareKeyOf } from '../../../coordinators/share-state/index.ts'
-import type { StoredShare } from '../../../coordinators/share-state/index.ts'
+import type { StoredShareState } from '../../../coordinators/share-state/index.ts'
 import type { Broker } from '../../services.ts'
-import { Shortlist } from '../shortlist.ts'
-import { positionsIn, queuePosition, storedShares } from './positions.ts'
-import type { Position } from './positions.ts'
+import { CardinalityLimiter } from '../cardinality-limiter.ts'
+import { committedPositions, shareGroupPosition, storedShareStates } from './positions.ts'
+import type { GroupPosition } from './positions.ts'
 
 /** A group whose consumers have just crashed is the one that alerts are for. */
-const IN_USE_MS = 3_600_000
-const HAS_MEMBERS = Number.MAX_SAFE_INTEGER
+const RECENTLY_ACTIVE_MS = 3_600_000
+const RANK_WITH_MEMBERS = Number.MAX_SAFE_INTEGER
 
 export interface GroupLists {
-  readonly offsets: Shortlist<ConsumedTopic>
-  readonly members: Shortlist<CountedGroup>
-  readonly backlogs: Shortlist<StoredShare>
+  readonly offsets: CardinalityLimiter<ConsumedTopic>
+  readonly members: CardinalityLimiter<GroupSummary>
+  readonly backlogs: CardinalityLimiter<StoredShareState>
 }
 
 /** 0 if it is not known. */
-type LagOf = (position: Position) => number
+type LagOf = (position: GroupPosition) => number
 
-export function groupLists(broker: Broker, lagOf: LagOf): GroupLists {
+export function createGroupLists(broker: Broker, lagOf: LagOf): GroupLists {
   const { groups } = broker
-  const members = new Shortlist<CountedGroup>(broker, 'members', {
-    all: () => groupCensus(groups),
-    again: ({ groupId }) => countedGroup(groups, groupId),
-    seriesOf: () => 1,
-    namesOf: ({ groupId }) => groupId,
+  const members = new CardinalityLimiter<GroupSummary>(broker, 'members', {
+    all: () => groupSummaries(groups),
+    refresh: ({ groupId }) => groupSummary(groups, groupId),
+    seriesCountOf: () => 1,
+    labelTextOf: ({ groupId }) => groupId,
     rankOf: ({ memberCount }) => [memberCount, 0],
   })
   return { offsets: offsetList(broker, lagOf), members, backlogs: backlogList(broker, lagOf) }
@@ -40,48 +40,51 @@ export function groupLists(broker: Broker, lagOf: LagOf): GroupLists {
 
 function offsetList(broker: Broker, lagOf: LagOf): GroupLists['offsets'] {
   const { groups } = broker
-  return new Shortlist<ConsumedTopic>(broker, 'offsets', {
+  return new CardinalityLimiter<ConsumedTopic>(broker, 'offsets', {
     all: () => consumedTopics(groups),
-    again: ({ groupId, topic }) => consumedTopic(groups, groupId, topic),
+    refresh: ({ groupId, topic }) => consumedTopic(groups, groupId, topic),
     // An offset and a lag for each partition, and their sums.
-    seriesOf: ({ offsets }) => 2 * offsets.size + 2,
-    namesOf: ({ groupId, topic }) => groupId + topic,
+    seriesCountOf: ({ offsets }) => 2 * offsets.size + 2,
+    labelTextOf: ({ groupId, topic }) => groupId + topic,
     rankOf(consumed) {
       let [committedMs, lag] = [0, 0]
       for (const { commitTimestampMs } of consumed.offsets.values()) {
         committedMs = Math.max(committedMs, commitTimestampMs)
       }
-      for (const position of positionsIn(consumed, broker.image())) lag += lagOf(position)
-      const hasMembers = (countedGroup(groups, consumed.groupId)?.memberCount ?? 0) > 0
-      return [hasMembers ? HAS_MEMBERS : rankOfUse(broker, committedMs), lag]
+      for (const position of committedPositions(consumed, broker.image())) lag += lagOf(position)
+      const hasMembers = (groupSummary(groups, consumed.groupId)?.memberCount ?? 0) > 0
+      return [hasMembers ? RANK_WITH_MEMBERS : recencyRank(broker, committedMs), lag]
     },
   })
 }
 
 function backlogList(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
-  return new Shortlist<StoredShare>(broker, 'backlogs', {
-    all: () => storedShares(broker),
-    again({ key }) {
+  return new CardinalityLimiter<StoredShareState>(broker, 'backlogs', {
+    all: () => storedShareStates(broker),
+    refresh({ key }) {
       const name = shareKeyOf(key)
-      return broker.shareCoordinator.stateBeyondDoubt(name)?.stored.get(name)
+      return broker.shareCoordinator.confirmedShardStateOf(name)?.stored.get(name)
     },
-    seriesOf: () => 1,
-    namesOf: ({ key }) => key.groupId + (broker.image().topics.byId(key.topicId)?.name ?? ''),
+    seriesCountOf: () => 1,
+    labelTextOf: ({ key }) => key.groupId + (broker.image().topics.byId(key.topicId)?.name ?? ''),
     rankOf(stored) {
-      const position = queuePosition(stored, broker.image())
+      const position = shareGroupPosition(stored, broker.image())
       const usedMs = Math.max(stored.usedMs, stored.value.createTimestamp)
-      return [rankOfUse(broker, usedMs), position === null ? 0 : lagOf(position)]
+      return [recencyRank(broker, usedMs), position === null ? 0 : lagOf(position)]
     },
   })
 }
 
 /** Abandoned groups have the largest lag of all, so use counts first. Those in use are equal. */
-function rankOfUse({ io }: Broker, usedMs: number): number {
-  return io.clock.wallMs() - usedMs < IN_USE_MS ? HAS_MEMBERS - 1 : usedMs
+function recencyRank({ io }: Broker, usedMs: number): number {
+  return io.clock.wallMs() - usedMs < RECENTLY_ACTIVE_MS ? RANK_WITH_MEMBERS - 1 : usedMs
 }
 
 /** The positions of the groups on the lists. Null for a step of work without one. */
-export function* listedPositions(broker: Broker, lists: GroupLists): Generator<Position | null> {
-  yield* lists.offsets.flatMap((consumed) => positionsIn(consumed, broker.image()))
-  yield* lists.backlogs.flatMap((stored) => [queuePosition(stored, broker.image())])
+export function* reportedPositions(
+  broker: Broker,
+  lists: GroupLists,
+): Generator<GroupPosition | null> {
+  yield* lists.offsets.flatMap((consumed) => committedPositions(consumed, broker.image()))
+  yield* lists.backlogs.flatMap((stored) => [shareGroupPosition(stored, broker.image())])
 }

@@ -3,11 +3,11 @@ import type { Samples } from '../../../io/index.ts'
 import type { Broker } from '../../services.ts'
 import type { GroupLists } from './group-lists.ts'
 import type { LagMeter } from './lag-meter.ts'
-import { positionsIn, queuePosition } from './positions.ts'
-import type { Position } from './positions.ts'
+import { committedPositions, shareGroupPosition } from './positions.ts'
+import type { GroupPosition } from './positions.ts'
 
 /** Null: it is not known. */
-type Figure = (position: Position) => number | null
+type PositionGauge = (position: GroupPosition) => number | null
 
 export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: LagMeter): void {
   const { metrics } = broker.io.telemetry
@@ -60,7 +60,7 @@ export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: L
 
 function backlogs(broker: Broker, lists: GroupLists, meter: LagMeter): Samples {
   return lists.backlogs.flatMap((stored) => {
-    const position = queuePosition(stored, broker.image())
+    const position = shareGroupPosition(stored, broker.image())
     const value = position && meter.lagOf(position)
     if (position === null || value === null) return [null]
     const { groupId: group, topic, partition } = position
@@ -74,22 +74,22 @@ function members(lists: GroupLists): Samples {
   ])
 }
 
-function byPartition(broker: Broker, lists: GroupLists, figure: Figure): Samples {
+function byPartition(broker: Broker, lists: GroupLists, valueOf: PositionGauge): Samples {
   return lists.offsets.flatMap(function* (consumed) {
     const { groupId: consumergroup, topic } = consumed
-    for (const position of positionsIn(consumed, broker.image())) {
-      const value = figure(position)
+    for (const position of committedPositions(consumed, broker.image())) {
+      const value = valueOf(position)
       const partition = String(position.partition.index)
       yield value === null ? null : { labels: { consumergroup, topic, partition }, value }
     }
   })
 }
 
-function sumByTopic(broker: Broker, lists: GroupLists, figure: Figure): Samples {
+function sumByTopic(broker: Broker, lists: GroupLists, valueOf: PositionGauge): Samples {
   return lists.offsets.flatMap(function* (consumed) {
     let sum: number | null = null
-    for (const position of positionsIn(consumed, broker.image())) {
-      const value = figure(position)
+    for (const position of committedPositions(consumed, broker.image())) {
+      const value = valueOf(position)
       sum = value === null ? null : (sum ?? 0) + value
       yield null
       if (sum === null) break

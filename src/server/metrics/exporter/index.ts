@@ -6,15 +6,15 @@
  */
 import type { ConnectTo } from '../../../leading/index.ts'
 import type { Broker } from '../../services.ts'
-import { groupLists, listedPositions } from './group-lists.ts'
+import { createGroupLists, reportedPositions } from './group-lists.ts'
 import { registerGroupMetrics } from './group-metrics.ts'
 import { LagMeter } from './lag-meter.ts'
 import { registerTopicMetrics } from './topic-metrics.ts'
 
 /** Registers them all. Call once. Returns a function that ends their background work. */
 export function registerExporterMetrics(broker: Broker, connectTo: ConnectTo): () => void {
-  const lists = groupLists(broker, (position) => meter.roughLagOf(position))
-  const meter: LagMeter = new LagMeter(broker, connectTo, () => listedPositions(broker, lists))
+  const lists = createGroupLists(broker, (position) => meter.approximateLagOf(position))
+  const meter: LagMeter = new LagMeter(broker, connectTo, () => reportedPositions(broker, lists))
   registerTopicMetrics(broker)
   registerGroupMetrics(broker, lists, meter)
   return () => meter.close()

@@ -16,9 +16,9 @@ import type { PartitionImage } from '../../../metadata/index.ts'
 import { ConnectionCache, offsetTimestamps, RpcError, sendListOffsets } from '../../../rpc/index.ts'
 import type { Broker } from '../../services.ts'
 import { FULL_SCAN_INTERVAL_MS } from '../readings.ts'
-import { ledOffsets } from './led-offsets.ts'
+import { leaderOffsets } from './leader-offsets.ts'
 import { allPositions } from './positions.ts'
-import type { Position } from './positions.ts'
+import type { GroupPosition } from './positions.ts'
 
 const ROUND_INTERVAL_MS = 5_000
 /** A measurement outlasts one round that fails, and no more. */
@@ -26,9 +26,9 @@ const AGE_MS_MAX = 12_000
 /** How often the meter looks whether it has taken over groups. */
 const TICK_MS = 250
 /** After a takeover each tick is a round for this long, because leaders may be changing too. */
-const TAKEOVER_MS = 2_000
+const FAILOVER_WINDOW_MS = 2_000
 /** Prometheus itself marks a series as stale after five minutes. */
-const UNSCRAPED_MS_MAX = 5 * 60_000
+const IDLE_TIMEOUT_MS = 5 * 60_000
 /** A response is decoded in one turn of the event loop. */
 const REQUEST_PARTITIONS_MAX = 1_000
 
@@ -38,94 +38,105 @@ interface Measurement {
 }
 
 /** A partition whose end a round needs, and the groups that it is needed for. */
-interface Question {
+interface EndOffsetLookup {
   readonly topic: string
   readonly partition: number
   readonly leaderEpoch: number
-  readonly positions: Position[]
+  readonly positions: GroupPosition[]
 }
 
 export class LagMeter {
   readonly #broker: Broker
   readonly #connectTo: ConnectTo
-  readonly #listed: () => Iterable<Position | null>
+  readonly #reportedPositions: () => Iterable<GroupPosition | null>
   readonly #connections = new ConnectionCache()
   /** The leaders that have not answered yet. Rounds go on without them. */
-  readonly #awaited = new Set<number>()
+  readonly #leadersInFlight = new Set<number>()
   /** By partition. They go when the group's offsets go, or its coordinator changes. */
-  #measured = new WeakMap<Position['source'], Map<number, Measurement>>()
+  #measurements = new WeakMap<GroupPosition['cacheKey'], Map<number, Measurement>>()
   /** The states of the coordinators' shards that a tick has seen. */
-  #known = new WeakSet<object>()
+  #knownShardStates = new WeakSet<object>()
   /** Null while the meter is idle. */
   #timer: Timer | null = null
-  #scrapedMs = -Infinity
-  #roundMs = -Infinity
-  #fullRoundMs = -Infinity
-  #takeoverMs = -Infinity
+  #lastScrapeMs = -Infinity
+  #lastRoundMs = -Infinity
+  #lastFullRoundMs = -Infinity
+  #lastFailoverMs = -Infinity
   #isClosed = false
 
-  constructor(broker: Broker, connectTo: ConnectTo, listed: () => Iterable<Position | null>) {
+  constructor(
+    broker: Broker,
+    connectTo: ConnectTo,
+    reportedPositions: () => Iterable<GroupPosition | null>,
+  ) {
     this.#broker = broker
     this.#connectTo = connectTo
-    this.#listed = listed
+    this.#reportedPositions = reportedPositions
   }
 
   /** Call it at each scrape. */
   keepRunning(): void {
-    this.#scrapedMs = this.#nowMs
-    if (this.#timer === null) this.#tickLater()
+    this.#lastScrapeMs = this.#nowMs
+    if (this.#timer === null) this.#scheduleTick()
   }
 
   /** Exact where this node leads, otherwise from a recent round. Null if neither knows it. */
-  lagOf(position: Position, ageMsMax = AGE_MS_MAX): number | null {
-    const { source, topic, partition, committed } = position
+  lagOf(position: GroupPosition, ageMsMax = AGE_MS_MAX): number | null {
+    const { cacheKey, topic, partition, committed } = position
     if (partition.leader < 0) return null
-    const led = ledOffsets(this.#broker, topic, partition)
-    if (led !== null) return led.highWatermark - committed
-    const last = this.#measured.get(source)?.get(partition.index)
+    const localOffsets = leaderOffsets(this.#broker, topic, partition)
+    if (localOffsets !== null) return localOffsets.highWatermark - committed
+    const last = this.#measurements.get(cacheKey)?.get(partition.index)
     return last !== undefined && this.#nowMs - last.atMs <= ageMsMax ? last.lag : null
   }
 
   /** For the choice of the groups that a scrape shows. 0 if it is not known. */
-  roughLagOf(position: Position): number {
+  approximateLagOf(position: GroupPosition): number {
     return this.lagOf(position, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
   }
 
   close(): void {
     this.#isClosed = true
-    this.#rest()
+    this.#stop()
   }
 
   get #nowMs(): number {
     return this.#broker.io.clock.monotonicMs()
   }
 
-  #tickLater(): void {
+  #scheduleTick(): void {
     if (!this.#isClosed) this.#timer = this.#broker.io.clock.after(TICK_MS, () => void this.#tick())
   }
 
   async #tick(): Promise<void> {
     const nowMs = this.#nowMs
-    if (nowMs - this.#scrapedMs > UNSCRAPED_MS_MAX) return this.#rest()
+    if (nowMs - this.#lastScrapeMs > IDLE_TIMEOUT_MS) return this.#stop()
     const { groups, shareCoordinator } = this.#broker
-    for (const state of [...groups.statesBeyondDoubt(), ...shareCoordinator.statesBeyondDoubt()]) {
-      if (!this.#known.has(state)) this.#takeoverMs = nowMs
-      this.#known.add(state)
+    for (const state of [
+      ...groups.confirmedShardStates(),
+      ...shareCoordinator.confirmedShardStates(),
+    ]) {
+      if (!this.#knownShardStates.has(state)) this.#lastFailoverMs = nowMs
+      this.#knownShardStates.add(state)
     }
-    if (nowMs - this.#roundMs >= ROUND_INTERVAL_MS || nowMs - this.#takeoverMs <= TAKEOVER_MS) {
-      this.#roundMs = nowMs
-      for (const [leader, questions] of await this.#gather(nowMs)) {
-        if (!this.#awaited.has(leader)) void this.#ask(leader, [...questions.values()], nowMs)
+    if (
+      nowMs - this.#lastRoundMs >= ROUND_INTERVAL_MS ||
+      nowMs - this.#lastFailoverMs <= FAILOVER_WINDOW_MS
+    ) {
+      this.#lastRoundMs = nowMs
+      for (const [leader, lookups] of await this.#collectLookups(nowMs)) {
+        if (!this.#leadersInFlight.has(leader))
+          void this.#measureAtLeader(leader, [...lookups.values()], nowMs)
       }
     }
-    this.#tickLater()
+    this.#scheduleTick()
   }
 
-  #rest(): void {
+  #stop(): void {
     this.#timer?.cancel()
     this.#timer = null
-    this.#measured = new WeakMap()
-    this.#known = new WeakSet()
+    this.#measurements = new WeakMap()
+    this.#knownShardStates = new WeakSet()
     void this.#connections.dropAll()
   }
 
@@ -133,82 +144,93 @@ export class LagMeter {
    * Returns the questions by leader. Notes the lag in this node's own partitions too, which bridges
    * the time until the next round if another broker takes them over.
    */
-  async #gather(atMs: number): Promise<Map<number, Map<PartitionImage, Question>>> {
+  async #collectLookups(atMs: number): Promise<Map<number, Map<PartitionImage, EndOffsetLookup>>> {
     const broker = this.#broker
     const budget = new Budget(broker.io.clock, 'background')
-    const byLeader = new Map<number, Map<PartitionImage, Question>>()
-    const isFull = atMs - this.#fullRoundMs >= FULL_SCAN_INTERVAL_MS
-    if (isFull) this.#fullRoundMs = atMs
-    for (const position of isFull ? allPositions(broker) : this.#listed()) {
+    const byLeader = new Map<number, Map<PartitionImage, EndOffsetLookup>>()
+    const isFull = atMs - this.#lastFullRoundMs >= FULL_SCAN_INTERVAL_MS
+    if (isFull) this.#lastFullRoundMs = atMs
+    for (const position of isFull ? allPositions(broker) : this.#reportedPositions()) {
       if (budget.isSpent()) await budget.yield()
       if (position === null) continue
       const { topic, partition } = position
       const { leader, leaderEpoch, index } = partition
-      const led = ledOffsets(broker, topic, partition)
-      if (led !== null) this.#note(position, led.highWatermark, atMs)
+      const localOffsets = leaderOffsets(broker, topic, partition)
+      if (localOffsets !== null) this.#recordLag(position, localOffsets.highWatermark, atMs)
       if (leader >= 0 && leader !== broker.nodeId) {
-        const questions = byLeader.get(leader) ?? new Map<PartitionImage, Question>()
-        const question: Question = questions.get(partition) ?? {
+        const lookups = byLeader.get(leader) ?? new Map<PartitionImage, EndOffsetLookup>()
+        const lookup: EndOffsetLookup = lookups.get(partition) ?? {
           topic: topic.name,
           partition: index,
           leaderEpoch,
           positions: [],
         }
-        question.positions.push(position)
-        byLeader.set(leader, questions.set(partition, question))
+        lookup.positions.push(position)
+        byLeader.set(leader, lookups.set(partition, lookup))
       }
     }
     return byLeader
   }
 
-  async #ask(leader: number, questions: readonly Question[], atMs: number): Promise<void> {
-    this.#awaited.add(leader)
+  async #measureAtLeader(
+    leader: number,
+    lookups: readonly EndOffsetLookup[],
+    atMs: number,
+  ): Promise<void> {
+    this.#leadersInFlight.add(leader)
     try {
       for (
-        let at = 0;
-        at < questions.length && this.#timer !== null;
-        at += REQUEST_PARTITIONS_MAX
+        let start = 0;
+        start < lookups.length && this.#timer !== null;
+        start += REQUEST_PARTITIONS_MAX
       ) {
-        const some = questions.slice(at, at + REQUEST_PARTITIONS_MAX)
-        await this.#noteAll(some, await this.#endsOf(leader, some), atMs)
+        const chunk = lookups.slice(start, start + REQUEST_PARTITIONS_MAX)
+        await this.#recordAll(chunk, await this.#fetchHighWatermarks(leader, chunk), atMs)
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
       // The next round tries again. Replication reports a broker that cannot be reached.
       void this.#connections.drop(String(leader))
     } finally {
-      this.#awaited.delete(leader)
+      this.#leadersInFlight.delete(leader)
     }
   }
 
   /** The high watermarks that the leader is sure of, by partition name. */
-  async #endsOf(leader: number, questions: readonly Question[]): Promise<Map<string, number>> {
+  async #fetchHighWatermarks(
+    leader: number,
+    lookups: readonly EndOffsetLookup[],
+  ): Promise<Map<string, number>> {
     const node = await this.#connections.get(String(leader), () => this.#connectTo(leader))
-    const query = { partitions: questions, timestamp: offsetTimestamps.LATEST }
-    const answers = await sendListOffsets(node, query, { timeoutMs: ROUND_INTERVAL_MS })
-    const known = answers.filter(({ errorCode, offset }) => errorCode === 0 && offset >= 0)
-    return new Map(known.map((answer) => [partitionName(answer), answer.offset]))
+    const query = { partitions: lookups, timestamp: offsetTimestamps.LATEST }
+    const results = await sendListOffsets(node, query, { timeoutMs: ROUND_INTERVAL_MS })
+    const valid = results.filter(({ errorCode, offset }) => errorCode === 0 && offset >= 0)
+    return new Map(valid.map((result) => [partitionName(result), result.offset]))
   }
 
-  async #noteAll(
-    questions: readonly Question[],
-    ends: ReadonlyMap<string, number>,
+  async #recordAll(
+    lookups: readonly EndOffsetLookup[],
+    highWatermarks: ReadonlyMap<string, number>,
     atMs: number,
   ): Promise<void> {
     const budget = new Budget(this.#broker.io.clock, 'background')
-    for (const question of questions) {
-      const end = ends.get(partitionName(question))
-      if (end === undefined) continue
-      for (const position of question.positions) {
+    for (const lookup of lookups) {
+      const highWatermark = highWatermarks.get(partitionName(lookup))
+      if (highWatermark === undefined) continue
+      for (const position of lookup.positions) {
         if (budget.isSpent()) await budget.yield()
-        this.#note(position, end, atMs)
+        this.#recordLag(position, highWatermark, atMs)
       }
     }
   }
 
-  #note({ source, partition, committed }: Position, end: number, atMs: number): void {
-    const ofTopic = this.#measured.get(source) ?? new Map<number, Measurement>()
-    ofTopic.set(partition.index, { lag: end - committed, atMs })
-    this.#measured.set(source, ofTopic)
+  #recordLag(
+    { cacheKey, partition, committed }: GroupPosition,
+    highWatermark: number,
+    atMs: number,
+  ): void {
+    const byPartition = this.#measurements.get(cacheKey) ?? new Map<number, Measurement>()
+    byPartition.set(partition.index, { lag: highWatermark - committed, atMs })
+    this.#measurements.set(cacheKey, byPartition)
   }
 }

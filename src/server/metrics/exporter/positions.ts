@@ -1,15 +1,15 @@
 /** The positions of the groups that this node coordinates, by partition. */
 import { consumedTopics } from '../../../coordinators/groups/index.ts'
 import type { ConsumedTopic } from '../../../coordinators/groups/index.ts'
-import type { StoredShare } from '../../../coordinators/share-state/index.ts'
+import type { StoredShareState } from '../../../coordinators/share-state/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
 
 /** A group's position in one partition. */
-export interface Position {
+export interface GroupPosition {
   readonly groupId: string
   /** Stays the same object while this node coordinates the group's place in the topic. */
-  readonly source: object
+  readonly cacheKey: object
   readonly topic: TopicImage
   readonly partition: PartitionImage
   /** The high watermark minus this is the lag. */
@@ -17,15 +17,18 @@ export interface Position {
 }
 
 /** Leaves out deleted topics, and the offset -1, which means "none". */
-export function* positionsIn(consumed: ConsumedTopic, image: MetadataImage): Generator<Position> {
-  const { groupId, offsets: source } = consumed
+export function* committedPositions(
+  consumed: ConsumedTopic,
+  image: MetadataImage,
+): Generator<GroupPosition> {
+  const { groupId, offsets: cacheKey } = consumed
   const topic = image.topics.byName(consumed.topic)
   if (topic === undefined) return
-  for (const index of Array.from(source.keys())) {
+  for (const index of Array.from(cacheKey.keys())) {
     const partition = topic.partitions[index]
-    const committed = source.get(index)?.offset ?? -1
+    const committed = cacheKey.get(index)?.offset ?? -1
     if (partition !== undefined && committed >= 0)
-      yield { groupId, source, topic, partition, committed }
+      yield { groupId, cacheKey, topic, partition, committed }
   }
 }
 
@@ -33,21 +36,25 @@ export function* positionsIn(consumed: ConsumedTopic, image: MetadataImage): Gen
  * The share coordinator knows a queue even while no member fetches, which is when its backlog
  * matters most.
  */
-export function* storedShares({ shareCoordinator }: Broker): Generator<StoredShare> {
-  for (const { stored } of shareCoordinator.statesBeyondDoubt()) yield* Array.from(stored.values())
+export function* storedShareStates({ shareCoordinator }: Broker): Generator<StoredShareState> {
+  for (const { stored } of shareCoordinator.confirmedShardStates())
+    yield* Array.from(stored.values())
 }
 
 /** Records that are done above the start offset are no backlog (KIP-1226). Null without a start. */
-export function queuePosition({ key, value }: StoredShare, image: MetadataImage): Position | null {
+export function shareGroupPosition(
+  { key, value }: StoredShareState,
+  image: MetadataImage,
+): GroupPosition | null {
   const topic = image.topics.byId(key.topicId)
   const partition = topic?.partitions[key.partition]
   if (topic === undefined || partition === undefined || value.startOffset < 0) return null
   const committed = value.startOffset + Math.max(0, value.deliveryCompleteCount)
-  return { groupId: key.groupId, source: key, topic, partition, committed }
+  return { groupId: key.groupId, cacheKey: key, topic, partition, committed }
 }
 
-export function* allPositions(broker: Broker): Generator<Position | null> {
+export function* allPositions(broker: Broker): Generator<GroupPosition | null> {
   const image = broker.image()
-  for (const consumed of consumedTopics(broker.groups)) yield* positionsIn(consumed, image)
-  for (const stored of storedShares(broker)) yield queuePosition(stored, image)
+  for (const consumed of consumedTopics(broker.groups)) yield* committedPositions(consumed, image)
+  for (const stored of storedShareStates(broker)) yield shareGroupPosition(stored, image)
 }

@@ -2,10 +2,10 @@
 import type { Samples } from '../../../io/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
-import { ledOffsets } from './led-offsets.ts'
+import { leaderOffsets } from './leader-offsets.ts'
 
 /** Null: the partition has no sample. */
-type Figure = (partition: PartitionImage, topic: TopicImage) => number | null
+type PartitionGauge = (partition: PartitionImage, topic: TopicImage) => number | null
 
 export function registerTopicMetrics(broker: Broker): void {
   registerCluster(broker)
@@ -39,7 +39,8 @@ function registerCluster(broker: Broker): void {
 
 function registerReplicas(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const reported = (figure: Figure) => ifReporter(broker, (image) => byPartition(image, figure))
+  const reported = (valueOf: PartitionGauge) =>
+    ifReporter(broker, (image) => byPartition(image, valueOf))
   metrics.register({
     name: 'kafka_topic_partition_leader',
     help: 'Id of the leader; no sample without one',
@@ -79,21 +80,24 @@ function registerReplicas(broker: Broker): void {
 
 function registerOffsets(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  const led = (which: 'highWatermark' | 'logStart') =>
-    byPartition(broker.image(), (image, topic) => ledOffsets(broker, topic, image)?.[which] ?? null)
+  const fromLeader = (field: 'highWatermark' | 'logStart') =>
+    byPartition(
+      broker.image(),
+      (image, topic) => leaderOffsets(broker, topic, image)?.[field] ?? null,
+    )
   metrics.register({
     name: 'kafka_topic_partition_current_offset',
     help: 'High watermark, from the leader',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => led('highWatermark'),
+    collect: () => fromLeader('highWatermark'),
   })
   metrics.register({
     name: 'kafka_topic_partition_oldest_offset',
     help: 'Log start offset, from the leader',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => led('logStart'),
+    collect: () => fromLeader('logStart'),
   })
 }
 
@@ -103,8 +107,8 @@ function registerOffsets(broker: Broker): void {
  */
 function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
   const image = broker.image()
-  const isFirst = image.cluster.aliveBrokers()[0]?.id === broker.nodeId
-  return isFirst && broker.partitions.hasControllerLease ? samplesOf(image) : []
+  const hasLowestId = image.cluster.aliveBrokers()[0]?.id === broker.nodeId
+  return hasLowestId && broker.partitions.hasControllerLease ? samplesOf(image) : []
 }
 
 function* brokerInfos({ cluster }: MetadataImage): Samples {
@@ -122,10 +126,10 @@ function* partitionCounts({ topics }: MetadataImage): Samples {
   }
 }
 
-function* byPartition({ topics }: MetadataImage, figure: Figure): Samples {
+function* byPartition({ topics }: MetadataImage, valueOf: PartitionGauge): Samples {
   for (const topic of topics) {
     for (const partition of topic.partitions) {
-      const value = figure(partition, topic)
+      const value = valueOf(partition, topic)
       if (value === null) yield null
       else yield { labels: { topic: topic.name, partition: String(partition.index) }, value }
     }

@@ -6,72 +6,74 @@ import type { ResponseMemory } from '../admission/response-memory.ts'
  * when all earlier requests have taken effect, and the next request waits for their response.
  *
  * Produce and RestoreAppend requests are pipelined. Their handler may prepare at once, but must
- * append only when it {@link isFirst}, and then calls {@link tookEffect}. It then waits for the disk
+ * append only when it {@link isHeadOfLine}, and then calls {@link markApplied}. It then waits for the disk
  * and the followers concurrently with the next requests. WriteShareGroupState also calls
- * {@link tookEffect} before it responds.
+ * {@link markApplied} before it responds.
  */
 export interface RequestOrder {
   /** All earlier requests have taken effect. */
-  readonly isFirst: boolean
+  readonly isHeadOfLine: boolean
   /** Never resolves if an earlier request fails, because nothing may be appended behind that. */
-  whenFirst(): Promise<void>
+  waitUntilHeadOfLine(): Promise<void>
   /** Lets the next request take effect before this one is answered. */
-  tookEffect(): void
+  markApplied(): void
 }
 
 /** A request from its start until its response is written. The order outlasts the connection. */
-export class Slot implements RequestOrder {
+export class InFlightRequest implements RequestOrder {
   readonly apiKey: number
   /** For the frame and the decoded request. */
   readonly reservation: Reservation | null
   readonly memory: ResponseMemory
   /** Undefined until the request is answered; null if no response is due. */
   response: readonly Buffer[] | null | undefined
-  isFirst: boolean
-  #isDone = false
+  isHeadOfLine: boolean
+  #isApplied = false
   /** The next request, if it has started before this one took effect. */
-  #next: Slot | null = null
-  #onFirst: (() => void) | null = null
+  #next: InFlightRequest | null = null
+  #onHeadOfLine: (() => void) | null = null
 
   constructor(
     apiKey: number,
     reservation: Reservation | null,
     memory: ResponseMemory,
-    previous?: Slot,
+    previous?: InFlightRequest,
   ) {
     this.apiKey = apiKey
     this.reservation = reservation
     this.memory = memory
-    this.isFirst = previous?.hasTakenEffect ?? true
-    if (previous?.hasTakenEffect === false) previous.#next = this
+    this.isHeadOfLine = previous?.isAppliedInOrder ?? true
+    if (previous?.isAppliedInOrder === false) previous.#next = this
   }
 
   /** True if this request and all earlier ones have taken effect. */
-  get hasTakenEffect(): boolean {
-    return this.isFirst && this.#isDone
+  get isAppliedInOrder(): boolean {
+    return this.isHeadOfLine && this.#isApplied
   }
 
-  whenFirst(): Promise<void> {
-    return this.isFirst ? Promise.resolve() : new Promise((resolve) => (this.#onFirst = resolve))
+  waitUntilHeadOfLine(): Promise<void> {
+    return this.isHeadOfLine
+      ? Promise.resolve()
+      : new Promise((resolve) => (this.#onHeadOfLine = resolve))
   }
 
-  tookEffect(): void {
-    this.#isDone = true
-    this.#passOn()
+  markApplied(): void {
+    this.#isApplied = true
+    this.#unblockNext()
   }
 
   /** Frees the memory of a request whose response will not be written. */
-  drop(): void {
+  discard(): void {
     this.reservation?.release()
     this.memory.close()
   }
 
-  #passOn(): void {
+  #unblockNext(): void {
     const next = this.#next
-    if (next === null || !this.hasTakenEffect) return
+    if (next === null || !this.isAppliedInOrder) return
     this.#next = null
-    next.isFirst = true
-    next.#onFirst?.()
-    next.#passOn()
+    next.isHeadOfLine = true
+    next.#onHeadOfLine?.()
+    next.#unblockNext()
   }
 }

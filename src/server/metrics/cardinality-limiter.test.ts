@@ -3,7 +3,7 @@ import { FakeClock } from '../../coordinators/runtime/fakes.fixture.ts'
 import { MetricRegistry, samplesOf } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { BrokerSettings } from '../../metadata/index.ts'
-import { Shortlist } from './shortlist.ts'
+import { CardinalityLimiter } from './cardinality-limiter.ts'
 
 /** A list with room for ten series. Each name has two, and its rank. */
 function setUp(ranks: Map<string, number>) {
@@ -11,11 +11,11 @@ function setUp(ranks: Map<string, number>) {
   const metrics = new MetricRegistry()
   const settings = new BrokerSettings(new Map([['http.metrics.max.series', '20']]))
   const io = { clock, telemetry: { metrics } } as unknown as Io
-  const list = new Shortlist<string>({ io, brokerSettings: () => settings }, 'offsets', {
+  const list = new CardinalityLimiter<string>({ io, brokerSettings: () => settings }, 'offsets', {
     all: () => ranks.keys(),
-    again: (name) => (ranks.has(name) ? name : undefined),
-    seriesOf: () => 2,
-    namesOf: (name) => name,
+    refresh: (name) => (ranks.has(name) ? name : undefined),
+    seriesCountOf: () => 2,
+    labelTextOf: (name) => name,
     rankOf: (name) => [ranks.get(name) ?? 0, 0],
   })
   const steps = () => Array.from(list.flatMap((name) => [name]))

@@ -2,24 +2,25 @@ import type { PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
 
 /** What ListOffsets would tell a consumer. */
-export interface LedOffsets {
+export interface LeaderOffsets {
   readonly logStart: number
   readonly highWatermark: number
 }
 
-const EMPTY: LedOffsets = { logStart: 0, highWatermark: 0 }
+const EMPTY: LeaderOffsets = { logStart: 0, highWatermark: 0 }
 
 /** Null unless this node leads the partition and is sure of its offsets. Opens no log. */
-export function ledOffsets(
+export function leaderOffsets(
   { nodeId, partitions, logs }: Broker,
   topic: TopicImage,
   { index, leader, replicas }: PartitionImage,
-): LedOffsets | null {
+): LeaderOffsets | null {
   if (leader !== nodeId) return null
-  const open = partitions.peek(topic.id, index)
-  if (open !== undefined) {
-    if (!open.isUsable || open.leader === null || open.isEndUnknown) return null
-    return { logStart: open.log.logStart, highWatermark: open.highWatermark }
+  const openPartition = partitions.peek(topic.id, index)
+  if (openPartition !== undefined) {
+    if (!openPartition.isUsable || openPartition.leader === null || openPartition.isEndUnknown)
+      return null
+    return { logStart: openPartition.log.logStart, highWatermark: openPartition.highWatermark }
   }
   // A replicated partition is about to open, and only its followers can tell what is committed.
   if (replicas.length > 1) return null

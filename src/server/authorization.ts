@@ -2,29 +2,29 @@
  * The kinds of rules with which a handler declares the rights that its API needs. A rule runs in
  * front of the handler, and only on a node with an authorizer.
  *
- * - {@link needs} and {@link onCluster} refuse the whole request or pass it on.
- * - {@link serveAllowed} passes on the allowed items, and adds refusals of the others.
- * - {@link gated} gives the handler a gate to ask at each use of a topic. A Fetch needs that,
+ * - {@link requireAcl} and {@link requireClusterAcl} refuse the whole request or pass it on.
+ * - {@link serveAuthorizedItems} passes on the allowed items, and adds refusals of the others.
+ * - {@link authorizeEachTopic} gives the handler a gate to ask at each use of a topic. A Fetch needs that,
  *   because its session has topics that the request does not name, and because it waits.
- * - {@link everybody} needs no right.
+ * - {@link allowEveryone} needs no right.
  *
  * An API that also hides parts of its response has a rule of its own.
  */
 import { ZERO_UUID } from '../base/index.ts'
-import type { TopicGate } from '../leading/index.ts'
+import type { TopicAuthorizer } from '../leading/index.ts'
 import type { AclsImage, MetadataImage } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { ARCHIVER_CLIENT_ID } from '../protocol/own/index.ts'
 import type { Access, Operation } from '../security/acls/index.ts'
 
 /** Set by the API's rule. Absent on a node without an authorizer. */
-export interface TopicGates {
+export interface TopicAuthorizers {
   /**
    * Authorizes the API's operation on a topic. Call it before revealing whether the topic exists.
    */
-  readonly useGate?: TopicGate
+  readonly authorizeTopic?: TopicAuthorizer
   /** Authorizes the automatic creation of a missing topic. */
-  readonly createGate?: TopicGate
+  readonly authorizeAutoCreate?: TopicAuthorizer
 }
 
 /** What an authorization rule may use besides the request. */
@@ -36,59 +36,68 @@ export interface AuthorizationContext {
 }
 
 /** The context of a rule, plus its two possible outcomes: serve the request, or refuse it. */
-export interface Guard<Request, Response> extends AuthorizationContext {
+export interface AuthorizationRuleContext<Request, Response> extends AuthorizationContext {
   /** Runs the handler. If that may answer with null or in stages, return the result unread. */
-  readonly serve: (request: Request, gates?: TopicGates) => Response | Promise<Response>
+  readonly serve: (
+    request: Request,
+    topicAuthorizers?: TopicAuthorizers,
+  ) => Response | Promise<Response>
   /** The API's refusal, with the standard message of the code. */
   readonly refuse: (request: Request, errorCode: number) => Response
 }
 
-export type Rights<Request, Response> = (
+export type AuthorizationRule<Request, Response> = (
   request: Request,
-  guard: Guard<Request, Response>,
+  authContext: AuthorizationRuleContext<Request, Response>,
 ) => Response | Promise<Response>
 
-export function everybody<Request, Response>(
+export function allowEveryone<Request, Response>(
   request: Request,
-  { serve }: Guard<Request, Response>,
+  { serve }: AuthorizationRuleContext<Request, Response>,
 ): Response | Promise<Response> {
   return serve(request)
 }
 
 /** @param check returns 0, or the error code with which to refuse the whole request */
-export function needs<Request, Response>(
+export function requireAcl<Request, Response>(
   check: (access: Access, request: NoInfer<Request>) => number,
-): Rights<Request, Response> {
+): AuthorizationRule<Request, Response> {
   return (request, { access, serve, refuse }) => {
     const errorCode = check(access, request)
     return errorCode === 0 ? serve(request) : refuse(request, errorCode)
   }
 }
 
-export function onCluster<Request, Response>(operation: Operation): Rights<Request, Response> {
-  return needs((access) => access.check(operation, 'CLUSTER'))
+export function requireClusterAcl<Request, Response>(
+  operation: Operation,
+): AuthorizationRule<Request, Response> {
+  return requireAcl((access) => access.check(operation, 'CLUSTER'))
 }
 
-/** For a handler that passes `context.useGate` to `findPartition`. */
-export function gated<Request, Response>(
-  gateOf: (asking: AuthorizationContext, request: NoInfer<Request>) => TopicGate,
-): Rights<Request, Response> {
-  return (request, guard) => guard.serve(request, { useGate: gateOf(guard, request) })
+/** For a handler that passes `context.authorizeTopic` to `findPartition`. */
+export function authorizeEachTopic<Request, Response>(
+  createAuthorizer: (
+    authContext: AuthorizationContext,
+    request: NoInfer<Request>,
+  ) => TopicAuthorizer,
+): AuthorizationRule<Request, Response> {
+  return (request, authContext) =>
+    authContext.serve(request, { authorizeTopic: createAuthorizer(authContext, request) })
 }
 
 /** Caches the authorizer's decision for each topic, until the ACLs change. */
-export function topicGate(
+export function topicAuthorizerFor(
   { access, image }: AuthorizationContext,
   operation: Operation,
-): TopicGate {
-  const decided = new Map<string, number>()
-  let decidedBy: AclsImage | null = null
+): TopicAuthorizer {
+  const errorCodeByTopic = new Map<string, number>()
+  let cachedAcls: AclsImage | null = null
   return (name) => {
     const { acls } = image()
-    if (acls !== decidedBy) decided.clear()
-    decidedBy = acls
-    const errorCode = decided.get(name) ?? access.check(operation, 'TOPIC', name)
-    decided.set(name, errorCode)
+    if (acls !== cachedAcls) errorCodeByTopic.clear()
+    cachedAcls = acls
+    const errorCode = errorCodeByTopic.get(name) ?? access.check(operation, 'TOPIC', name)
+    errorCodeByTopic.set(name, errorCode)
     return errorCode
   }
 }
@@ -96,7 +105,7 @@ export function topicGate(
 type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never
 
 /** The names of a message's fields that are arrays. */
-type ListName<Message> = {
+type ArrayFieldName<Message> = {
   [Name in keyof Message]-?: NonNullable<Message[Name]> extends readonly unknown[] ? Name : never
 }[keyof Message]
 
@@ -108,26 +117,28 @@ type ListName<Message> = {
  * @param results the list in the response
  * @param check returns 0, or the error code of the item
  */
-export async function serveAllowed<Request, Response, Items extends keyof Request>(
+export async function serveAuthorizedItems<Request, Response, Items extends keyof Request>(
   request: Request,
-  { serve, refuse }: Guard<Request, Response>,
-  [items, results]: readonly [items: Items, results: NoInfer<ListName<Response>>],
+  { serve, refuse }: AuthorizationRuleContext<Request, Response>,
+  [items, results]: readonly [items: Items, results: NoInfer<ArrayFieldName<Response>>],
   check: (item: ItemOf<Request[Items]>) => number,
 ): Promise<Response> {
-  const only = (some: readonly unknown[]): Request => ({ ...request, [items]: some })
+  const requestWith = (subset: readonly unknown[]): Request => ({ ...request, [items]: subset })
   const resultsOf = (response: Response) => (response[results] ?? []) as readonly unknown[]
-  const [allowed, refused] = split(
+  const [allowed, refused] = splitByAuthorization(
     request[items] as readonly ItemOf<Request[Items]>[],
     check,
-    (item, errorCode) => resultsOf(refuse(only([item]), errorCode)),
+    (item, errorCode) => resultsOf(refuse(requestWith([item]), errorCode)),
   )
   const response =
-    allowed.length === 0 ? refuse(only([]), errorCodes.NONE) : await serve(only(allowed))
+    allowed.length === 0
+      ? refuse(requestWith([]), errorCodes.NONE)
+      : await serve(requestWith(allowed))
   return { ...response, [results]: [...resultsOf(response), ...refused.flat()] }
 }
 
 /** Splits a request's items into the allowed ones, and the results for the others. */
-export function split<Item, Refused>(
+export function splitByAuthorization<Item, Refused>(
   items: readonly Item[],
   check: (item: Item) => number,
   refuse: (item: Item, errorCode: number) => Refused,
@@ -146,15 +157,18 @@ export function split<Item, Refused>(
  * The archiver of a backup needs no ACLs on topics: whoever has CLUSTER_ACTION can read them all as
  * a follower. Under any other client id the topics' ACLs apply, as in Kafka.
  */
-export function isArchiver({ clientId, access }: AuthorizationContext): boolean {
+export function isBackupArchiver({ clientId, access }: AuthorizationContext): boolean {
   return ARCHIVER_CLIENT_ID.test(clientId) && access.has('CLUSTER_ACTION', 'CLUSTER')
 }
 
-export function readGroup(access: Access, { groupId }: { readonly groupId: string }): number {
+export function authorizeGroupRead(
+  access: Access,
+  { groupId }: { readonly groupId: string },
+): number {
   return access.check('READ', 'GROUP', groupId)
 }
 
-export function writeTransaction(
+export function authorizeTransactionWrite(
   access: Access,
   { transactionalId }: { readonly transactionalId: string },
 ): number {
@@ -162,32 +176,32 @@ export function writeTransaction(
 }
 
 /** The right on the cluster covers every topic. */
-export function createTopic(access: Access, name: string): number {
+export function authorizeTopicCreation(access: Access, name: string): number {
   return access.has('CREATE', 'CLUSTER') ? 0 : access.check('CREATE', 'TOPIC', name)
 }
 
 /** A topic by name or, in newer versions of an API, by id. */
-export interface NamedTopic {
+export interface TopicNameOrId {
   readonly name?: string | null | undefined
   readonly topicId?: string | undefined
 }
 
 /** Undefined for an unknown id. */
-export function topicName(
+export function resolveTopicName(
   { image }: AuthorizationContext,
-  { name, topicId = ZERO_UUID }: NamedTopic,
+  { name, topicId = ZERO_UUID }: TopicNameOrId,
 ): string | undefined {
   return topicId === ZERO_UUID ? (name ?? '') : image().topics.byId(topicId)?.name
 }
 
 /** Refuses an unknown id too, because the topic might appear before the handler looks it up. */
-export function checkTopic(
-  asking: AuthorizationContext,
+export function authorizeNamedTopic(
+  authContext: AuthorizationContext,
   operation: Operation,
-  topic: NamedTopic,
+  topic: TopicNameOrId,
 ): number {
-  const name = topicName(asking, topic)
+  const name = resolveTopicName(authContext, topic)
   return name === undefined
     ? errorCodes.UNKNOWN_TOPIC_ID
-    : asking.access.check(operation, 'TOPIC', name)
+    : authContext.access.check(operation, 'TOPIC', name)
 }

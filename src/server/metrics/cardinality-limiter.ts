@@ -9,7 +9,7 @@ import type { NodeServices } from '../services.ts'
 import { CachedScan } from './readings.ts'
 
 /** Each list's part of `http.metrics.max.series`. A flood in one takes nothing from another. */
-const PARTS = {
+const SERIES_FRACTIONS = {
   offsets: 0.5,
   members: 0.1,
   backlogs: 0.1,
@@ -18,22 +18,22 @@ const PARTS = {
 } as const
 
 /** A series counts once more for every so many bytes of its names. */
-const NAME_BYTES = 128
+const LABEL_BYTES_PER_SERIES = 128
 
-export interface Subjects<Item> {
+export interface ItemSource<Item> {
   /** In the same order each time. The caller may yield to the event loop between two. */
   all(): Iterable<Item>
   /** An item from an earlier scrape as it is now; undefined if this node no longer reports it. */
-  again(item: Item): Item | undefined
+  refresh(item: Item): Item | undefined
   /** How many series it has at most, in all metrics together. */
-  seriesOf(item: Item): number
+  seriesCountOf(item: Item): number
   /** The text that is in the labels of each of them. */
-  namesOf(item: Item): string
+  labelTextOf(item: Item): string
   /** Higher ones matter more. The second number decides between equal first ones. */
   rankOf(item: Item): readonly [number, number]
 }
 
-interface Choice<Item> {
+interface Selection<Item> {
   readonly items: readonly Item[]
   readonly omittedSeries: number
 }
@@ -49,81 +49,82 @@ interface Candidate<Item> {
 
 type Node = Pick<NodeServices, 'io' | 'brokerSettings'>
 
-export class Shortlist<Item> {
-  readonly name: keyof typeof PARTS
+export class CardinalityLimiter<Item> {
+  readonly name: keyof typeof SERIES_FRACTIONS
   readonly #node: Node
-  readonly #subjects: Subjects<Item>
-  readonly #choice: CachedScan<Choice<Item>>
+  readonly #source: ItemSource<Item>
+  readonly #selection: CachedScan<Selection<Item>>
 
-  constructor(node: Node, name: keyof typeof PARTS, subjects: Subjects<Item>) {
+  constructor(node: Node, name: keyof typeof SERIES_FRACTIONS, source: ItemSource<Item>) {
     this.name = name
     this.#node = node
-    this.#subjects = subjects
-    this.#choice = new CachedScan(
+    this.#source = source
+    this.#selection = new CachedScan(
       node.io.clock,
-      () => this.#choose(),
+      () => this.#select(),
       ({ omittedSeries }) => omittedSeries > 0,
     )
-    listsOf(node.io.telemetry.metrics).push(this)
+    limitersOf(node.io.telemetry.metrics).push(this)
   }
 
   /** The results for each item on the list, and null for each step of work in between. */
   *flatMap<T>(resultsOf: (item: Item) => Iterable<T | null>): Generator<T | null> {
-    const { items, omittedSeries } = yield* this.#choice.result()
-    for (const chosen of items) {
-      const item = omittedSeries > 0 ? this.#subjects.again(chosen) : chosen
+    const { items, omittedSeries } = yield* this.#selection.result()
+    for (const selected of items) {
+      const item = omittedSeries > 0 ? this.#source.refresh(selected) : selected
       if (item === undefined) yield null
       else yield* resultsOf(item)
     }
   }
 
   *omitted(): Samples {
-    const { omittedSeries } = yield* this.#choice.result()
+    const { omittedSeries } = yield* this.#selection.result()
     yield { labels: { list: this.name }, value: omittedSeries }
   }
 
-  *#choose(): Generator<null, Choice<Item>> {
-    const room = PARTS[this.name] * this.#node.brokerSettings().get('http.metrics.max.series')
+  *#select(): Generator<null, Selection<Item>> {
+    const capacity =
+      SERIES_FRACTIONS[this.name] * this.#node.brokerSettings().get('http.metrics.max.series')
     const items: Item[] = []
     let used = 0
-    for (const item of this.#subjects.all()) {
+    for (const item of this.#source.all()) {
       used += this.#costOf(item)
-      if (used > room) return yield* this.#rank(room)
+      if (used > capacity) return yield* this.#selectTopRanked(capacity)
       items.push(item)
       yield null
     }
     return { items, omittedSeries: 0 }
   }
 
-  *#rank(room: number): Generator<null, Choice<Item>> {
-    const subjects = this.#subjects
-    const best = new MinHeap<Candidate<Item>>(byRank)
+  *#selectTopRanked(capacity: number): Generator<null, Selection<Item>> {
+    const source = this.#source
+    const topRanked = new MinHeap<Candidate<Item>>(byRank)
     let [index, used, omittedSeries] = [0, 0, 0]
-    for (const item of subjects.all()) {
-      const [series, cost] = [subjects.seriesOf(item), this.#costOf(item)]
-      if (cost > room) omittedSeries += series
+    for (const item of source.all()) {
+      const [series, cost] = [source.seriesCountOf(item), this.#costOf(item)]
+      if (cost > capacity) omittedSeries += series
       else {
-        best.push({ item, rank: subjects.rankOf(item), index: index++, series, cost })
+        topRanked.push({ item, rank: source.rankOf(item), index: index++, series, cost })
         used += cost
       }
-      while (used > room) {
-        const least = best.pop() as Candidate<Item>
-        used -= least.cost
-        omittedSeries += least.series
+      while (used > capacity) {
+        const lowest = topRanked.pop() as Candidate<Item>
+        used -= lowest.cost
+        omittedSeries += lowest.series
       }
       yield null
     }
     const items: Item[] = []
-    for (let least = best.pop(); least !== undefined; least = best.pop()) {
-      items.push(least.item)
+    for (let lowest = topRanked.pop(); lowest !== undefined; lowest = topRanked.pop()) {
+      items.push(lowest.item)
       yield null
     }
     return { items, omittedSeries }
   }
 
   #costOf(item: Item): number {
-    const nameBytes = Buffer.byteLength(this.#subjects.namesOf(item))
-    return this.#subjects.seriesOf(item) * (1 + Math.floor(nameBytes / NAME_BYTES))
+    const labelBytes = Buffer.byteLength(this.#source.labelTextOf(item))
+    return this.#source.seriesCountOf(item) * (1 + Math.floor(labelBytes / LABEL_BYTES_PER_SERIES))
   }
 }
 
@@ -131,24 +132,24 @@ function byRank<Item>(a: Candidate<Item>, b: Candidate<Item>): number {
   return a.rank[0] - b.rank[0] || a.rank[1] - b.rank[1] || b.index - a.index
 }
 
-type Lists = Array<{ omitted(): Samples }>
+type Limiters = Array<{ omitted(): Samples }>
 
-const listsByRegistry = new WeakMap<Metrics, Lists>()
+const limitersByRegistry = new WeakMap<Metrics, Limiters>()
 
 /** Lists are made in several parts of a node. One metric tells of them all. */
-function listsOf(metrics: Metrics): Lists {
-  const known = listsByRegistry.get(metrics)
-  if (known !== undefined) return known
-  const lists: Lists = []
-  listsByRegistry.set(metrics, lists)
+function limitersOf(metrics: Metrics): Limiters {
+  const existing = limitersByRegistry.get(metrics)
+  if (existing !== undefined) return existing
+  const limiters: Limiters = []
+  limitersByRegistry.set(metrics, limiters)
   metrics.register({
     name: 'highwater_metrics_omitted_series',
     help: 'Series that this scrape leaves out, because there are more than http.metrics.max.series',
     kind: 'gauge',
     labels: ['list'],
     *collect() {
-      for (const list of lists) yield* list.omitted()
+      for (const list of limiters) yield* list.omitted()
     },
   })
-  return lists
+  return limiters
 }
