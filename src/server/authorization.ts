@@ -1,14 +1,16 @@
 /**
- * The kinds of rules with which a handler declares the rights that its API needs. A rule runs in
- * front of the handler, and only on a node with an authorizer.
+ * Building blocks for authorization rules, with which a handler declares the ACLs that its API
+ * requires. A rule runs before the handler, and only on a node with an authorizer.
  *
- * - {@link requireAcl} and {@link requireClusterAcl} refuse the whole request or pass it on.
- * - {@link serveAuthorizedItems} passes on the allowed items, and adds refusals of the others.
- * - {@link authorizeEachTopic} gives the handler a gate to ask at each use of a topic. A Fetch needs that,
- *   because its session has topics that the request does not name, and because it waits.
- * - {@link allowEveryone} needs no right.
+ * - {@link requireAcl} and {@link requireClusterAcl} allow or reject the whole request.
+ * - {@link serveAuthorizedItems} passes the authorized items to the handler, and adds errors for
+ *   the others.
+ * - {@link authorizeEachTopic} gives the handler a callback to invoke whenever it accesses a topic.
+ *   A Fetch needs that, because its session includes topics that the request does not name, and
+ *   because ACLs can change while it waits.
+ * - {@link allowEveryone} requires no ACL.
  *
- * An API that also hides parts of its response has a rule of its own.
+ * An API that also filters its response implements its own rule.
  */
 import { ZERO_UUID } from '../base/index.ts'
 import type { TopicAuthorizer } from '../leading/index.ts'
@@ -17,7 +19,10 @@ import { errorCodes } from '../protocol/index.ts'
 import { ARCHIVER_CLIENT_ID } from '../protocol/own/index.ts'
 import type { Access, Operation } from '../security/acls/index.ts'
 
-/** Set by the API's rule. Absent on a node without an authorizer. */
+/**
+ * Callbacks that return 0 or an error code for a topic name. The API's authorization rule sets
+ * them, so they are absent on a node without an authorizer.
+ */
 export interface TopicAuthorizers {
   /**
    * Authorizes the API's operation on a topic. Call it before revealing whether the topic exists.
@@ -37,12 +42,15 @@ export interface AuthorizationContext {
 
 /** The context of a rule, plus its two possible outcomes: serve the request, or refuse it. */
 export interface AuthorizationRuleContext<Request, Response> extends AuthorizationContext {
-  /** Runs the handler. If that may answer with null or in stages, return the result unread. */
+  /**
+   * Runs the handler. If the handler can return null (acks=0) or is pipelined, the rule must return
+   * the result as it is, without inspecting it.
+   */
   readonly serve: (
     request: Request,
     topicAuthorizers?: TopicAuthorizers,
   ) => Response | Promise<Response>
-  /** The API's refusal, with the standard message of the code. */
+  /** Builds the API's error response, with the default message for the error code. */
   readonly refuse: (request: Request, errorCode: number) => Response
 }
 
@@ -74,7 +82,10 @@ export function requireClusterAcl<Request, Response>(
   return requireAcl((access) => access.check(operation, 'CLUSTER'))
 }
 
-/** For a handler that passes `context.authorizeTopic` to `findPartition`. */
+/**
+ * A rule for a handler that authorizes each topic itself, by passing `context.authorizeTopic` to
+ * `findPartition`.
+ */
 export function authorizeEachTopic<Request, Response>(
   createAuthorizer: (
     authContext: AuthorizationContext,
@@ -85,7 +96,10 @@ export function authorizeEachTopic<Request, Response>(
     authContext.serve(request, { authorizeTopic: createAuthorizer(authContext, request) })
 }
 
-/** Caches the authorizer's decision for each topic, until the ACLs change. */
+/**
+ * Returns a callback that authorizes `operation` on a topic. It caches the decision for each topic
+ * until the ACLs change.
+ */
 export function topicAuthorizerFor(
   { access, image }: AuthorizationContext,
   operation: Operation,
@@ -110,8 +124,9 @@ type ArrayFieldName<Message> = {
 }[keyof Message]
 
 /**
- * For an API that answers each item of a list on its own. The handler gets only the allowed items,
- * and does not run if there are none. The refusals follow its results.
+ * For an API with one result per item of an array. The handler gets only the authorized items, and
+ * does not run if there are none. The errors for the unauthorized items are appended to its
+ * results.
  *
  * @param items the list in the request
  * @param results the list in the response
@@ -137,7 +152,7 @@ export async function serveAuthorizedItems<Request, Response, Items extends keyo
   return { ...response, [results]: [...resultsOf(response), ...refused.flat()] }
 }
 
-/** Splits a request's items into the allowed ones, and the results for the others. */
+/** Splits a request's items into the authorized ones, and error results for the others. */
 export function splitByAuthorization<Item, Refused>(
   items: readonly Item[],
   check: (item: Item) => number,
@@ -154,8 +169,9 @@ export function splitByAuthorization<Item, Refused>(
 }
 
 /**
- * The archiver of a backup needs no ACLs on topics: whoever has CLUSTER_ACTION can read them all as
- * a follower. Under any other client id the topics' ACLs apply, as in Kafka.
+ * True for the backup archiver, the broker component that copies the logs to the backup storage. It
+ * needs no topic ACLs, because a principal with CLUSTER_ACTION can read all topics as a follower
+ * anyway. With any other client id the topic ACLs apply, as in Kafka.
  */
 export function isBackupArchiver({ clientId, access }: AuthorizationContext): boolean {
   return ARCHIVER_CLIENT_ID.test(clientId) && access.has('CLUSTER_ACTION', 'CLUSTER')
@@ -175,7 +191,7 @@ export function authorizeTransactionWrite(
   return access.check('WRITE', 'TRANSACTIONAL_ID', transactionalId)
 }
 
-/** The right on the cluster covers every topic. */
+/** CREATE on the cluster allows the creation of any topic. */
 export function authorizeTopicCreation(access: Access, name: string): number {
   return access.has('CREATE', 'CLUSTER') ? 0 : access.check('CREATE', 'TOPIC', name)
 }
@@ -186,7 +202,7 @@ export interface TopicNameOrId {
   readonly topicId?: string | undefined
 }
 
-/** Undefined for an unknown id. */
+/** Returns the topic's name, or undefined for an unknown topic id. */
 export function resolveTopicName(
   { image }: AuthorizationContext,
   { name, topicId = ZERO_UUID }: TopicNameOrId,
@@ -194,7 +210,10 @@ export function resolveTopicName(
   return topicId === ZERO_UUID ? (name ?? '') : image().topics.byId(topicId)?.name
 }
 
-/** Refuses an unknown id too, because the topic might appear before the handler looks it up. */
+/**
+ * Returns 0 or the error code. An unknown topic id is rejected too, because the topic might be
+ * created before the handler looks it up, and would then bypass authorization.
+ */
 export function authorizeNamedTopic(
   authContext: AuthorizationContext,
   operation: Operation,

@@ -6,7 +6,10 @@ function toBitField(allowed: readonly Operation[]): number {
   return allowed.reduce((bits, operation) => bits | (1 << operations[operation]), 0)
 }
 
-/** What handlers report. With an authorizer, the API's rule replaces these values. */
+/**
+ * Handlers report all operations as allowed. If there is an authorizer, the handler's authorization
+ * rule then replaces these values.
+ */
 export const ALL_TOPIC_OPERATIONS = toBitField(operationsOf.TOPIC)
 export const ALL_CLUSTER_OPERATIONS = toBitField(operationsOf.CLUSTER)
 
@@ -18,7 +21,10 @@ export function authorizedOperationsOn(
   return toBitField(operationsOf[type].filter((operation) => access.has(operation, type, name)))
 }
 
-/** Corrects the cluster's operations, if the response has them. Without DESCRIBE there are none. */
+/**
+ * Replaces `clusterAuthorizedOperations`, if the response has that field, with what the ACLs allow.
+ * A caller without DESCRIBE on the cluster is shown no operations.
+ */
 export function withClusterOperations<
   R extends { readonly clusterAuthorizedOperations?: number | undefined },
 >(access: Access, response: R): R {

@@ -1,4 +1,7 @@
-/** What a broker does with AlterConfigs and IncrementalAlterConfigs, before and after the controller. */
+/**
+ * Broker-side handling of AlterConfigs and IncrementalAlterConfigs: validation before the request
+ * is forwarded to the controller, and warnings that are added to the response.
+ */
 import { definitionOf, errorFields, withChanges } from '../controller/index.ts'
 import {
   configResourceTypes,
@@ -26,12 +29,13 @@ interface Resource {
 type Response = Awaited<ReturnType<ConfigChange<Resource>['forwardToController']>>
 
 /**
- * The protocol allows a message beside the error code 0, but Sarama before 1.46.3 takes any message
- * for a failure. Of those releases only 1.46.2 sends a flexible version; this is its default id.
+ * The protocol allows an error message with error code NONE, but Sarama before 1.46.3 treats any
+ * message as a failure. Older Sarama releases are excluded by their non-flexible API versions,
+ * except for 1.46.2, which we detect by its default `client.id`.
  */
 const SARAMA_CLIENT_ID = 'sarama'
 
-/** Whether the client can be told in a successful response that a key has no effect. */
+/** True if the client tolerates a warning in the error message of a successful response. */
 export function acceptsWarnings(
   { apiVersion, clientId }: RequestContext,
   flexibleSince: number,
@@ -39,7 +43,7 @@ export function acceptsWarnings(
   return apiVersion >= flexibleSince && clientId !== SARAMA_CLIENT_ID
 }
 
-/** Refuses changes for other brokers, and forwards the rest to the controller. */
+/** Rejects resources that name another broker, and forwards the others to the controller. */
 export async function changeConfigs<R extends Resource>(
   services: NodeServices,
   request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
@@ -68,8 +72,8 @@ export async function changeConfigs<R extends Resource>(
 }
 
 /**
- * Returns a warning about keys that will have no effect, or null. The broker writes it, because the
- * controller may be Apache Kafka's.
+ * Returns a warning about keys that will have no effect, or null. The broker generates the warning,
+ * because the controller may be an Apache Kafka controller.
  */
 function warningFor<R extends Resource>(
   services: NodeServices,
@@ -96,7 +100,7 @@ function warningFor<R extends Resource>(
   const conflictsAfter = conflictingConfigs(services, resource, withChanges(current, changes))
   return joinWarnings(
     ineffectiveConfigsWarning(values, whyIneffective),
-    // The change of one key may also hinder the value of another.
+    // Changing one key may also disable another key, so include conflicts that are new.
     conflictingConfigsWarning(
       conflictsAfter,
       (key) => changes.has(key) || !conflictsBefore.has(key),
@@ -104,7 +108,11 @@ function warningFor<R extends Resource>(
   )
 }
 
-/** What would be hindered if the topic or the broker had these values of its own. */
+/**
+ * Returns the keys that other settings would keep from taking effect if `values` were the
+ * resource's overrides, each with the reason. An example is a retention size below the segment
+ * size.
+ */
 function conflictingConfigs(
   services: NodeServices,
   { resourceType, resourceName }: Resource,

@@ -18,7 +18,10 @@ interface ConfigResource {
 const POLL_INTERVAL_MS = 10
 const WAIT_MS_MAX = 10_000
 
-/** Wraps `change`: validates the paths before it, and waits for the controller after it. */
+/**
+ * Wraps `change`, so that it validates the paths before forwarding, and afterwards waits until the
+ * controller knows of the cordon.
+ */
 export function withCordonValidation<R extends ConfigResource>(
   services: NodeServices,
   change: ConfigChange<R>,
@@ -43,7 +46,8 @@ export function withCordonValidation<R extends ConfigResource>(
     const value = changes && !('code' in changes) ? changes.get(CORDONED_LOG_DIRS) : undefined
     if (value === undefined) return change.forwardToController(resources, validateOnly)
 
-    // AlterConfigs repeats the stored value, whatever it is.
+    // Non-incremental AlterConfigs resends unchanged values, so validate the value only if it has
+    // changed.
     const isChanged = value !== null && value !== current.get(CORDONED_LOG_DIRS)
     const problem = isChanged ? validateCordonedDirs(cordon, value) : null
     if (problem !== null) {
@@ -69,6 +73,10 @@ function validateCordonedDirs(cordon: Cordon, value: string): string | null {
   return problem && `Cannot set ${CORDONED_LOG_DIRS}: ${problem}`
 }
 
+/**
+ * Polls until this broker has applied `value` and its registration shows the cordon. Returns false
+ * on timeout.
+ */
 async function waitForController(
   services: NodeServices,
   cordon: Cordon,

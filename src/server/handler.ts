@@ -1,3 +1,7 @@
+/**
+ * The contract between the dispatcher and the API handlers, and `defineHandler`, which puts
+ * authorization in front of a handler.
+ */
 import type { VisitorHandler } from '../http/index.ts'
 import type { TurnSource } from '../io/index.ts'
 import { errorMessage } from '../protocol/index.ts'
@@ -17,24 +21,35 @@ export interface RequestOrigin {
   readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onDisconnect: (handler: () => void) => () => void
-  /** Tells the connection who has sent the request. Throws WireError if it serves only nodes. */
+  /**
+   * Tells the connection whether a client or a node sent the request. Throws WireError for a client
+   * on a connection that was accepted beyond the connection limit, which only nodes may exceed.
+   */
   readonly identifyCaller: (caller: CallerKind) => void
-  /** Lets a long request yield to the event loop; see Yielder. */
+  /** The scheduler through which a long-running request yields to the event loop. */
   readonly turns: TurnSource
   /** Accounts for the response's large buffers. */
   readonly memory: ResponseMemory
-  /** The delays that quotas impose on the connection. Null until a required login is done. */
+  /**
+   * The connection's quota throttling. Null until SASL authentication, if required, has completed.
+   */
   readonly throttle: Throttle | null
   /** Logs requests that are rejected because the client is too old or too new. */
   readonly unsupportedLog: UnsupportedRequestLog
-  /** The dispatcher reports refused writes there. A handler does so only if it sends no response. */
+  /**
+   * Records rejected writes for diagnostics. The dispatcher does that for every error response, so
+   * a handler needs it only if it sends no response (acks=0).
+   */
   readonly refusedWrites: RefusedWrites
+  /** Keeps pipelined requests in order. */
   readonly order: RequestOrder
-  /** The node's HTTP routes, if the connection acts for the user of a console. */
+  /**
+   * The node's HTTP routes. Set only if the web console uses the connection to impersonate a user.
+   */
   readonly routes?: VisitorHandler | undefined
 }
 
-/** What a handler may know of the request besides its body. */
+/** The request's header fields, connection, quota limits and topic authorizers. */
 export interface RequestContext extends RequestOrigin, TopicAuthorizers {
   readonly apiVersion: number
   /** Empty when the client gave none. */
@@ -54,9 +69,10 @@ export interface HandlerOptions<Services, Request> {
    */
   readonly canRecycleFrame?: boolean
   /**
-   * Estimates how many elements the response will have: see `response-sizes.ts`. The dispatcher
-   * reserves that much memory before it lets the handler build a large response. By default it
-   * assumes as many elements as the request has. An append reserves memory only for its frame.
+   * Estimates the number of array elements in the response: see `response-sizes.ts`. The dispatcher
+   * reserves memory for them before it lets the handler build a large response. The default is the
+   * number of elements in the request. A request that appends records reserves memory only for its
+   * frame.
    */
   readonly estimateResponseElements?: (
     services: Services,
@@ -64,7 +80,7 @@ export interface HandlerOptions<Services, Request> {
     apiVersion: number,
   ) => number
   /**
-   * How long the request may wait, for APIs in which the client chooses that time. The listener
+   * The maximum wait of a long poll, for APIs in which the client chooses that time. The listener
    * disconnects a client whose long poll holds memory that others are waiting for.
    */
   readonly longPollMaxWaitMs?: (request: Request) => number
@@ -76,8 +92,9 @@ export interface HandlerOptions<Services, Request> {
 }
 
 /**
- * Answers one request; returns null if no response is due (acks=0). Report a refusal as an error
- * code in the response. Throw only if no response is possible: that closes the connection.
+ * Handles one request, and returns the response, or null if there is none (acks=0). Report failures
+ * as error codes in the response. Throw only if no response is possible, because that closes the
+ * connection.
  */
 type HandleFunction<Services, Request, Response> = (
   services: Services,
@@ -88,7 +105,7 @@ type HandleFunction<Services, Request, Response> = (
 export type HandlerResult<Response> = Response | null | Promise<Response | null>
 
 interface HandlerSpec<Services, Request, Response> extends HandlerOptions<Services, Request> {
-  /** The API's authorization rule. `authorization.ts` has the kinds of rules. */
+  /** The API's authorization rule, usually built with the helpers in `authorization.ts`. */
   readonly authorize: AuthorizationRule<Request, Response>
   readonly handle: HandleFunction<Services, Request, Response>
 }

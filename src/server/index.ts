@@ -1,3 +1,4 @@
+/** The Kafka protocol server: listeners, admission control, API handlers and metrics. */
 export { registerBackupMetrics } from './metrics/backup-metrics.ts'
 export { registerBrokerMetrics } from './metrics/broker-metrics.ts'
 export { registerExporterMetrics } from './metrics/exporter/index.ts'

@@ -1,3 +1,7 @@
+/**
+ * The network server of a node, like SocketServer in Apache Kafka: opens and closes the listeners,
+ * and connects them to the API handlers.
+ */
 import { planListeners } from '../metadata/index.ts'
 import { Admission } from './admission/admission.ts'
 import { Dispatcher } from './connections/dispatch.ts'
@@ -34,7 +38,7 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
 export interface OpenEndpoint {
   /** Bound ports by listener name. */
   readonly ports: ReadonlyMap<string, number>
-  /** Names of the listeners to which only this machine can connect. */
+  /** The names of the listeners that accept connections only from this machine. */
   readonly localListenerNames: ReadonlySet<string>
   /**
    * Stops starting requests that append records. Resolves when those in flight have their
@@ -62,8 +66,8 @@ function requestMemoryBytesMax(node: NodeServices): number {
 }
 
 /**
- * What a connection may hold outside the memory budget: its own objects and the first 16 KiB of a
- * frame.
+ * The memory that a connection may use outside the memory budget: its own objects and the first 16
+ * KiB of a frame.
  */
 const CONNECTION_BYTES = 32 * 1024
 /** What OpenSSL and Node add for a TLS connection. */
@@ -89,7 +93,7 @@ function limitsOf(
   const isInterBroker = planListeners(node.brokerSettings()).plan.interBrokerName === address.name
   return {
     frameBytesMax: node.settings.requestBytesMax,
-    // The cluster may change these while the node runs.
+    // Getters, because dynamic broker configs can change these limits at runtime.
     get connectionsMax() {
       return connectionsMax(node, address)
     },
@@ -158,7 +162,7 @@ export class KafkaServer {
       kind: 'gauge',
       labels: ['listener'],
       collect: () =>
-        // A console's private port has the name of another listener.
+        // Sum by name, because the web console's internal port reuses the name of another listener.
         Array.from(
           Map.groupBy(this.#listeners, ({ name }) => name),
           ([listener, sameName]) => ({
@@ -170,9 +174,10 @@ export class KafkaServer {
   }
 
   /**
-   * Binds the listeners of an endpoint. Rejects with NetworkError, with none left open.
+   * Binds the listeners of an endpoint. If one fails, closes the others and rejects with
+   * NetworkError.
    *
-   * @param waits if true, requests wait until {@link serve} is called
+   * @param deferUntilServing if true, requests are queued until {@link serve} is called
    */
   async open<Services extends NodeServices>(
     endpoint: Endpoint<Services>,
@@ -253,7 +258,8 @@ export class KafkaServer {
             onDisconnect,
             memory: request.memory,
             order: request,
-            // Otherwise all logins would share the quota of the user ANONYMOUS.
+            // No throttling before authentication, or all authenticating clients would share the
+            // quota of the user ANONYMOUS.
             throttle: client.isLoggingIn ? null : client.throttle,
             unsupportedLog,
             refusedWrites: this.refusedWrites,

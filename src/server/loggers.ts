@@ -1,6 +1,7 @@
 /**
  * The configuration resource BROKER_LOGGER (KIP-412; RuntimeLoggerManager in Apache Kafka). Each
- * node answers for itself. A change is not stored, and lasts until the node stops.
+ * node handles requests for its own loggers. A change is not persisted, and lasts until the node
+ * restarts.
  */
 import { present } from '../base/index.ts'
 import { errorFields } from '../controller/index.ts'
@@ -29,7 +30,7 @@ const ACCEPTED = { code: errorCodes.NONE, message: null }
 const SET = 0
 const DELETE = 1
 
-/** @param names null: all loggers */
+/** @param names the loggers to describe, or null for all */
 export function describeLoggers(
   { io }: NodeServices,
   names: readonly string[] | null,
@@ -44,7 +45,10 @@ export function describeLoggers(
   })
 }
 
-/** Performs the request's changes of loggers here, and leaves its other resources to `alterRest`. */
+/**
+ * Applies the request's BROKER_LOGGER changes on this node, and passes its other resources to
+ * `alterOtherResources`.
+ */
 export async function alterWithLoggers(
   services: NodeServices,
   request: Request,
@@ -118,8 +122,8 @@ function apply({ io }: NodeServices, changes: readonly Change[], principal: stri
   const message = `${JSON.stringify(principal)} sets the log level of ${descriptions.join(', ')}`
   const logChange = (): void =>
     io.telemetry.log('warn', 'config.log_levels', message, { principal })
-  // Log the change if either the old or the new level allows it, so that the log shows why it went
-  // quiet.
+  // Log the change if either the old or the new level allows it, so that the log explains why later
+  // messages are missing.
   const isLoggedBefore = logLevels.writes('warn', 'config')
   if (isLoggedBefore) logChange()
   for (const { name, configOperation, value } of changes) {

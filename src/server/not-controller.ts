@@ -1,8 +1,8 @@
 import { errorCodes } from '../protocol/index.ts'
 
 /**
- * Whether a controller's response says NOT_CONTROLLER, for the whole request or for one of its
- * topics or resources.
+ * True if a controller's response has the error code NOT_CONTROLLER, at the top level or for any
+ * nested topic or resource.
  */
 export function hasNotControllerError(response: unknown): boolean {
   if (typeof response !== 'object' || response === null || Buffer.isBuffer(response)) return false

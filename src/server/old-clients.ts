@@ -1,4 +1,4 @@
-/** Replaces error codes that a request's version does not know yet. */
+/** Downgrades error codes that the request's API version does not support. */
 import { errorCodes } from '../protocol/index.ts'
 
 /** @param minVersion the first version of the API that knows PRODUCER_FENCED (KIP-588) */

@@ -1,4 +1,8 @@
-/** The part of a Produce request that only transactional producers need. */
+/**
+ * Transaction verification for Produce (KIP-890): before a transactional batch is appended, the
+ * leader checks with the transaction coordinator that the partition is part of the producer's
+ * transaction.
+ */
 import type { TransactionalProducer } from '../coordinators/transactions/index.ts'
 import { Yielder } from '../io/index.ts'
 import { findPartition, RETRIABLE_VERIFICATION_ERRORS } from '../leading/index.ts'
@@ -12,10 +16,13 @@ import type { RequestContext } from './handler.ts'
 import type { Broker } from './services.ts'
 import { downgradeTransactionAbortable } from './old-clients.ts'
 
-/** From this version on, the leader adds the partition to the transaction (TV2). */
+/**
+ * From this version on, the leader adds the partition to the transaction itself (transaction
+ * version 2, TV2).
+ */
 const ADDS_PARTITIONS_SINCE = 12
 
-/** Returns null if a transactional batch may be appended now, otherwise the refusal. */
+/** Returns null if a transactional batch may be appended now, otherwise the error. */
 export type TransactionCheck = (
   partition: Partition,
   header: BatchHeader,
@@ -71,9 +78,10 @@ export async function verifyProduce(
 }
 
 /**
- * Producers do not expect a coordinator's errors from a leader. All of them retry after
- * NOT_ENOUGH_REPLICAS, without asking for metadata. Only those of TV2 know CONCURRENT_TRANSACTIONS
- * here (ReplicaManager.handleProduceAppend in Apache Kafka).
+ * Maps a verification error to a Produce error, because producers do not expect coordinator errors
+ * from a partition leader. All producers retry after NOT_ENOUGH_REPLICAS, without refreshing their
+ * metadata. Only TV2 producers handle CONCURRENT_TRANSACTIONS in a Produce response
+ * (ReplicaManager.handleProduceAppend in Apache Kafka).
  */
 function toProduceError(verificationError: number, apiVersion: number): number {
   if (!RETRIABLE_VERIFICATION_ERRORS.has(verificationError))
@@ -83,7 +91,10 @@ function toProduceError(verificationError: number, apiVersion: number): number {
   return isUnderstood ? verificationError : errorCodes.NOT_ENOUGH_REPLICAS
 }
 
-/** With TV2 each transaction starts at sequence 0, so even an unknown producer's gap shows. */
+/**
+ * With TV2 each transaction starts at sequence 0, so a sequence gap can be detected even if the log
+ * has no state for the producer.
+ */
 const checkFirstSequence: TransactionCheck = ({ log }, { producerId, baseSequence }) => {
   if (baseSequence === 0 || log.producer(producerId) !== null) return null
   const message = `Cannot append the first batch of producer ${producerId}: found sequence ${baseSequence}, need 0`

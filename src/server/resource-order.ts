@@ -1,6 +1,6 @@
 /**
- * Apache Kafka answers changes of configuration in the order of the request (ConfigAdminManager),
- * so a client may match them by position.
+ * Orders the results of AlterConfigs and IncrementalAlterConfigs. Apache Kafka returns them in
+ * request order (ConfigAdminManager), so a client may match them by position.
  */
 
 interface Resource {

@@ -1,7 +1,7 @@
 /**
- * Estimates of response sizes, for the `responseElements` of handlers. An element is a partition, a
- * group or another item of a list in the response. An estimate may be rough, but must grow as the
- * response does.
+ * Estimates of response sizes, from which the dispatcher reserves memory before it runs a handler
+ * (`estimateResponseElements`). An element is a partition, a group or another item of a list in the
+ * response. An estimate may be rough, but must grow as the response does.
  */
 import {
   groupSummary,
@@ -11,16 +11,19 @@ import {
 import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import type { Broker } from './services.ts'
 
-/** The settings of one topic, with their synonyms. */
+/** The elements for the configs of one topic, including their synonyms. */
 export const TOPIC_CONFIG_ELEMENTS = 60
-/** A described member, with its subscription and its assignment. */
+/** The elements for one group member, including its subscription and its assignment. */
 const MEMBER_ELEMENTS = 10
 /**
  * The estimate while a coordinator is still loading. Requests wait for the load, and then all build
  * their responses at once.
  */
 const LOADING_ELEMENTS = 10_000
-/** Looking up more groups would cost as much as describing them. */
+/**
+ * Only this many groups are sampled, because looking up all of them would cost as much as
+ * describing them.
+ */
 const GROUP_SAMPLE_SIZE = 100
 
 /**
@@ -83,7 +86,7 @@ export function sumOf<Item>(items: Iterable<Item>, countOf: (item: Item) => numb
   return sum
 }
 
-/** Assumes that the groups beyond the sample are like those in it. */
+/** Sums `countOf` over a sample of the groups, and extrapolates to all of them. */
 function sumOverGroups(groupIds: readonly string[], countOf: (groupId: string) => number): number {
   const sample = groupIds.slice(0, GROUP_SAMPLE_SIZE)
   return Math.ceil((sumOf(sample, countOf) * groupIds.length) / Math.max(1, sample.length))

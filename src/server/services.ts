@@ -1,3 +1,4 @@
+/** The interfaces through which API handlers reach the rest of the node. */
 import type { BufferPool } from '../base/index.ts'
 import type { ClusterController, RequestInfo } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
@@ -25,7 +26,10 @@ import type { QuotaManager } from '../security/quotas/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 
-/** The broker configuration that the server reads by itself; Kafka's keys are named beside each. */
+/**
+ * The broker configs that the network server reads directly. Each comment gives the Kafka config
+ * key.
+ */
 export interface ServerSettings {
   /** `auto.create.topics.enable` */
   readonly autoCreateTopics: boolean
@@ -58,22 +62,24 @@ export interface ListenerAddress {
 
 /** The log dirs of this broker that take no new replicas (KIP-1066). */
 export interface Cordon {
-  /** What is wrong with `cordoned.log.dirs` in these settings, or null. */
+  /**
+   * Returns an error message if `cordoned.log.dirs` in these settings is invalid, otherwise null.
+   */
   validate(settings: BrokerSettings): string | null
-  /** True if the broker's registration shows the present cordon. */
+  /** True if the broker's registration at the controller lists the currently cordoned log dirs. */
   readonly isKnownToController: boolean
 }
 
 /** The services that handlers can use on every node, whatever its roles. */
 export interface NodeServices {
   readonly io: Io
-  /** Memory for large frames and for what is read from logs. */
+  /** A pool of buffers for large request frames and for log reads. */
   readonly buffers: BufferPool
   readonly nodeId: number
   readonly clusterId: string
   /** The current broker configuration, by Kafka's keys. */
   brokerSettings(): BrokerSettings
-  /** The current values. */
+  /** The current values of the configs that the network server uses. */
   readonly settings: ServerSettings
   /** The newest committed metadata. Take it once per request. */
   image(): MetadataImage
@@ -82,7 +88,10 @@ export interface NodeServices {
   readonly quotas: QuotaManager
   readonly controller: ClusterController
   readonly quorum: Quorum
-  /** On a secured broker: why it would refuse these dynamic values (null removes), or null. */
+  /**
+   * Only on a broker with TLS or SASL. Validates changes of dynamic configs, in which null deletes
+   * a key. Resolves with an error message, or with null if they are valid.
+   */
   readonly checkSecurity?:
     | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
     | null
@@ -110,7 +119,7 @@ export interface QuorumAdmin {
   ): Promise<Draft<typeof RemoveRaftVoterResponse>>
 }
 
-/** For requests that come in on a broker's listeners. */
+/** The services for requests that arrive on a broker listener. */
 export interface Broker extends NodeServices {
   readonly quorumAdmin: QuorumAdmin
   readonly logs: LogManager
@@ -129,19 +138,21 @@ export interface Broker extends NodeServices {
   readonly transactionVerifier: Verifier
   readonly markerWriter: MarkerWriter
   readonly shares: ShareLeader
-  /** Calls the share coordinator on whichever broker it is. */
+  /** The client of the share coordinator, which may run on any broker. */
   readonly shareStates: ShareStateCalls
   /**
    * True if our connection to the broker has just broken. Clients are not sent there, even if the
    * metadata still lists it as alive.
    */
   isUnreachable(brokerId: number): boolean
-  /** True for a broker that was fenced a moment ago: clients still find it among the brokers. */
+  /**
+   * True for a broker that was fenced a moment ago. Metadata responses still list such a broker.
+   */
   wasRecentlyFenced(brokerId: number): boolean
 }
 
 /**
- * For requests that come in on a controller's listeners. Its `controller` is the one of this node,
- * active or not.
+ * The services for requests that arrive on a controller listener. There, `controller` is this
+ * node's own controller, whether it is active or a standby.
  */
 export type ControllerServices = NodeServices

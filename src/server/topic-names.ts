@@ -1,3 +1,4 @@
+/** Helpers for the topic names and partitions in requests. */
 import { COORDINATOR_TOPICS } from '../metadata/index.ts'
 
 /** Topics that the cluster itself writes; clients may read them. */
@@ -8,8 +9,9 @@ export function isInternalTopic(name: string): boolean {
 }
 
 /**
- * The partitions that a request has named so far. It avoids keys such as `name/index`: V8 hashes a
- * very long string by its length alone, so it would copy each key and compare it with all others.
+ * A set of topic partitions, for detecting duplicates in a request. It avoids string keys such as
+ * `name/index`: V8 hashes a very long string by its length alone, so all keys with a very long
+ * topic name would collide, and each would be copied and compared with all others.
  */
 export class TopicPartitionSet {
   readonly #byTopic = new Map<string, Set<number>>()

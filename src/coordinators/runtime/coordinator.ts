@@ -32,7 +32,7 @@ export type AnyCoordinator = Pick<
   Coordinator<Step>,
   | 'topic'
   | 'partitionFor'
-  | 'isInDoubt'
+  | 'isLeadershipUnconfirmed'
   | 'onElected'
   | 'onResigned'
   | 'onTopicsDeleted'

@@ -204,7 +204,7 @@ export class ShareLeader {
   ): Promise<SharePartitionResponse[]> {
     const answers = named.map(async (one) => {
       const refused = await this.#acknowledgeOne(session, one, isRenewAck, caller)
-      return { ...one, unacknowledged: refused ?? undefined }
+      return { ...one, acknowledgeError: refused ?? undefined }
     })
     if (shareSessionEpoch === CLOSING_EPOCH) this.#sessions.end(session)
     return Promise.all(answers)

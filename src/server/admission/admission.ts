@@ -1,4 +1,7 @@
-/** What all connections of a node compete for. README.md has the rules. */
+/**
+ * Admission control: the memory budget and the event loop time that all connections of a node
+ * share. README.md describes the policy.
+ */
 import { Turns } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { MemoryBudget } from './memory-budget.ts'
@@ -6,25 +9,32 @@ import type { PoolName } from './memory-budget.ts'
 import { BulkReadPermits } from './bulk-reads.ts'
 import { SharedResponses } from './shared-responses.ts'
 
-/** The memory for shared responses on top of the budget, as a fraction of it. */
+/**
+ * The size of the cache of coalesced responses, as a fraction of the budget and in addition to it.
+ */
 const SHARED_RESPONSES_FRACTION = 1 / 16
 
 /**
- * - `cluster`: connections to a controller's listener, with votes and heartbeats
- * - `replication`: followers, whose fetches free the memory of Produce requests
- * - `light`: clients that have one small request at a time
- * - `medium`: the same if that has room for dozens of partitions, or for a compressed megabyte
- * - `tailing`: the same if that is a Fetch, as from consumers that follow the end of a log
+ * The scheduling class of a connection.
+ *
+ * - `cluster`: connections to a controller listener, which carry votes and heartbeats
+ * - `replication`: followers, whose fetches complete pending Produce requests and so free memory
+ * - `light`: clients with one small request in flight at a time
+ * - `medium`: like `light`, but the request is large enough to hold dozens of partitions, or
+ *   records that decompress to a megabyte
+ * - `tailing`: like `light` or `medium`, but the request is a Fetch, as from a caught-up consumer
  * - `heavy`: all other clients
  */
 export type TrafficClass = 'cluster' | 'replication' | 'light' | 'medium' | 'tailing' | 'heavy'
 
 /**
- * Who has sent a request.
+ * The kind of sender of a request.
  *
- * - `node`: says that it is a node, and has CLUSTER_ACTION if there is an authorizer. Without one,
- *   anybody can say so. It is exempt from quotas, as in Kafka, but waits like a client.
- * - `follower`: a node that also names the epoch of its registration. No client is told that.
+ * - `node`: claims to be a broker or controller, and has CLUSTER_ACTION if there is an authorizer.
+ *   Without an authorizer any client can make that claim. A `node` is exempt from quotas, as in
+ *   Kafka, but is scheduled like a client.
+ * - `follower`: a node that also sends its current broker epoch, which is never disclosed to
+ *   clients.
  */
 export type CallerKind = 'client' | 'node' | 'follower'
 
@@ -33,7 +43,10 @@ export class Admission {
   readonly saturation: SaturationTracker
   readonly bulkReads: BulkReadPermits
   readonly sharedResponses: SharedResponses
-  /** Each class has its own time in every turn of the event loop, so none queues behind another. */
+  /**
+   * One scheduler per traffic class. Each has its own time slice in every event loop iteration, so
+   * no class queues behind another.
+   */
   readonly turns: Readonly<Record<TrafficClass, Turns>>
 
   constructor(clock: Clock, memoryBytesMax: number) {
@@ -56,7 +69,7 @@ export class Admission {
 
 const WINDOW_SECONDS = 60
 
-/** The event loop, room for new connections, or a pool of memory. */
+/** What can be saturated: the event loop, the connection limit, or a memory pool. */
 export type SaturableResource = 'cpu' | 'connections' | `memory-${PoolName}`
 
 /** Tracks which resources were saturated in the last minute. */
@@ -73,7 +86,10 @@ class SaturationTracker {
     )
   }
 
-  /** A request waits for the resource now, or a connection is refused for lack of it. */
+  /**
+   * Marks the resource as saturated in the current second. Called when a request waits for the
+   * resource, or a connection is rejected for lack of it.
+   */
   record(resource: SaturableResource): void {
     const seconds = this.#saturatedSeconds.get(resource) as number[]
     const second = this.#currentSecond

@@ -1,7 +1,7 @@
 /**
- * A connection normally reads only a few bytes from its socket beyond the requests that have
- * reserved memory. That would cost a pipelining producer one system call for each batch, so a few
- * connections at a time get a permit to read in bulk.
+ * Permits for large socket reads. To stay within the memory budget, a connection normally reads
+ * only a little beyond the requests that have reserved memory. That costs a pipelining producer one
+ * system call per batch, so a few connections at a time get a permit to read in bulk.
  */
 import type { MemoryBudget } from './memory-budget.ts'
 

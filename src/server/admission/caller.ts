@@ -1,4 +1,6 @@
-/** Tells the requests of nodes from those of clients, which may arrive on the same listener. */
+/**
+ * Distinguishes inter-broker requests from client requests, which may arrive on the same listener.
+ */
 import { FetchRequest, WriteTxnMarkersRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { fetchingReplica } from '../fetch/request.ts'
@@ -6,10 +8,18 @@ import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 import type { CallerKind } from './admission.ts'
 
-/** Repair fetches and automatic topic creation look like a client's, except for the client id. */
+/**
+ * The client ids of brokers. Some of their requests, such as fetches that repair a corrupt replica
+ * and automatic topic creation, differ from a client's only in the client id.
+ */
 const BROKER_CLIENT_ID =
   /^broker-\d+($|-(backup|dead-letters|fetcher|histories|lag|reminders|share-|transactions))/
 
+/**
+ * Returns `follower` for a Fetch that has the sender's current broker epoch, `node` for any other
+ * inter-broker request, and otherwise `client`. With an authorizer, a sender without CLUSTER_ACTION
+ * is always a `client`.
+ */
 export function classifyCaller(
   services: NodeServices,
   apiKey: number,

@@ -1,7 +1,7 @@
 /**
  * Bounds the memory of all requests and responses of a node. A request takes a {@link Reservation}
- * before it allocates. It reserves all that it needs at once, so that it never holds one part while
- * it waits for the rest.
+ * before it allocates. It reserves all the memory that it needs in one step, which rules out
+ * hold-and-wait deadlocks.
  *
  * Each kind of work has its own pool, so that it never queues behind another kind. Half of the
  * budget is divided into a guaranteed share for each pool. The pools borrow the other half, first
@@ -15,7 +15,7 @@ const GUARANTEED_FRACTIONS = {
   produce: 1 / 8,
   /** Records for consumers, until they are sent. */
   fetch: 1 / 8,
-  /** Frames and batches so large that a few would fill one of the other pools. */
+  /** Frames and batches so large that a few of them would exhaust one of the other pools. */
   large: 1 / 16,
   /** Other requests of clients, until they are answered. */
   requests: 1 / 16,
@@ -24,12 +24,14 @@ const GUARANTEED_FRACTIONS = {
    * are sent.
    */
   lists: 1 / 32,
-  /** Other long responses without records, until they are sent. */
+  /** Other large responses without records, until they are sent. */
   responses: 1 / 32,
-  /** Requests of nodes, while they arrive. */
+  /** Requests from other nodes, while their frames are being received. */
   nodes: 1 / 16,
 } as const
+/** The fraction of the budget from which all pools borrow. */
 const SHARED_FRACTION = 1 / 2
+/** A frame or batch larger than this fraction of the budget uses the `large` pool. */
 const LARGE_THRESHOLD_FRACTION = 1 / 32
 
 export type PoolName = keyof typeof GUARANTEED_FRACTIONS
@@ -54,7 +56,7 @@ export class MemoryBudget {
     return this.pools.reduce((sum, { usedBytes }) => sum + usedBytes, 0)
   }
 
-  /** The pool for one frame or batch of this size. */
+  /** Returns the named pool, or the `large` pool if `sizeBytes` is above its threshold. */
   pool(name: PoolName, sizeBytes = 0): MemoryPool {
     const isLarge = name !== 'nodes' && sizeBytes > this.sizeBytesMax * LARGE_THRESHOLD_FRACTION
     return this.#byName.get(isLarge ? 'large' : name) as MemoryPool
@@ -63,7 +65,7 @@ export class MemoryBudget {
 
 /** The half of the budget that the pools borrow from. */
 interface SharedPool {
-  /** Negative if a pool has taken more than there was. */
+  /** Negative if the pools have borrowed more than the shared pool holds. */
   freeBytes: number
   readonly pools: readonly MemoryPool[]
 }
@@ -90,13 +92,13 @@ export class MemoryPool {
     return this.#waiting.size > 0
   }
 
-  /** What a reservation can get without waiting. Negative if the pool is overdrawn. */
+  /** The bytes that can be reserved without waiting. Negative if the pool is overcommitted. */
   get freeBytes(): number {
     if (this.hasWaiters) return Math.min(0, this.#availableBytes)
     return this.#availableBytes
   }
 
-  /** True if the pool can grant so much at once, and without borrowing. */
+  /** True if `sizeBytes` can be granted immediately from the pool's guaranteed share. */
   canGrantWithoutBorrowing(sizeBytes: number): boolean {
     return !this.hasWaiters && this.#usedBytes + sizeBytes <= this.#guaranteedBytes
   }
@@ -107,8 +109,8 @@ export class MemoryPool {
   }
 
   /**
-   * Asks for `sizeBytes`. If the reservation must wait, `onGranted` is called later, inside the
-   * call that frees the memory. So it must only schedule work.
+   * Reserves `sizeBytes`. If the reservation must wait, `onGranted` is called later, synchronously
+   * from the call that frees the memory. The callback must therefore only schedule work.
    */
   reserve(sizeBytes: number, onGranted: () => void): Reservation {
     const reservation = this.emptyReservation()
@@ -122,12 +124,14 @@ export class MemoryPool {
     return this.#waiting.has(reservation)
   }
 
-  /** For {@link Reservation}: ends its wait. */
+  /** Called by {@link Reservation} to leave the queue of waiters. */
   cancel(reservation: Reservation): void {
     if (this.#waiting.delete(reservation)) this.#grantWaiters()
   }
 
-  /** For {@link Reservation}: counts bytes, or takes them off again when negative. */
+  /**
+   * Called by {@link Reservation} to account for reserved bytes, or for released bytes if negative.
+   */
   adjustUsage(sizeBytes: number): void {
     const borrowedBefore = this.#borrowedBytes
     this.#usedBytes += sizeBytes
@@ -187,7 +191,10 @@ export class Reservation {
     return this.pool.hasWaiters ? this.#sizeBytes : 0
   }
 
-  /** Never waits, so it may overdraw the pool: for memory that is known to be free, or is in use. */
+  /**
+   * Never waits, so it may overcommit the pool. Use it only for memory that is known to be free, or
+   * that is already allocated.
+   */
   resize(sizeBytes: number): void {
     const deltaBytes = sizeBytes - this.#sizeBytes
     this.#sizeBytes = sizeBytes

@@ -9,12 +9,15 @@ import type { CallerKind } from './admission.ts'
 export const OVERFLOW_CONNECTIONS_MAX = 32
 
 interface OverflowConnection {
-  /** It has not logged in yet, and so has no rights. */
+  /**
+   * True until SASL authentication completes. Until then the connection has no principal to
+   * authorize.
+   */
   readonly isLoggingIn: boolean
   destroy(): void
 }
 
-/** Ends the request of a client that got in beyond the limit. */
+/** Thrown to close a client's connection that was accepted beyond the connection limit. */
 export class TooManyConnections extends WireError {
   constructor() {
     super('Cannot serve a client: too many connections are open')

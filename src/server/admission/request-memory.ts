@@ -9,7 +9,10 @@ import type { Reservation, MemoryBudget, MemoryPool, PoolName } from './memory-b
 export const UNRESERVED_REQUEST_BYTES = 16 * 1024
 /** Approximate memory used by one decoded element of a request. */
 export const DECODED_ELEMENT_BYTES = 200
-/** The bytes of one partition in a Fetch, which is the usual element of a long request. */
+/**
+ * The encoded size of one partition in a Fetch, which is the typical array element of a large
+ * request.
+ */
 const ENCODED_ELEMENT_BYTES = 16
 /** The memory of a request at the decoder's limit of 50,000 elements. */
 const DECODED_BYTES_MAX = 10_000_000
@@ -26,15 +29,15 @@ export interface NextRequest {
 export class RequestMemory {
   readonly #budget: MemoryBudget
   readonly #onGranted: () => void
-  /** For the next request. */
+  /** The reservation of the next request. */
   #reservation: Reservation | null = null
   /**
-   * An empty reservation that waits in the `responses` pool while unsent responses have overdrawn
-   * it.
+   * A zero-byte reservation that waits in the `responses` pool while unsent responses overcommit
+   * that pool. It serves only to get a callback when memory is free again.
    */
   #responsesWait: Reservation | null = null
 
-  /** @param onGranted called when it is time to ask {@link tryAdmit} again */
+  /** @param onGranted called when the connection should retry {@link tryAdmit} */
   constructor(budget: MemoryBudget, onGranted: () => void) {
     this.#budget = budget
     this.#onGranted = onGranted
@@ -54,8 +57,8 @@ export class RequestMemory {
   }
 
   /**
-   * True if the request may arrive and start. Otherwise ask again when `onGranted` is called, or
-   * when an earlier request is answered.
+   * Returns true if the rest of the frame may be read and the request may start. Otherwise retry
+   * when `onGranted` is called, or when an earlier request completes.
    */
   tryAdmit(next: NextRequest): boolean {
     const { apiKey, sizeBytes, isFromNode, isOnlyInFlight } = next
@@ -67,21 +70,22 @@ export class RequestMemory {
     const isPipelined = isProduce && !isOnlyInFlight
     if (costBytes <= UNRESERVED_REQUEST_BYTES && !isPipelined) return true
     const pool = this.#poolOf(next)
-    // Under load each producer has one request in flight, as in Kafka. More would only queue up.
+    // Under memory pressure each producer is limited to one request in flight, as in Kafka.
+    // Pipelining more would only lengthen the queues.
     if (isPipelined && !pool.canGrantWithoutBorrowing(costBytes)) return false
     this.#reservation = pool.reserve(costBytes, this.#onGranted)
     return !this.#reservation.isWaiting
   }
 
   /**
-   * The admitted request starts. Returns its reservation, if it has one, which the caller must
+   * Call when the admitted request starts. Returns its reservation, if any, which the caller must
    * release.
    */
   takeReservation(): Reservation | null {
     const reservation = this.#reservation
     this.#reservation = null
     if (reservation?.pool.name !== 'nodes') return reservation
-    // A node's request may wait for long, and must not keep the next vote out.
+    // An inter-node request may be a long poll, and must not hold memory that the next Vote needs.
     reservation.release()
     return null
   }
@@ -98,7 +102,8 @@ export class RequestMemory {
   }
 
   /**
-   * Any request may have a large response, so none starts while the `responses` pool is overdrawn.
+   * Any request may have a large response, so no request starts while the `responses` pool is
+   * overcommitted.
    */
   #hasResponseMemory(): boolean {
     if (this.#responsesWait?.isWaiting === true) return false
@@ -108,7 +113,7 @@ export class RequestMemory {
   }
 }
 
-/** An estimate for a frame that is not decoded yet. */
+/** Estimates the heap memory that a frame will take once it is decoded. */
 function estimateDecodedBytes(frameBytes: number): number {
   const elementCount = Math.floor(frameBytes / ENCODED_ELEMENT_BYTES)
   return Math.min(elementCount * DECODED_ELEMENT_BYTES, DECODED_BYTES_MAX)

@@ -1,46 +1,62 @@
+/** Accounts for the memory of responses, and of the read cache, in the node's memory budget. */
 import { POOLED_BYTES_MIN } from '../../base/index.ts'
 import type { BufferPool } from '../../base/index.ts'
 import type { CacheMemory } from '../../log/index.ts'
 import type { Reservation, MemoryBudget, PoolName } from './memory-budget.ts'
 
-/** A response of this size needs no reservation: the kernel usually takes it at once. */
+/**
+ * A response up to this size needs no reservation: it usually fits into the socket's send buffer.
+ */
 export const UNRESERVED_RESPONSE_BYTES = 64 * 1024
-/** Approximate memory used by one element of a response while that is built and encoded. */
+/**
+ * Approximate memory per array element, such as a partition, while a response is built and encoded.
+ */
 export const RESPONSE_ELEMENT_BYTES = 400
 /**
  * A response with at most this many elements needs no reservation, so it never waits behind long
  * ones.
  */
 export const UNRESERVED_RESPONSE_ELEMENTS = 250
-/** One response takes at most this part of the free memory, so that the next ones find some. */
+/**
+ * One response reserves at most this fraction of the free memory, so that later responses also get
+ * some.
+ */
 const FREE_MEMORY_FRACTION_MAX = 1 / 4
 
-/** What a response's memory knows of its connection. */
+/** The connection to which a response belongs. */
 export interface ResponseOwner {
   readonly budget: MemoryBudget
   readonly buffers: BufferPool
   /**
-   * Responses to nodes are neither counted nor limited, because they free memory or keep the
-   * cluster alive.
+   * True if the peer is a follower or uses a controller listener. Responses to such peers are
+   * neither accounted nor limited, because replication frees memory, and votes and heartbeats keep
+   * the cluster available.
    */
   readonly isNode: boolean
 }
 
-/** The memory of one response, from the first read until the kernel has taken the last byte. */
+/**
+ * The memory of one response, from the first log read until its last byte is written to the socket.
+ */
 export class ResponseMemory {
-  /** The client has asked for a long wait, and the request keeps its reservation meanwhile. */
+  /** True if the request is a long poll, which keeps its reservation while it waits. */
   isLongPoll = false
   /** The decompressed size of the request's batches, whichever thread decompressed them. */
   decompressedBytes = 0
   readonly #owner: ResponseOwner
-  /** Null until it has records: most responses have none. */
+  /**
+   * The buffers that hold the response's records. Allocated lazily, because most responses have
+   * none.
+   */
   #buffers: Buffer[] | null = null
   #frame: Buffer | null = null
   /** For the records beyond {@link UNRESERVED_RESPONSE_BYTES}. */
   #recordsReservation: Reservation | null = null
-  /** For the rest of a long response. */
+  /** Covers the encoded bytes of a large response other than its records. */
   #encodedReservation: Reservation | null = null
-  /** For a long list: first its estimated size, then its encoded one. */
+  /**
+   * Covers a response with many array elements: first its estimated size, then its encoded size.
+   */
   #listReservation: Reservation | null = null
   /**
    * A handler keeps running after its client disconnects, so its reservation outlives the
@@ -79,8 +95,9 @@ export class ResponseMemory {
   }
 
   /**
-   * Reserves the memory in which a long list is built. Returns null if it is granted at once. The
-   * promise also resolves when the connection closes. Call {@link endBuilding} in every case.
+   * Reserves the memory for building a response with many array elements. Returns null if the
+   * memory is granted immediately, and otherwise a promise that resolves when it is granted or the
+   * connection closes. Always call {@link endBuilding} afterwards.
    */
   reserveList(sizeBytes: number): Promise<void> | null {
     if (this.#isConnectionClosed) return null
@@ -91,15 +108,15 @@ export class ResponseMemory {
     return this.#listReservation.isWaiting ? promise : null
   }
 
-  /** The list is encoded, or has failed. */
+  /** Call when the response has been encoded, or its handler has failed. */
   endBuilding(): void {
     this.#isBuilding = false
     if (this.#isConnectionClosed) this.#release()
   }
 
   /**
-   * Reserves memory for the next read, as far as it is free. Returns the most bytes that the read
-   * may bring, which can be more or less than wanted. {@link holdRecords} ends the reservation.
+   * Reserves memory for the next log read, without waiting. Returns the maximum size of that read,
+   * which can be more or less than `wantedBytes`. {@link holdRecords} releases the unused part.
    */
   reserveForRead(wantedBytes: number): number {
     if (this.#owner.isNode) return Infinity
@@ -120,8 +137,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Waits in line for the memory of a first batch that {@link reserveForRead} had no room for. Also
-   * resolves when the connection closes.
+   * Waits for the memory of a first batch that was larger than what {@link reserveForRead} granted.
+   * Also resolves when the connection closes.
    */
   reserveFirstBatch(sizeBytes: number): Promise<void> {
     this.#recordsReservation?.release()
@@ -136,7 +153,10 @@ export class ResponseMemory {
     })
   }
 
-  /** Takes ownership of what a read has brought, even if it is empty, and frees the rest of its reservation. */
+  /**
+   * Takes ownership of the records that a log read returned, even if there are none, and shrinks
+   * the reservation to their size.
+   */
   holdRecords(records: Buffer): void {
     if (records.length > 0) (this.#buffers ??= []).push(records)
     this.#heldBytes += records.length
@@ -145,13 +165,17 @@ export class ResponseMemory {
   }
 
   /**
-   * Also reuses the request's frame after the response is sent. The frame has its own reservation.
+   * Returns the request's frame to the buffer pool after the response is sent. The frame is covered
+   * by the request's own reservation.
    */
   recycleFrameAfterSend(frame: Buffer): void {
     if (frame.length >= POOLED_BYTES_MIN) this.#frame = frame
   }
 
-  /** Counts the encoded response. Its size was not known before, so it may overdraw its pool. */
+  /**
+   * Accounts for the encoded response. Its size was not known in advance, so this may overcommit
+   * the pool.
+   */
   accountEncodedSize(sizeBytes: number): void {
     const neededBytes = sizeBytes - this.#heldBytes - UNRESERVED_RESPONSE_BYTES
     if (this.#listReservation !== null)
@@ -161,7 +185,10 @@ export class ResponseMemory {
     this.#encodedReservation.resize(neededBytes)
   }
 
-  /** Frees all memory and reuses the buffers: the response is sent, or will not contain them. */
+  /**
+   * Releases all reservations and returns the buffers to the pool. Call it when the response has
+   * been sent, or when the records read so far are discarded.
+   */
   releaseAndRecycle(): void {
     const pool = this.#owner.buffers
     if (this.#buffers !== null) for (const buffer of this.#buffers) pool.give(buffer)
@@ -171,7 +198,10 @@ export class ResponseMemory {
     this.#release()
   }
 
-  /** The connection has closed. The buffers are not reused, because a write may still refer to them. */
+  /**
+   * Call when the connection has closed. The buffers are not recycled, because a pending socket
+   * write may still refer to them.
+   */
   close(): void {
     this.#isConnectionClosed = true
     this.#release()
@@ -192,8 +222,8 @@ const CACHE_BUDGET_FRACTION = 1 / 16
 const CACHE_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * The memory of the read cache: a reservation on the `fetch` pool. It never waits, and does
- * not grow while a response waits.
+ * Accounts for the broker's cache of recently appended and read records, as one reservation in the
+ * `fetch` pool. The cache never waits for memory, and cannot grow while a response waits.
  */
 export function readCacheMemoryOf(budget: MemoryBudget): CacheMemory {
   const reservation = budget.pool('fetch').emptyReservation()

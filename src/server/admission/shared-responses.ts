@@ -10,7 +10,7 @@ import { present } from '../../base/index.ts'
 import type { RequestFrame } from '../../protocol/index.ts'
 import type { Session } from '../../security/index.ts'
 
-/** A lookup compares the request with every entry, so there are only a few. */
+/** Kept small, because a lookup compares the request with every entry. */
 const ENTRIES_MAX = 16
 /** Every response begins with its length and its correlation id. */
 const LENGTH_BYTES = 4
@@ -18,7 +18,7 @@ const PREFIX_BYTES = 8
 
 /** All that a response depends on, besides the state of the node. */
 export interface RequestKey {
-  /** The API, its version, and whatever of the session can change the response. */
+  /** The API key, the API version, and the session attributes that can affect the response. */
   readonly key: string
   readonly body: Buffer
 }
@@ -39,11 +39,14 @@ export function requestKeyOf(
 
 export interface BuiltResponse {
   readonly message: unknown
-  /** The encoded response. Nobody may write to it. */
+  /** The encoded response. Its buffers are shared, and must not be modified. */
   readonly frame: readonly Buffer[]
 }
 
-/** The same response for another request. Only its length and correlation id are new bytes. */
+/**
+ * Returns the same response for another request. Only the length and the correlation id are copied;
+ * all other bytes are shared.
+ */
 export function withCorrelationId(frame: readonly Buffer[], correlationId: number): Buffer[] {
   const first = present(frame[0], 'A frame has bytes')
   const prefix = Buffer.from(first.subarray(0, PREFIX_BYTES))
@@ -53,7 +56,10 @@ export function withCorrelationId(frame: readonly Buffer[], correlationId: numbe
 
 interface CacheEntry {
   readonly requestKey: RequestKey
-  /** The number of the last request that had arrived when the building began. */
+  /**
+   * The sequence number of the last request that had arrived when the handler began to build the
+   * response.
+   */
   readonly lastSequence: number
   readonly sizeBytes: number
   readonly response: Promise<BuiltResponse>
@@ -66,12 +72,17 @@ export class SharedResponses {
   #lastSequence = 0
   #inFlightCount = 0
 
-  /** @param sizeBytesMax for the responses that are kept. The newest is kept at any size. */
+  /**
+   * @param sizeBytesMax limits the cached responses. The newest response is cached whatever its
+   *   size.
+   */
   constructor(sizeBytesMax: number) {
     this.#sizeBytesMax = sizeBytesMax
   }
 
-  /** Returns the number of a request that has arrived. Call {@link endRequest} when it has ended. */
+  /**
+   * Assigns a sequence number to a new request. Call {@link endRequest} when the request completes.
+   */
   beginRequest(): number {
     this.#inFlightCount += 1
     return ++this.#lastSequence
@@ -82,7 +93,7 @@ export class SharedResponses {
     if (--this.#inFlightCount === 0) this.#entries = []
   }
 
-  /** A response that the request may use. It may still be being built. */
+  /** Returns a cached or in-progress response that is recent enough for the request. */
   find(sequence: number, { key, body }: RequestKey): Promise<BuiltResponse> | undefined {
     return this.#entries.findLast(
       ({ lastSequence, requestKey }) =>

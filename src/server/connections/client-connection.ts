@@ -2,10 +2,10 @@
  * One client connection: receives request frames, and sends the responses in request order.
  *
  * As in Kafka, a connection has one request in flight at a time, so a client never sees the effect
- * of a later request before that of an earlier one. Produce, RestoreAppend and WriteShareGroupState
- * are the exceptions: the next request need not wait for their response (`in-flight-request.ts`). They wait for
- * replication or the disk concurrently, so that the requests of a pipelining producer share one
- * flush.
+ * of a later request before that of an earlier one. Produce, WriteShareGroupState and RestoreAppend
+ * (our private API for restoring a backup) are pipelined instead: the next request need not wait
+ * for their response (`in-flight-request.ts`). They wait for replication or the disk concurrently,
+ * so that the requests of a pipelining producer share one flush.
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
@@ -26,9 +26,15 @@ import { InFlightRequest } from './in-flight-request.ts'
 
 /** How many requests of one connection may be in flight at once. */
 const IN_FLIGHT_MAX = 64
-/** Enough for a heartbeat, a short record, or a commit of twenty offsets. */
+/**
+ * The largest frame of the `light` traffic class: enough for a heartbeat, a small record, or a
+ * commit of twenty offsets.
+ */
 const LIGHT_FRAME_BYTES = 512
-/** A short frame can hold megabytes of compressed records. This much takes less than a millisecond. */
+/**
+ * A small frame can decompress to megabytes. Beyond this size, which takes less than a millisecond
+ * to decompress, the connection moves to the `heavy` traffic class.
+ */
 const LIGHT_DECOMPRESSED_BYTES = 256 * 1024
 /** The close reason when the authenticator ends the connection. */
 const CLOSED_BY_AUTHENTICATOR = new WireError('The login has failed or expired')
@@ -37,7 +43,10 @@ const CLOSED_BY_SHUTDOWN = new WireError('The node stops')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface StartedRequest {
-  /** The encoded frame, or null when none is due (acks=0). A rejection closes the connection. */
+  /**
+   * The encoded response, or null if the request has none (acks=0). A rejection closes the
+   * connection.
+   */
   readonly response: readonly Buffer[] | null | Promise<readonly Buffer[] | null>
   /** Memory that the decoded request uses until it is answered, in addition to its frame. */
   readonly decodedBytes?: number
@@ -47,14 +56,17 @@ export interface StartedRequest {
 type StartRequest = (frame: Buffer, request: InFlightRequest) => StartedRequest
 
 export interface ClientConnectionOptions extends StreamOptions {
-  /** Who the client is before any SASL exchange. */
+  /** The session before any SASL authentication. */
   readonly session: Session
   /** Only on SASL listeners. */
   readonly authenticate?: ((connection: SaslConnection) => Authenticator) | null | undefined
   /** The connection came in on a controller's listener. */
   readonly isControllerListener: boolean
   readonly createRequestStarter: (client: ClientConnection) => StartRequest
-  /** The stream or a request was bad, or a handler failed. The connection then closes. */
+  /**
+   * Called when a frame or request is malformed, or a handler has thrown. The connection then
+   * closes.
+   */
   onProblem(client: ClientConnection, problem: FrameProblem | Error): void
   onClosed(client: ClientConnection): void
 }
@@ -74,8 +86,8 @@ export class ClientConnection implements ResponseOwner {
   /** Requests in flight, oldest first. */
   readonly #inFlight: InFlightRequest[] = []
   /**
-   * An array, because a Set that grows leaves its old hash tables behind. They keep their entries,
-   * and with them whole requests, alive until the next full garbage collection.
+   * Not a Set: when a Set is rehashed, its old table keeps its entries, and with them whole
+   * requests, alive until the next full garbage collection.
    */
   readonly #closeHandlers: Array<() => void> = []
   /** Why the connection will close, once the earlier requests are answered. */
@@ -84,9 +96,12 @@ export class ClientConnection implements ResponseOwner {
   readonly #unsent: ResponseMemory[] = []
   #unsentBytes = 0
   #writtenBytes = 0
-  /** The last request was a follower's. */
+  /** True if the last request came from a follower. */
   #isFollower = false
-  /** The last request, its records or its response were large, or another request was queued behind it. */
+  /**
+   * True if the last request, its records or its response were large, or if another request was
+   * queued behind it.
+   */
   #wasHeavy = false
   #wasFetch = false
   #lastFrameBytes = 0
@@ -110,7 +125,8 @@ export class ClientConnection implements ResponseOwner {
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onClose(() => {
-      // A request that waits for its turn still runs, because with acks=0 a client need not stay.
+      // Requests that were received but wait for event loop time still run, because a producer with
+      // acks=0 may disconnect right after sending.
       if (this.stream.frames.length > 0 && !this.stream.isPaused) this.#hasPeerClosed = true
       else this.#onClose()
     })
@@ -120,12 +136,12 @@ export class ClientConnection implements ResponseOwner {
     return this.#authenticator?.session ?? this.#options.session
   }
 
-  /** True until the client has logged in on a SASL listener. */
+  /** On a SASL listener, true until authentication has completed. */
   get isLoggingIn(): boolean {
     return this.#authenticator?.isAuthenticated === false
   }
 
-  /** Bytes that have moved in either direction. */
+  /** The bytes received from the client and sent to it so far. */
   get transferredBytes(): number {
     return this.stream.reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
   }
@@ -155,8 +171,8 @@ export class ClientConnection implements ResponseOwner {
   }
 
   /**
-   * The contended memory that only this client can release: by sending the rest of a frame, by
-   * reading a response, or by ending its long poll.
+   * The memory that other connections are waiting for and that only this client can release: by
+   * sending the rest of a frame, by reading a response, or by ending its long poll.
    */
   get contendedBytesHeldByClient(): number {
     const isWaitingForClient =
@@ -213,13 +229,19 @@ export class ClientConnection implements ResponseOwner {
     return this.#inFlight.length > 0
   }
 
-  /** While this is set, requests that append records do not start, nor do those behind them. */
+  /**
+   * While appends are paused, no request that appends records starts, nor does any request queued
+   * behind one.
+   */
   setAppendsPaused(isPaused: boolean): void {
     this.#areAppendsPaused = isPaused
     this.#pump()
   }
 
-  /** Starts no more requests, and closes after the pending responses. It gives up a long poll. */
+  /**
+   * Graceful shutdown: starts no more requests, and closes the connection after the pending
+   * responses. A pending long poll is dropped without a response.
+   */
   drain(): void {
     const last = this.#inFlight.at(-1)
     if (last !== undefined && isLongPoll(last.apiKey)) return this.#fail(last, CLOSED_BY_SHUTDOWN)
@@ -256,7 +278,11 @@ export class ClientConnection implements ResponseOwner {
     this.stream.setPaused(this.#closeReason !== null || !this.#mayReceive())
   }
 
-  /** @param frame all of the next request, or the part that has arrived */
+  /**
+   * True if the next request may start now.
+   *
+   * @param frame the request's frame, or the part of it that has been received
+   */
   #mayStart(frame: Buffer, sizeBytes = frame.length): boolean {
     if (this.#isWaitingForEventLoop || this.#hasWriteBackpressure) return false
     const last = this.#inFlight.at(-1)
@@ -264,7 +290,7 @@ export class ClientConnection implements ResponseOwner {
     if (last !== undefined && !this.#mayPipeline(last, apiKey)) return false
     if (this.#areAppendsPaused && isAppend(apiKey)) return false
     if (this.throttle.mustDelay(this.session, apiKey)) return false
-    const next = { apiKey, sizeBytes, isOfNode: this.isNode, isAlone: last === undefined }
+    const next = { apiKey, sizeBytes, isFromNode: this.isNode, isOnlyInFlight: last === undefined }
     if (!this.#memory.tryAdmit(next)) return false
     if (this.turns.hasTimeLeft()) return true
     this.#schedulePump()
@@ -273,14 +299,15 @@ export class ClientConnection implements ResponseOwner {
 
   #mayPipeline(last: InFlightRequest, apiKey: number): boolean {
     if (this.#inFlight.length >= IN_FLIGHT_MAX) return false
-    // Appends enforce their own order (`in-flight-request.ts`). During a login, a raw SASL token may happen to
-    // look like an append.
+    // The handlers of appends enforce request order themselves (`in-flight-request.ts`). During
+    // authentication, the first bytes of a raw SASL token may happen to equal the API key of an
+    // append.
     return last.isAppliedInOrder || (isAppend(last.apiKey) && isAppend(apiKey) && !this.isLoggingIn)
   }
 
   /**
-   * Beyond its first bytes, a frame arrives only when its request could start. Until then the
-   * kernel's buffers push back on the client.
+   * True if the socket should be read. Beyond its first bytes, a frame is read only when its
+   * request could start. Until then TCP flow control applies backpressure to the client.
    */
   #mayReceive(): boolean {
     const { frames, reader, isReceivingLargeFrame } = this.stream
@@ -316,7 +343,7 @@ export class ClientConnection implements ResponseOwner {
       : 'light'
   }
 
-  /** Pumps again in a later turn of the event loop. */
+  /** Schedules `#pump` for a later event loop iteration. */
   #schedulePump(): void {
     if (this.#isWaitingForEventLoop) return
     this.#isWaitingForEventLoop = true
@@ -375,7 +402,10 @@ export class ClientConnection implements ResponseOwner {
     this.#pump()
   }
 
-  /** Sends the response, and those behind it, once all earlier ones are sent. */
+  /**
+   * Stores the response, and writes all completed responses at the head of the queue, in request
+   * order.
+   */
   #sendResponse(completed: InFlightRequest, response: readonly Buffer[] | null): void {
     completed.markApplied()
     if (this.#isClosing) return
@@ -414,7 +444,7 @@ export class ClientConnection implements ResponseOwner {
     )
   }
 
-  /** Ends the connection; what is written already still goes out. */
+  /** Closes the connection. Responses that have already been written are still flushed. */
   #close(problem: FrameProblem | Error): void {
     if (this.#isClosing) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
@@ -422,7 +452,7 @@ export class ClientConnection implements ResponseOwner {
       if (this.isLoggingIn && !isBug) this.#authenticator?.reportFailure(problem.message)
       else this.#options.onProblem(this, problem)
     }
-    // Closing a socket with unread input sends a reset, which can discard the last responses.
+    // Closing a socket with unread input sends a TCP RST, which can discard the last responses.
     const isGraceful = problem === CLOSED_BY_AUTHENTICATOR || problem === CLOSED_BY_SHUTDOWN
     if (!isGraceful && this.#connection.bufferedBytes === 0) return this.destroy()
     this.#beginClose()
@@ -449,7 +479,7 @@ export class ClientConnection implements ResponseOwner {
   }
 }
 
-/** These requests wait for other clients, with a timeout that the sender chooses. */
+/** True for the APIs that wait for other clients, with a timeout that the sender chooses. */
 function isLongPoll(apiKey: number): boolean {
   return isFetch(apiKey) || apiKey === JoinGroupRequest.key || apiKey === SyncGroupRequest.key
 }

@@ -1,10 +1,12 @@
 /**
- * How the console of a secured node acts with its user's rights:
+ * Impersonation for the web console, which sends requests with the permissions of its logged-in
+ * user:
  *
- * 1. It connects to a broker's inter-broker listener and logs in as the node.
- * 2. It names its user with ActAsUser. The connection is that user's from then on. If the broker
- *    refuses, the console sends it nothing more.
- * 3. It sends ordinary requests, and HttpCall for the broker's routes.
+ * 1. The console connects to a broker's inter-broker listener and authenticates as the node.
+ * 2. It sends ActAsUser, a private API, with the user's principal. From then on the connection is
+ *    authorized as that user. If the broker rejects ActAsUser, the console sends nothing more.
+ * 3. It sends ordinary Kafka requests, and HttpCall, a private API that tunnels HTTP requests to
+ *    the broker's routes.
  */
 import type { VisitorHandler } from '../../http/index.ts'
 import { ApiVersionsApi, decodeRequest, encodeResponse, errorCodes } from '../../protocol/index.ts'
@@ -27,18 +29,26 @@ type ActAsUser = Decoded<typeof ActAsUserRequest>
 export interface DelegationOptions {
   readonly authorizer: Authorizer | null
   readonly interBrokerName: string
-  /** For HttpCall. */
+  /** The HTTP routes that HttpCall serves. */
   readonly routes?: VisitorHandler
-  /** For a private port: it serves only ApiVersions before a user is named with this secret. */
+  /**
+   * Set for a port that only the node's own console or backup uses. Such a port serves only
+   * ApiVersions until it receives an ActAsUser with this secret.
+   */
   readonly secret?: string
 }
 
-/** Serves one connection. Closes it if the client names a user and may not. */
+/**
+ * Middleware for one connection. Closes the connection if the client sends an ActAsUser that it is
+ * not allowed to send.
+ */
 export function withDelegation(next: Dispatch, options: DelegationOptions): Dispatch {
   const { authorizer, routes, secret } = options
   // Without an authorizer any client can pose as a node, and could use up another user's quota.
   const isTrusted = authorizer !== null || secret !== undefined
-  /** Is set once, so the connection never gets the node's rights back. */
+  /**
+   * The impersonated user. Set only once, so the connection never regains the node's permissions.
+   */
   let user: Pick<Session, 'principal' | 'clientHost'> | null = null
   return {
     start(frame, origin) {
@@ -75,7 +85,10 @@ function mayImpersonate(
   return listenerName === interBrokerName && (authorizer?.isSuperUser(principal) ?? true)
 }
 
-/** The user whom a request names, and the response that accepts it. Null for any other request. */
+/**
+ * Decodes an ActAsUser request, also in the encoding of Highwater 0.1, and encodes its success
+ * response. Returns null for any other request.
+ */
 function decodeActAsUser(frame: Buffer): { user: ActAsUser; accepted: Buffer[] } | null {
   const legacyForm = actAsUserInSasl
   const isLegacy = isRequest(frame, legacyForm.carrier)

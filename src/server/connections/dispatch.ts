@@ -30,21 +30,25 @@ import { QuotaMeter } from '../quotas/meter.ts'
 import { isAppend } from '../quotas/throttle.ts'
 import type { NodeServices } from '../services.ts'
 
-/** Shorter frames have few elements, so they are decoded in one step. */
+/**
+ * A frame below this size has few array elements, so it is decoded without yielding to the event
+ * loop.
+ */
 const LONG_FRAME_BYTES = 16 * 1024
 /**
- * A long frame is also decoded in one step if it has at most this many elements, such as a
- * producer's few large batches.
+ * A larger frame is also decoded without yielding if it has at most this many array elements, such
+ * as a Produce with a few large batches.
  */
 const SINGLE_STEP_ELEMENTS_MAX = 200
 /**
- * With this many elements, decoding, handling and encoding each take milliseconds. Each then runs
- * in its own event loop turns.
+ * From this many array elements on, decoding, handling and encoding each take milliseconds. The
+ * request then yields to the event loop between these phases.
  */
 const LARGE_ELEMENTS_MIN = 4_000
 /**
- * A request that may wait at least this long is a long poll. A shorter one that takes long is the
- * node's fault, and does not count against the client.
+ * A request whose maximum wait is at least this long is a long poll: the memory that it holds
+ * counts against its client when stalled connections are evicted. If any other request is slow, the
+ * node is the cause, and the client is not penalized.
  */
 const LONG_POLL_MS = 5_000
 
@@ -138,7 +142,7 @@ class RequestExecution<Services extends NodeServices> {
     return { decodedBytes, response }
   }
 
-  /** Runs the handler in a later turn than the decoding. */
+  /** Yields to the event loop between decoding and handling. */
   async #respondAfterYield(message: unknown, reader: Reader): Promise<readonly Buffer[] | null> {
     const decoded = await message
     return this.#yielder.runInLaterTurn(() => this.#respond(decoded, reader))
@@ -172,14 +176,14 @@ class RequestExecution<Services extends NodeServices> {
       estimateResponseElements?.(services, decoded, context.apiVersion) ?? reader.elementCount
     if (elementCount <= UNRESERVED_RESPONSE_ELEMENTS) return 0
     this.#isLarge ||= elementCount >= LARGE_ELEMENTS_MIN
-    // Another node must not wait here: it may be forwarding for a client that holds a reservation
-    // on that node, which could deadlock.
+    // Requests from other nodes never wait for this memory. Such a request may be forwarded for a
+    // client that holds a reservation on the sending node, so waiting could deadlock.
     if (this.#caller !== 'client' || context.memory.isForNode) return 0
     return elementCount * RESPONSE_ELEMENT_BYTES
   }
 
   /**
-   * Waits for the memory of a long response, and keeps it at least until the response is encoded.
+   * Waits for the memory of a large response, and holds it at least until the response is encoded.
    */
   async #respondWithReservation(
     sizeBytes: number,
@@ -211,7 +215,8 @@ class RequestExecution<Services extends NodeServices> {
     const { services, admission } = this.#dependencies
     const { sharedResponses } = admission
     const build = (): Promise<BuiltResponse> => this.#build(reader)
-    // Quotas charge each request for its own work, and put its own delay into its response.
+    // Responses are not shared under quotas, because each request is charged for its own work and
+    // gets its own throttle time.
     if (this.#handler.sharesResponses !== true || this.#quotaMeter !== null)
       return (await build()).frame
     const { session } = this.#context
@@ -230,8 +235,8 @@ class RequestExecution<Services extends NodeServices> {
   }
 
   /**
-   * Moves the request to the `heavy` traffic class. It is small, but building its large response
-   * must not delay light clients.
+   * Moves the request to the `heavy` traffic class. The request is small, but building its large
+   * response must not delay light clients.
    */
   #moveToHeavyClass(): void {
     const turns = this.#dependencies.admission.turns.heavy
@@ -277,7 +282,7 @@ class RequestExecution<Services extends NodeServices> {
     return message === null ? null : this.#encode(message)
   }
 
-  /** Counts the request in quotas and metrics. Returns the response with its throttle time. */
+  /** Records the request in quotas and metrics. Returns the response with its throttle time set. */
   #recordCompletion(result: unknown): unknown {
     const { services, metrics } = this.#dependencies
     const { api, version, body } = this.#request
@@ -302,7 +307,7 @@ class RequestExecution<Services extends NodeServices> {
 }
 
 function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): RequestContext {
-  // Field by field, because V8 is slow to add fields to a spread.
+  // Copy field by field, because V8 is slow at adding fields to a spread object.
   const { session, onDisconnect, identifyCaller, turns, memory, throttle, unsupportedLog, order } =
     origin
   const clientId = header.clientId ?? ''
@@ -323,9 +328,13 @@ function contextOf(origin: RequestOrigin, { version, header }: RequestFrame): Re
 }
 
 interface DecodedBody {
-  /** A promise if the decoding goes on in later turns. */
+  /**
+   * The decoded request, or a promise of it if decoding continues in later event loop iterations.
+   */
   readonly message: unknown
-  /** While the decoding is unfinished, the most elements that the request may have. */
+  /**
+   * The number of decoded array elements, or an upper bound while decoding is still in progress.
+   */
   readonly elementCount: number
   readonly reader: Reader
 }
@@ -338,7 +347,8 @@ function decodeBody(request: RequestFrame, yielder: Yielder): DecodedBody {
     boundedReader.elementCountMax = SINGLE_STEP_ELEMENTS_MAX
     return decodeAtOnce(request, boundedReader)
   } catch (error) {
-    // It has more elements, or it is malformed. Decoding in steps tells which.
+    // The request has too many elements for one step, or is malformed. The incremental decoding
+    // below handles both cases.
     if (!(error instanceof WireError)) throw error
   }
   const message = yielder.finish(api.request.decodeInSteps(body, version))

@@ -1,35 +1,46 @@
+/** The state of a request in flight, and the ordering of pipelined requests on one connection. */
 import type { Reservation } from '../admission/memory-budget.ts'
 import type { ResponseMemory } from '../admission/response-memory.ts'
 
 /**
- * The order in which the requests of one connection take effect. Most handlers ignore it: they run
- * when all earlier requests have taken effect, and the next request waits for their response.
+ * Enforces that the requests of one connection are applied in the order in which they arrived. Most
+ * handlers need not use it: they run when all earlier requests have been applied, and the next
+ * request waits for their response.
  *
- * Produce and RestoreAppend requests are pipelined. Their handler may prepare at once, but must
- * append only when it {@link isHeadOfLine}, and then calls {@link markApplied}. It then waits for the disk
- * and the followers concurrently with the next requests. WriteShareGroupState also calls
- * {@link markApplied} before it responds.
+ * Produce requests are pipelined, and so is RestoreAppend, our private API for restoring a backup.
+ * Their handler may validate at once, but must append only when {@link isHeadOfLine} is true, and
+ * then call {@link markApplied}. It then waits for the fsync and for replication concurrently with
+ * later requests. WriteShareGroupState also calls {@link markApplied} before it responds.
  */
 export interface RequestOrder {
-  /** All earlier requests have taken effect. */
+  /** True if all earlier requests on the connection have been applied. */
   readonly isHeadOfLine: boolean
-  /** Never resolves if an earlier request fails, because nothing may be appended behind that. */
+  /**
+   * Never resolves if an earlier request fails, because no later request may append after that
+   * failure.
+   */
   waitUntilHeadOfLine(): Promise<void>
-  /** Lets the next request take effect before this one is answered. */
+  /** Lets the next request be applied before the response to this one is sent. */
   markApplied(): void
 }
 
-/** A request from its start until its response is written. The order outlasts the connection. */
+/**
+ * A request from its start until its response is written. The ordering still holds after the
+ * connection has closed.
+ */
 export class InFlightRequest implements RequestOrder {
   readonly apiKey: number
-  /** For the frame and the decoded request. */
+  /** The memory reserved for the frame and the decoded request. */
   readonly reservation: Reservation | null
   readonly memory: ResponseMemory
-  /** Undefined until the request is answered; null if no response is due. */
+  /**
+   * The encoded response. Undefined until the handler completes, and null if there is none
+   * (acks=0).
+   */
   response: readonly Buffer[] | null | undefined
   isHeadOfLine: boolean
   #isApplied = false
-  /** The next request, if it has started before this one took effect. */
+  /** The next request, if it started before this one was applied. */
   #next: InFlightRequest | null = null
   #onHeadOfLine: (() => void) | null = null
 
@@ -46,7 +57,7 @@ export class InFlightRequest implements RequestOrder {
     if (previous?.isAppliedInOrder === false) previous.#next = this
   }
 
-  /** True if this request and all earlier ones have taken effect. */
+  /** True if this request and all earlier ones have been applied. */
   get isAppliedInOrder(): boolean {
     return this.isHeadOfLine && this.#isApplied
   }

@@ -27,17 +27,21 @@ import { Authenticator } from '../sasl/authenticator.ts'
 import { TlsHandshakes } from '../tls/tls-handshakes.ts'
 
 /**
- * A frame that has begun must end within this time, unless it comes at
+ * A partially received frame must be complete within this time, unless it arrives at
  * {@link FRAME_BYTES_PER_SECOND_MIN} or faster.
  */
 const FRAME_MS_MAX = 30_000
 const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
-/** We do not read while a quota holds a request, so we cannot see whether its client has left. */
+/**
+ * A connection whose request has been throttled for this long is closed. The socket is not read
+ * during the throttling, so we would not notice that the client has disconnected.
+ */
 const THROTTLED_MS_MAX = 600_000
+/** The interval of the sweep, the periodic check for idle, slow and stalled connections. */
 const SWEEP_MS = 1_000
 /**
- * A client that holds contended memory is disconnected if it transfers fewer than `PROGRESS_BYTES`
- * in `STALL_SWEEPS_MAX` sweeps.
+ * A client that holds memory for which other connections wait is disconnected if it transfers fewer
+ * than `PROGRESS_BYTES` in `STALL_SWEEPS_MAX` sweeps.
  */
 const PROGRESS_BYTES = 16 * 1024
 const STALL_SWEEPS_MAX = 10
@@ -46,14 +50,20 @@ const STALL_SWEEPS_MAX = 10
  * requests.
  */
 const DRAIN_TIMEOUT_MS = 5_000
-/** How long it then waits for its clients to read the responses and close their side. */
+/** How long the node then waits for its clients to read the responses and close their sockets. */
 const LINGER_MS_MAX = 1_000
 const STOP_POLL_MS = 2
 
-/** A client has held contended memory since its count of transferred bytes was `movedBytes`. */
+/**
+ * A period in which a client holds memory that others wait for, and makes no progress.
+ * `transferredBytes` is the client's total at the start of the period.
+ */
 interface Stall {
   readonly transferredBytes: number
-  /** Counted in sweeps, so that a pause of this node is not held against the client. */
+  /**
+   * The duration, in sweeps and not in time, so that a pause of this process does not count against
+   * the client.
+   */
   readonly sweeps: number
 }
 
@@ -62,9 +72,11 @@ export interface ListenerLimits {
   readonly connectionsMax: number
   connectionsPerHostMax(host: string): number
   readonly idleMsMax: number
-  /** Counts a new connection against the rate limits. Null: it is served at once. */
+  /**
+   * Records a new connection in the connection rate quotas. Returns null if it need not be delayed.
+   */
   checkRate(host: string): ConnectionDelay | null
-  /** True if other brokers connect here, and must get in when the listener is full. */
+  /** True if other brokers connect here. They must be accepted even at the connection limit. */
   readonly isSharedWithBrokers: boolean
 }
 
@@ -73,7 +85,7 @@ export interface ListenerOptions {
   readonly host: string
   readonly port: number
   readonly security: ListenerSecurity
-  /** TLS handshakes wait for this. */
+  /** TLS handshakes are deferred until this promise resolves. */
   readonly ready: Promise<void>
   readonly io: Io
   readonly limits: ListenerLimits
@@ -124,7 +136,7 @@ export class Listener {
     return this.#serverSocket?.port ?? 0
   }
 
-  /** Clients on other machines cannot connect. */
+  /** True if only clients on this machine can connect. */
   get isLocal(): boolean {
     return this.#serverSocket?.isLocal ?? false
   }
@@ -135,7 +147,10 @@ export class Listener {
     )
   }
 
-  /** Notes who has sent a request. Throws WireError if the connection must close. */
+  /**
+   * Records whether a request came from a client or a node. Throws WireError if the connection must
+   * close.
+   */
   identifyCaller(client: ClientConnection, caller: CallerKind): void {
     client.identifyCaller(caller)
     this.#overflow.identifyCaller(client, caller)
@@ -200,7 +215,7 @@ export class Listener {
     )
   }
 
-  /** Resolves when `isWaitedFor` holds for no client, or after `waitMs`. */
+  /** Resolves when `isPending` is false for all clients, or after `waitMs`. */
   async #waitWhile(
     isPending: (client: ClientConnection) => boolean,
     waitMs: number,
@@ -212,7 +227,10 @@ export class Listener {
     }
   }
 
-  /** Counts the connection, or closes it if there are too many. */
+  /**
+   * Counts the connection and returns true, or closes it and returns false if a connection limit is
+   * reached.
+   */
   #admit(connection: Connection | TlsPeer): boolean {
     const { limits } = this.#options
     const host = connection.remoteHost
@@ -233,7 +251,9 @@ export class Listener {
     return false
   }
 
-  /** The limit that keeps a client out if `count` others are connected, or null. */
+  /**
+   * Describes the limit that a new client exceeds if `count` others are connected, or returns null.
+   */
   #exceededLimit({ usesReservedFd }: Connection | TlsPeer, count: number): string | null {
     const { limits, isControllerListener } = this.#options
     if (usesReservedFd === true && !isControllerListener) {
@@ -264,7 +284,7 @@ export class Listener {
     this.#log.log('warn', 'connection.throttled', message, { host })
   }
 
-  /** @param principal of the client's certificate, if that names the client */
+  /** @param principal the principal from the client's TLS certificate, or null if there is none */
   #serve(connection: Connection, principal: string | null, acceptedMs?: number): void {
     const { sasl } = this.#options.security
     const { limits, io, admission, buffers } = this.#options
@@ -305,7 +325,8 @@ export class Listener {
     const isBadInput = problem instanceof WireError && !(problem instanceof UnwritableError)
     if (problem instanceof Error && !isBadInput) {
       const { stack = '' } = problem
-      // This is our bug. Limit the log rate per source location, so one bug cannot hide another.
+      // This is a bug in the broker. Rate-limit the log per throw site, so that one bug cannot hide
+      // another.
       const throwSite = stack.split('\n').slice(1, 3).join()
       const fields = { listener: this.name, stack }
       this.#log.log('error', 'request.failed', message, fields, `request.failed${throwSite}`)
@@ -318,7 +339,7 @@ export class Listener {
   #onClosed(client: ClientConnection): void {
     this.#clients.delete(client)
     this.#overflow.delete(client)
-    // A handshake that led to no login counts like a failed one.
+    // For rate limiting, a TLS handshake without a successful SASL authentication counts as failed.
     if (this.#options.security.protocol === 'SASL_SSL' && client.session.proof === 'none') {
       this.handshakes?.rateLimiter.charge(client.remoteHost)
     }

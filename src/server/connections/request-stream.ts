@@ -11,11 +11,15 @@ import { BULK_READ_BYTES } from '../admission/bulk-reads.ts'
 import { UNRESERVED_REQUEST_BYTES } from '../admission/request-memory.ts'
 
 /**
- * A bulk read into a longer frame would save few system calls, and would copy the frame's start
- * twice.
+ * Bulk reads, which fetch many pipelined requests with one system call, are used only for frames up
+ * to this size. For a larger frame they would save few system calls, and would copy the start of
+ * the frame twice.
  */
 const SHORT_FRAME_BYTES = 64 * 1024
-/** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
+/**
+ * Limits for unauthenticated clients: the bytes that may be allocated ahead of what was received,
+ * and the number of queued frames.
+ */
 const LOGIN_SPARE_BYTES = 32 * 1024
 const LOGIN_QUEUE_MAX = 16
 
@@ -38,8 +42,8 @@ export class RequestStream {
   #pausedAtMs = 0
   #readBytesMax = UNRESERVED_REQUEST_BYTES
   /**
-   * The permit for bulk reads. The stream keeps it until none of the requests that were read with
-   * it is waiting.
+   * True while the stream holds one of the node's few permits for bulk reads. It keeps the permit
+   * until all requests that were read with it have started.
    */
   #hasPermit = false
   #readsInBulk = false
@@ -58,18 +62,25 @@ export class RequestStream {
     return this.reader.isInsideFrame && !this.#isPaused ? this.#frameStartedMs : null
   }
 
-  /** True while an incomplete frame has reached the size beyond which it needs a reservation. */
+  /**
+   * True while an incomplete frame is so large that reading the rest requires a memory reservation.
+   */
   get isReceivingLargeFrame(): boolean {
     return this.reader.isInsideFrame && this.reader.frameBytes >= UNRESERVED_REQUEST_BYTES
   }
 
-  /** Applies the memory limits for a client that is logging in, or the usual ones for null. */
+  /**
+   * Applies the frame size limit for an unauthenticated client. Null restores the normal limits.
+   */
   setLoginFrameLimit(sizeBytesMax: number | null): void {
     this.reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
     this.reader.spareBytesMax = sizeBytesMax === null ? Infinity : LOGIN_SPARE_BYTES
   }
 
-  /** Adds the frames that the chunk completes. After a problem, the connection must close. */
+  /**
+   * Queues the frames that the chunk completes. If this returns a framing error, the connection
+   * must close.
+   */
   receive(chunk: Buffer, nowMs: number, isLoggingIn: boolean): FrameProblem | null {
     const count = this.frames.length
     const wasInsideFrame = this.reader.isInsideFrame
@@ -79,18 +90,21 @@ export class RequestStream {
     return problem
   }
 
-  /** Call it after each read, when the requests that could start have started. */
+  /**
+   * Sets the maximum size of the next socket read. Call it after each read, once all startable
+   * requests have started.
+   */
   limitNextRead(lastReadBytes: number, isLoggingIn: boolean): void {
     const { frameLength, frameBytes } = this.reader
     const permits = this.#options.admission.bulkReads
-    // A full read has probably left more behind.
+    // A read that filled its limit has probably left more data in the socket.
     const isPipelining = lastReadBytes >= this.#readBytesMax && frameLength <= SHORT_FRAME_BYTES
     const wantsBulkRead =
       isPipelining && !isLoggingIn && !this.#isPaused && permits.hasMemoryForBulkRead
     this.#readsInBulk = wantsBulkRead && (this.#hasPermit ||= permits.tryAcquire())
     if (!this.#readsInBulk && !this.#isPaused) this.releasePermit()
-    // The rest of a large frame is read only once it has a reservation. What follows it has none
-    // yet.
+    // The rest of a large frame is read only once its memory is reserved. The frames after it have
+    // no reservation yet, so only a small amount beyond it may be read.
     const remainingFrameBytes = this.isReceivingLargeFrame ? frameLength - frameBytes : 0
     this.#readBytesMax = this.#readsInBulk
       ? BULK_READ_BYTES

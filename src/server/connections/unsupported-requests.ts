@@ -1,6 +1,7 @@
 /**
  * Logs the requests that a node refuses because their client is too old or too new. Such a client
- * often sees only a closed connection, so the line is all that leads an operator to it.
+ * often sees only a closed connection, so this log line is the operator's only way to identify the
+ * client.
  */
 import { LogLimiter } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
@@ -10,7 +11,7 @@ import type { Session } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 
 const LOG_EVERY_MS = 60_000
-/** A client may send an id of 32 KiB. */
+/** Client ids are truncated in the log, because they can be 32 KiB long. */
 const CLIENT_ID_BYTES_MAX = 256
 
 interface Header {
@@ -19,7 +20,10 @@ interface Header {
   readonly clientId: string | null
 }
 
-/** A request with a valid header, for which no response exists that its client could decode. */
+/**
+ * Thrown for a request with a valid header but an unsupported API key or version. No response
+ * exists that its client could decode.
+ */
 export class UnsupportedRequest extends WireError {
   readonly header: Header
 
@@ -51,7 +55,7 @@ export class UnsupportedRequestLog {
   }
 }
 
-/** A copy, because a slice would keep the whole id in memory. */
+/** Copies the string, because a V8 slice would keep the whole client id in memory. */
 function truncatedClientId({ clientId }: Header): string {
   return Buffer.from(clientId ?? '').toString('utf8', 0, CLIENT_ID_BYTES_MAX)
 }

@@ -1,4 +1,7 @@
-/** Reads for a consumer: up to the high watermark or the last stable offset, on any replica. */
+/**
+ * The fetch strategy for consumers: reads up to the high watermark or the last stable offset, from
+ * the leader or a follower.
+ */
 import { findPartition, hideIfRestoring } from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -13,10 +16,16 @@ type Outcome = FetchOutcome | Promise<FetchOutcome>
 const { NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE, OFFSET_OUT_OF_RANGE } = errorCodes
 /** From this version on, consumers may read from followers (KIP-392). */
 const ANY_REPLICA_SINCE = 11
-/** How long a fetch beyond the log end waits for the proof that this node still leads. */
+/**
+ * How long a fetch beyond the log end waits for the followers to confirm that this node is still
+ * the leader.
+ */
 const CONFIRM_MS_MAX = 1_000
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
-/** The nodes and their consoles also fetch as consumers do. This name only chooses a counter, and gives no right. */
+/**
+ * The client ids of brokers and of the web console, which also fetch as consumers. The match only
+ * selects a metric, and grants no permission.
+ */
 const INTERNAL_CLIENT_ID = /^(broker-\d+-(backup|fetcher)|highwater-console)$/
 
 export const consumerStrategy: FetchStrategy = {
@@ -66,8 +75,9 @@ export const consumerStrategy: FetchStrategy = {
 }
 
 /**
- * Without the controller's lease, leadership may become uncertain at any moment, and the next read
- * has to report that.
+ * True if the partition need not be read again until it changes. That requires the controller
+ * lease: a recent heartbeat response which says that this broker is not fenced. Without the lease
+ * this broker may be a stale leader at any moment, and every fetch must check for that.
  */
 function isUpToDate(
   fetch: FetchState,
@@ -104,9 +114,10 @@ function preferredReplica(fetch: FetchState, partition: Partition, target: Fetch
 }
 
 /**
- * Any replica may serve its committed records. But a consumer may stop when it reaches the end of a
- * partition, and resets its offset after OFFSET_OUT_OF_RANGE. So a replica may report either only
- * if it is sure of it.
+ * Validates an outcome without records. Any replica may serve committed records, but a consumer may
+ * stop when it reaches the end of a partition, and resets or rewinds its position after
+ * OFFSET_OUT_OF_RANGE or a diverging epoch. A replica that may be stale returns a retriable error
+ * instead of any of these.
  */
 function validateEmptyFetch(
   fetch: FetchState,
@@ -134,14 +145,18 @@ function validateEmptyFetch(
     )
   }
   if (target.fetchOffset < partition.log.logStart) return outcome
-  // The consumer may have its position from a newer leader, of which this one has not heard.
+  // The consumer's offset may come from a newer leader, so confirm that this broker is not a stale
+  // leader.
   const nowMs = broker.io.clock.monotonicMs()
   fetch.confirmDeadlineMs ??= nowMs + CONFIRM_MS_MAX
   const isConfirmed = leader.lease.confirm(Math.max(0, fetch.confirmDeadlineMs - nowMs))
   return isConfirmed instanceof Promise ? isConfirmed.then(outcomeIf) : outcomeIf(isConfirmed)
 }
 
-/** True if the consumer has all that it may read. */
+/**
+ * True if the fetch offset has reached the high watermark, or the last stable offset for
+ * read_committed.
+ */
 function isAtEnd(
   { request }: FetchState,
   { fetchOffset }: FetchTarget,

@@ -16,12 +16,12 @@ import type { FetchState } from './state.ts'
 type FetchResult = Response | Promise<Response>
 
 /**
- * An empty read costs about as much as reading the clock, so the time slice is checked only once
- * for this many.
+ * An empty read costs about as much as reading the clock, so we check whether to yield to the event
+ * loop only once per this many empty reads.
  */
 const EMPTY_READS_PER_STEP = 16
 
-/** Reads the partitions from the index `first` on, and then responds or waits. */
+/** Reads the partitions from `startIndex` on, and then responds or waits. */
 export function readPartitionsFrom(fetch: FetchState, startIndex: number): FetchResult {
   const { reads, strategy, yielder } = fetch
   for (let index = startIndex, emptyCount = 0; index < reads.length; index++) {
@@ -75,7 +75,8 @@ function storeOutcome(
 function respondOrWait(fetch: FetchState): FetchResult {
   const { broker, request, context, reads, strategy, readBytes } = fetch
   if (reads.some(({ recovery }) => recovery !== null)) {
-    // Wait for all new leaders together, so that their flushes overlap.
+    // Some partitions have just got this broker as leader, and are still recovering their high
+    // watermark. Wait for all of them concurrently, so that their fsyncs overlap.
     const recoveries = reads.flatMap(({ recovery }) => recovery ?? [])
     dropRecords(fetch)
     return Promise.all(recoveries).then(() => readAgain(fetch))
@@ -83,7 +84,7 @@ function respondOrWait(fetch: FetchState): FetchResult {
   if (!shouldWait(fetch)) return buildFetchResponse(fetch)
   const session = fetch.plan.partitions
   const waiterLists: DataWaiters[] = session === null ? [] : [session.waiters]
-  // Records may have arrived during the disk reads, before we listened for them.
+  // Records may have been appended during the disk reads, before this fetch registered as a waiter.
   let hasNewData = session?.hasChanged === true
   for (const { partition, waiters, endOffsetAtRead } of reads) {
     hasNewData ||= partition?.isUsable === true && strategy.hasNewData(partition, endOffsetAtRead)
@@ -107,13 +108,14 @@ function respondOrWait(fetch: FetchState): FetchResult {
 }
 
 /**
- * One append wakes all waiting fetches. They are spread over turns of the event loop, so that the
- * next append need not wait for all of them.
+ * One append wakes all delayed fetches of a partition. They are spread over several event loop
+ * iterations, so that the next append need not wait for all of them.
  */
 function readAgainWhenScheduled(fetch: FetchState): FetchResult {
   const { turns } = fetch.context
   if (turns.hasTimeLeft()) return readAgain(fetch)
-  // Read inside the callback, so that the time counts before the next one is called.
+  // Read synchronously in the callback, so that the scheduler sees the time used before it resumes
+  // the next fetch.
   const read = async (): Promise<Response> => readAgain(fetch)
   return new Promise((resolve) => turns.wait(() => resolve(read())))
 }
@@ -132,7 +134,7 @@ function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) continue
     if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) continue
     hasKnownPartition = true
-    // The high watermark of a new leader may arrive during the wait.
+    // A new leader may recover its high watermark during the wait.
     if (errorCode === errorCodes.OFFSET_NOT_AVAILABLE) continue
     if (errorCode !== 0 || outcome.divergingEpoch !== null || preferredReplica >= 0) return false
     if (outcome.hasMore || (wasLimitedByMemory && readBytes > 0 && outcome.records.length === 0))
@@ -142,8 +144,8 @@ function shouldWait({ request, plan, reads, readBytes }: FetchState): boolean {
 }
 
 /**
- * Frees the records read so far, because a request may wait for weeks. They are read again after
- * the wait.
+ * Frees the records read so far, because `maxWaitMs` can be weeks. They are read again after the
+ * wait.
  */
 function dropRecords(fetch: FetchState): void {
   if (fetch.readBytes > 0) resetReads(fetch, ({ outcome }) => outcome.records.length > 0)
@@ -164,12 +166,12 @@ function readAgain(fetch: FetchState): FetchResult {
   return readPartitionsFrom(fetch, 0)
 }
 
-/** Discards the outdated reads, so that their partitions are read again. */
+/** Discards the stale reads, so that their partitions are read again. */
 function resetReads(fetch: FetchState, isStale: (read: PartitionRead) => boolean): void {
   fetch.reads = fetch.reads.map((read) => (isStale(read) ? new PartitionRead(read.target) : read))
 }
 
-/** The client has disconnected. */
+/** The placeholder response for a client that has disconnected. */
 function emptyResponse({ plan }: FetchState): Response {
   return { sessionId: plan.sessionId, responses: [] }
 }

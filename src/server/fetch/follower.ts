@@ -7,7 +7,7 @@ import type { FetchingReplica } from './request.ts'
 import { prepareReadSpec } from './state.ts'
 import type { FetchStrategy } from './state.ts'
 
-/** Reads for a follower: up to the log end, and only on the leader. */
+/** The fetch strategy for a follower: reads up to the log end offset, and only on the leader. */
 export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): FetchStrategy {
   return {
     findPartition({ broker, context: { apiVersion, authorizeTopic } }, target) {
@@ -17,8 +17,8 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
         target.partition,
         authorizeTopic,
       )
-      // A follower retries. If it waited here, acks=all writes to all its other partitions would
-      // wait too.
+      // A promise means that the log is still being opened. Let the follower retry: waiting here
+      // would delay acks=all writes to all other partitions in its fetch.
       return partitionOrError instanceof Promise
         ? errorCodes.NOT_LEADER_OR_FOLLOWER
         : partitionOrError
@@ -46,14 +46,18 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
     },
     hasNewData: ({ log, leader }, endOffsetAtRead) =>
       log.logEnd > endOffsetAtRead || leader?.state.awaitsNextFetch(nodeId) === true,
-    // Each read tells the leader that the follower is still caught up.
+    // Always read again, because each read updates the follower's last caught-up time on the
+    // leader.
     isUpToDate: () => false,
     onResponse({ plan: { partitions: session } }, { isEmptyAndUnchanged, target }, { leader }) {
+      // The follower is caught up, so mark the partition idle: the fetch session skips it until it
+      // changes.
       if (session === null || !isEmptyAndUnchanged || leader === null) return
       session.beginIdle(target, (listener) =>
         idleFollower(leader, nodeId, session.fetchTimes, listener),
       )
     },
+    // Expire at a multiple of `maxWaitMs`, so that the timers of an idle broker share one wake-up.
     waitMs: ({ broker, request }) => untilTickMs(broker.io.clock.monotonicMs(), request.maxWaitMs),
   }
 }

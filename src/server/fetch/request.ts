@@ -1,4 +1,4 @@
-/** What a Fetch request asks for, whatever its version. */
+/** Version-independent accessors for the fields of a Fetch request. */
 import type { TopicRef } from '../../leading/index.ts'
 import type { FetchRequest } from '../../protocol/index.ts'
 import type { FetchTarget } from '../../replication/index.ts'
@@ -49,7 +49,7 @@ export function fetchTargetsOf(request: Request): FetchTarget[] {
   return targets
 }
 
-/** How the targets of a request name their topics. */
+/** Identifies the target's topic by id or by name, depending on the API version. */
 export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number): TopicRef {
   return apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name: topic }
 }

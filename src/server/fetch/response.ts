@@ -1,4 +1,4 @@
-/** Makes the response to a Fetch from its reads, and counts them. */
+/** Builds the response to a Fetch from its partition reads, and updates the fetch metrics. */
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
@@ -24,7 +24,8 @@ export function buildFetchResponse(fetch: FetchState): Response {
       session?.mustIncludeInResponse(target, outcome, preferredReplica >= 0) ?? true
     if (partition !== null) {
       partition.traffic.fetches += 1
-      // As in Kafka, a wrong offset or epoch and a failed log dir are expected, and no failures.
+      // As in Kafka, an offset out of range, an epoch mismatch and an offline log dir do not count
+      // as failed fetches.
       if (outcome.errorCode === errorCodes.CORRUPT_MESSAGE) partition.traffic.failedFetches += 1
       strategy.onResponse(fetch, read, partition)
     }

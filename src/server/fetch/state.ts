@@ -1,4 +1,4 @@
-/** The state of a Fetch in progress, on which the other files of this folder work. */
+/** The state of a Fetch in flight, shared by the files of this folder. */
 import type { Yielder } from '../../io/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
 import { failedFetch } from '../../replication/index.ts'
@@ -16,7 +16,7 @@ export interface FetchState {
   readonly plan: FetchPlan
   readonly strategy: FetchStrategy
   yielder: Yielder
-  /** The metadata when the reads began. */
+  /** The metadata image when the reads began. Only compared by identity. */
   image: unknown
   reads: PartitionRead[]
   readBytes: number
@@ -25,7 +25,10 @@ export interface FetchState {
   confirmDeadlineMs: number | null
 }
 
-/** What differs between a consumer, a follower, and a broker that vets its log. */
+/**
+ * The behaviour that depends on the sender: a consumer, a follower, or a newly elected leader that
+ * probes this replica's log end.
+ */
 export interface FetchStrategy {
   findPartition(
     fetch: FetchState,
@@ -37,11 +40,16 @@ export interface FetchStrategy {
     read: PartitionRead,
     partitionOrError: PartitionOrError,
   ): FetchOutcome | Promise<FetchOutcome>
-  /** True if the request must not begin to wait, because of what has happened since the read. */
+  /**
+   * True if the partition has changed since it was read, so that the request must not be delayed.
+   */
   hasNewData(partition: Partition, endOffsetAtRead: number): boolean
   /** True if the sender has the partition's current state, so that it need not be read again. */
   isUpToDate(fetch: FetchState, read: PartitionRead): boolean
-  /** Called for each read that is part of the response. May make it idle in the session. */
+  /**
+   * Called for each partition read when the response is built. May mark the partition idle, so that
+   * the fetch session skips it until it changes.
+   */
   onResponse(fetch: FetchState, read: PartitionRead, partition: Partition): void
   /** How long the request waits for records. */
   waitMs(fetch: FetchState): number
@@ -49,23 +57,27 @@ export interface FetchStrategy {
 
 const NOT_READ = failedFetch(-1)
 
-/** One partition of a request. */
+/** The state and the outcome of reading one partition of a Fetch. */
 export class PartitionRead {
   readonly target: FetchTarget
-  /** Null unless it was found and read. */
+  /** Null until the partition has been found and read. */
   partition: Partition | null = null
-  /** The list on which the request waits for more records of the partition. */
+  /** The partition's delayed fetches, which this request joins if it has to wait. */
   waiters: DataWaiters | null = null
   outcome = NOT_READ
-  /** The end offset that was visible to the sender at the time of the read. */
+  /**
+   * The high watermark (for a consumer) or the log end offset (for a follower) at the time of the
+   * read.
+   */
   endOffsetAtRead = -1
   /** The follower that the consumer should read from; -1 for this broker. */
   preferredReplica = -1
   /**
-   * Set if the read was skipped because a new leader is still recovering. Retry when it resolves.
+   * Set if the read was skipped because a new leader is still recovering its high watermark. The
+   * read is retried when the promise resolves.
    */
   recovery: Promise<void> | null = null
-  /** It had records, and got less memory for them than it wanted. */
+  /** True if the partition had records, but the memory budget granted less than the fetch size. */
   wasLimitedByMemory = false
   #notificationsAtRead = -1
 
@@ -73,7 +85,10 @@ export class PartitionRead {
     this.target = target
   }
 
-  /** True if the outcome has nothing but offsets, and the partition has not changed since. */
+  /**
+   * True if the read returned no records, error or redirect, and the partition has not changed
+   * since.
+   */
   get isEmptyAndUnchanged(): boolean {
     const { records, errorCode, divergingEpoch } = this.outcome
     if (records.length > 0 || errorCode !== 0 || divergingEpoch !== null) return false
@@ -93,7 +108,10 @@ export class PartitionRead {
 /** Read limit per partition. Even cached bytes must be copied, which blocks the event loop. */
 const PARTITION_BYTES_MAX = 8 * 1024 * 1024
 
-/** Says how to read a partition, within the request's limits. Reserves memory if it may have records. */
+/**
+ * Computes the parameters of one partition read within the request's size limits. Reserves memory
+ * for the read if `mayHaveRecords` is true.
+ */
 export function prepareReadSpec(
   fetch: FetchState,
   read: PartitionRead,

@@ -1,4 +1,4 @@
-/** The APIs that change configurations. */
+/** Handlers and authorization rules for AlterConfigs and IncrementalAlterConfigs. */
 import { controllerRequests, editConfigs, replaceConfigs } from '../../controller/index.ts'
 import type { RequestInfo } from '../../controller/index.ts'
 import { configResourceTypes, DEAD_LETTER_TOPIC } from '../../metadata/index.ts'
@@ -28,7 +28,7 @@ interface AlterRequest {
   readonly resources: readonly ChangedResource[]
 }
 
-/** The broker keys that decide who can log in, and under which name. */
+/** The broker configs that control authentication and principal mapping. */
 const LOGIN_KEY =
   /(^|\.)(sasl\.(jaas|enabled)|ssl\.(truststore|ca|client|principal)|principal\.builder)\./
 const ALTER_FLEXIBLE_SINCE = 2
@@ -70,7 +70,7 @@ export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi,
     ),
 })
 
-/** The same two on a controller, without a broker's checks and notes. */
+/** The same two APIs on a controller listener, without the broker-side validation and warnings. */
 export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(AlterConfigsApi, {
     authorize: authorizeAlterConfigs({ replacesAllKeys: true }),
@@ -78,7 +78,8 @@ export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = 
       controller.submit(controllerRequests.alterConfigs, request, requestInfoOf(context)),
   }),
   defineHandler(IncrementalAlterConfigsApi, {
-    // Apache Kafka's controllers ask for this right, and its brokers for ALTER_CONFIGS.
+    // To change log levels, Apache Kafka's controllers require CLUSTER_ACTION, and its brokers
+    // ALTER_CONFIGS.
     authorize: authorizeAlterConfigs({ replacesAllKeys: false, loggerOperation: 'CLUSTER_ACTION' }),
     handle: (services: ControllerServices, request, context) =>
       alterWithLoggers(services, request, context, (withoutLoggers) =>
@@ -125,9 +126,9 @@ function authorizeAlterConfigs<Request extends AlterRequest>({
 }
 
 /**
- * Whoever can add a PLAIN user or a trusted CA can log in as a super user. So that takes the same
- * right as setting a SCRAM password. Apache Kafka asks only for ALTER_CONFIGS, but its running
- * brokers ignore a new JAAS entry.
+ * Anyone who can add a PLAIN user or a trusted CA can authenticate as a super user. Changing those
+ * configs therefore requires ALTER on the cluster, like setting a SCRAM password. Apache Kafka
+ * requires only ALTER_CONFIGS, but its running brokers ignore a new JAAS entry.
  */
 function authorizeLoginConfigs(
   { access, image }: AuthorizationContext,
@@ -141,9 +142,10 @@ function authorizeLoginConfigs(
 }
 
 /**
- * Brokers write a group's dead letters with their own rights. So whoever names the topic for them
- * needs WRITE on it, or could put any record into another team's topic. Apache Kafka asks only for
- * ALTER_CONFIGS on the group. To repeat the name that the group has already takes no more.
+ * Brokers write to a share group's dead-letter topic with their own permissions. Setting that topic
+ * therefore requires WRITE on it; otherwise a user could inject records into another team's topic.
+ * Apache Kafka requires only ALTER_CONFIGS on the group. Resending the current value needs no
+ * WRITE.
  */
 function authorizeDeadLetterTopic(
   { access, image }: AuthorizationContext,

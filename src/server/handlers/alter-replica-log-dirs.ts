@@ -1,6 +1,6 @@
 /**
  * AlterReplicaLogDirs (34): moves replicas between the log dirs of this broker (KIP-113). The
- * response says that a move has begun; DescribeLogDirs shows how far it is.
+ * response says that a move has begun; DescribeLogDirs shows its progress.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -12,7 +12,7 @@ import { requireClusterAcl } from '../authorization.ts'
 import type { Broker } from '../services.ts'
 import { ensureReplicaLog } from './describe-log-dirs.ts'
 
-/** Each one takes a few syncs, and may have to open its log. */
+/** Starting a move takes a few fsyncs, and may have to open the log. */
 const CONCURRENT_MOVES_MAX = 8
 
 interface RequestedMove extends TopicPartition {
@@ -22,7 +22,7 @@ interface RequestedMove extends TopicPartition {
 export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
   authorize: requireClusterAcl('ALTER'),
   async handle(broker, { dirs }, { turns }) {
-    // As in Apache Kafka, the last log dir that names a partition counts.
+    // As in Apache Kafka, if a partition is listed under several log dirs, the last entry wins.
     const movesByPartition = new Map<string, RequestedMove>()
     const yielder = new Yielder(turns)
     for (const { path, topics } of dirs) {
@@ -68,7 +68,8 @@ async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const topic = broker.image().topics.byName(name)
   const partition = topic?.partitions[index]
   const isLocalReplica = partition?.replicas.includes(nodeId) === true
-  // A reassignment asks before the replica comes, and asks again until it is here.
+  // The reassignment tool sends this request before the replica exists on this broker, and retries
+  // until it does. Remember the preferred log dir for when the log is created.
   if (!isLocalReplica || logs.get(name, index) === null) logs.moves.prefer(move, path)
   if (topic === undefined || partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (!isLocalReplica) return errorCodes.REPLICA_NOT_AVAILABLE
@@ -79,7 +80,7 @@ async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     if (error.code === 'CLOSED') return errorCodes.REPLICA_NOT_AVAILABLE
-    // The response has no place for the reason.
+    // The response has no error message field, so log the reason.
     const fields = { partition: partitionName(move), to: path }
     const message = `${fields.partition} cannot move to ${path}: ${error.message}`
     broker.io.telemetry.log('warn', 'log.move.failed', message, fields)

@@ -1,4 +1,7 @@
-/** AppendAtEnd: appends a batch only if the sender has read the whole log. */
+/**
+ * AppendAtEnd, a private API of Highwater: a compare-and-swap append, which succeeds only if the
+ * log ends at the offset up to which the sender has read.
+ */
 import { appendAtEnd as appendIfAtEnd } from '../../leading/index.ts'
 import { SCHEMAS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -9,7 +12,8 @@ import { isInternalTopic } from '../topic-names.ts'
 
 export const appendAtEnd = defineHandler(AppendAtEndApi, {
   authorize(request, authContext) {
-    // The registries of the nodes need no ACLs on their own topic.
+    // The built-in schema registry runs with the node's principal, and needs no ACLs on its own
+    // topic.
     const isRegistry =
       resolveTopicName(authContext, request) === SCHEMAS_TOPIC &&
       authContext.access.has('CLUSTER_ACTION', 'CLUSTER')

@@ -16,8 +16,9 @@ import type { NodeServices } from '../services.ts'
 const VALID_SOFTWARE_STRING = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 
 /**
- * What is served, which is exactly the list of handlers, and the features of the cluster
- * (KIP-35, KIP-511, KIP-584). Version 5 lets a client say whom it means to reach (KIP-1242).
+ * ApiVersions: returns the APIs that have a handler on this listener, and the features of the
+ * cluster (KIP-35, KIP-511, KIP-584). From version 5 on, a client can send the cluster id and node
+ * id that it expects (KIP-1242).
  */
 export const apiVersions = defineHandler(ApiVersionsApi, {
   authorize: allowEveryone,
@@ -40,7 +41,8 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
     const levels = new Map(features.levels)
     const { kraftVersion } = services.quorum
     if (kraftVersion > 0) levels.set(KRAFT_VERSION, kraftVersion)
-    // Some clients guess a broker's release from this list, so Kafka's get only Kafka's keys.
+    // Some clients infer the broker's release from this list, so only Highwater's own clients are
+    // shown its private API keys.
     const isHighwaterClient = clientSoftwareName === OWN_SOFTWARE_NAME
     const advertisedApis = services.servedApis.filter(
       ({ api }) => isHighwaterClient || !ownApis.has(api.key),
@@ -58,7 +60,8 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
         .filter(([, range]) => range.max > 0 && (apiVersion >= 4 || range.min > 0))
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
-      // These are facts about the cluster. A level that is only tolerated is not among the supported.
+      // Report the cluster's finalized levels as they are, including a level that this node
+      // tolerates but does not list in `supportedFeatures`.
       finalizedFeatures: [...levels].map(([name, level]) => ({
         name,
         maxVersionLevel: level,
@@ -69,8 +72,9 @@ export const apiVersions = defineHandler(ApiVersionsApi, {
 })
 
 /**
- * Logins run in `sasl/authenticator.ts`. A request gets here only if the listener has no SASL, if
- * no login is in progress, or if the session cannot be renewed now.
+ * Rejects SASL requests with ILLEGAL_SASL_STATE. Authentication itself runs in
+ * `sasl/authenticator.ts`, in front of the dispatcher. A request gets here only if the listener has
+ * no SASL, if no authentication is in progress, or if re-authentication is not allowed now.
  */
 export const unexpectedSaslHandlers: readonly Handler<NodeServices>[] = [
   defineHandler(SaslHandshakeApi, {

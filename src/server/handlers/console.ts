@@ -1,4 +1,7 @@
-/** ActAsUser and HttpCall, with which a web console acts for its user: `../connections/delegated.ts`. */
+/**
+ * Two private APIs of the web console. ActAsUser makes a connection impersonate the console's user,
+ * and HttpCall tunnels an HTTP request to this node's routes. See `../connections/delegated.ts`.
+ */
 import { callNodeRoute, visitorOf } from '../../http/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { ActAsUserApi, HttpCallApi } from '../../protocol/own/index.ts'
@@ -6,8 +9,9 @@ import { defineHandler } from '../handler.ts'
 import { allowEveryone, requireClusterAcl } from '../authorization.ts'
 
 /**
- * Like a login, it changes the connection, so it is checked and answered in front of the
- * dispatcher. It gets here only if the listener takes no users, or the connection has one.
+ * Like SASL authentication, ActAsUser changes the connection's principal, so a middleware handles
+ * it in front of the dispatcher. This handler is reached only if the listener does not support
+ * impersonation, or if the connection already impersonates a user.
  */
 export const actAsUser = defineHandler(ActAsUserApi, {
   authorize: allowEveryone,

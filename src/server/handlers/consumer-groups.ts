@@ -1,4 +1,7 @@
-/** The APIs of groups with `group.protocol=consumer` (KIP-848). Rights: kafka.server.KafkaApis. */
+/**
+ * The APIs of groups with `group.protocol=consumer` (KIP-848). The required ACLs follow KafkaApis
+ * in Apache Kafka.
+ */
 import { groupRequests } from '../../coordinators/groups/index.ts'
 import {
   ConsumerGroupDescribeApi,
@@ -34,7 +37,7 @@ export const consumerGroupHandlers: readonly Handler[] = [
         context,
       )
       if (response.errorCode === errorCodes.UNSUPPORTED_VERSION) {
-        // Clients replace the message with one of their own.
+        // Log the reason on the broker, because clients replace the error message with their own.
         const { session, apiVersion, clientId } = context
         const header = { apiKey: ConsumerGroupHeartbeatApi.key, apiVersion, clientId }
         context.unsupportedLog.warn(session, header, response.errorMessage ?? '')

@@ -13,6 +13,10 @@ import { requireClusterAcl } from '../authorization.ts'
 import type { AuthorizationRule } from '../authorization.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 
+/**
+ * Defines a handler that authorizes a request and submits it to the active controller, subject to
+ * the controller mutation quota.
+ */
 export function controllerHandler<Request, Response>(
   requestType: ControllerRequest<Request, Response>,
   authorize: AuthorizationRule<NoInfer<Request>, NoInfer<Response>>,
@@ -58,13 +62,14 @@ export const interNodeHandlers: readonly Handler<ControllerServices>[] = [
   controllerHandler(controllerRequests.assignReplicasToDirs, requireClusterAcl('CLUSTER_ACTION')),
   controllerHandler(controllerRequests.registerController, requireClusterAcl('CLUSTER_ACTION')),
 
-  // A broker process joins the cluster (KIP-631).
+  // Registers a broker with the controller (KIP-631).
   defineHandler(BrokerRegistrationApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: ControllerServices, request) => services.controller.registerBroker(request),
   }),
 
-  // A broker is alive, and learns whether it is fenced and may stop (KIP-631).
+  // A broker's heartbeat. The response says whether the broker is fenced and may shut down
+  // (KIP-631).
   defineHandler(BrokerHeartbeatApi, {
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle: (services: ControllerServices, request) => services.controller.brokerHeartbeat(request),

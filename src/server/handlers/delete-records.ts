@@ -1,6 +1,7 @@
 /**
- * DeleteRecords (21): moves the log start, here and on all replicas that are alive; the space comes
- * back when whole segments lie below it (KIP-107).
+ * DeleteRecords (21): advances the log start offset on the leader, and waits until all live
+ * replicas have done the same (KIP-107). Disk space is reclaimed when whole segments lie below that
+ * offset.
  */
 import { Yielder } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -20,6 +21,7 @@ import { isInternalTopic } from '../topic-names.ts'
 type Request = Decoded<typeof DeleteRecordsRequest>
 type PartitionResponse = Draft<typeof DeleteRecordsResponse>['topics'][number]['partitions'][number]
 
+/** The requested offset that means "up to the high watermark". */
 const HIGH_WATERMARK = -1
 
 export const deleteRecords = defineHandler(DeleteRecordsApi, {
@@ -52,7 +54,7 @@ export const deleteRecords = defineHandler(DeleteRecordsApi, {
 /** The result of the local deletion. Followers may still have the records. */
 interface LocalDeletion {
   readonly response: PartitionResponse
-  /** Null: there is nothing to wait for. */
+  /** Null if the deletion failed, so that there is no need to wait for followers. */
   readonly partition: Partition | null
 }
 

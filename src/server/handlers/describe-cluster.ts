@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (60): the brokers, or the controllers, and who leads (KIP-700, KIP-919,
- * KIP-1073). A broker lists the brokers; a controller lists the controllers.
+ * DescribeCluster (60): a broker lists the brokers, and a controller lists the controllers and the
+ * active controller (KIP-700, KIP-919, KIP-1073).
  */
 import { endpointOf } from '../../metadata/index.ts'
 import { DescribeClusterApi, errorCodes } from '../../protocol/index.ts'
@@ -59,7 +59,9 @@ export const describeControllers = defineHandler(DescribeClusterApi, {
       if (endpoint === undefined) return []
       return [{ brokerId: node.id, host: endpoint.host, port: endpoint.port, rack: null }]
     })
-    // A new voter trusts the leader's list to be complete (quorum/format/new-voter.ts).
+    // Report no active controller while the leader is still loading the metadata log. A node that
+    // is about to join the quorum assumes that the active controller's list is complete
+    // (quorum/format/new-voter.ts).
     const { isLoading, leaderId } = services.quorum
     return buildResponse(
       services,

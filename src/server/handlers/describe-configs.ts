@@ -1,6 +1,6 @@
 /**
- * DescribeConfigs (32): every key with its value, where it comes from, what it would be otherwise,
- * and what it means (KIP-226, KIP-569).
+ * DescribeConfigs (32): the configs of a resource with their values, sources, synonyms and
+ * documentation (KIP-226, KIP-569).
  */
 import { topicNameProblem } from '../../controller/index.ts'
 import { Yielder } from '../../io/index.ts'
@@ -38,7 +38,8 @@ export const describeConfigs = defineHandler(DescribeConfigsApi, {
       authorizeConfigResource(authContext.access, 'DESCRIBE_CONFIGS', resource),
     ),
   async handle(services: NodeServices, request, { turns }) {
-    // Use only the last entry for each resource: its response is hundreds of times larger.
+    // Deduplicate the resources, keeping the last entry of each, because a result is hundreds of
+    // times larger than its entry in the request.
     const resources = new Map(
       request.resources.map((resource) => [resourceKeyOf(resource), resource]),
     ).values()
@@ -61,7 +62,10 @@ function estimateElements({ resourceType, configurationKeys }: Resource): number
     : allKeysEstimate
 }
 
-/** Topics and groups have rights of their own. All other resources belong to the cluster. */
+/**
+ * Topic and group configs are authorized on that topic or group, and all other configs on the
+ * cluster. Returns 0 or the error code.
+ */
 export function authorizeConfigResource(
   access: Access,
   operation: Operation,
@@ -91,7 +95,7 @@ function describe(services: NodeServices, request: Request, resource: Resource):
   return { errorCode: 0, errorMessage: null, resourceType, resourceName, configs }
 }
 
-/** The rows of a resource, or the error code that says why there are none. */
+/** Returns the config entries of a resource, or an error code. */
 function configRowsOrError(
   services: NodeServices,
   { resourceType, resourceName, configurationKeys }: Resource,

@@ -30,8 +30,8 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
     const uncreated = await ensureRequestedLogs(broker, requested)
     const isRequested = ({ topic, partition }: TopicPartition): boolean =>
       requested === null || requested.get(topic)?.has(partition) === true
-    // Take all lists synchronously, so that a replica that is just finishing its move is in one of
-    // them.
+    // Take all lists without yielding, so that a replica whose move between log dirs is just
+    // completing appears as either a current or a future log.
     const replicaLogs = [
       ...broker.logs.list(),
       ...broker.logs.moves.futures(),
@@ -56,17 +56,17 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
 /** The requested partitions by topic; null means all. */
 type RequestedPartitions = ReadonlyMap<string, ReadonlySet<number>> | null
 
-/** A replica that nobody has used, and the log dir in which its log will be. */
+/** A replica whose log has not been created yet, and the log dir in which it will be created. */
 interface UncreatedLog extends TopicPartition {
   readonly logDir: string
 }
 
 /**
- * Creates the requested logs that do not exist yet. Apache Kafka creates a replica's directory at
- * once; Highwater does so at first use, and this request counts as one.
+ * Creates the requested logs that do not exist yet. Apache Kafka creates a replica's directory
+ * eagerly. Highwater creates it on first use, and this request counts as a use.
  *
- * A listing of all replicas must not wake thousands of idle partitions, though. If there is only one
- * log dir to choose from, they are returned instead, to be reported as empty.
+ * A request for all replicas must not create thousands of unused logs, though. If the broker has
+ * only one log dir, such replicas are returned without being created, and are reported with size 0.
  */
 async function ensureRequestedLogs(
   broker: Broker,
@@ -95,10 +95,11 @@ async function ensureRequestedLogs(
 }
 
 /**
- * Opens a replica, and creates its log if need be. Returns false if that is impossible.
+ * Opens a replica, and creates its log if necessary. Returns false if that is impossible.
  *
- * It checks the newest metadata first: a log created for a removed replica would never be deleted.
- * And an empty log in place of a lost one would pass for it, and could become the leader.
+ * Checks the latest metadata first, for two reasons. A log created for a removed replica would
+ * never be deleted. And an empty log created for a replica whose log dir was lost would be taken
+ * for the original, and could be elected leader.
  */
 export async function ensureReplicaLog(
   broker: Broker,
@@ -120,7 +121,9 @@ export async function ensureReplicaLog(
   }
 }
 
-/** True if the metadata places a replica in a log dir that this broker cannot use, or in none. */
+/**
+ * True if the metadata assigns a replica to a log dir that is offline, missing or marked as lost.
+ */
 function isLogDirUnavailable({ logs }: Broker, directory: Uuid | undefined): boolean {
   if (directory === directoryIds.UNASSIGNED || directory === directoryIds.MIGRATING) return false
   return !logs.dirs.some((dir) => dir.directoryId === directory && dir.failure === null)
@@ -167,7 +170,8 @@ async function sizeOf(log: StoredLog): Promise<number | null> {
 }
 
 function partitionResponse(partitionIndex: number, partitionSize: number): PartitionResponse {
-  // The lag is how far the log ends below its own high watermark, which it never does.
+  // For a current log, `offsetLag` is the high watermark minus the log end offset if that is
+  // positive, so it is always 0.
   return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
 }
 

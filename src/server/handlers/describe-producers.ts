@@ -1,5 +1,5 @@
 /**
- * DescribeProducers (61): the idempotent and transactional producers that a partition remembers
+ * DescribeProducers (61): the idempotent and transactional producers that have state in a partition
  * (KIP-664).
  */
 import { Yielder } from '../../io/index.ts'
@@ -16,7 +16,7 @@ import { TopicPartitionSet } from '../topic-names.ts'
 type TopicResponse = Draft<typeof DescribeProducersResponse>['topics'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
 
-/** A partition with the usual few producers. */
+/** The estimated array elements per partition in the response, assuming a few producers each. */
 const PARTITION_ELEMENTS = 4
 
 export const describeProducers = defineHandler(DescribeProducersApi, {
@@ -32,7 +32,8 @@ export const describeProducers = defineHandler(DescribeProducersApi, {
       const partitions = await yielder.map(partitionIndexes, (index) => {
         // Refuse duplicates, because a partition may have a hundred thousand producers.
         if (!seen.add(name, index)) return errorResponse(index, errorCodes.INVALID_REQUEST)
-        // Tools ask about all topics that DescribeTopicPartitions shows, also those under restore.
+        // Also serve topics that are being restored from a backup, because admin tools query every
+        // topic that DescribeTopicPartitions lists.
         const partitionOrError = findLeader(broker, { name }, index, authorizeTopic)
         return partitionOrError instanceof Promise
           ? partitionOrError.then((opened) => describePartition(opened, index))

@@ -1,5 +1,6 @@
 /**
- * DescribeTopicPartitions (75): topics page by page, with the eligible leader replicas (KIP-966).
+ * DescribeTopicPartitions (75): describes topics with pagination, with the eligible leader replicas
+ * (KIP-966).
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
@@ -32,7 +33,7 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
       broker.settings.describedPartitionsMax,
       Math.max(1, responsePartitionLimit),
     )
-    // A partition has twice as many lists here as in Metadata.
+    // A partition has twice as many arrays in this response as in a Metadata response.
     return requested.length + 2 * Math.min(partitionCount, pageSize)
   },
   async authorize(request, authContext) {
@@ -57,7 +58,8 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
     for (const name of namesOf(image, request)) {
       const authorizationError = authorizeTopic?.(name) ?? 0
       if (authorizationError !== 0) {
-        // In a list of all topics, not even the cursor may name a hidden one.
+        // When listing all topics, skip an unauthorized topic, so that not even the cursor reveals
+        // its name.
         if (request.topics.length > 0) topics.push(topicError(name, authorizationError))
         continue
       }
@@ -86,7 +88,7 @@ function namesOf(image: MetadataImage, { topics, cursor }: Request): readonly st
   return cursor === null ? names : names.filter((name) => name >= cursor.topicName)
 }
 
-/** Every page of a listing needs all names in order. */
+/** Caches the sorted topic names per metadata image, because every page of a listing needs them. */
 const sortedNames = new WeakMap<MetadataImage['topics'], readonly string[]>()
 
 function allNamesOf({ topics }: MetadataImage): readonly string[] {

@@ -1,7 +1,7 @@
 /**
- * Envelope (58): a request that a broker passes on for a client, with the client's principal
- * (KIP-590). The response holds the whole response to the inner request, or an error of the
- * envelope itself.
+ * Envelope (58): a client's request that a broker forwards to the controller, with the client's
+ * principal (KIP-590). The response holds either the encoded inner response, or an envelope-level
+ * error code.
  */
 import {
   decodePrincipal,
@@ -31,7 +31,7 @@ export function envelope(
 ): Handler<ControllerServices> {
   const byKey = new Map(handlers.map((handler) => [handler.api.key, handler]))
   return defineHandler(EnvelopeApi, {
-    // The request inside passes the rule of its own API, with the session of the client.
+    // The inner request is then authorized by the rule of its own API, with the client's principal.
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     async handle(services: ControllerServices, request, context) {
       const refuse = (errorCode: number) => EnvelopeApi.refuse(request, errorCode)
@@ -84,7 +84,7 @@ async function handleForwarded(
   }
   const result = validateRequest(api, decoded, body) ?? handler.handle(services, decoded, context)
   const response = await result
-  // Brokers try again only when the envelope itself has this error. They would show an inner one to
+  // Brokers retry only after an envelope-level NOT_CONTROLLER. They would return an inner one to
   // the client.
   if (hasNotControllerError(response)) return errorCodes.NOT_CONTROLLER
   try {
@@ -92,7 +92,8 @@ async function handleForwarded(
     return Buffer.concat(frame).subarray(LENGTH_SIZE)
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    // This is our bug, but keep the connection open: it carries all that the broker forwards.
+    // This is a bug in the controller. Keep the connection open anyway, because the broker forwards
+    // all its requests over it.
     const message = `Cannot answer a forwarded ${api.name}: ${error.message}`
     services.io.telemetry.log('error', 'envelope.failed', message, { api: api.name })
     return errorCodes.UNKNOWN_SERVER_ERROR

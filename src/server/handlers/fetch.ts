@@ -1,6 +1,7 @@
 /**
- * Fetch (1): reads whole batches. This file checks the rights and updates the sender's session
- * (KIP-227), in which only partitions with news are read. `../fetch/` reads, waits and responds.
+ * Fetch (1). This file authorizes the request and updates the sender's fetch session (KIP-227), in
+ * which only the partitions that have changed since the last fetch are read. `../fetch/` reads the
+ * logs, delays the request if necessary, and builds the response.
  */
 import { Yielder } from '../../io/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
@@ -32,13 +33,15 @@ export const fetch = defineHandler(FetchApi, {
     }
     const authorizeTopic = () =>
       access.has('CLUSTER_ACTION', 'CLUSTER') ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
-    // Drop a replica id that the caller may not use: a follower's fetch session can evict others.
+    // Without CLUSTER_ACTION, treat the sender as a consumer, because a follower's fetch session
+    // can evict other sessions from the cache.
     const isReplica = access.may('CLUSTER_ACTION', 'CLUSTER')
     return serve(isReplica ? request : { ...request, ...AS_CONSUMER }, { authorizeTopic })
   },
   handle(broker: Broker, request, context) {
     const isThrottled = context.quotaBytesMax === 0
-    // Clients expect a throttled full fetch to open no session, and an incremental one to go on.
+    // Clients expect a throttled full fetch to create no session, and a throttled incremental fetch
+    // to keep its session.
     if (isThrottled && request.sessionEpoch <= 0) return { responses: [] }
     const { apiVersion, session } = context
     const { clock, entropy } = broker.io
@@ -76,7 +79,7 @@ export const fetch = defineHandler(FetchApi, {
       request,
       context,
       plan,
-      reader: follower === null ? nonFollowerStrategy : followerStrategy(follower),
+      strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
       yielder: new Yielder(context.turns),
       image: broker.image(),
       reads: (plan.partitions?.takeDue() ?? requestedTargets).map(
@@ -84,13 +87,17 @@ export const fetch = defineHandler(FetchApi, {
       ),
       readBytes: 0,
       hasWaited: false,
-      confirmEndMs: null,
+      confirmDeadlineMs: null,
     }
     return readPartitionsFrom(state, 0)
   },
 })
 
-/** An elected replica asks where this node's logs end, and may read other partitions as a consumer. */
+/**
+ * Serves log end probes. A newly elected leader that may have lost records sends them to the other
+ * replicas, to compare logs before it starts to lead. Any other partition in the request is read as
+ * for a consumer.
+ */
 const logEndProbeStrategy: FetchStrategy = {
   ...consumerStrategy,
   read: (state, read, partitionOrError) =>
@@ -99,14 +106,20 @@ const logEndProbeStrategy: FetchStrategy = {
       : consumerStrategy.read(state, read, partitionOrError),
 }
 
-/** True if a broker only asks what this node's logs hold. It reads no record, so it needs no READ. */
+/**
+ * True for a sessionless Fetch that holds only log end probes. It returns no records, so it needs
+ * no READ permission.
+ */
 function isProbeOnlyFetch({ topics, sessionEpoch }: Request): boolean {
   const hasOnlyProbes =
     topics.length > 0 && topics.every(({ partitions }) => partitions.every(isLogEndProbe))
   return hasOnlyProbes && sessionEpoch === -1
 }
 
-/** What can change the response for a partition although neither it nor its target has changed. */
+/**
+ * The inputs to a partition's response other than its log and its fetch parameters. If one of them
+ * changes, the fetch session reads all its partitions again.
+ */
 function sessionInvalidationKey(
   broker: Broker,
   request: Request,
@@ -114,7 +127,8 @@ function sessionInvalidationKey(
   follower: FetchingReplica | null,
 ): unknown[] {
   const { acls, cluster } = broker.image()
-  // Without the controller's word, doubt may begin at any time. A new object equals no earlier one.
+  // Without the controller lease, which a recent heartbeat grants, this broker may be a stale
+  // leader at any moment. A fresh `{}` never compares equal, so every partition is then read again.
   const fetcherInputs =
     follower === null
       ? [request.rackId, request.isolationLevel, broker.partitions.hasControllerLease || {}]

@@ -1,6 +1,7 @@
 /**
- * FindCoordinator (10): which broker serves a group, a transactional id or a share-partition. Until
- * version 3 one key, from 4 on many, each with its own error (KIP-699).
+ * FindCoordinator (10): which broker serves a group, a transactional id or a share-partition. Up to
+ * version 3 a request has one key. From version 4 on it has many, each with its own error code
+ * (KIP-699).
  */
 import { Yielder } from '../../io/index.ts'
 import { coordinatorTopics, endpointOf } from '../../metadata/index.ts'

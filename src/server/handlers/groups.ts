@@ -20,7 +20,7 @@ import type { Handler } from '../handler.ts'
 import { requireAcl, authorizeGroupRead, serveAuthorizedItems } from '../authorization.ts'
 
 export const groupHandlers: readonly Handler[] = [
-  // A member joins; answered when the rebalance has gathered the members.
+  // A member joins. The response is delayed until the join phase of the rebalance completes.
   defineHandler(JoinGroupApi, {
     longPollMaxWaitMs: () => Infinity,
     estimateResponseElements: skipMemoryReservation,

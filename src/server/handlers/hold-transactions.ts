@@ -1,4 +1,8 @@
-/** HoldTransactions: keeps `__transaction_state` still while a backup reads the ends of all logs. */
+/**
+ * HoldTransactions, a private API of Highwater: briefly pauses appends to `__transaction_state`,
+ * and returns the high watermarks of its partitions. A backup uses it to read the end offsets of
+ * all logs while no transaction changes its state. A `holdMs` of 0 ends the pause.
+ */
 import { HOLD_MS_MAX } from '../../coordinators/transactions/index.ts'
 import { Yielder } from '../../io/index.ts'
 import { findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
@@ -32,7 +36,10 @@ export const holdTransactions = defineHandler(HoldTransactionsApi, {
   },
 })
 
-/** What is appended already would move the ends later. */
+/**
+ * Waits until the records that were appended before the pause are committed, because they would
+ * otherwise advance the high watermark during the pause.
+ */
 function awaitCommits(broker: Broker, { partitions, holdMs }: Request): Promise<void> {
   const pending = new PendingAcks()
   for (const { partitionIndex } of partitions) {

@@ -77,7 +77,7 @@ export const handlers = brokerHandlerList([
   holdTransactions,
 ])
 
-/** What brokers may pass on for their clients. */
+/** The APIs that brokers may forward to the controller in an Envelope. */
 const forwardable = [
   ...controllerBoundHandlers,
   ...controllerConfigHandlers,
@@ -103,7 +103,10 @@ function sortByApiKey<Services extends NodeServices>(
   return list.sort((a, b) => a.api.key - b.api.key)
 }
 
-/** What the archiver of a backup may ask on its broker's private port. */
+/**
+ * The APIs on the private port through which the backup archiver, which copies the logs to the
+ * backup storage, reads from its broker.
+ */
 export const archiverHandlers = brokerHandlerList([
   apiVersions,
   fetch,

@@ -1,6 +1,6 @@
 /**
- * ListConfigResources (74): what has a configuration (KIP-1142). Version 0 knew only client
- * metrics, of which there are none here.
+ * ListConfigResources (74): lists the resources that have configs (KIP-1142). Version 0 lists only
+ * client metrics subscriptions, which Highwater does not support.
  */
 import { configResourceTypes } from '../../metadata/index.ts'
 import { errorCodes, ListConfigResourcesApi } from '../../protocol/index.ts'

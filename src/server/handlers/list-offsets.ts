@@ -1,5 +1,6 @@
 /**
- * ListOffsets (2): offsets by time, and the special timestamps (KIP-79, KIP-734, KIP-405).
+ * ListOffsets (2): looks up offsets by timestamp, or by a sentinel timestamp such as EARLIEST and
+ * LATEST (KIP-79, KIP-734, KIP-405).
  */
 import { Yielder } from '../../io/index.ts'
 import { findLeader, findPartition, findLeaderAfterRecovery } from '../../leading/index.ts'
@@ -24,17 +25,22 @@ const LATEST = -1
 const EARLIEST = -2
 const MAX_TIMESTAMP = -3
 const EARLIEST_LOCAL = -4
-/** These two ask about tiered storage, which Highwater lacks, so they find nothing. */
+/** These two query tiered storage, which Highwater does not have, so they return offset -1. */
 const LATEST_TIERED = -5
 const EARLIEST_PENDING_UPLOAD = -6
+/**
+ * Highwater's own sentinel: the end offset of the records that retention may have deleted. Records
+ * from there up to the log start offset were deleted by clients.
+ */
 const { EXPIRED_END } = offsetTimestamps
 const READ_COMMITTED = 1
+/** The replica id that consumers send. */
 const CONSUMER = -1
 
 /** The first version with OFFSET_NOT_AVAILABLE. Older clients get LEADER_NOT_AVAILABLE. */
 const NOT_AVAILABLE_SINCE = 5
 
-/** The special timestamps, each with the version that brought it. */
+/** The sentinel timestamps, each with the first API version that supports it. */
 const MIN_VERSION_BY_TIMESTAMP: ReadonlyMap<number, number> = new Map([
   [LATEST, 0],
   [EARLIEST, 0],
@@ -134,7 +140,10 @@ function lookUpOffset(
   )
 }
 
-/** How far the caller may see: a consumer by its isolation level, a follower to the log end. */
+/**
+ * Which offsets the caller may see: a consumer up to the last stable offset (`committed`) or the
+ * high watermark (`uncommitted`), and a follower up to the log end offset.
+ */
 type Visibility = 'committed' | 'uncommitted' | 'replica'
 
 function visibilityOf({ replicaId, isolationLevel }: Request): Visibility {
@@ -150,7 +159,9 @@ interface TimestampAndOffset {
 
 const NOT_FOUND: TimestampAndOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
-/** Answers the special timestamps that need no search. Returns null for all others. */
+/**
+ * Resolves the sentinel timestamps that need no log search. Returns null for all other timestamps.
+ */
 function specialOffset(
   partition: Partition,
   timestamp: number,

@@ -1,6 +1,7 @@
 /**
- * Metadata (3): brokers, topics and who leads what, as seen on the listener that the request came
- * in on. Creates missing topics where the client allows it and `auto.create.topics.enable` is set.
+ * Metadata (3): the brokers, topics and partition leaders, with the endpoints of the listener on
+ * which the request arrived. Creates missing topics where the client allows it and
+ * `auto.create.topics.enable` is set.
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { topicNameProblem } from '../../controller/index.ts'
@@ -73,7 +74,8 @@ export const metadata = defineHandler(MetadataApi, {
     return {
       brokers,
       clusterId: broker.clusterId,
-      // Any broker forwards to the controller, so any that is alive will do.
+      // Every broker forwards requests to the controller, so any live broker can be reported as the
+      // controller.
       controllerId: brokers.some(({ nodeId }) => nodeId === broker.nodeId) ? broker.nodeId : -1,
       topics: withTopicOperations(
         request,
@@ -142,7 +144,7 @@ function topicsOf(
     )
     return visible.map((topic) => topicResponse(broker, image, topic))
   }
-  // Each topic once, however often it was named, as in Kafka.
+  // Deduplicate the requested topics, as Kafka does.
   const responses = new Map<string, TopicResponse>()
   for (const { name, topicId } of requested) {
     const byId = topicId !== ZERO_UUID
@@ -178,8 +180,8 @@ function topicError(errorCode: number, name: string | null, topicId: string): To
 }
 
 function topicResponse(broker: Broker, image: MetadataImage, topic: TopicImage): TopicResponse {
-  // Clients must not see such a topic: a group would assign its partitions before their offsets are
-  // back. DescribeTopicPartitions shows it to admin tools.
+  // Hide the partitions of a topic that is being restored from a backup: a group would assign them
+  // before their committed offsets are restored. DescribeTopicPartitions shows them to admin tools.
   if (isRestoring(image.configs.ofTopic(topic.name))) {
     return topicError(errorCodes.LEADER_NOT_AVAILABLE, topic.name, topic.id)
   }
@@ -210,7 +212,10 @@ function partitionResponse(
   }
 }
 
-/** A request that names no topics asks for all. Filtering that list is not audited. */
+/**
+ * Authorizes DESCRIBE on each topic. If the request names no topics, it lists all, and the topics
+ * that are filtered out are not written to the audit log.
+ */
 export function describeAuthorizer(
   authContext: AuthorizationContext,
   requestedPartitionCount: readonly unknown[],
@@ -220,6 +225,7 @@ export function describeAuthorizer(
     authContext.access.has('DESCRIBE', 'TOPIC', name) ? 0 : errorCodes.TOPIC_AUTHORIZATION_FAILED
 }
 
+/** Replaces `topicAuthorizedOperations`, if the topic has that field, with what the ACLs allow. */
 export function withAuthorizedOperations<
   T extends TopicNameOrId & { errorCode: number; topicAuthorizedOperations?: number | undefined },
 >(access: Access, topic: T): T {

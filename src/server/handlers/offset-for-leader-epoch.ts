@@ -1,6 +1,6 @@
 /**
- * OffsetForLeaderEpoch (23): where an epoch ended, so that a consumer or follower finds out what of
- * its log was truncated (KIP-101, KIP-279, KIP-320).
+ * OffsetForLeaderEpoch (23): returns the end offset of a leader epoch, with which a consumer or
+ * follower detects log truncation (KIP-101, KIP-279, KIP-320).
  */
 import { Yielder } from '../../io/index.ts'
 import { withPartition } from '../../leading/index.ts'

@@ -1,4 +1,4 @@
-/** The APIs for committed offsets. Each needs a right on the group and one on each topic. */
+/** The APIs for committed offsets. Each requires an ACL on the group and an ACL on each topic. */
 import { groupRequests, lookUpTxnOffsetEpochs } from '../../coordinators/groups/index.ts'
 import { Yielder } from '../../io/index.ts'
 import { findPartition, VERIFICATION_UNAVAILABLE } from '../../leading/index.ts'
@@ -32,13 +32,16 @@ interface TopicWithPartitions extends TopicNameOrId {
 
 type GroupResponses = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
 
-/** How many groups are answered before the request may yield. */
+/** OffsetFetch handles this many groups between two chances to yield to the event loop. */
 const GROUPS_PER_CHUNK = 500
 /** From this version on, OffsetFetch asks for many groups. */
 const BATCHED_GROUPS_SINCE = 8
 /** Before this version, an OffsetFetch response has error codes only in its partitions. */
 const TOP_LEVEL_ERROR_SINCE = 2
-/** From this version of TxnOffsetCommit on, the producer sends no AddOffsetsToTxn first (TV2). */
+/**
+ * From this version of TxnOffsetCommit on, the producer sends no AddOffsetsToTxn first (transaction
+ * version 2, KIP-890).
+ */
 const ADDS_PARTITION_SINCE = 5
 /** Clients of older versions may stop after COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296). */
 const LOAD_IN_PROGRESS_SINCE = 2
@@ -77,6 +80,8 @@ export const offsetHandlers: readonly Handler[] = [
       const { apiVersion } = context
       if (!Number.isSafeInteger(producerId))
         return TxnOffsetCommitApi.refuse(request, errorCodes.INVALID_PRODUCER_ID_MAPPING)
+      // Looking up the offsets in their partitions' logs may wait, so it must precede the
+      // verification of the transaction, which has to be current at the append.
       const offsetEpochs = await lookUpTxnOffsetEpochs(broker.groups, request, context)
       const index = broker.groups.partitionFor(groupId)
       const partitionOrError = await findPartition(broker, { name: OFFSETS_TOPIC }, index)
@@ -191,7 +196,7 @@ export const offsetHandlers: readonly Handler[] = [
     },
   }),
 
-  // Forgets offsets of partitions that nobody is subscribed to (KIP-496).
+  // Deletes the committed offsets of topics to which no member is subscribed (KIP-496).
   defineHandler(OffsetDeleteApi, {
     async authorize(request, authContext) {
       const groupError = authContext.access.check('DELETE', 'GROUP', request.groupId)
@@ -214,7 +219,8 @@ export const offsetHandlers: readonly Handler[] = [
 ]
 
 /**
- * The code for a client of this version. After COORDINATOR_LOAD_IN_PROGRESS it retries at the same
+ * Maps a TxnOffsetCommit error to one that the client's API version handles. An unavailable
+ * verification becomes COORDINATOR_LOAD_IN_PROGRESS, after which the client retries at the same
  * node (CoordinatorOperationExceptionHelper and KafkaApis in Apache Kafka).
  */
 function downgradeErrorCode(errorCode: number, apiVersion: number): number {
@@ -227,7 +233,10 @@ function downgradeErrorCode(errorCode: number, apiVersion: number): number {
     : COORDINATOR_NOT_AVAILABLE
 }
 
-/** Refuses the hidden topics if the caller named them, and otherwise leaves them out. */
+/**
+ * Returns an authorization error for each topic without DESCRIBE if the request named the topics,
+ * and otherwise omits such topics.
+ */
 function filterAuthorizedOffsets<Topic extends TopicWithPartitions>(
   authContext: AuthorizationContext,
   topics: readonly Topic[],

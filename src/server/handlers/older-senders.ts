@@ -1,9 +1,15 @@
-/** Serves our own APIs to Highwater 0.1, which sends them inside Kafka's: `protocol/own/older-forms.ts`. */
+/**
+ * Backward compatibility with Highwater 0.1, which tunnels Highwater's private APIs through
+ * standard Kafka requests, the carriers. `protocol/own/older-forms.ts` defines the encodings.
+ */
 import { legacyEncodings } from '../../protocol/own/index.ts'
 import type { LegacyEncoding } from '../../protocol/own/index.ts'
 import type { HandlerResult, Handler } from '../handler.ts'
 
-/** Returns the same handlers. Those of carriers pass our own requests on to their handlers. */
+/**
+ * Wraps the handler of each carrier API, so that it passes a tunnelled request to the handler of
+ * the private API. Other handlers are returned unchanged.
+ */
 export function withLegacyEncodings(handlers: readonly Handler[]): Handler[] {
   return handlers.map((handler) => {
     const encoding = legacyEncodings.find(({ carrier }) => carrier === handler.api)

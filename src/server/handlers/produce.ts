@@ -1,13 +1,14 @@
 /**
- * Produce (0): validate each batch, append it, answer when `acks` is satisfied.
+ * Produce (0): validates each batch, appends it, and responds when `acks` is satisfied.
  *
- * `summarizeInThreads` may first have other threads decompress the batches. For each partition,
- * `findWritable` then checks rights and leadership, and `#produceTo` has the other checks in their
- * order. `RefusedBatches.appendInOrder` leads through `Partition.append` to
- * `replication/leader/append.ts`, and the request waits in `replication/requests/acks.ts`.
+ * Compressed batches may first be decompressed and scanned on worker threads. For each partition,
+ * `findWritable` then checks authorization and leadership, and `#validateAndAppend` runs the other
+ * checks. The append goes through `appendInOrder` and `Partition.append` to
+ * `replication/leader/append.ts`, and the request then waits in `PendingAcks`, the equivalent of
+ * Kafka's produce purgatory.
  *
  * acks=0 gets no response. acks=1 waits for the leader's write, and with `flush.before.ack` for its
- * flush. acks=all waits for the high watermark.
+ * fsync. acks=all waits for the high watermark.
  */
 import { Yielder } from '../../io/index.ts'
 import { authorizeTopicRef, findTopic, findWritable } from '../../leading/index.ts'
@@ -59,7 +60,7 @@ interface TopicResult {
   readonly partitionResponses: PartitionResult[]
 }
 
-/** An append whose result may still turn into an error. */
+/** An append that waits for its fsync or for replication, and so may still fail. */
 interface UnackedAppend extends PendingAck {
   readonly produceCall: ProduceCall
   readonly topic: TopicData
@@ -70,8 +71,8 @@ interface UnackedAppend extends PendingAck {
 const NO_RECORD_ERRORS: PartitionResult['recordErrors'] = []
 
 /**
- * One mutable copy of each topic's rules. Each request sets its own fields in it, which saves an
- * allocation.
+ * One mutable copy of each topic's validation rules. Each request overwrites the request-specific
+ * fields, which saves an allocation per batch.
  */
 const reusedRules = new WeakMap<
   object,
@@ -95,7 +96,7 @@ const errorCodeByRejection: Readonly<Record<Refusal['kind'], number>> = {
   unsupportedFormat: errorCodes.INVALID_RECORD,
 }
 
-/** The refusals that Kafka leaves out of its count of failed produce requests. */
+/** The errors that Kafka does not count as failed produce requests. */
 const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.NOT_LEADER_OR_FOLLOWER,
   errorCodes.MESSAGE_TOO_LARGE,
@@ -105,8 +106,8 @@ const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
 ])
 
 /**
- * A request yields after decompressing this many bytes, even if it has time left. The reason is
- * that lz4 frees its memory only between event loop turns.
+ * A request yields to the event loop after decompressing this many bytes, even if its time slice is
+ * not used up, because lz4 frees its memory only between event loop iterations.
  */
 const DECOMPRESSED_BYTES_PER_YIELD = 16 * 1024 * 1024
 
@@ -125,8 +126,8 @@ export const produce = defineHandler(ProduceApi, {
 })
 
 /**
- * One request in flight: its partitions are appended in order, over several turns of the loop if
- * they are costly to check.
+ * One Produce request in flight. Its partitions are appended in order, over several event loop
+ * iterations if their validation is expensive.
  */
 class ProduceCall {
   readonly #broker: Broker
@@ -142,7 +143,7 @@ class ProduceCall {
   #needsLeaderHints = false
   #hasTimedOutUnconfirmed = false
   #checkTransaction = rejectTransactionalBatch
-  /** The wall clock in this turn. */
+  /** The wall-clock time, read again whenever the request resumes. */
   #nowMs = 0
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
@@ -153,7 +154,10 @@ class ProduceCall {
     this.#responses = request.topicData.map(emptyResult)
   }
 
-  /** The usual request is appended at once, and needs a promise only to wait for its acks. */
+  /**
+   * Fast path: a typical request is appended synchronously, and needs a promise only to wait for
+   * its acks.
+   */
   start(): HandlerResult<Response> {
     const summarizing = summarizeInThreads(this.#broker, this.#request, this.#context)
     if (summarizing !== null || !this.#context.order.isHeadOfLine)
@@ -185,7 +189,10 @@ class ProduceCall {
     }).then(() => this.#respond())
   }
 
-  /** Appends the partitions that have no result yet. Returns a promise if it must wait on the way. */
+  /**
+   * Appends the partitions that have no result yet. Returns a promise if it has to yield or wait,
+   * otherwise null.
+   */
   #appendRemaining(): Promise<void> | null {
     this.#decompressedSinceYield = 0
     this.#nowMs = this.#broker.io.clock.wallMs()
@@ -211,7 +218,10 @@ class ProduceCall {
     return null
   }
 
-  /** @param opening the next partition, whose log is being opened or moved. Null: the time is up. */
+  /**
+   * @param opening resolves to the next partition, whose log is being opened or moved between log
+   *   dirs. Null if the request only has to yield to the event loop.
+   */
   async #resumeLater(opening: Promise<PartitionOrError> | null): Promise<void> {
     const partitionOrError = await (opening ?? this.#yielder.yield())
     if (partitionOrError !== undefined) {
@@ -230,8 +240,9 @@ class ProduceCall {
   }
 
   /**
-   * A client that has disconnected may have resent these records, and later ones, on a new
-   * connection.
+   * True if the remaining batches must be dropped. A producer that has disconnected may already
+   * have resent them, and later ones, on a new connection, so appending now could duplicate or
+   * reorder records.
    */
   get #hasClientDisconnected(): boolean {
     return this.#context.memory.isConnectionClosed && this.#request.acks !== 0
@@ -297,13 +308,18 @@ class ProduceCall {
     unsupportedLog.warn(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
   }
 
+  /**
+   * Remembers a rejected batch, so that the producer's later batches cannot be appended ahead of
+   * its retry.
+   */
   #rememberRejectedBatch(
     { name, topicId }: TopicData,
     { index, records }: PartitionData,
     errorCode: number,
   ): void {
     if (records === null || records.length < BATCH_HEADER_SIZE) return
-    // A remembered batch holds up its producer id, so only the topic's writers may leave one.
+    // A remembered batch blocks later batches of its producer id, so only a client with WRITE on
+    // the topic may cause one.
     if (
       authorizeTopicRef(
         this.#broker,
@@ -351,6 +367,8 @@ class ProduceCall {
       return this.#setError(result, errorCodes.INVALID_TOPIC_EXCEPTION)
     }
     const { replica } = partitionOrError
+    // Backpressure: records of timed-out acks=all requests no longer count against the memory
+    // budget, so limit how many of them may be unreplicated.
     if (acks === -1 && replica.abandoned?.isOverLimit(replica.highWatermark) === true) {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#setError(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
@@ -387,7 +405,8 @@ class ProduceCall {
       partition: partitionOrError,
       acks,
       offsetEnd: appended.offsetEnd,
-      // It refers to no local variable, which would double the memory of a waiting append.
+      // This callback captures no local variable, because a closure would double the memory of a
+      // pending append.
       done(errorCode) {
         if (errorCode !== 0) this.produceCall.#onAckFailed(this, errorCode)
       },
@@ -414,7 +433,10 @@ class ProduceCall {
   }
 }
 
-/** Roughly what was decompressed for a batch, by this thread or by another. */
+/**
+ * Estimates the decompressed size of a batch, whether this thread or a worker thread decompressed
+ * it.
+ */
 function decompressedSizeOf(
   checked: ReturnType<typeof checkProduced>,
   summary?: BatchSummary,

@@ -15,12 +15,12 @@ import type { Handler } from '../handler.ts'
 import { requireClusterAcl } from '../authorization.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
 
-/** What voters and observers ask of each other. */
+/** The Raft APIs that voters and observers send to each other. */
 export const quorumHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(FetchApi, {
     authorize(request, { access, serve, refuse }) {
       const errorCode = access.check('CLUSTER_ACTION', 'CLUSTER')
-      // As in Kafka, the error stands only at the top.
+      // As in Kafka, only the top-level error code is set.
       return errorCode === 0 ? serve(request) : refuse({ ...request, topics: [] }, errorCode)
     },
     handle: (services: NodeServices, request) => services.quorum.fetch(request),
@@ -47,7 +47,7 @@ export const quorumHandlers: readonly Handler<ControllerServices>[] = [
   }),
 ]
 
-/** What administrators ask of the leader. */
+/** The admin APIs, which the quorum's leader serves. */
 export const quorumAdminHandlers: readonly Handler<ControllerServices>[] = [
   defineHandler(DescribeQuorumApi, {
     authorize: requireClusterAcl('DESCRIBE'),
@@ -63,7 +63,7 @@ export const quorumAdminHandlers: readonly Handler<ControllerServices>[] = [
   }),
 ]
 
-/** The same on a broker, which passes them on to the leader. */
+/** The same admin APIs on a broker, which forwards them to the quorum's leader. */
 export const quorumForwarders: readonly Handler[] = [
   defineHandler(DescribeQuorumApi, {
     authorize: requireClusterAcl('DESCRIBE'),

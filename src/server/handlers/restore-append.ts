@@ -1,4 +1,7 @@
-/** RestoreAppend: appends archived batches as they are, and answers as for acks=all. */
+/**
+ * RestoreAppend, a private API of Highwater for restoring a topic from a backup: appends batches
+ * with their original offsets and producer ids, and responds like a Produce with acks=all.
+ */
 import { Yielder } from '../../io/index.ts'
 import { findWritableLeader } from '../../leading/index.ts'
 import type { PartitionOrError } from '../../leading/index.ts'
@@ -27,7 +30,8 @@ interface Result {
 export const restoreAppend = defineHandler(RestoreAppendApi, {
   canRecycleFrame: true,
   authorize(request, authContext) {
-    // A restore chooses offsets, producer ids and markers, which no writer of a topic may.
+    // A restore sets offsets and producer ids and writes transaction markers, which WRITE on a
+    // topic must not allow. So it also requires ALTER on the cluster.
     const errorCode = authContext.access.check('ALTER', 'CLUSTER')
     if (errorCode !== 0) return authContext.refuse(request, errorCode)
     return authContext.serve(request, { authorizeTopic: topicAuthorizerFor(authContext, 'WRITE') })
@@ -48,7 +52,10 @@ class RestoreCall {
   readonly #context: RequestContext
   readonly #pendingAcks = new PendingAcks()
   readonly #results: Result[] = []
-  /** The log starts that move once the last steps are committed. */
+  /**
+   * The log start offsets to set once the appends are committed. Only the last request for a
+   * partition, which has the field `ending`, carries one.
+   */
   readonly #pendingLogStarts: Array<{ partition: Partition; start: number; result: Result }> = []
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
@@ -109,7 +116,10 @@ class RestoreCall {
     }
   }
 
-  /** Resolves with 0 when all live replicas have moved it, or with an error code. */
+  /**
+   * Advances the log start offset. Resolves with 0 when all live replicas have done so, or with an
+   * error code.
+   */
   async #advanceLogStart(partition: Partition, start: number): Promise<number> {
     if (partition.leader === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
     try {

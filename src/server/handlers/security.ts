@@ -61,7 +61,7 @@ export const describeAcls = defineHandler(DescribeAclsApi, {
 /** The quotas whose entities match a filter (KIP-546). */
 export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
   sharesResponses: true,
-  // An entry has a list for its entity, and one for its values.
+  // Each quota counts as three array elements: the entry, its entity and its values.
   estimateResponseElements: (broker) => 3 * broker.image().clientQuotas.byKey.size,
   authorize: requireClusterAcl('DESCRIBE_CONFIGS'),
   handle(broker, filter) {
@@ -69,7 +69,8 @@ export const describeClientQuotas = defineHandler(DescribeClientQuotasApi, {
     if (problem !== null) return errorResponse(DescribeClientQuotasApi, filter, problem)
     const entries = [...broker.image().clientQuotas]
       .filter(({ entity }) => matchesFilter(filter, entity))
-      // A user's own entry comes before those of its client ids, as clients' tests expect.
+      // Sort a user's quota before the quotas of that user's client ids, as the test suites of
+      // client libraries expect.
       .sort((a, b) => a.entity.length - b.entity.length)
       .map(({ entity, values }) => ({
         entity: inResponseOrder(entity),

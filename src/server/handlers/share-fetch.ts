@@ -1,6 +1,6 @@
 /**
  * ShareFetch (78) and ShareAcknowledge (79): a member of a share group acquires records at their
- * partition's leader, and says what became of them. `leading/share/` does the work.
+ * partition's leader, and acknowledges them (KIP-932). The logic is in `src/leading/share/`.
  */
 import type { SharePartitionResponse } from '../../leading/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
@@ -41,6 +41,7 @@ const shareFetch = defineHandler(ShareFetchApi, {
   },
 })
 
+/** A private inter-broker API that makes a partition leader load the state of share-partitions. */
 const loadSharePartitions = defineHandler(LoadSharePartitionsApi, {
   authorize: requireClusterAcl('CLUSTER_ACTION'),
   handle: (broker, request) => ({ errorCode: broker.shares.loadAll(request) }),
@@ -65,7 +66,10 @@ export const shareFetchHandlers: readonly Handler[] = [
   loadSharePartitions,
 ]
 
-/** A session has topics that the request does not name, so each is checked when it is used. */
+/**
+ * Authorizes READ on the group now, and on each topic when it is accessed, because a share session
+ * includes topics that the request does not name.
+ */
 function authorizeGroupAndTopics<Request extends { readonly groupId: string | null }, Response>(
   request: Request,
   authContext: AuthorizationRuleContext<Request, Response>,
@@ -77,7 +81,10 @@ function authorizeGroupAndTopics<Request extends { readonly groupId: string | nu
   return authContext.serve(request, { authorizeTopic: topicAuthorizerFor(authContext, 'READ') })
 }
 
-/** What the responses of both APIs have in common. */
+/**
+ * Builds the fields that ShareFetch and ShareAcknowledge responses have in common. `fieldsOf` adds
+ * each partition's API-specific fields.
+ */
 function buildResponse<Fields extends object>(
   broker: Broker,
   groupId: string | null,

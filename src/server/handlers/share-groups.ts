@@ -1,4 +1,7 @@
-/** The APIs with which clients join and administer share groups (KIP-932). Rights: KafkaApis. */
+/**
+ * The APIs with which clients join and administer share groups (KIP-932). The required ACLs follow
+ * KafkaApis in Apache Kafka.
+ */
 import { ZERO_UUID } from '../../base/index.ts'
 import { groupRequests } from '../../coordinators/groups/index.ts'
 import {
@@ -26,7 +29,10 @@ import {
   splitByAuthorization,
 } from '../authorization.ts'
 
-/** Each offset takes calls to the share coordinator and to the partition's leader. */
+/**
+ * The weight of one offset in the memory estimate of a response. Each offset requires calls to the
+ * share coordinator and to the partition's leader.
+ */
 const SHARE_OFFSET_ELEMENTS = 5
 
 const { TOPIC_AUTHORIZATION_FAILED } = errorCodes
@@ -50,7 +56,8 @@ export const shareGroupHandlers: readonly Handler[] = [
       broker.groups.submit(groupRequests.shareGroupHeartbeat, request, context),
   }),
 
-  // A group that is assigned a topic which the caller may not see is refused as a whole.
+  // If the caller lacks DESCRIBE on any assigned topic, the whole group gets
+  // TOPIC_AUTHORIZATION_FAILED.
   defineHandler(ShareGroupDescribeApi, {
     sharesResponses: true,
     estimateResponseElements: (broker, { groupIds }) => estimateDescribedGroups(broker, groupIds),
@@ -79,7 +86,7 @@ export const shareGroupHandlers: readonly Handler[] = [
       broker.groups.submit(groupRequests.shareGroupDescribe, request, context),
   }),
 
-  // Topics that the caller may not see are refused if it names them, and else left out.
+  // A topic without DESCRIBE gets an error if the request names it, and is otherwise omitted.
   defineHandler(DescribeShareGroupOffsetsApi, {
     sharesResponses: true,
     estimateResponseElements(broker, { groups }) {
@@ -133,7 +140,8 @@ export const shareGroupHandlers: readonly Handler[] = [
     async authorize(request, { access, image, serve, refuse }) {
       const errorCode = authorizeGroupRead(access, request)
       if (errorCode !== 0) return refuse(request, errorCode)
-      // Apache Kafka tells everybody the id of a refused topic. Here that takes DESCRIBE.
+      // Apache Kafka returns the id of an unauthorized topic to any caller. Here that requires
+      // DESCRIBE.
       const idOf = (name: string) =>
         access.has('DESCRIBE', 'TOPIC', name) ? image().topics.byName(name)?.id : undefined
       const [topics, denied] = splitByAuthorization(

@@ -34,8 +34,8 @@ export const shareStateHandlers: readonly Handler[] = [
     authorize: requireClusterAcl('CLUSTER_ACTION'),
     handle(broker, request, context) {
       const written = forEachPartition(shareStateRequests.write, broker, request, context)
-      // A request names one group. Those of other groups must not wait for its commit, and the
-      // order of writes does not matter.
+      // Let the next request on this connection start now. A request covers one group, writes for
+      // other groups must not wait for its commit, and the order of the writes does not matter.
       context.order.markApplied()
       return written
     },
@@ -57,7 +57,10 @@ interface StateMessage<Item> {
   readonly topics: ReadonlyArray<{ readonly topicId: Uuid; readonly partitions: readonly Item[] }>
 }
 
-/** Starts the calls for all partitions before it waits for one, so that they share their commits. */
+/**
+ * Submits the operation for all partitions before it awaits any result, so that their writes are
+ * committed together.
+ */
 async function forEachPartition<Item extends { partition: number }, Result extends StateResult>(
   request: StateRequest<NoInfer<Item> & SharePartitionKey, Result>,
   { shareCoordinator }: Broker,

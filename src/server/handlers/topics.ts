@@ -1,4 +1,7 @@
-/** The APIs that create, delete and grow topics. The controller decides them; here are their rights. */
+/**
+ * CreateTopics, DeleteTopics and CreatePartitions. This file authorizes them, and the controller
+ * executes them.
+ */
 import { controllerRequests, topicNameProblem } from '../../controller/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { CreateTopicsResponse } from '../../protocol/index.ts'
@@ -47,7 +50,7 @@ export const topicHandlers: readonly Handler<NodeServices>[] = [
   controllerHandler(controllerRequests.deleteTopics, async (request, authContext) => {
     const { access, serve, refuse } = authContext
     if (access.has('DELETE', 'CLUSTER')) return serve(request)
-    // A request has names before version 6, and topics from then on.
+    // Before version 6 the request uses the field `topicNames`, and from then on `topics`.
     if (request.topics.length === 0) {
       return serveAuthorizedItems(request, authContext, ['topicNames', 'responses'], (name) =>
         authorizeDeletion(authContext, { name }),
@@ -83,8 +86,9 @@ export const topicHandlers: readonly Handler<NodeServices>[] = [
 ]
 
 /**
- * A broker that stops takes no new replicas, so too few may be left. Clients give up after
- * INVALID_REPLICATION_FACTOR, but they retry NOT_CONTROLLER, and so outlast a restart.
+ * A broker in controlled shutdown gets no new replicas, so too few brokers may remain for the
+ * replication factor. Clients treat INVALID_REPLICATION_FACTOR as fatal, so return NOT_CONTROLLER
+ * instead, which they retry until the broker has restarted.
  */
 function makeRetriableDuringShutdown<Result extends { readonly errorCode?: number }>(
   node: NodeServices,
@@ -98,7 +102,7 @@ function makeRetriableDuringShutdown<Result extends { readonly errorCode?: numbe
   )
 }
 
-/** Removes what the caller may not know from the result of a creation. */
+/** Removes from a CreateTopics result what the caller is not authorized to see. */
 function redactUnauthorized(access: Access, created: CreateTopicResult): CreateTopicResult {
   const { name, topicId, errorCode } = created
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
@@ -107,7 +111,8 @@ function redactUnauthorized(access: Access, created: CreateTopicResult): CreateT
       ? created
       : { name, errorCode: UNAUTHORIZED, errorMessage: errorMessage(UNAUTHORIZED) }
   }
-  // A valid name that is refused collides with another topic, which the message names.
+  // INVALID_TOPIC_EXCEPTION for a valid name means a collision with another topic. Replace the
+  // message, which reveals that topic's name.
   if (errorCode === errorCodes.INVALID_TOPIC_EXCEPTION && topicNameProblem(name) === null) {
     return { name, errorCode, errorMessage: `Topic names must differ in more than '.' and '_'` }
   }
@@ -115,7 +120,10 @@ function redactUnauthorized(access: Access, created: CreateTopicResult): CreateT
   return { name, topicId, errorCode, errorMessage: null, topicConfigErrorCode: UNAUTHORIZED }
 }
 
-/** Only a caller who may describe a name learns that no such topic exists. */
+/**
+ * Returns 0 if the caller may delete the topic, or the error code. Only a caller with DESCRIBE on
+ * the name learns that the topic does not exist.
+ */
 function authorizeDeletion(authContext: AuthorizationContext, topic: TopicNameOrId): number {
   const { access, image } = authContext
   const name = resolveTopicName(authContext, topic)
@@ -127,7 +135,7 @@ function authorizeDeletion(authContext: AuthorizationContext, topic: TopicNameOr
     : errorCode
 }
 
-/** Names a topic that was given by id, if the caller may describe it. */
+/** Adds the name to a topic that was specified by id, if the caller has DESCRIBE on the topic. */
 function withVisibleName<Topic extends TopicNameOrId>(
   authContext: AuthorizationContext,
   topic: Topic,

@@ -11,9 +11,12 @@ import { serveAuthorizedItems } from '../authorization.ts'
 
 /** Apache Kafka has two more states, which it never stores. */
 const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
-/** For one id: other requests get their turn only between two. `.*` takes five for a character. */
+/**
+ * Limits the regex work for one transactional id, because the request can yield to the event loop
+ * only between two ids. The pattern `.*` takes five steps per character.
+ */
 const MATCH_STEPS_MAX = 300_000
-/** A transaction with the usual few topics. */
+/** The estimated array elements per transaction in the response, assuming a few topics each. */
 const TRANSACTION_ELEMENTS = 4
 
 export const transactionAdminHandlers: readonly Handler[] = [
@@ -110,7 +113,7 @@ export const transactionAdminHandlers: readonly Handler[] = [
   }),
 ]
 
-/** Null if the pattern takes too many steps for one of the ids. */
+/** Filters by transactional id. Returns null if matching any id exceeds {@link MATCH_STEPS_MAX}. */
 async function withMatchingIds<T extends { readonly transactionalId: string }>(
   listings: readonly T[],
   pattern: Re2Pattern,

@@ -26,7 +26,10 @@ type TransactionRequest = Decoded<typeof AddPartitionsToTxnRequest>['transaction
 
 /** From this version on, AddPartitionsToTxn comes from brokers. */
 const BATCHED_SINCE = 4
-/** From this version of EndTxn on, the producer gets a new epoch after each transaction (TV2). */
+/**
+ * From this version of EndTxn on, the producer gets a new epoch after each transaction (transaction
+ * version 2).
+ */
 const BUMPS_EPOCH_SINCE = 5
 
 export const transactionHandlers: readonly Handler[] = [
@@ -131,8 +134,8 @@ export const transactionHandlers: readonly Handler[] = [
     },
   }),
 
-  // A coordinator ends transactions in the partitions that this node leads. Admin tools use it to
-  // abort a hanging transaction (KIP-664).
+  // A coordinator writes commit or abort markers to the partitions that this node leads. Admin
+  // tools use this API to abort a hanging transaction (KIP-664).
   defineHandler(WriteTxnMarkersApi, {
     authorize: requireAcl((access) =>
       access.has('ALTER', 'CLUSTER') ? 0 : access.check('CLUSTER_ACTION', 'CLUSTER'),
@@ -165,7 +168,10 @@ export const transactionHandlers: readonly Handler[] = [
   }),
 ]
 
-/** A producer adds all of its partitions or none. Returns null if it may add all. */
+/**
+ * Authorizes a producer's AddPartitionsToTxn, which is all-or-nothing. Returns null if all
+ * partitions are authorized, otherwise the error response.
+ */
 function authorizeProducerRequest(
   access: Access,
   request: Decoded<typeof AddPartitionsToTxnRequest>,
@@ -215,8 +221,9 @@ async function addPartitions(broker: Broker, transaction: TransactionRequest, ap
 }
 
 /**
- * A producer looks for the group's coordinator only after this request, so the topic may not exist
- * yet. Wait until this node sees it, because kafkajs does not retry.
+ * A producer sends FindCoordinator for the group only after AddOffsetsToTxn, so
+ * `__consumer_offsets` may not exist yet. Creates the topic and waits until it is in this node's
+ * metadata, because kafkajs does not retry.
  */
 async function ensureOffsetsTopic(broker: Broker): Promise<void> {
   if (broker.image().topics.byName(OFFSETS_TOPIC) !== undefined) return

@@ -1,4 +1,8 @@
-/** Samples a broker's {@link HourlyHistory} by the wall clock, and answers the routes from it. */
+/**
+ * Samples a broker's traffic and offsets into an {@link HourlyHistory} on a timer, and serves the
+ * HTTP routes for the web console's charts from it. Samples are aligned to the wall clock, so that
+ * those of all nodes match. A slot is the number of a sampling interval since the Unix epoch.
+ */
 import type { MetricsHistory } from '../../http/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
@@ -6,7 +10,10 @@ import type { Broker } from '../services.ts'
 import { HourlyHistory } from './last-hour.ts'
 import { SAMPLE_INTERVAL_MS } from './slots.ts'
 
-/** A later sample would not fit those of the other nodes. */
+/**
+ * A sample that is further than this from its slot's time is skipped, because it would not line up
+ * with the samples of other nodes.
+ */
 const SAMPLE_SKEW_MS_MAX = 5_000
 
 export interface RunningMetricsHistory extends MetricsHistory {
@@ -30,7 +37,7 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
     const nowMs = clock.wallMs()
     const slot = Math.round(nowMs / SAMPLE_INTERVAL_MS)
     if (slot !== lastSlot && Math.abs(nowMs - slot * SAMPLE_INTERVAL_MS) <= SAMPLE_SKEW_MS_MAX) {
-      // After the clock was set back, the samples lie in the future.
+      // If the wall clock was set back, the stored samples lie in the future, so discard them.
       if (lastSlot !== null && slot < lastSlot) history = new HourlyHistory(broker)
       const coversOneInterval = lastSlot === null || slot === lastSlot + 1
       lastSlot = slot
@@ -53,6 +60,9 @@ export function startMetricsHistory(broker: Broker): RunningMetricsHistory {
   }
 }
 
+/**
+ * Runs a generator to completion, and yields to the event loop whenever its time slice is used up.
+ */
 async function runInBackground<T>(clock: Clock, steps: Iterator<void, T>): Promise<T> {
   const budget = new Budget(clock, 'background')
   for (;;) {

@@ -1,9 +1,12 @@
 /**
- * The last hour of a broker. It notes only what it knows by itself: its traffic, the ends of the
- * partitions that it leads, and the offsets of the groups that it coordinates. It asks nobody and
- * opens no log. Lag is the difference of the last two, which `client/http/history.ts` works out.
+ * One hour of a broker's time series, for the web console's charts. The broker samples only local
+ * state: its traffic, the high watermarks of the partitions that it leads, and the committed
+ * offsets of the groups that it coordinates. It sends no request and opens no log.
+ * `client/http/history.ts` computes the lag from the high watermarks and committed offsets of all
+ * brokers.
  *
- * The generators yield between small steps, so that the caller can let the event loop run.
+ * A slot is the number of a 15-second sampling interval. The generators yield after each small unit
+ * of work, so that the caller can let the event loop run.
  */
 import { partitionName } from '../../base/index.ts'
 import { consumedTopics } from '../../coordinators/groups/index.ts'
@@ -25,7 +28,10 @@ import { SLOTS_PER_HOUR, SAMPLE_INTERVAL_MS, runLengthEncode } from './slots.ts'
 import { TRAFFIC_METRICS, TrafficHistory } from './traffic-tracks.ts'
 import type { TrafficCounts } from './traffic-tracks.ts'
 
-/** With these, all series together take at most 8 MB. docs/reference/limits.md names them. */
+/**
+ * These limits keep all series together below 8 MB. They are documented in
+ * docs/reference/limits.md.
+ */
 const ACTIVE_TOPICS_MAX = 500
 const ACTIVE_PARTITIONS_MAX = 2_000
 const ACTIVE_GROUP_TOPICS_MAX = 1_000
@@ -39,9 +45,15 @@ export class HourlyHistory {
     seriesMax: ACTIVE_PARTITIONS_MAX,
     isMonotonic: true,
   })
-  /** By `topic group`. A topic's name has no space. */
+  /**
+   * The sum of each group's committed offsets in each topic. The key is `topic group`, which is
+   * unambiguous because topic names contain no spaces.
+   */
   readonly #commits = new OffsetHistory({ seriesMax: ACTIVE_GROUP_TOPICS_MAX, isMonotonic: false })
-  /** Each topic's counters at the last sample. They count from 0, and go with their topic. */
+  /**
+   * The values of each topic's traffic counters at the last sample, keyed by the live counter
+   * object. The counters start at 0, and are garbage-collected with their topic.
+   */
   readonly #previousCounters = new WeakMap<TrafficCounts, TrafficCounts>()
   #slots: readonly number[] = []
 
@@ -49,10 +61,13 @@ export class HourlyHistory {
     this.#broker = broker
   }
 
-  /** @param coversOneInterval false if the traffic since the last sample is not that of one step */
+  /**
+   * @param coversOneInterval false if a sample was skipped, so that the traffic since the last
+   *   sample spans several intervals
+   */
   *sample(slot: number, coversOneInterval: boolean): Generator<void> {
     const firstSlot = slot - SLOTS_PER_HOUR + 1
-    // Offsets first: they must be read at the moment at which the other nodes read theirs.
+    // Sample the offsets first, so that all nodes read theirs at nearly the same moment.
     yield* this.#sampleCommits(slot)
     yield* this.#sampleHighWatermarks(slot)
     yield* this.#traffic.beginSlot(slot, firstSlot)
@@ -171,7 +186,11 @@ export class HourlyHistory {
     return sum
   }
 
-  /** A log with one replica opens at its first use. Until then its end stood still, and nothing was noted. */
+  /**
+   * Returns a function from slot to high watermark. A partition with a single replica is opened
+   * lazily, and has no samples from before that. Its high watermark was constant until then, so the
+   * log end offset of the unopened log is used instead.
+   */
   #highWatermarkReader(topic: TopicImage, image: PartitionImage): (slot: number) => SampledValue {
     const key = partitionName(topic.name, image.index)
     const openPartition = this.#broker.partitions.peek(topic.id, image.index)
@@ -186,7 +205,10 @@ export class HourlyHistory {
   }
 }
 
-/** Usually a group has committed in the partitions from 0 on. Then their number is enough. */
+/**
+ * Encodes the set of partitions in which a group has committed offsets. The usual set, 0 to n - 1,
+ * is encoded as the number n, and any other as a comma-separated list.
+ */
 function encodePartitionSet(indexes: readonly number[]): Label {
   const isFromZero = indexes.every((index) => index < indexes.length)
   return isFromZero ? indexes.length : indexes.toSorted((a, b) => a - b).join()

@@ -1,15 +1,21 @@
 /**
- * Offsets over the last hour, by key. Pure. An offset at rest is one number. It gets a series at its
- * first change, and gives that back an hour after its last.
+ * One hour of offset samples per key, for the web console's charts. Does no I/O. A slot is the
+ * number of a sampling interval.
+ *
+ * An offset that does not change is stored as a single number. A ring buffer is allocated at its
+ * first change, and freed an hour after its last change.
  */
 import type { SampledValue } from '../../http/index.ts'
 import { RING_SLOTS } from './slots.ts'
 
-/** Says what an offset stands for. It is kept with the offset, and rarely changes. */
+/**
+ * Metadata that is stored with an offset and rarely changes, such as the set of partitions that a
+ * sum of offsets covers.
+ */
 export type Label = number | string
 
 interface RingBuffer {
-  /** By slot, modulo its length. NaN where nothing was noted. */
+  /** Indexed by slot modulo the length. NaN for a slot without a sample. */
   readonly values: Float64Array
   /** The earlier labels, oldest first. */
   labels: Array<{ readonly label: Label; readonly slotEnd: number }>
@@ -21,14 +27,20 @@ interface OffsetEntry {
   lastSlot: number
   value: number
   label: Label
-  /** What lay before `firstSlot` was dropped, because no series was free. */
+  /**
+   * True if the samples before `firstSlot` were dropped, because the limit of ring buffers was
+   * reached.
+   */
   hasDroppedSamples: boolean
   series: RingBuffer | null
 }
 
 export interface OffsetHistoryOptions {
   readonly seriesMax: number
-  /** The offsets never go back. So one that is the same after a pause was the same during it. */
+  /**
+   * True if the offsets never decrease. Then equal values before and after a gap in the samples
+   * imply the same value during the gap.
+   */
   readonly isMonotonic: boolean
 }
 
@@ -49,7 +61,7 @@ export class OffsetHistory {
     return this.#entries.has(key)
   }
 
-  /** Slots must not go back. */
+  /** Records a sample. `slot` must not be lower than in earlier calls. */
   record(key: string, slot: number, value: number, label: Label = 0): void {
     const entry = this.#entries.get(key)
     if (entry === undefined) {
@@ -78,7 +90,10 @@ export class OffsetHistory {
     entry.label = label
   }
 
-  /** Undefined before the key was first noted. */
+  /**
+   * Returns undefined for a slot before the key's first sample, null for a slot without a sample,
+   * and `dropped` if the sample was dropped.
+   */
   valueAt(key: string, slot: number): SampledValue | undefined {
     const entry = this.#entries.get(key)
     if (entry === undefined) return undefined
@@ -93,7 +108,7 @@ export class OffsetHistory {
     return entry?.series?.labels.find(({ slotEnd }) => slot < slotEnd)?.label ?? entry?.label ?? 0
   }
 
-  /** Forgets what lies before `firstSlot`. Yields at each key. */
+  /** Evicts the data from before `firstSlot`. Yields after each key. */
   *evictBefore(firstSlot: number): Generator<void> {
     for (const [key, entry] of this.#entries) {
       const { series, lastSlot } = entry

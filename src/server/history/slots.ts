@@ -1,13 +1,19 @@
-/** The time axis of the history. */
+/**
+ * The time axis of the one-hour history behind the web console's charts. A slot is the number of a
+ * sampling interval: the wall-clock time divided by {@link SAMPLE_INTERVAL_MS}.
+ */
 import type { Steps } from '../../http/index.ts'
 
 export const SAMPLE_INTERVAL_MS = 15_000
 /** One hour. */
 export const SLOTS_PER_HOUR = 240
-/** A little longer than the hour, so that a sample does not overwrite what a report is reading. */
+/**
+ * The length of the ring buffers. Slightly more than an hour, so that a new sample does not
+ * overwrite a slot that a report in progress still reads.
+ */
 export const RING_SLOTS = SLOTS_PER_HOUR + 2
 
-/** The values of `slots`, without those that equal the one before. */
+/** Returns `[slot, value]` for the first slot and for each slot in which the value changes. */
 export function runLengthEncode<Value>(
   slots: readonly number[],
   valueAt: (slot: number) => Value,

@@ -1,11 +1,14 @@
-/** Loads the history a moment after the broker's start, so that the start does not wait for it. */
+/**
+ * Starts the sampling of traffic and offsets for the web console's charts. Its module is imported
+ * shortly after the broker's startup, so that it does not slow the startup down.
+ */
 import type { MetricsHistory } from '../../http/index.ts'
 import type { Broker } from '../services.ts'
 import type { RunningMetricsHistory } from './history-driver.ts'
 
 const LOAD_AFTER_MS = 1_000
 
-/** `get` loads it at once if need be. */
+/** The returned `get` imports the module immediately if that has not happened yet. */
 export function startMetricsHistorySoon(broker: Broker): {
   readonly get: () => Promise<MetricsHistory>
   readonly close: () => void
@@ -19,7 +22,8 @@ export function startMetricsHistorySoon(broker: Broker): {
       if (isClosed) running.close()
       return running
     }))
-  // Some test runners cannot load modules later. The node works on, and the routes report it.
+  // Some test runners do not support a late dynamic import. Ignore the failure here: the node keeps
+  // running, and the HTTP routes that call `get` report the error.
   const timer = broker.io.clock.after(LOAD_AFTER_MS, () => void get().catch(() => {}))
   const close = (): void => {
     isClosed = true

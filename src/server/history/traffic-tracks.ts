@@ -1,4 +1,7 @@
-/** Records and bytes of each step of the last hour, for the node and by topic. Pure. A topic without traffic has no entry. */
+/**
+ * One hour of record and byte counts, for the whole node and per topic, in ring buffers. Does no
+ * I/O. A slot is the number of a sampling interval. A topic without traffic has no entry.
+ */
 import type { SampledValue, TrafficMetric } from '../../http/index.ts'
 import { RING_SLOTS } from './slots.ts'
 
@@ -7,7 +10,7 @@ export type TrafficCounts = Readonly<Record<TrafficMetric, number>>
 export const TRAFFIC_METRICS = ['recordsIn', 'bytesIn', 'bytesOut'] as const
 
 interface TopicEntry {
-  /** Null while no series is free. */
+  /** The topic's ring buffer. Null while the limit of ring buffers is reached. */
   values: Float32Array | null
   /** The last slot with traffic. */
   lastActiveSlot: number
@@ -29,7 +32,10 @@ export class TrafficHistory {
     return this.#topics.keys()
   }
 
-  /** Sets `slot` to zero, and forgets the topics without traffic since `firstSlot`. Yields at each. */
+  /**
+   * Resets the counts of `slot` to zero, and evicts the topics without traffic since `firstSlot`.
+   * Yields after each topic.
+   */
   *beginSlot(slot: number, firstSlot: number): Generator<void> {
     clear(this.#total, slot)
     for (const [topic, { values, lastActiveSlot }] of this.#topics) {
@@ -59,7 +65,7 @@ export class TrafficHistory {
     add(this.#total, slot, counts)
   }
 
-  /** @param topic null for all topics, also those without a series */
+  /** @param topic null for the node's total, which includes the topics without a ring buffer */
   countAt(topic: string | null, metric: TrafficMetric, slot: number): Exclude<SampledValue, null> {
     const entry =
       topic === null ? { values: this.#total, droppedBeforeSlot: 0 } : this.#topics.get(topic)
@@ -68,7 +74,7 @@ export class TrafficHistory {
   }
 }
 
-/** Seven digits are enough for a chart. */
+/** The seven significant digits of a float32 are enough for a chart. */
 function newSeries(): Float32Array {
   return new Float32Array(RING_SLOTS * TRAFFIC_METRICS.length)
 }

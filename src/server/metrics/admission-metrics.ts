@@ -1,4 +1,7 @@
-/** Metrics of overload. */
+/**
+ * Metrics of admission control: which resources are saturated, and how much memory requests and
+ * responses use.
+ */
 import type { Io } from '../../io/index.ts'
 import type { Admission } from '../admission/admission.ts'
 

@@ -2,7 +2,10 @@ import type { Metrics } from '../../io/index.ts'
 import { archiverCandidates } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 
-/** The metrics that every node has, so that an alert can notice that nobody archives. */
+/**
+ * Backup metrics that every node exports, so that an alert can fire if backups are configured but
+ * no broker runs the archiver, which copies the logs to the backup storage.
+ */
 export function registerBackupMetrics(
   metrics: Metrics,
   image: () => MetadataImage,

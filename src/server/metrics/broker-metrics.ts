@@ -1,6 +1,6 @@
 /**
- * The metrics of a broker, under the names that Kafka dashboards already use. Rooms keep plain
- * numbers; everything here runs only during a scrape.
+ * The metrics of a broker, under the names that Kafka dashboards already use. The hot paths only
+ * increment plain counters, and everything here runs only during a scrape.
  */
 import type { Samples } from '../../io/index.ts'
 import type { LogExtent } from '../../log/index.ts'
@@ -134,7 +134,8 @@ function byLogExtent(broker: Broker, field: keyof LogExtent): Samples {
   return byReplica(broker, ({ index }, { name }) => {
     const stored = logs.get(name, index)
     if (stored !== null) return stored.extent?.[field] ?? null
-    // A replica that nobody has used has no log yet. But a failed log dir may hold one.
+    // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
+    // dir.
     return logs.dirs.every(({ failure }) => failure === null) ? 0 : null
   })
 }

@@ -1,14 +1,18 @@
 /**
- * Bounds the series whose labels clients choose: group ids, users and client ids. Their metrics
- * walk a shortlist. That has everything while it fits, and otherwise what matters most. All metrics
- * of one list show the same items, each with all its series, so that sums and joins stay right.
+ * Limits the cardinality of metrics whose label values come from clients: group ids, users and
+ * client ids. Such metrics iterate over a limiter, which yields all items while they fit the limit,
+ * and otherwise the highest-ranked items. All metrics that share a limiter report the same items,
+ * each with all its series, so that sums and joins in queries stay correct.
  */
 import { MinHeap } from '../../base/index.ts'
 import type { Metrics, Samples } from '../../io/index.ts'
 import type { NodeServices } from '../services.ts'
 import { CachedScan } from './readings.ts'
 
-/** Each list's part of `http.metrics.max.series`. A flood in one takes nothing from another. */
+/**
+ * Each limiter's fraction of `http.metrics.max.series`. The fractions are fixed, so that a flood of
+ * items in one limiter cannot displace those of another.
+ */
 const SERIES_FRACTIONS = {
   offsets: 0.5,
   members: 0.1,
@@ -17,19 +21,24 @@ const SERIES_FRACTIONS = {
   quotas: 0.1,
 } as const
 
-/** A series counts once more for every so many bytes of its names. */
+/** A series counts as one more series for every this many bytes of its label values. */
 const LABEL_BYTES_PER_SERIES = 128
 
 export interface ItemSource<Item> {
-  /** In the same order each time. The caller may yield to the event loop between two. */
+  /**
+   * Returns all items, in a stable order. The caller may yield to the event loop between two items.
+   */
   all(): Iterable<Item>
-  /** An item from an earlier scrape as it is now; undefined if this node no longer reports it. */
+  /**
+   * Returns the current state of an item that an earlier scrape selected, or undefined if this node
+   * no longer reports the item.
+   */
   refresh(item: Item): Item | undefined
-  /** How many series it has at most, in all metrics together. */
+  /** The maximum number of series for the item, over all metrics that share the limiter. */
   seriesCountOf(item: Item): number
-  /** The text that is in the labels of each of them. */
+  /** The concatenated label values that each of the item's series carries. */
   labelTextOf(item: Item): string
-  /** Higher ones matter more. The second number decides between equal first ones. */
+  /** The item's priority: higher ranks are kept first. The second number breaks ties. */
   rankOf(item: Item): readonly [number, number]
 }
 
@@ -41,7 +50,10 @@ interface Selection<Item> {
 interface Candidate<Item> {
   readonly item: Item
   readonly rank: readonly [number, number]
-  /** Among equals the earlier one stays, so that their series do not come and go. */
+  /**
+   * The position in the source. On equal ranks the earlier item is kept, so that series do not
+   * flap.
+   */
   readonly index: number
   readonly series: number
   readonly cost: number
@@ -67,7 +79,10 @@ export class CardinalityLimiter<Item> {
     limitersOf(node.io.telemetry.metrics).push(this)
   }
 
-  /** The results for each item on the list, and null for each step of work in between. */
+  /**
+   * Yields the results for each selected item. Null values only let the caller yield to the event
+   * loop.
+   */
   *flatMap<T>(resultsOf: (item: Item) => Iterable<T | null>): Generator<T | null> {
     const { items, omittedSeries } = yield* this.#selection.result()
     for (const selected of items) {
@@ -136,7 +151,10 @@ type Limiters = Array<{ omitted(): Samples }>
 
 const limitersByRegistry = new WeakMap<Metrics, Limiters>()
 
-/** Lists are made in several parts of a node. One metric tells of them all. */
+/**
+ * Returns all limiters of a metrics registry. On first use, registers the one metric that reports
+ * their omitted series.
+ */
 function limitersOf(metrics: Metrics): Limiters {
   const existing = limitersByRegistry.get(metrics)
   if (existing !== undefined) return existing

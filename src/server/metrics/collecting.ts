@@ -1,6 +1,7 @@
 /**
- * What collectors share. The walks over partitions take one step for each (see `Samples`). They
- * follow one image of the metadata, which never changes, so they meet no partition twice.
+ * Helpers for metric collectors. Their generators yield once per partition, with null if there is
+ * no sample, so that a scrape can pause for the event loop. Each iterates over one immutable
+ * metadata image, so it never visits a partition twice.
  */
 import type { HistogramStats, Sample, Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
@@ -10,7 +11,7 @@ import type { Broker } from '../services.ts'
 
 export const MS_PER_SECOND = 1000
 
-/** A number for one partition. Null gives no sample. */
+/** Computes a metric's value for one partition, or null to emit no sample. */
 export type PartitionGauge = (partition: PartitionImage, topic: TopicImage) => number | null
 
 /** The sample of a metric without labels; none if the value is not known. */
@@ -29,7 +30,7 @@ export function* byReplica(broker: Broker, valueOf: PartitionGauge): Samples {
   }
 }
 
-/** One sample for each partition in use. */
+/** One sample for each local partition that is open and online. */
 export function byPartition(
   broker: Broker,
   valueOf: (partition: Partition) => number | null,
@@ -40,7 +41,10 @@ export function byPartition(
   })
 }
 
-/** One sample for each open log. Background work also opens those of idle partitions. */
+/**
+ * One sample for each open log. That includes logs of unused partitions that a background task has
+ * opened.
+ */
 export function byOpenLog(broker: Broker, valueOf: (log: PartitionLog) => number | null): Samples {
   return byReplica(broker, ({ index }, topic) => {
     const log = openLogOf(broker, topic, index)
@@ -69,7 +73,10 @@ export function* countPartitions(
   yield { value }
 }
 
-/** The series of one histogram, in seconds. They are taken at once, so that they add up. */
+/**
+ * The bucket, sum and count series of one histogram, in seconds. They are read synchronously, so
+ * that they are consistent.
+ */
 export function histogramSamples(
   { buckets, sumMs, count }: HistogramStats,
   boundsMs: readonly number[],

@@ -1,6 +1,6 @@
 /**
  * The metrics of the cluster as a whole. Dashboards add them up over all nodes, so only the active
- * controller counts, and all other nodes report 0.
+ * controller reports values, and all other nodes report 0.
  */
 import type { Controller } from '../../controller/index.ts'
 import type { Metrics, Samples } from '../../io/index.ts'
@@ -17,8 +17,8 @@ export function registerControllerMetrics(
   { isController }: { readonly isController: boolean },
 ): void {
   const ifActive: IfActive = (collect) => (controller.isActive ? collect(image()) : singleSample(0))
-  // Brokers have these too. Otherwise the sum would vanish with the last controller, and an alert
-  // on `!= 1` would stay silent.
+  // Brokers export these three metrics too. Otherwise their sum would be absent once all
+  // controllers are down, and an alert on `!= 1` would not fire.
   metrics.register({
     name: 'kafka_controller_kafkacontroller_activecontrollercount',
     help: '1 on the active controller',

@@ -5,14 +5,14 @@ import type { Broker } from '../services.ts'
 import { singleSample } from './collecting.ts'
 import { CachedScan } from './readings.ts'
 
-/** The states that each kind has. They have samples even while no group is in them. */
+/** The states of each group type. Each state has a sample even if no group is in it. */
 const STATES = {
   classic: ['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable'],
   consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable'],
   share: ['Empty', 'Stable'],
 } as const
 
-/** More groups than this are counted only once a minute. */
+/** With more groups than this, the counts are cached for a minute. */
 const UNCACHED_GROUPS_MAX = 10_000
 
 /** How many groups there are, by kind and state. */

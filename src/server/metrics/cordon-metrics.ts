@@ -1,4 +1,4 @@
-/** The log dirs that take no new replicas (KIP-1066). */
+/** Metrics of cordoned log dirs, on which no new replicas are placed (KIP-1066). */
 import type { Broker } from '../services.ts'
 
 export function registerCordonMetrics({ io, logs }: Broker): void {

@@ -1,4 +1,7 @@
-/** Metrics about damaged records, their repair, and about the scrub that looks for them. */
+/**
+ * Metrics of corrupt ("damaged") ranges in logs, of their repair from other replicas, and of the
+ * scrub, the periodic background read that detects corruption.
+ */
 import type { Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'

@@ -4,11 +4,11 @@ import type { Shape } from '../../wire/index.ts'
 
 const CODE_FIELDS = ['errorCode', 'partitionErrorCode']
 
-/** Where a struct has error codes in one version. */
+/** The fields of a response struct that hold error codes in one API version. */
 interface ErrorFields {
-  /** The field with its own code. */
+  /** The name of the struct's own error code field, if it has one. */
   readonly code: string | null
-  /** Its arrays whose elements have codes. */
+  /** The struct's array fields whose elements contain error codes. */
   readonly arrays: ReadonlyArray<{ readonly name: string; readonly errorFields: ErrorFields }>
 }
 
@@ -18,7 +18,7 @@ type Struct = Readonly<Record<string, unknown>>
 export class ErrorCounts {
   readonly #shape: Shape
   readonly #errorFieldsByVersion: ErrorFields[] = []
-  /** Apart from the map, because nearly all codes are 0. */
+  /** The count of error code 0, kept outside `#errors` because it is by far the most frequent. */
   #successes = 0
   #failures = 0
   readonly #errors = new Map<number, number>()
@@ -28,8 +28,8 @@ export class ErrorCounts {
   }
 
   /**
-   * Takes the draft of a response, and returns true if it has an error. Allocates only for the
-   * first one of a version.
+   * Counts the error codes in a response before it is encoded, and returns true if any is not 0.
+   * Allocates only for the first response of each API version.
    */
   add(response: unknown, version: number): boolean {
     const errorFields = (this.#errorFieldsByVersion[version] ??= findErrorFields(
@@ -48,7 +48,7 @@ export class ErrorCounts {
 
   #visit(struct: Struct, errorFields: ErrorFields): void {
     if (errorFields.code !== null) {
-      // V8 finds a field much faster if the code spells out its name.
+      // In V8, a property access with a literal name is much faster than one with a computed name.
       const value =
         errorFields.code === 'errorCode' ? struct['errorCode'] : struct[errorFields.code]
       const code = (value as number | undefined) ?? 0

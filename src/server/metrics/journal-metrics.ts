@@ -1,4 +1,7 @@
-/** Metrics of the commit journals, by log dir. Everything here runs only during a scrape. */
+/**
+ * Metrics of the commit journals. Each log dir has one: a shared write-ahead file in which one
+ * durable write covers small appends of many partitions. Everything here runs only during a scrape.
+ */
 import type { Sample } from '../../io/index.ts'
 import type { JournalStats } from '../../log/index.ts'
 import type { Broker } from '../services.ts'

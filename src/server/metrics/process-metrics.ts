@@ -31,7 +31,8 @@ function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void
     kind: 'counter',
     collect: () => inSeconds(usage.loopTimes()?.busyMs),
   })
-  // Kafka has a pool of threads for each of these two jobs. Here the event loop does both.
+  // Kafka has one thread pool for network I/O and one for request handling. Here the event loop
+  // does both, so both metrics report its idle ratio.
   metrics.register({
     name: 'kafka_network_socketserver_networkprocessoravgidle_percent',
     help: 'Share of the recent time in which the event loop was idle, from 0 to 1',

@@ -17,7 +17,8 @@ export function registerQuotaMetrics(node: NodeServices, rates: ConnectionRates)
   const byBucket = (valueOf: (bucket: QuotaBucket) => number): Samples =>
     buckets.flatMap((bucket) => {
       const { user = '', clientId, ip = '' } = bucket.owner
-      // An empty label means all client ids, so the empty id needs another spelling.
+      // An empty label means a quota that all client ids share, so the empty client id is reported
+      // as `<empty>`.
       const id = clientId === '' ? '<empty>' : (clientId ?? '')
       const labels = { quota: bucket.quota, user, client_id: id, ip }
       return [{ labels, value: valueOf(bucket) }]

@@ -1,4 +1,7 @@
-/** Values that a collector cannot simply read. Only scrapes update them, so they need no timer. */
+/**
+ * Helpers for metric values that need state between scrapes: windowed ratios, asynchronous gauges
+ * and cached scans. Only scrapes update them, so they need no timer.
+ */
 import type { Clock } from '../../io/index.ts'
 
 /** Kafka averages over two windows of this length (`metrics.sample.window.ms`). */
@@ -7,8 +10,8 @@ const WINDOW_MS = 30_000
 type Totals = readonly [dividend: number, divisor: number]
 
 /**
- * The quotient of two growing totals over the recent past, for Kafka's gauges of rates and
- * averages. It covers the last 30 to 60 seconds, or more if scrapes are rarer.
+ * The ratio of the recent increases of two counters, for Kafka's rate and average gauges. The
+ * window covers the last 30 to 60 seconds, or more if scrapes are less frequent.
  */
 export class WindowedRatio {
   readonly #clock: Clock
@@ -38,8 +41,8 @@ export class WindowedRatio {
 }
 
 /**
- * The last result of a call that runs off the event loop. At most one runs at a time, so a device
- * that hangs takes one thread of the pool, and not one for each scrape.
+ * Holds the last result of an asynchronous call, such as statfs. At most one call is in flight, so
+ * a hung device blocks one thread of the libuv pool, and not one per scrape.
  */
 export class AsyncGauge<T> {
   /** Null until a call has given a value. */
@@ -77,7 +80,7 @@ export class CachedScan<T> {
     this.#shouldCache = shouldCache
   }
 
-  /** Yields at each step of the walk. */
+  /** Returns the cached result, or scans again. Yields null after each step of the scan. */
   *result(): Generator<null, T> {
     if (this.#cached !== null && this.#clock.monotonicMs() < this.#cached.expiresAtMs)
       return this.#cached.result

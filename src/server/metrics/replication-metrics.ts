@@ -137,6 +137,10 @@ function registerLags(broker: Broker): void {
   })
 }
 
+/**
+ * Registers the "exposure" metrics: committed records that are fsynced on so few replicas that a
+ * power failure could lose them.
+ */
 function registerRecordsAtRisk(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
@@ -204,7 +208,10 @@ function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker)
   return !isDirectoryOnline(broker.image().cluster, partition, nodeId)
 }
 
-/** Takes one step for each partition, and yields what `visit` returns for those in use. */
+/**
+ * Yields the samples that `visit` returns for each open and online partition. Also yields null once
+ * per partition, so that the scrape can pause for the event loop.
+ */
 function* visitUsable(broker: Broker, visit: (partition: Partition) => Samples | void): Samples {
   for (const { id, partitions } of broker.image().topics) {
     for (const { index } of partitions) {

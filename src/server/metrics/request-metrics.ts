@@ -11,7 +11,10 @@ interface ApiStats {
   readonly errors: ErrorCounts
 }
 
-/** Times and errors of requests by API: plain numbers on the hot path, read during a scrape. */
+/**
+ * Request latencies and error counts per API. The hot path only increments plain counters, which
+ * are read during a scrape.
+ */
 export class RequestMetrics {
   readonly #stats = new Map<number, ApiStats>()
 
@@ -53,7 +56,9 @@ export class RequestMetrics {
   }
 
   /**
-   * @param response the draft; null if the request gets no response
+   * Records a completed request.
+   *
+   * @param response the response before encoding, or null if the request gets none
    * @returns true if the response has an error
    */
   observe(api: Api, version: number, response: unknown, elapsedMs: number): boolean {

@@ -17,7 +17,7 @@ const ACK_TYPES = {
   Renew: 'renewed',
 } as const
 
-/** The metrics below that have a label `group`. */
+/** The number of metrics in this file that have a `group` label. */
 const SERIES_PER_PARTITION = 7
 
 type LoadedSharePartitions = CardinalityLimiter<SharePartitionStats>
@@ -155,7 +155,10 @@ function registerDeadLetters(broker: Broker, loaded: LoadedSharePartitions): voi
   })
 }
 
-/** A job queue deletes the letters that were dealt with, so its topic holds just the others. */
+/**
+ * The number of unhandled dead letters of each Highwater job queue. The queue deletes dead letters
+ * that have been handled, so this is the number of records in its dead-letter topic.
+ */
 function* pendingDeadLetters(broker: Broker): Samples {
   const { topics } = broker.image()
   for (const topic of topics) {
@@ -170,7 +173,7 @@ function* pendingDeadLetters(broker: Broker): Samples {
   }
 }
 
-/** One sample for each group in each partition that this broker leads and has loaded for it. */
+/** One sample for each share-partition that this broker leads and has loaded. */
 function bySharePartition(
   loaded: LoadedSharePartitions,
   valueOf: (stats: SharePartitionStats) => number | null,

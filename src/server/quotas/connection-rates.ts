@@ -9,10 +9,13 @@ const RATE_KEY = 'max.connection.creation.rate'
 /** Clients give up after about this time, so a longer queue would serve nobody. */
 const WAIT_MS_MAX = 10_000
 
-/** What happens to a new connection. */
+/** How a new connection that exceeds a rate limit is throttled. */
 export interface ConnectionDelay {
   readonly delayMs: number
-  /** The limit that closes the connection after the delay; null if it is served then. */
+  /**
+   * The config key of the limit because of which the connection is closed after the delay. Null if
+   * the connection is served after the delay.
+   */
   readonly exceededLimit: string | null
 }
 
@@ -22,7 +25,7 @@ export class ConnectionRates {
   /** Totals for the metrics. */
   readonly counts = { delayed: 0, closed: 0 }
   readonly #node: Services
-  /** By listener name; null is the whole broker. */
+  /** Token buckets by listener name. The key null is the broker-wide limit. */
   readonly #buckets = new Map<string | null, TokenBucket>()
   #internalListeners: readonly string[] | null = null
 
@@ -30,7 +33,7 @@ export class ConnectionRates {
     this.#node = node
   }
 
-  /** Counts a new connection. Returns null if it is served at once. */
+  /** Records a new connection in the rate limits. Returns null if it need not be delayed. */
   admit(listenerName: string, host: string): ConnectionDelay | null {
     const delay = this.#checkIpQuota(listenerName, host) ?? this.#checkListenerRate(listenerName)
     if (delay !== null) this.counts[delay.exceededLimit === null ? 'delayed' : 'closed'] += 1
@@ -45,6 +48,7 @@ export class ConnectionRates {
     ipQuota.recordUsage(1)
     const delayMs = ipQuota.throttle(MUTE_MS_MAX)
     if (delayMs === 0) return null
+    // The connection will be closed, so it does not count against the quota.
     ipQuota.recordUsage(-1)
     return { delayMs, exceededLimit: IP_QUOTA }
   }
@@ -75,8 +79,9 @@ export class ConnectionRates {
   }
 
   /**
-   * Listeners that are reserved for nodes obey only their own limit, so clients cannot keep nodes
-   * apart. The inter-broker listener is reserved if clients have another one.
+   * True for a listener that only nodes use. It is exempt from the broker-wide and per-IP limits,
+   * so that clients cannot starve inter-broker and controller connections. The inter-broker
+   * listener counts as internal only if clients have another listener.
    */
   #isInternalListener(listenerName: string): boolean {
     if (this.#internalListeners === null) {

@@ -42,7 +42,8 @@ export class QuotaMeter {
   /** Runs the handler. A request that does not go through here is exempt from quotas. */
   run<T>(frameBytes: number, context: RequestContext, handle: (context: RequestContext) => T): T {
     this.#isSubjectToQuotas = true
-    // Produce requests overlap, so the next one must be stopped before this one is answered.
+    // Charge before handling: Produce requests are pipelined, so the next one must be throttled
+    // before this one completes.
     const hasRecords = isAppend(this.#apiKey) || this.#apiKey === AppendAtEndRequest.key
     if (hasRecords) this.#chargeBytes('producer_byte_rate', frameBytes)
     if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
@@ -57,7 +58,10 @@ export class QuotaMeter {
     return result
   }
 
-  /** Returns the response with its throttle time, and makes the connection wait that long. */
+  /**
+   * Charges the completed request, mutes the connection if it is throttled, and returns the
+   * response with its throttle time.
+   */
   finish(response: unknown): unknown {
     if (!this.#isSubjectToQuotas) return response
     const message = response as { readonly throttleTimeMs?: number } | null
@@ -74,7 +78,10 @@ export class QuotaMeter {
     return message && { ...message, throttleTimeMs }
   }
 
-  /** The response is already final, so the time of its encoding delays the next request. */
+  /**
+   * Charges the time spent on encoding. The throttle time is already encoded by then, so this
+   * charge delays the next request.
+   */
   chargeEncoding<T>(encoded: T | Promise<T>): T | Promise<T> {
     if (encoded instanceof Promise) return encoded.finally(() => this.#chargeTime())
     this.#chargeTime()
@@ -88,7 +95,8 @@ export class QuotaMeter {
     this.time.tick()
     bucket.recordUsage(this.time.spentMs / MS_PER_PERCENT)
     this.time.spentMs = 0
-    // This quota's delay has a limit, so without this one the debt could grow forever.
+    // Cap the token bucket's debt. The throttle time of this quota is capped, so the debt could
+    // otherwise grow without bound.
     const debtMax = bucket.perSecond * this.#quotas.burstSeconds('request_percentage')
     bucket.tokens = Math.max(bucket.tokens, -debtMax)
     return bucket
@@ -102,7 +110,10 @@ export class QuotaMeter {
     this.#throttle.delay(this.#apiKey, bucket.throttle(), () => Boolean(bucketOf(quota)?.debtMs))
   }
 
-  /** Both byte quotas delay the next AppendAtEnd, so the longer delay counts. */
+  /**
+   * Charges the records in a response of AppendAtEnd, our private API that both appends and reads.
+   * The producer and the consumer quota both apply to it, and the longer delay wins.
+   */
   #chargeReturnedRecords({ records }: Draft<typeof AppendAtEndResponse>): void {
     const bucketOf = this.#bucketOf
     const bucket = records?.length ? bucketOf('consumer_byte_rate') : null
@@ -116,13 +127,15 @@ export class QuotaMeter {
   }
 
   /**
-   * A connection that has waited out its delay may read, even if others have made new debt since.
-   * Otherwise one consumer could starve the others that share its quota.
+   * Returns how many bytes this Fetch may read. A connection whose throttle time has elapsed may
+   * read, even if other connections have exhausted the shared quota since. Otherwise one consumer
+   * could starve the others that share its quota.
    */
   #fetchAllowance(): number {
     const bucket = this.#bucketOf('consumer_byte_rate')
     if (bucket === null) return Infinity
-    // A new connection first waits for the existing debt, so reconnecting gains nothing.
+    // A new connection is first throttled for the quota's current excess, so that reconnecting does
+    // not evade the quota.
     const isNewConnection = this.#throttle.remainingMs(this.#apiKey) === null
     if (isNewConnection) this.#chargeBytes('consumer_byte_rate', 0)
     if (this.#throttle.remainingMs(this.#apiKey) !== 0) return 0
@@ -130,8 +143,8 @@ export class QuotaMeter {
   }
 
   /**
-   * Clients send nothing while they are throttled, not even heartbeats, so a long delay is split
-   * over several responses.
+   * Charges the fetched bytes, and returns the throttle time. Clients send nothing while they are
+   * throttled, not even heartbeats, so a long delay is split over several responses.
    */
   #chargeFetch({ responses }: Draft<typeof FetchResponse>): number {
     const wasThrottled = this.#fetchBytesMax === 0
@@ -149,14 +162,14 @@ export class QuotaMeter {
 }
 
 /**
- * Measures how long one request occupies the event loop. Waiting for data, disks or replicas is
- * free. A long request asks for its turn between all its steps, so this class takes the place of
- * `Turns` and reads the clock there.
+ * Measures the event loop time of one request, for `request_percentage`. Time spent waiting for
+ * data, disks or replicas is not counted. A long-running request consults the event loop scheduler
+ * between its steps, so this class wraps the scheduler and reads the clock on each call.
  */
 class RequestTimer implements TurnSource {
   spentMs = 0
   readonly #clock: Clock
-  /** The turns of the request's class. */
+  /** The wrapped scheduler, which belongs to the request's traffic class. */
   turns: TurnSource
   /** When the request was last seen running; null while it waits. */
   #lastTickMs: number | null = null

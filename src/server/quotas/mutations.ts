@@ -1,4 +1,7 @@
-/** The quota of partitions that a client may create and delete (KIP-599). */
+/**
+ * The controller mutation quota, which limits the rate at which a client creates and deletes
+ * partitions (KIP-599).
+ */
 import type { ControllerRequest } from '../../controller/index.ts'
 import {
   CreatePartitionsRequest,
@@ -11,7 +14,10 @@ import { classifyCaller } from '../admission/caller.ts'
 import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
-/** From these versions on, clients understand a refusal. Older ones are served and then delayed. */
+/**
+ * From these versions on, clients understand THROTTLING_QUOTA_EXCEEDED. Requests of older versions
+ * are executed and then throttled.
+ */
 const STRICT_QUOTA_SINCE = new Map([
   [CreateTopicsRequest.key, 6],
   [CreatePartitionsRequest.key, 3],
@@ -19,8 +25,8 @@ const STRICT_QUOTA_SINCE = new Map([
 ])
 
 /**
- * Asks the controller for a client. Only the active controller calls `admit`, so the node that
- * runs it keeps the accounts for the whole cluster.
+ * Submits a client's request to the controller, subject to the mutation quota. Only the active
+ * controller invokes the `admit` callback, so its node tracks the quota for the whole cluster.
  */
 export function submitWithMutationQuota<Request, Response>(
   node: NodeServices,
@@ -51,8 +57,9 @@ export function submitWithMutationQuota<Request, Response>(
 }
 
 /**
- * Creates a topic that a client's Metadata request names, and returns an error code. The broker
- * asks the controller in its own name, so it must charge the client itself.
+ * Auto-creates a topic for a client's Metadata request, and returns an error code. The broker sends
+ * the request to the controller with its own principal, so the broker must charge the client's
+ * quota itself.
  */
 export function ensureTopicWithinQuota(
   node: NodeServices,
@@ -61,7 +68,7 @@ export function ensureTopicWithinQuota(
 ): Promise<number> | number {
   const bucket = mutationBucketOf(node, context)
   if (bucket === null) return node.controller.ensureTopic(name)
-  // Clients ask again after this error.
+  // The quota is exceeded. Clients retry after this error.
   if (bucket.debtMs > 0) return errorCodes.LEADER_NOT_AVAILABLE
   return node.controller.ensureTopic(name).then((errorCode) => {
     if (errorCode === errorCodes.NONE)

@@ -9,11 +9,12 @@ import { FetchRequest, ProduceRequest, ShareFetchRequest } from '../../protocol/
 import { RestoreAppendRequest } from '../../protocol/own/index.ts'
 import type { Session } from '../../security/index.ts'
 
-/** The longest time for which one response stops all requests. */
+/** The longest time for which one throttled response mutes the whole connection. */
 export const MUTE_MS_MAX = 1_000
 /**
- * A client cannot renew its SASL session while its earlier requests wait here. So shortly before
- * the session ends, as many requests pass as an idempotent producer can have in flight.
+ * A client cannot re-authenticate (KIP-368) while its earlier requests are throttled. Within this
+ * margin before its SASL session expires, as many requests as an idempotent producer can have in
+ * flight are therefore exempt from throttling.
  */
 const REAUTH_MARGIN_MS = 3_000
 const REAUTH_EXEMPT_REQUESTS = 5
@@ -40,10 +41,13 @@ export class Throttle {
   #delays: Map<number | undefined, Delay> | null = null
   #muteEndMs: number | null = null
   #timer: Timer | null = null
-  /** How many requests have started within the margin of the session that ends at this time. */
+  /**
+   * The number of exempt requests that have started for the SASL session that expires at
+   * `expiresAtMs`.
+   */
   #exemptions = { expiresAtMs: Infinity, count: 0 }
 
-  /** @param onDelayElapsed called when it is time to ask {@link mustDelay} again */
+  /** @param onDelayElapsed called when the connection should check {@link mustDelay} again */
   constructor(clock: Clock, onDelayElapsed: () => void) {
     this.#clock = clock
     this.#onDelayElapsed = onDelayElapsed
@@ -54,7 +58,7 @@ export class Throttle {
     return this.#timer !== null
   }
 
-  /** Stops all requests for `delayMs`, but not for longer than {@link MUTE_MS_MAX}. */
+  /** Blocks all requests for `delayMs`, but for at most {@link MUTE_MS_MAX}. */
   mute(delayMs: number): void {
     const endMs = this.#clock.monotonicMs() + Math.min(delayMs, MUTE_MS_MAX)
     this.#muteEndMs = Math.max(this.#muteEndMs ?? endMs, endMs)
@@ -63,14 +67,15 @@ export class Throttle {
   /**
    * Delays the next request of one API.
    *
-   * @param isOverQuota false ends the delay early, for example when the quota was raised
+   * @param isOverQuota ends the delay early by returning false, for example after the quota was
+   *   raised
    */
   delay(apiKey: number, delayMs: number, isOverQuota = (): boolean => true): void {
     this.#delays ??= new Map()
     this.#delays.set(apiKey, { endMs: this.#clock.monotonicMs() + delayMs, isOverQuota })
   }
 
-  /** What remains of the API's delay; null if it never had one. */
+  /** The remaining delay of the API, or null if no delay was ever set for it on this connection. */
   remainingMs(apiKey: number | undefined): number | null {
     const delay = this.#delays?.get(apiKey)
     if (delay === undefined) return null
@@ -79,8 +84,8 @@ export class Throttle {
   }
 
   /**
-   * True if the request must wait. A Fetch does not wait for its own delay, because heartbeats may
-   * be queued behind it. It gets an empty response instead.
+   * True if the request must wait. A Fetch does not wait for the fetch quota's delay, because
+   * heartbeats may be queued behind it. It gets an empty response instead.
    */
   mustDelay(session: Session, apiKey: number): boolean {
     if (this.#delays === null && this.#muteEndMs === null) return false
@@ -110,7 +115,10 @@ export class Throttle {
     return REAUTH_EXEMPT_REQUESTS - this.#exemptions.count
   }
 
-  /** True while any delay lasts. A client that waits as it was told is not idle. */
+  /**
+   * True while any API is throttled. A client that honours its throttle time must not be
+   * disconnected as idle.
+   */
   get hasActiveDelay(): boolean {
     return (
       this.#delays !== null &&

@@ -22,7 +22,8 @@ export class DelayedConnections {
     { delayMs, exceededLimit }: ConnectionDelay,
     serve: () => void,
   ): void {
-    // A TLS peer reads nothing until it is watched.
+    // Only plaintext connections need pausing: a TLS socket is not read until its handshake is set
+    // up.
     const plaintext = 'pause' in peer ? peer : null
     plaintext?.pause()
     plaintext?.onClose(() => this.#drop(peer))

@@ -1,8 +1,9 @@
 /**
- * Logs why a node refuses a client's writes, and remembers it for `highwater doctor`. Many programs
- * drop a producer's errors, and one with acks=0 gets none.
+ * Logs why a node rejects a client's writes, and keeps recent rejections for the diagnostic command
+ * `highwater doctor`. Many applications ignore their producer's errors, and a producer with acks=0
+ * receives none.
  *
- * Only responses with an error come here, so an accepted write costs nothing.
+ * Only responses with an error are inspected, so a successful write has no overhead.
  */
 import { LogLimiter } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -29,7 +30,10 @@ const LOG_EVERY_MS = 60_000
 
 /** Clients retry sooner than this. After a longer pause, a retriable error starts a new streak. */
 const RETRY_GAP_MS_MAX = 10_000
-/** Two brief failures do not make a streak, however many requests were in flight. */
+/**
+ * A retriable error is reported only if it has occurred in at least this many different seconds.
+ * Two brief failures are thus not reported, however many requests were in flight.
+ */
 const FAILING_SECONDS_MIN = 3
 const SECOND_MS = 1_000
 /** Longer than a failover takes, even with Apache Kafka's timeouts. */
@@ -37,7 +41,10 @@ const FAILOVER_MS = 30_000
 /** kafkajs gives up after about 9 s. */
 const BRIEF_OUTAGE_MS = 5_000
 
-/** For how long a retriable error must repeat to be reported, if a failover does not explain it. */
+/**
+ * How long a retriable error must persist before it is reported. Errors that are not listed here
+ * are normal during a failover, and get {@link FAILOVER_MS}.
+ */
 const GRACE_MS: ReadonlyMap<number, number> = new Map([
   [errorCodes.CORRUPT_MESSAGE, 0],
   [errorCodes.KAFKA_STORAGE_ERROR, 0],
@@ -51,11 +58,11 @@ interface Client {
   readonly clientId: string | null
 }
 
-/** The refusals of one client, in one topic, with one error code. Times are monotonic. */
+/** Repeated rejections with the same client, API, topic and error code. Times are monotonic. */
 interface ErrorStreak {
   readonly firstMs: number
   readonly lastMs: number
-  /** In how many different seconds a refusal came. */
+  /** The number of different seconds in which the error has occurred. */
   readonly failingSeconds: number
   /** Retries have not helped, or the error is not retriable. Only such a streak is reported. */
   readonly isPersistent: boolean
@@ -76,7 +83,10 @@ export class RefusedWrites {
     this.#limiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
   }
 
-  /** Takes a response of any API that has an error, also one that acks=0 leaves unsent. */
+  /**
+   * Records the write errors in a response of any API, including a response that is not sent
+   * because of acks=0.
+   */
   recordErrors(
     client: Client,
     api: Pick<Api, 'key' | 'name'>,
@@ -91,13 +101,16 @@ export class RefusedWrites {
     }
   }
 
-  /** Takes a Produce whose version cannot be decoded. `request.unsupported` is its log line. */
+  /**
+   * Records a Produce with an unsupported version. It is logged elsewhere, as the event
+   * `request.unsupported`.
+   */
   recordUnsupportedVersion(client: Client, message: string): void {
     const errorCode = errorCodes.UNSUPPORTED_VERSION
     this.#updateStreak(client, ProduceApi.name, { topic: null, errorCode, message })
   }
 
-  /** The lasting refusals of the last ten minutes, the newest first. */
+  /** The persistent errors of the last ten minutes, newest first. */
   recent(): RefusedWrite[] {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#streaks.values()]
@@ -150,7 +163,8 @@ export class RefusedWrites {
 
   #log(key: string, refusal: ErrorStreak['refusal']): void {
     const { clientId, host, principal, api, topic, error, message, count } = refusal
-    // Clients choose these names. A line break in one must not look like a new log line.
+    // Quote the names, which come from clients, so that a line break in them cannot forge a log
+    // line.
     const where = topic === null ? '' : ` for topic ${JSON.stringify(topic)}`
     const line = `Refused ${api} of the client ${JSON.stringify(clientId)} at ${host}${where} with ${error}: ${message}`
     const fields = { clientId, host, principal, api, topic, error, count }
@@ -158,7 +172,7 @@ export class RefusedWrites {
   }
 }
 
-/** A copy, because a slice would keep the whole text in memory. */
+/** Copies the string, because a V8 slice would keep the whole text in memory. */
 function truncate(text: string): string {
   return Buffer.from(text).toString('utf8', 0, TEXT_BYTES_MAX)
 }

@@ -1,5 +1,5 @@
 /**
- * Finds the errors in a response that keep a producer from writing. Pure.
+ * Finds the errors in a response that keep a producer from writing. Does no I/O.
  *
  * Many producers never get as far as a Produce: they are refused when they look up their topic or
  * their transaction coordinator, ask for a producer id, or add a partition to a transaction.
@@ -23,7 +23,7 @@ import type {
 import type { Decoded, Draft } from '../../wire/index.ts'
 
 export interface WriteError {
-  /** Null if the request is about no topic. An unknown topic id stands for its name. */
+  /** The topic's name, or its id if the id is unknown. Null if the request has no topic. */
   readonly topic: string | null
   readonly errorCode: number
   readonly message?: string | null | undefined
@@ -31,7 +31,10 @@ export interface WriteError {
 
 const TRANSACTION_KEY_TYPE = 1
 
-/** These say only that another partition was refused, or that the last transaction is just ending. */
+/**
+ * Codes that are not a root cause: they mean only that another partition failed, or that the
+ * previous transaction is still completing.
+ */
 const IGNORED_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.NONE,
   errorCodes.OPERATION_NOT_ATTEMPTED,
@@ -52,7 +55,7 @@ export function* writeErrorsOf(
         const failed = partitionResponses.find(({ errorCode }) => !IGNORED_ERRORS.has(errorCode))
         if (failed === undefined) continue
         const topic = name || (topicId && (image.topics.byId(topicId)?.name ?? topicId)) || ''
-        // The first bad record tells more than the message about its batch.
+        // The error of the first invalid record is more specific than the batch's error message.
         const message = failed.recordErrors?.[0]?.batchIndexErrorMessage ?? failed.errorMessage
         yield { topic, errorCode: failed.errorCode, message }
       }

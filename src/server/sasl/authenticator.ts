@@ -5,7 +5,7 @@
  *     new --SaslHandshake--> exchanging --last message--> open --SaslHandshake (KIP-368)--> exchanging
  *
  * Only `open` lets requests pass, apart from one ApiVersions request in `new`. Every failure closes
- * the connection, so a connection gets one guess.
+ * the connection, so a client gets one authentication attempt per connection.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import {
@@ -34,7 +34,7 @@ const LIFETIME_MS_MAX = 24 * 24 * 60 * 60 * 1000
 /** A client may repeat ApiVersions if its version was too new for us. */
 const API_VERSIONS_TRIES = 3
 
-/** What the authenticator needs of its connection. */
+/** The operations that the authenticator needs from its connection. */
 export interface SaslConnection {
   readonly transferredBytes: number
   setLoginFrameLimit(sizeBytesMax: number | null): void
@@ -80,7 +80,8 @@ export class Authenticator {
     this.#session = anonymous
     this.#loginTimer = this.#beginLogin(acceptedMs)
     connection.onceClosed(() => {
-      // A refused client that keeps its side open is still cut off at the deadline.
+      // After a failed authentication the timer keeps running, so that it disconnects a client that
+      // leaves its socket half-open.
       if (this.#state.name !== 'closing') this.#loginTimer.cancel()
     })
   }
@@ -126,7 +127,10 @@ export class Authenticator {
     return true
   }
 
-  /** Any other handshake in an open session goes to its handler, which refuses it. */
+  /**
+   * True if the frame is a SaslHandshake that may start a re-authentication now. Any other
+   * SaslHandshake on an authenticated connection is dispatched to a handler that rejects it.
+   */
   #startsReauthentication(frame: Buffer): boolean {
     if (apiKeyOf(frame) !== SaslHandshakeRequest.key || this.#sessionEndMs === Infinity)
       return false
@@ -159,7 +163,8 @@ export class Authenticator {
     return this.#clock.after(
       Math.max(0, startMs + LOGIN_MS_MAX - this.#clock.monotonicMs()),
       () => {
-        // Health checks and other nodes open connections without sending anything.
+        // Do not log a connection that sent nothing: health checks and other nodes open such
+        // connections.
         if (this.#connection.transferredBytes > 0)
           this.reportFailure(`it did not log in within ${LOGIN_MS_MAX} ms`)
         this.#connection.destroy()
@@ -191,7 +196,8 @@ export class Authenticator {
     if (this.#isReauthentication && mechanism !== this.#session.proof) {
       return this.#failLogin('it changed its mechanism', response(errorCodes.NONE))
     }
-    // Close without an error code, so that the client tries again.
+    // The node has not loaded the credentials yet. Close the connection without an error code,
+    // which clients would treat as fatal, so that the client retries.
     if (!this.#sasl.knowsUsers(offer.mechanism))
       return this.#failLogin('this node is still starting', null)
     this.#state = { name: 'exchanging', offer, usesRawTokens: version === 0, step: offer.firstStep }

@@ -1,4 +1,4 @@
-/** Reads and answers the frames of a client that is logging in. */
+/** Decodes the requests and encodes the responses of a client during SASL authentication. */
 import {
   decodeRequest,
   encodeResponse,
@@ -11,10 +11,13 @@ import type { RequestFrame } from '../../protocol/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Draft } from '../../wire/index.ts'
 
-/** Decoded elements are much larger than their bytes, so a stranger gets only a few. */
+/**
+ * Limits the array elements in a request from an unauthenticated client, because decoded elements
+ * take much more memory than their encoding.
+ */
 const ELEMENTS_MAX = 32
 
-/** A mechanism's message, and the ways to answer it. */
+/** A SASL token from the client, with functions that encode the reply in the same framing. */
 export interface SaslMessage {
   readonly bytes: Buffer
   reply(bytes: Buffer, sessionLifetimeMs?: number): Buffer[]
@@ -29,7 +32,10 @@ export function decodeLoginRequest(frame: Buffer): RequestFrame {
   return request
 }
 
-/** After SaslHandshake version 0, messages are bare frames, which cannot carry an error. */
+/**
+ * After SaslHandshake version 0, tokens are sent as raw length-prefixed frames, which cannot carry
+ * an error code.
+ */
 export function rawSaslToken(frame: Buffer): SaslMessage {
   const reply = (bytes: Buffer): Buffer[] => {
     const framed = Buffer.concat([Buffer.alloc(4), bytes])
@@ -55,7 +61,7 @@ export function saslAuthenticateToken({ header, body, version }: RequestFrame): 
   }
 }
 
-/** The response to another request in the middle of a login. Throws WireError. */
+/** The ILLEGAL_SASL_STATE response to any other request during authentication. Throws WireError. */
 export function illegalStateResponse({ api, header, body, version }: RequestFrame): Buffer[] {
   const request = api.request.decode(body, version)
   const response = api.refuse(request, errorCodes.ILLEGAL_SASL_STATE)

@@ -1,6 +1,6 @@
 /**
- * Lets a broker try new TLS and SASL settings before the controller stores them, because only the
- * broker can read the files that they name (DynamicBrokerConfig in Apache Kafka).
+ * Validates new TLS and SASL configs on the broker before the controller stores them, because only
+ * the broker can read the files that they refer to (DynamicBrokerConfig in Apache Kafka).
  */
 import { errorFields } from '../../controller/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
@@ -25,14 +25,17 @@ export interface ConfigChange<R> {
     resource: R,
     current: ConfigValues,
   ): ReadonlyMap<string, string | null> | { code: number }
-  /** Sends the resources to the controller in the name of the client. */
+  /** Forwards the resources to the controller, with the client's principal. */
   forwardToController(
     resources: R[],
     validateOnly: boolean,
   ): Promise<{ readonly responses: readonly Result[] }>
 }
 
-/** Forwards the request, without this broker's own resource if that would break a listener. */
+/**
+ * Forwards the request. If the change to this broker's own configs would break a listener, that
+ * resource gets an error instead of being forwarded.
+ */
 export function forwardWithSecurityCheck<R extends ConfigResource>(
   services: NodeServices,
   { resources, validateOnly }: { readonly resources: R[]; readonly validateOnly: boolean },
@@ -46,7 +49,8 @@ export function forwardWithSecurityCheck<R extends ConfigResource>(
     return change.forwardToController(resources, validateOnly)
 
   const validateThisBroker = async (): Promise<Result | null> => {
-    // Ask the controller first, so that only an authorized client can make this broker open a file.
+    // Let the controller validate the change first, so that only an authorized client can make this
+    // broker open a file.
     const [dryRunResult] = (await change.forwardToController([thisBroker], true)).responses
     if (dryRunResult?.errorCode) return dryRunResult
     const changes = change.changesOf(thisBroker, services.image().configs.ofBroker(nodeId))

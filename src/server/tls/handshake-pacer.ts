@@ -1,20 +1,23 @@
 /**
  * Rate-limits TLS handshakes. Each blocks the event loop for about a millisecond, and needs no
- * authentication. So at most one starts per turn of the event loop, addresses are served
- * round-robin, and an address whose handshakes keep failing is throttled.
+ * authentication. So at most one starts per event loop iteration, addresses are served round-robin,
+ * and an address whose handshakes keep failing is throttled.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 
 /** An address may have this many failed or unfinished handshakes before it is slowed down. */
 const BURST = 100
-/** After that, it gets one handshake in this time. */
+/** Beyond the burst, an address is allowed one handshake per this interval. */
 const COST_MS = 50
 
 export class HandshakeRateLimiter {
   readonly #clock: Clock
   /** By address. The address that was served last is at the end. */
   readonly #waiting = new Map<string, Set<() => void>>()
-  /** The time at which each address has paid for its handshakes, at {@link COST_MS} for each. */
+  /**
+   * A leaky bucket per address, stored as the time at which it will be empty. Each handshake adds
+   * {@link COST_MS}.
+   */
   readonly #debtFreeAtMs = new Map<string, number>()
   #isScheduled = false
   #timer: Timer | null = null
@@ -23,7 +26,7 @@ export class HandshakeRateLimiter {
     this.#clock = clock
   }
 
-  /** Calls `start` in a later turn, and charges the address for it. */
+  /** Calls `start` in a later event loop iteration, and charges the address for one handshake. */
   enqueue(host: string, start: () => void): void {
     this.#waiting.set(host, (this.#waiting.get(host) ?? new Set()).add(start))
     this.#schedule()
@@ -40,13 +43,13 @@ export class HandshakeRateLimiter {
     this.#setDebt(host, Math.min(this.#debtMs(host) + handshakes * COST_MS, 2 * BURST * COST_MS))
   }
 
-  /** A successful handshake is free. */
+  /** Refunds the charge for a handshake that has succeeded. */
   refund(host: string): void {
     this.#setDebt(host, this.#debtMs(host) - COST_MS)
     this.#schedule()
   }
 
-  /** Forgets the addresses that owe nothing. Call it from time to time. */
+  /** Removes the addresses whose bucket is empty. Call it periodically. */
   prune(): void {
     for (const host of this.#debtFreeAtMs.keys()) {
       if (this.#debtMs(host) === 0) this.#debtFreeAtMs.delete(host)

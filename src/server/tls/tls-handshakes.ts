@@ -1,4 +1,6 @@
-/** The handshakes of one TLS listener: their pace, their deadline, and the report of failures. */
+/**
+ * Runs the TLS handshakes of one listener: rate limiting, the timeout, and the logging of failures.
+ */
 import { LogLimiter } from '../../io/index.ts'
 import type { Connection, Io, TlsFailure, TlsPeer } from '../../io/index.ts'
 import type { SecurityProtocol } from '../../metadata/index.ts'
@@ -7,7 +9,10 @@ import { HandshakeRateLimiter } from './handshake-pacer.ts'
 
 const HANDSHAKE_MS_MAX = 10_000
 const LOG_EVERY_MS = 60_000
-/** A refused renegotiation has cost two slow TLS 1.2 handshakes, so it counts as this many. */
+/**
+ * For rate limiting, a rejected renegotiation counts as this many handshakes, because it has cost
+ * two expensive TLS 1.2 handshakes.
+ */
 const RENEGOTIATION_COST_HANDSHAKES = 4
 
 export interface TlsHandshakesOptions {
@@ -17,7 +22,7 @@ export interface TlsHandshakesOptions {
   readonly tls: ListenerTls
   /** No handshake starts before this resolves, when the node knows its dynamic TLS settings. */
   readonly ready: Promise<void>
-  /** @param principal null if no certificate names the client */
+  /** @param principal the principal from the client's certificate, or null if there is none */
   onSecure(connection: Connection, principal: string | null, acceptedMs: number): void
   /** A connection has closed without `onSecure`. */
   onClosed(host: string): void
@@ -42,7 +47,10 @@ export class TlsHandshakes {
   readonly rateLimiter: HandshakeRateLimiter
   readonly #options: TlsHandshakesOptions
   readonly #log: LogLimiter
-  /** The unfinished handshakes, each with a function that cancels its timer and its turn. */
+  /**
+   * The handshakes in progress, each with a function that cancels its timeout and removes it from
+   * the rate limiter's queue.
+   */
   readonly #pending = new Map<TlsPeer, () => void>()
 
   constructor(options: TlsHandshakesOptions) {
@@ -60,7 +68,8 @@ export class TlsHandshakes {
     const { io, tls, ready } = this.#options
     const host = peer.remoteHost
     const acceptedMs = io.clock.monotonicMs()
-    // A peer that never speaks is a health check or another node's probe, and is not reported.
+    // A peer that sends no ClientHello is a health check or another node's liveness probe, and is
+    // not logged.
     let failureAtDeadline: Failure | null = null
     const deadline = io.clock.after(HANDSHAKE_MS_MAX, () => this.#drop(peer, failureAtDeadline))
     const start = (): void => peer.handshake(tls.options)
@@ -89,7 +98,7 @@ export class TlsHandshakes {
 
   #finish(peer: TlsPeer, connection: Connection, acceptedMs: number): void {
     const { protocol, tls } = this.#options
-    // On SASL_SSL the login names the client.
+    // On SASL_SSL the principal comes from SASL, not from the certificate.
     const certificate = protocol === 'SSL' ? (connection.peerCertificate ?? null) : null
     const principal = certificate === null ? null : tls.principalOf(certificate)
     if (certificate !== null && principal === null) {

@@ -1,4 +1,7 @@
-/** Which groups a scrape shows if their coordinator has too many: those in use, and among them the ones most behind. */
+/**
+ * Limits the cardinality of the group metrics. If a coordinator has too many groups, a scrape
+ * reports the active ones first, and among those the ones with the highest lag.
+ */
 import {
   consumedTopic,
   consumedTopics,
@@ -13,7 +16,10 @@ import { CardinalityLimiter } from '../cardinality-limiter.ts'
 import { committedPositions, shareGroupPosition, storedShareStates } from './positions.ts'
 import type { GroupPosition } from './positions.ts'
 
-/** A group whose consumers have just crashed is the one that alerts are for. */
+/**
+ * A group without members counts as active for this long after its last commit, because lag alerts
+ * matter most when the consumers have just crashed.
+ */
 const RECENTLY_ACTIVE_MS = 3_600_000
 const RANK_WITH_MEMBERS = Number.MAX_SAFE_INTEGER
 
@@ -23,7 +29,7 @@ export interface GroupLists {
   readonly backlogs: CardinalityLimiter<StoredShareState>
 }
 
-/** 0 if it is not known. */
+/** Returns the lag, or 0 if it is unknown. */
 type LagOf = (position: GroupPosition) => number
 
 export function createGroupLists(broker: Broker, lagOf: LagOf): GroupLists {
@@ -75,12 +81,18 @@ function backlogList(broker: Broker, lagOf: LagOf): GroupLists['backlogs'] {
   })
 }
 
-/** Abandoned groups have the largest lag of all, so use counts first. Those in use are equal. */
+/**
+ * Ranks by recent activity, which takes precedence over lag, because abandoned groups have the
+ * highest lag. All recently active groups get the same rank.
+ */
 function recencyRank({ io }: Broker, usedMs: number): number {
   return io.clock.wallMs() - usedMs < RECENTLY_ACTIVE_MS ? RANK_WITH_MEMBERS - 1 : usedMs
 }
 
-/** The positions of the groups on the lists. Null for a step of work without one. */
+/**
+ * Yields the positions of the groups that scrapes report. Null values only let the caller yield to
+ * the event loop.
+ */
 export function* reportedPositions(
   broker: Broker,
   lists: GroupLists,

@@ -6,7 +6,10 @@ import type { LagMeter } from './lag-meter.ts'
 import { committedPositions, shareGroupPosition } from './positions.ts'
 import type { GroupPosition } from './positions.ts'
 
-/** Null: it is not known. */
+/**
+ * Computes a metric's value for a group's position in one partition, or null if the value is
+ * unknown.
+ */
 type PositionGauge = (position: GroupPosition) => number | null
 
 export function registerGroupMetrics(broker: Broker, lists: GroupLists, meter: LagMeter): void {

@@ -1,8 +1,8 @@
 /**
- * The metrics of kafka_exporter. That program is one client which asks the whole cluster, so its
- * dashboards add up whatever they find. Here each series therefore comes from exactly one broker:
- * offsets from the partition's leader, groups from their coordinator, and what the metadata says
- * from the live broker with the lowest id.
+ * Metrics that are compatible with kafka_exporter. That program runs once per cluster, so its
+ * dashboards sum all series that they find. Each series must therefore come from exactly one
+ * broker: offsets from the partition's leader, group metrics from the group's coordinator, and
+ * cluster metadata from the live broker with the lowest id.
  */
 import type { ConnectTo } from '../../../leading/index.ts'
 import type { Broker } from '../../services.ts'

@@ -1,12 +1,14 @@
 /**
- * The lag of the groups that this node coordinates. A coordinator knows their offsets, but not the
- * ends of partitions that other brokers lead. It asks those in rounds, while somebody scrapes.
+ * Measures the lag of the groups that this node coordinates. A coordinator knows the committed
+ * offsets, but not the high watermarks of partitions that other brokers lead. While the metrics are
+ * being scraped, it polls those leaders with ListOffsets in periodic rounds.
  *
- * A round keeps the lag, not the end: an old end minus a new offset would hide the lag of a busy
- * consumer, or be negative. For the same reason it reads the offsets before it asks.
+ * A round caches the lag, not the high watermark: a stale high watermark minus a fresh committed
+ * offset would understate the lag of a busy consumer, or be negative. For the same reason a round
+ * reads the committed offsets before it sends ListOffsets.
  *
- * Most rounds measure only the groups that a scrape shows. One a minute measures all, so that one
- * which falls behind gets onto the list.
+ * Most rounds measure only the groups that fit the cardinality limit of a scrape. One round per
+ * minute measures all groups, so that an omitted group gets reported once it falls behind.
  */
 import { partitionName } from '../../../base/index.ts'
 import { Budget, NetworkError } from '../../../io/index.ts'
@@ -21,15 +23,24 @@ import { allPositions } from './positions.ts'
 import type { GroupPosition } from './positions.ts'
 
 const ROUND_INTERVAL_MS = 5_000
-/** A measurement outlasts one round that fails, and no more. */
+/** A measurement expires after this time, which tolerates one failed round but not two. */
 const AGE_MS_MAX = 12_000
-/** How often the meter looks whether it has taken over groups. */
+/** How often the meter checks whether this node has become the coordinator of more groups. */
 const TICK_MS = 250
-/** After a takeover each tick is a round for this long, because leaders may be changing too. */
+/**
+ * For this long after a coordinator failover, every tick runs a round, because partition leaders
+ * may be changing too.
+ */
 const FAILOVER_WINDOW_MS = 2_000
-/** Prometheus itself marks a series as stale after five minutes. */
+/**
+ * Polling stops after this long without a scrape. Prometheus also marks a series as stale after
+ * five minutes.
+ */
 const IDLE_TIMEOUT_MS = 5 * 60_000
-/** A response is decoded in one turn of the event loop. */
+/**
+ * Limits the size of a ListOffsets request, because its response is decoded without yielding to the
+ * event loop.
+ */
 const REQUEST_PARTITIONS_MAX = 1_000
 
 interface Measurement {
@@ -37,7 +48,10 @@ interface Measurement {
   readonly atMs: number
 }
 
-/** A partition whose end a round needs, and the groups that it is needed for. */
+/**
+ * A partition whose high watermark a round must fetch, and the group positions whose lag depends on
+ * it.
+ */
 interface EndOffsetLookup {
   readonly topic: string
   readonly partition: number
@@ -50,11 +64,17 @@ export class LagMeter {
   readonly #connectTo: ConnectTo
   readonly #reportedPositions: () => Iterable<GroupPosition | null>
   readonly #connections = new ConnectionCache()
-  /** The leaders that have not answered yet. Rounds go on without them. */
+  /** The leaders with a ListOffsets in flight. New rounds skip them. */
   readonly #leadersInFlight = new Set<number>()
-  /** By partition. They go when the group's offsets go, or its coordinator changes. */
+  /**
+   * The last measurements, by group and topic and then by partition. An entry is garbage-collected
+   * when the group's offsets are deleted or its coordinator changes.
+   */
   #measurements = new WeakMap<GroupPosition['cacheKey'], Map<number, Measurement>>()
-  /** The states of the coordinators' shards that a tick has seen. */
+  /**
+   * The state objects of the coordinator shards seen so far. A new object means that this node has
+   * just loaded a shard.
+   */
   #knownShardStates = new WeakSet<object>()
   /** Null while the meter is idle. */
   #timer: Timer | null = null
@@ -80,7 +100,10 @@ export class LagMeter {
     if (this.#timer === null) this.#scheduleTick()
   }
 
-  /** Exact where this node leads, otherwise from a recent round. Null if neither knows it. */
+  /**
+   * Returns the exact lag if this node leads the partition, otherwise the lag from a recent round,
+   * or null if there is none.
+   */
   lagOf(position: GroupPosition, ageMsMax = AGE_MS_MAX): number | null {
     const { cacheKey, topic, partition, committed } = position
     if (partition.leader < 0) return null
@@ -90,7 +113,10 @@ export class LagMeter {
     return last !== undefined && this.#nowMs - last.atMs <= ageMsMax ? last.lag : null
   }
 
-  /** For the choice of the groups that a scrape shows. 0 if it is not known. */
+  /**
+   * The lag for ranking groups under the cardinality limit. Accepts older measurements, and returns
+   * 0 if the lag is unknown.
+   */
   approximateLagOf(position: GroupPosition): number {
     return this.lagOf(position, 2 * FULL_SCAN_INTERVAL_MS) ?? 0
   }
@@ -141,8 +167,8 @@ export class LagMeter {
   }
 
   /**
-   * Returns the questions by leader. Notes the lag in this node's own partitions too, which bridges
-   * the time until the next round if another broker takes them over.
+   * Returns the partitions to look up, grouped by leader. Also records the lag in the partitions
+   * that this node leads, so that there is a value until the next round if their leadership moves.
    */
   async #collectLookups(atMs: number): Promise<Map<number, Map<PartitionImage, EndOffsetLookup>>> {
     const broker = this.#broker
@@ -189,14 +215,18 @@ export class LagMeter {
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
-      // The next round tries again. Replication reports a broker that cannot be reached.
+      // The next round retries. Nothing is logged here, because the replica fetchers already report
+      // an unreachable broker.
       void this.#connections.drop(String(leader))
     } finally {
       this.#leadersInFlight.delete(leader)
     }
   }
 
-  /** The high watermarks that the leader is sure of, by partition name. */
+  /**
+   * Returns the high watermarks by partition name, without the partitions for which the leader
+   * returned an error.
+   */
   async #fetchHighWatermarks(
     leader: number,
     lookups: readonly EndOffsetLookup[],

@@ -1,7 +1,11 @@
+/**
+ * Reads the log start offset and the high watermark of a partition that this broker leads, for
+ * metrics.
+ */
 import type { PartitionImage, TopicImage } from '../../../metadata/index.ts'
 import type { Broker } from '../../services.ts'
 
-/** What ListOffsets would tell a consumer. */
+/** The earliest and latest offsets, as ListOffsets would return them to a consumer. */
 export interface LeaderOffsets {
   readonly logStart: number
   readonly highWatermark: number
@@ -9,7 +13,10 @@ export interface LeaderOffsets {
 
 const EMPTY: LeaderOffsets = { logStart: 0, highWatermark: 0 }
 
-/** Null unless this node leads the partition and is sure of its offsets. Opens no log. */
+/**
+ * Returns null unless this node leads the partition and its high watermark is reliable. Never opens
+ * a log.
+ */
 export function leaderOffsets(
   { nodeId, partitions, logs }: Broker,
   topic: TopicImage,
@@ -22,10 +29,12 @@ export function leaderOffsets(
       return null
     return { logStart: openPartition.log.logStart, highWatermark: openPartition.highWatermark }
   }
-  // A replicated partition is about to open, and only its followers can tell what is committed.
+  // A replicated partition that is not open yet will be soon, and its high watermark is unknown
+  // until the followers have fetched.
   if (replicas.length > 1) return null
   const stored = logs.get(topic.name, index)
-  // A log is created at its first use. But a failed log dir hides the logs that it has.
+  // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
+  // dir.
   if (stored === null) return logs.dirs.every(({ failure }) => failure === null) ? EMPTY : null
   const { extent } = stored
   return extent && { logStart: extent.logStart, highWatermark: extent.logEnd }

@@ -1,4 +1,7 @@
-/** The positions of the groups that this node coordinates, by partition. */
+/**
+ * The positions from which lag is computed: the committed offsets of consumer groups and the
+ * progress of share groups, for the groups that this node coordinates.
+ */
 import { consumedTopics } from '../../../coordinators/groups/index.ts'
 import type { ConsumedTopic } from '../../../coordinators/groups/index.ts'
 import type { StoredShareState } from '../../../coordinators/share-state/index.ts'
@@ -8,11 +11,17 @@ import type { Broker } from '../../services.ts'
 /** A group's position in one partition. */
 export interface GroupPosition {
   readonly groupId: string
-  /** Stays the same object while this node coordinates the group's place in the topic. */
+  /**
+   * A WeakMap key for cached lag. Its identity is stable for as long as this node coordinates the
+   * group's offsets in the topic.
+   */
   readonly cacheKey: object
   readonly topic: TopicImage
   readonly partition: PartitionImage
-  /** The high watermark minus this is the lag. */
+  /**
+   * The committed offset, or its equivalent for a share group. The lag is the high watermark minus
+   * this value.
+   */
   readonly committed: number
 }
 
@@ -33,15 +42,19 @@ export function* committedPositions(
 }
 
 /**
- * The share coordinator knows a queue even while no member fetches, which is when its backlog
- * matters most.
+ * Yields the share-partition states that this node stores as share coordinator. The coordinator has
+ * them even while no member fetches, which is when the backlog matters most.
  */
 export function* storedShareStates({ shareCoordinator }: Broker): Generator<StoredShareState> {
   for (const { stored } of shareCoordinator.confirmedShardStates())
     yield* Array.from(stored.values())
 }
 
-/** Records that are done above the start offset are no backlog (KIP-1226). Null without a start. */
+/**
+ * A share group's position: the start offset plus the number of records above it whose delivery is
+ * complete, because those are not lag (KIP-1226). Null if the start offset is not initialized, or
+ * the partition no longer exists.
+ */
 export function shareGroupPosition(
   { key, value }: StoredShareState,
   image: MetadataImage,

@@ -4,7 +4,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadat
 import type { Broker } from '../../services.ts'
 import { leaderOffsets } from './leader-offsets.ts'
 
-/** Null: the partition has no sample. */
+/** Computes a metric's value for one partition, or null to emit no sample. */
 type PartitionGauge = (partition: PartitionImage, topic: TopicImage) => number | null
 
 export function registerTopicMetrics(broker: Broker): void {
