@@ -44,10 +44,10 @@ export function drawCompaction(seed: number, bounds: ProfileBounds = {}): Compac
       threads: 1,
       backoffMs: prng.pick([100, 700]),
       bytesPerSecond: prng.pick([30_000, Infinity]),
-      ioBytes: 0,
+      ioBufferBytes: 0,
       // The smaller map holds nine keys.
-      mapBytes: prng.pick([320, 10_000]),
-      mapLoadFactor: 0.9,
+      dedupeBufferBytes: prng.pick([320, 10_000]),
+      dedupeBufferLoadFactor: 0.9,
     },
     journalBytes: prng.pick([0, 64 * 1024]),
     operations: Math.min(prng.int(20, 60), bounds.operationsMax ?? Infinity),

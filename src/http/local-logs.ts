@@ -68,7 +68,7 @@ export async function logSizes(
   for await (const log of logsOf(node, topics)) {
     if (!isVisible(log.topic)) continue
     try {
-      const { sizeBytes, logStart, logEnd } = log.extent ?? (await log.open())
+      const { sizeBytes, logStart, logEnd } = log.offsetsAndSize ?? (await log.open())
       sizes.push({ topic: log.topic, partition: log.partition, sizeBytes, logStart, logEnd })
     } catch (error) {
       // The log was deleted meanwhile, or its directory failed and the partition is reported as offline.
@@ -87,7 +87,7 @@ export async function logCopies(
   for await (const log of logsOf(node, null)) {
     const { topic, partition, logDir } = log
     if (!sees(topic)) continue
-    const sizeBytes = log.extent?.sizeBytes ?? null
+    const sizeBytes = log.offsetsAndSize?.sizeBytes ?? null
     copies.push({ topic, partition, logDir, sizeBytes, isFuture: false })
   }
   for (const { topic, partition, logDir, sizeBytes } of node.logs.moves.futures()) {

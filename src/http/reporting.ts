@@ -79,7 +79,7 @@ function durabilityOf(partition: Partition): ReplicaDurability {
     highWatermark,
     logEnd: log.logEnd,
     durableEnd: log.durableEnd,
-    dirtyBytes: log.dirtyBytes,
+    dirtyBytes: log.unflushedBytes,
     flushedAtMs: log.flushedAtMs,
     flushBeforeAck: policy.log.flushBeforeAck,
     leader: knowledgeOf(partition),

@@ -61,7 +61,7 @@ export async function appendAtEnd(
     if (seen !== null && seen.errorCode !== 0) return seen
     const reservation = reservations.get(partition) ?? new Reservation()
     reservations.set(partition, reservation)
-    const obstacle = () => partition.log.pause ?? reservation.admit(reservingId)
+    const obstacle = () => partition.log.movePause ?? reservation.admit(reservingId)
     for (let wait = obstacle(); wait !== null; wait = obstacle()) await wait
     if (!isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
     if (fence !== null && writerEpoch < fence.writerEpochMax) {

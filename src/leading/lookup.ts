@@ -116,7 +116,7 @@ export function findWritableLeader(
   image?: TopicImage,
 ): PartitionOrError | Promise<PartitionOrError> {
   const found = findLeader(node, topic, index, gate, image)
-  const pause = typeof found === 'number' || found instanceof Promise ? null : found.log.pause
+  const pause = typeof found === 'number' || found instanceof Promise ? null : found.log.movePause
   return pause?.then(() => findLeader(node, topic, index, gate)) ?? found
 }
 

@@ -72,7 +72,7 @@ export type LogErrorCode =
  * Background work silently skips a log that fails with one of these codes: the log was deleted or
  * has changed, or the problem has been reported already.
  */
-export const SKIPPED_SILENTLY: ReadonlySet<LogErrorCode> = new Set([
+export const SILENTLY_SKIPPED_CODES: ReadonlySet<LogErrorCode> = new Set([
   'CLOSED',
   'FAILED',
   'WRONG_IDENTITY',
@@ -101,11 +101,11 @@ export class LogError extends Error {
  * The cause of a NO_SPACE error that is not about disk space: too many bytes are queued in memory
  * for a slow device.
  */
-export class SlowDevice extends Error {}
+export class SlowDeviceError extends Error {}
 
 /** True if the disk has no room, and false if it is only slow. */
 export function isDiskFull({ code, cause }: LogError): boolean {
-  return code === 'NO_SPACE' && !(cause instanceof Error && cause.cause instanceof SlowDevice)
+  return code === 'NO_SPACE' && !(cause instanceof Error && cause.cause instanceof SlowDeviceError)
 }
 
 /** Thrown when a read finds damaged bytes. The caller of the read gets it as a result value. */

@@ -11,17 +11,17 @@ import { readCleanShutdown } from './dirs/markers.ts'
 import { LogError } from './errors.ts'
 import { addDirectoryId, readMetaProperties, writeMetaProperties } from './dirs/meta-properties.ts'
 import {
-  movedDirName,
+  suffixedDirName,
   offsetFileName,
   offsetOfFileName,
-  parseMovedDirName,
+  parseSuffixedDirName,
   parsePartitionDirName,
 } from './names.ts'
 import { OffsetIndex } from './segments/offset-index.ts'
 import { readPartitionMetadata, writePartitionMetadata } from './dirs/partition-metadata.ts'
 import { newProducerEntry } from './producers/producer-entry.ts'
 import { decodeSnapshot, encodeSnapshot } from './producers/producer-snapshot.ts'
-import { runNow } from './disk/steps.ts'
+import { runReadsSync } from './disk/steps.ts'
 import {
   BY_COORDINATOR,
   batch,
@@ -49,7 +49,7 @@ describe('the format of indexes', () => {
   test('an offset index entry is the offset relative to the base and the position, int32 each', () => {
     const path = `${dir}/a.index`
     const index = new OffsetIndex(writer, path, 1000)
-    runNow(index.file.open(false))
+    runReadsSync(index.file.open(false))
     index.add(1003, 0x1234)
     index.add(1010, 0x7fffffff)
     index.file.seal()
@@ -59,7 +59,7 @@ describe('the format of indexes', () => {
   test('a time index entry is the timestamp as int64 and the relative offset as int32', () => {
     const path = `${dir}/a.timeindex`
     const index = new TimeIndex(writer, path, 1000)
-    runNow(index.open(false))
+    runReadsSync(index.open(false))
     index.add(0x0123_4567_89ab, 1002)
     index.add(0x0123_4567_89ab, 1005) // Not larger: no entry.
     index.add(0x0123_4567_89ac, 1009)
@@ -70,7 +70,7 @@ describe('the format of indexes', () => {
   test('an aborted transaction is 34 bytes: version, producer, first, last, last stable offset', () => {
     const path = `${dir}/a.txnindex`
     const index = new TxnIndex(writer, path)
-    runNow(index.file.open(false))
+    runReadsSync(index.file.open(false))
     index.add({ producerId: 7, firstOffset: 100, lastOffset: 110, lastStableOffset: 111 })
     index.file.spill()
     expect(hex(path)).toBe(
@@ -87,9 +87,9 @@ describe('the format of indexes', () => {
     }
     realDisk.writeFile(path, bytes)
     const index = new OffsetIndex(writer, path, 0)
-    expect(runNow(index.floor(1_000_000, false))).toEqual({ offset: 2999, position: 30_000 })
-    expect(runNow(index.floor(9, false))).toEqual({ offset: 9, position: 100 })
-    expect(runNow(index.floor(8, false))).toBeNull()
+    expect(runReadsSync(index.floor(1_000_000, false))).toEqual({ offset: 2999, position: 30_000 })
+    expect(runReadsSync(index.floor(9, false))).toEqual({ offset: 9, position: 100 })
+    expect(runReadsSync(index.floor(8, false))).toBeNull()
     expect(index.file.count).toBe(300)
     index.file.seal()
     expect(realDisk.stat(path)?.sizeBytes).toBe(2400)
@@ -217,17 +217,17 @@ describe('names and small files', () => {
       expect(parsePartitionDirName(name)).toBeNull()
     const id = 'f'.repeat(32)
     for (const fate of ['delete', 'stray'] as const) {
-      const name = movedDirName({ topic: 't'.repeat(249), partition: 12 }, id, fate)
+      const name = suffixedDirName({ topic: 't'.repeat(249), partition: 12 }, id, fate)
       expect(name.length).toBe(255)
       expect(name.endsWith(`-12.${id}-${fate}`)).toBe(true)
-      expect(parseMovedDirName(name)).toMatchObject({ partition: 12, fate })
+      expect(parseSuffixedDirName(name)).toMatchObject({ partition: 12, fate })
       expect(parsePartitionDirName(name)).toBeNull()
     }
-    const short = movedDirName({ topic: 'a-b', partition: 0 }, id, 'stray')
+    const short = suffixedDirName({ topic: 'a-b', partition: 0 }, id, 'stray')
     expect(short).toBe(`a-b-0.${id}-stray`)
     // Similar names that a person might choose do not match.
     for (const name of ['topic-delete', 'orders-0.old-delete', `orders.${id}-delete`, `a-0.${id}`])
-      expect(parseMovedDirName(name)).toBeNull()
+      expect(parseSuffixedDirName(name)).toBeNull()
   })
 
   test('partition.metadata has two lines and no newline at its end', async () => {

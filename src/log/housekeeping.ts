@@ -2,7 +2,7 @@
 import { partitionName } from '../base/index.ts'
 import { nextTurn } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
-import { LogError, SKIPPED_SILENTLY } from './errors.ts'
+import { LogError, SILENTLY_SKIPPED_CODES } from './errors.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
 import { applyRetention } from './maintenance.ts'
 import { RetentionClock } from './retention-clock.ts'
@@ -33,7 +33,7 @@ export class Housekeeping {
   readonly #telemetry: Telemetry
   readonly #options: HousekeepingOptions
   readonly #timers = new Set<Timer>()
-  #work: Promise<void> = Promise.resolve()
+  #runningTask: Promise<void> = Promise.resolve()
   #stopped = false
 
   constructor(
@@ -47,40 +47,42 @@ export class Housekeeping {
   }
 
   start(recover: boolean): void {
-    if (recover) this.#after(RECOVERY_DELAY_MS, () => this.#eachLog(1, (log) => log.open()))
+    if (recover) this.#schedule(RECOVERY_DELAY_MS, () => this.#forEachLog(1, (log) => log.open()))
     const { retentionCheckIntervalMs } = this.#options
-    this.#after(Math.min(FIRST_RETENTION_MS, retentionCheckIntervalMs), () => this.#retainAll())
+    this.#schedule(Math.min(FIRST_RETENTION_MS, retentionCheckIntervalMs), () =>
+      this.#runRetention(),
+    )
   }
 
   /** Resolves when the running work has ended. */
   async stop(): Promise<void> {
     this.#stopped = true
     for (const timer of this.#timers) timer.cancel()
-    await this.#work
+    await this.#runningTask
   }
 
-  async #retainAll(): Promise<void> {
+  async #runRetention(): Promise<void> {
     const { retentionCheckIntervalMs, producerExpirationMs } = this.#options
-    const seenMsMin = this.#clock.monotonicMs() - producerExpirationMs()
+    const lastSeenMsMin = this.#clock.monotonicMs() - producerExpirationMs()
     const groupSize = Math.ceil([...this.#options.logs()].length / RETENTION_GROUPS_MAX)
-    await this.#eachLog(groupSize, async (stored) => {
+    await this.#forEachLog(groupSize, async (stored) => {
       const log = await stored.open()
-      log.expireProducers(seenMsMin)
-      const { nowMs, jumpedMs } = this.retentionClock.now()
-      const count = await applyRetention(log, nowMs, jumpedMs)
+      log.expireProducers(lastSeenMsMin)
+      const { nowMs, clockJumpMs } = this.retentionClock.now()
+      const count = await applyRetention(log, nowMs, clockJumpMs)
       if (count === 0) return
       const message = `${partitionName(log)}: retention removed ${count} segments; the log starts at ${log.logStart}`
       this.#telemetry.log('info', 'log.retention', message)
     })
-    this.#after(retentionCheckIntervalMs, () => this.#retainAll())
+    this.#schedule(retentionCheckIntervalMs, () => this.#runRetention())
   }
 
   /** Works on `groupSize` logs at a time, and yields to the event loop in between. */
-  async #eachLog(groupSize: number, work: (log: StoredLog) => Promise<unknown>): Promise<void> {
+  async #forEachLog(groupSize: number, work: (log: StoredLog) => Promise<unknown>): Promise<void> {
     const group: Promise<unknown>[] = []
     for (const log of this.#options.logs()) {
       if (this.#stopped) break
-      group.push(work(log).catch((error: unknown) => this.#failed(error)))
+      group.push(work(log).catch((error: unknown) => this.#logFailure(error)))
       if (group.length < groupSize) continue
       await Promise.all(group.splice(0))
       await nextTurn(this.#clock)
@@ -88,17 +90,17 @@ export class Housekeeping {
     await Promise.all(group)
   }
 
-  #failed(error: unknown): void {
+  #logFailure(error: unknown): void {
     if (!(error instanceof LogError)) throw error
-    if (SKIPPED_SILENTLY.has(error.code)) return
+    if (SILENTLY_SKIPPED_CODES.has(error.code)) return
     this.#telemetry.log('warn', 'log.housekeeping.failed', error.message, { code: error.code })
   }
 
-  #after(delayMs: number, work: () => Promise<void>): void {
+  #schedule(delayMs: number, work: () => Promise<void>): void {
     if (this.#stopped) return
     const timer = this.#clock.after(delayMs, () => {
       this.#timers.delete(timer)
-      this.#work = this.#work.then(work)
+      this.#runningTask = this.#runningTask.then(work)
     })
     this.#timers.add(timer)
   }

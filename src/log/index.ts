@@ -34,19 +34,23 @@ export type {
   LogManagerOptions,
 } from './manager-options.ts'
 export { withLockedDirs } from './dirs/dir-lock.ts'
-export { encodeMetaProperties, OF_ZOOKEEPER, parseMetaProperties } from './dirs/meta-properties.ts'
+export {
+  encodeMetaProperties,
+  ZOOKEEPER_LOG_DIR_MESSAGE,
+  parseMetaProperties,
+} from './dirs/meta-properties.ts'
 export type { MetaProperties } from './dirs/meta-properties.ts'
 export { listPartitionDirs, removePartitionDir, inspectLogDir } from './dirs/partition-dirs.ts'
 export type { LogDirContents, PartitionDir } from './dirs/partition-dirs.ts'
 export {
-  BEFORE_RESTORE,
-  canMove,
-  LOCK,
+  BEFORE_RESTORE_PREFIX,
+  canMoveBetweenLogDirs,
+  LOCK_FILE,
   META_PROPERTIES,
-  parseMovedDirName,
+  parseSuffixedDirName,
   parsePartitionDirName,
-  RESTORED,
-  RESTORING,
+  RESTORED_MARKER_FILE,
+  RESTORING_MARKER_FILE,
 } from './names.ts'
 export { LogBuilder } from './restore/log-builder.ts'
 export type { LogOutline } from './restore/log-builder.ts'
@@ -56,7 +60,7 @@ export {
   refusePartOfRestore,
   refuseUnfinishedRestore,
 } from './restore/log-dir.ts'
-export type { Fate } from './names.ts'
+export type { DirSuffix } from './names.ts'
 export { Throttler } from './tasks/throttler.ts'
 export { copyToStrayDir } from './maintenance.ts'
 export { PartitionLog } from './partition-log.ts'
@@ -81,6 +85,6 @@ export type {
   RefusedAppend,
   TimestampedOffset,
 } from './results.ts'
-export type { LogExtent, StoredLog } from './dirs/stored-log.ts'
+export type { LogOffsetsAndSize, StoredLog } from './dirs/stored-log.ts'
 export type { Finding } from './verify/verify-segment.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'

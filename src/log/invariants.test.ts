@@ -11,7 +11,7 @@ import { JournaledSegments } from './journal/journaled-segments.ts'
 import { JournalRing } from './journal/ring.ts'
 import { LogEnds } from './log-ends.ts'
 import { batch, EPOCH, numbered } from './logs.fixture.ts'
-import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from './names.ts'
+import { CLEAN_SHUTDOWN_FILE, RECOVERY_POINT_CHECKPOINT_FILE } from './names.ts'
 import { Producers } from './producers/producers.ts'
 import { RewritingWindow } from './disk/file-window.ts'
 import { Segment } from './segments/segment.ts'
@@ -31,9 +31,9 @@ function breakFlushes(): void {
 describe('the offsets of a log', () => {
   function sound(): { ends: LogEnds; health: DirHealth } {
     const health = new DirHealth('/log', () => {})
-    const ends = new LogEnds('t-0', health, { logStart: 2, checkpointStart: 2 })
-    ends.recovered({ logEnd: 6, recoveryPoint: 4, highWatermark: 5 })
-    ends.appended(8)
+    const ends = new LogEnds('t-0', health, { logStart: 2, checkpointLogStart: 2 })
+    ends.initFromRecovery({ logEnd: 6, recoveryPoint: 4, highWatermark: 5 })
+    ends.advanceLogEnd(8)
     return { ends, health }
   }
 
@@ -42,15 +42,18 @@ describe('the offsets of a log', () => {
   }
 
   test.each<[string, (ends: LogEnds) => void]>([
-    ['an append that lowers the log end', (ends) => ends.appended(7)],
-    ['a flush beyond the log end', (ends) => ends.flushed({ logEnd: 9, truncations: 0 })],
-    ['a flush from another history', (ends) => ends.flushed({ logEnd: 8, truncations: 1 })],
+    ['an append that lowers the log end', (ends) => ends.advanceLogEnd(7)],
+    ['a flush beyond the log end', (ends) => ends.advanceDurableEnd({ logEnd: 9, truncations: 0 })],
+    [
+      'a flush from another history',
+      (ends) => ends.advanceDurableEnd({ logEnd: 8, truncations: 1 }),
+    ],
     ['a recovery point above the durable end', (ends) => ends.advanceRecoveryPoint(5)],
-    ['a high watermark above the log end', (ends) => ends.committed(9)],
-    ['a log start above the high watermark', (ends) => ends.deletedBefore(6)],
-    ['a log start that falls', (ends) => ends.deletedBefore(1)],
-    ['a checkpoint above the log start', (ends) => ends.startSynced(3)],
-    ['a truncation below the log start', (ends) => ends.truncated(1)],
+    ['a high watermark above the log end', (ends) => ends.setHighWatermark(9)],
+    ['a log start above the high watermark', (ends) => ends.advanceLogStart(6)],
+    ['a log start that falls', (ends) => ends.advanceLogStart(1)],
+    ['a checkpoint above the log start', (ends) => ends.setCheckpointLogStart(3)],
+    ['a truncation below the log start', (ends) => ends.truncateTo(1)],
   ])('%s changes nothing, and takes the log dir offline', (_, move) => {
     const { ends, health } = sound()
     expect(() => move(ends)).toThrow(AssertionError)
@@ -60,9 +63,9 @@ describe('the offsets of a log', () => {
 
   test('offsets from a stale checkpoint or from a leader are clamped', () => {
     const { ends } = sound()
-    ends.recovered({ logEnd: 6, recoveryPoint: 50, highWatermark: 50 })
+    ends.initFromRecovery({ logEnd: 6, recoveryPoint: 50, highWatermark: 50 })
     expect(offsetsOf(ends)).toEqual([2, 6, 6, 6, 6])
-    ends.committed(-1)
+    ends.setHighWatermark(-1)
     expect(offsetsOf(ends)).toEqual([2, 2, 6, 6, 6])
   })
 })
@@ -72,7 +75,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
   async function restart(lives: Lives): Promise<number> {
     vi.restoreAllMocks()
     await lives.stop()
-    expect(lives.machine.volume.has(`/d/log/${CLEAN_SHUTDOWN}`)).toBe(false)
+    expect(lives.machine.volume.has(`/d/log/${CLEAN_SHUTDOWN_FILE}`)).toBe(false)
     return (await lives.open()).logEnd
   }
 
@@ -175,7 +178,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
     await expect(world.settle(log.commit('a'))).rejects.toMatchObject(FAILED)
     expect(log.failure).toMatchObject(FAILED)
     await expect(world.settle(log.close())).rejects.toMatchObject(FAILED)
-    expect(machine.volume.has(`/log/${CLEAN_SHUTDOWN}`)).toBe(false)
+    expect(machine.volume.has(`/log/${CLEAN_SHUTDOWN_FILE}`)).toBe(false)
   })
 })
 
@@ -240,7 +243,7 @@ test('an embedded log that lost a segment and its checkpoint answers CORRUPT', a
   }
   await world.settle(first.close())
   await world.settle(io.disk.removeAsync('/log/log-0/00000000000000000002.log'))
-  await world.settle(io.disk.removeAsync(`/log/${RECOVERY_POINTS}`))
+  await world.settle(io.disk.removeAsync(`/log/${RECOVERY_POINT_CHECKPOINT_FILE}`))
   const log = await world.settle(openLog('/log', { io }))
   await expect(world.settle(log.iterate(2).next())).rejects.toMatchObject({ code: 'CORRUPT' })
 })

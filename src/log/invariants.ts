@@ -4,29 +4,29 @@
  * ends as they move.
  */
 import { assert } from '../base/index.ts'
-import { activeSegment, sizeOf } from './log-state.ts'
+import { activeSegment, sizeOfSegments } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import { lastOffset } from './producers/producer-entry.ts'
 import { sealedSegmentsOf, sizeOfLog } from './sealed-segments.ts'
 
 /** For each log, what {@link versionOf} returned at its last check. */
-const checked = new WeakMap<LogState, readonly unknown[]>()
+const lastCheckedVersions = new WeakMap<LogState, readonly unknown[]>()
 
 /** Throws AssertionError. Reads no file, and skips a log that has not changed. */
-export function checkLog(log: LogState): void {
-  const before = checked.get(log)
+export function checkLogInvariants(log: LogState): void {
+  const before = lastCheckedVersions.get(log)
   const version = versionOf(log)
   if (before !== undefined && version.every((part, index) => part === before[index])) return
-  checked.set(log, version)
+  lastCheckedVersions.set(log, version)
   checkSegments(log)
   checkSealed(log)
   checkEpochs(log)
   // A truncation reloads the producers in several steps.
-  if (!log.backlog.isTruncationIncomplete) checkProducers(log)
+  if (!log.flushState.isTruncationIncomplete) checkProducers(log)
 }
 
 /** The lists of segments, epochs and missing ranges are replaced at each change. */
-function versionOf({ ends, segments, epochs, producers, backlog }: LogState): unknown[] {
+function versionOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
   const { logStart, highWatermark, durableEnd, logEnd, truncations } = ends
   const offsets = [logStart, highWatermark, durableEnd, logEnd]
   return [
@@ -35,18 +35,18 @@ function versionOf({ ends, segments, epochs, producers, backlog }: LogState): un
     segments,
     epochs.entries,
     producers.missing,
-    backlog.isTruncationIncomplete,
+    flushState.isTruncationIncomplete,
   ]
 }
 
 function checkSegments(log: LogState): void {
   const { name, segments, ends, compaction } = log
   const bases = segments.map(({ baseOffset }) => baseOffset)
-  assert(ascend(bases), `The segments of ${name} are in order`)
+  assert(isStrictlyAscending(bases), `The segments of ${name} are in order`)
   assert((bases[0] ?? Infinity) <= ends.logStart, `A segment of ${name} holds the log start`)
   assert(activeSegment(log).baseOffset <= ends.logEnd, `No segment of ${name} is beyond its end`)
   for (const { retired, durability, sizeBytes } of segments) {
-    assert(!retired || compaction.swap !== null, `${name} lists no segment that was removed`)
+    assert(!retired || compaction.runningSwap !== null, `${name} lists no segment that was removed`)
     assert(durability.durableBytes <= sizeBytes, `Only bytes that ${name} has count as durable`)
   }
 }
@@ -59,12 +59,18 @@ function checkSealed(log: LogState): void {
     skipped.every(({ isFullySynced }) => isFullySynced),
     `A flush of ${name} skips only what is durable`,
   )
-  assert(sizeOfLog(log) === sizeOf(log), `The size of ${name} is that of its segments`)
+  assert(sizeOfLog(log) === sizeOfSegments(log), `The size of ${name} is that of its segments`)
 }
 
 function checkEpochs({ name, epochs: { entries } }: LogState): void {
-  assert(ascend(entries.map(({ epoch }) => epoch)), `The leader epochs of ${name} rise`)
-  assert(ascend(entries.map((one) => one.startOffset)), `The epochs of ${name} begin in order`)
+  assert(
+    isStrictlyAscending(entries.map(({ epoch }) => epoch)),
+    `The leader epochs of ${name} rise`,
+  )
+  assert(
+    isStrictlyAscending(entries.map((epochEntry) => epochEntry.startOffset)),
+    `The epochs of ${name} begin in order`,
+  )
 }
 
 /** Sequence numbers may have gaps here: compaction removes batches, and coordinators use none. */
@@ -72,19 +78,22 @@ function checkProducers({ name, producers, ends }: LogState): void {
   const unstable = producers.firstUnstableOffset ?? Infinity
   for (const entry of producers.entries()) {
     const { producerId, txnFirstOffset, batches } = entry
-    const who = `producer ${producerId} of ${name}`
-    assert(ascend(batches.map((one) => one.lastOffset)), `The batches of ${who} are in order`)
+    const subject = `producer ${producerId} of ${name}`
+    assert(
+      isStrictlyAscending(batches.map((batch) => batch.lastOffset)),
+      `The batches of ${subject} are in order`,
+    )
     // Otherwise a retry would be acknowledged as a duplicate of records that are gone.
-    assert(lastOffset(entry) < ends.logEnd, `The last batch of ${who} is below the log end`)
+    assert(lastOffset(entry) < ends.logEnd, `The last batch of ${subject} is below the log end`)
     if (txnFirstOffset === -1) continue
     assert(
       unstable <= txnFirstOffset,
-      `The open transaction of ${who} holds the stable offset back`,
+      `The open transaction of ${subject} holds the stable offset back`,
     )
   }
   assert(unstable === Infinity || unstable < ends.logEnd, `The unstable records of ${name} exist`)
 }
 
-function ascend(numbers: readonly number[]): boolean {
+function isStrictlyAscending(numbers: readonly number[]): boolean {
   return numbers.every((number, index) => number > (numbers[index - 1] ?? -Infinity))
 }

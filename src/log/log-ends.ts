@@ -22,25 +22,25 @@ export interface FlushTarget {
  */
 export class LogEnds {
   readonly #name: string
-  readonly #health: Pick<DirHealth, 'bug'>
+  readonly #health: Pick<DirHealth, 'failAssertion'>
   #logStart: number
-  #checkpointStart: number | null
+  #checkpointLogStart: number | null
   #recoveryPoint = 0
   #durableEnd = 0
   #highWatermark: number
   #logEnd: number
   #truncations = 0
 
-  /** The log counts as empty until it is {@link recovered}. */
+  /** The log counts as empty until it is {@link initFromRecovery}. */
   constructor(
     name: string,
-    health: Pick<DirHealth, 'bug'>,
-    { logStart, checkpointStart }: Pick<LogEnds, 'logStart' | 'checkpointStart'>,
+    health: Pick<DirHealth, 'failAssertion'>,
+    { logStart, checkpointLogStart }: Pick<LogEnds, 'logStart' | 'checkpointLogStart'>,
   ) {
     this.#name = name
     this.#health = health
     this.#logStart = this.#highWatermark = this.#logEnd = logStart
-    this.#checkpointStart = checkpointStart
+    this.#checkpointLogStart = checkpointLogStart
   }
 
   get logStart(): number {
@@ -48,8 +48,8 @@ export class LogEnds {
   }
 
   /** The log start for the checkpoint; null while that is 0. */
-  get checkpointStart(): number | null {
-    return this.#checkpointStart
+  get checkpointLogStart(): number | null {
+    return this.#checkpointLogStart
   }
 
   /** Records below are flushed and indexed, so recovery begins here. */
@@ -76,16 +76,16 @@ export class LogEnds {
   }
 
   /** Recovery has found the log end. The other two offsets come from the checkpoints. */
-  recovered(found: Pick<LogEnds, 'logEnd' | 'recoveryPoint' | 'highWatermark'>): void {
+  initFromRecovery(found: Pick<LogEnds, 'logEnd' | 'recoveryPoint' | 'highWatermark'>): void {
     const { logEnd, recoveryPoint, highWatermark } = found
-    if (logEnd < this.#logStart) throw this.bug(`recover the log end ${logEnd}`)
+    if (logEnd < this.#logStart) throw this.failAssertion(`recover the log end ${logEnd}`)
     this.#logEnd = logEnd
     this.#recoveryPoint = this.#durableEnd = Math.min(recoveryPoint, logEnd)
     this.#highWatermark = Math.min(Math.max(highWatermark, this.#logStart), logEnd)
   }
 
-  appended(logEnd: number): void {
-    if (!(logEnd >= this.#logEnd)) throw this.bug(`append up to ${logEnd}`)
+  advanceLogEnd(logEnd: number): void {
+    if (!(logEnd >= this.#logEnd)) throw this.failAssertion(`append up to ${logEnd}`)
     this.#logEnd = logEnd
   }
 
@@ -95,9 +95,11 @@ export class LogEnds {
   }
 
   /** Moves the durable end. After a truncation the target's offsets would name other records. */
-  flushed({ logEnd, truncations }: FlushTarget): void {
+  advanceDurableEnd({ logEnd, truncations }: FlushTarget): void {
     if (truncations !== this.#truncations || logEnd > this.#logEnd) {
-      throw this.bug(`count a flush up to ${logEnd} that began after ${truncations} truncations`)
+      throw this.failAssertion(
+        `count a flush up to ${logEnd} that began after ${truncations} truncations`,
+      )
     }
     this.#durableEnd = Math.max(this.#durableEnd, logEnd)
   }
@@ -107,7 +109,7 @@ export class LogEnds {
    * and producer snapshots.
    */
   advanceRecoveryPoint(offset: number): void {
-    if (offset > this.#durableEnd) throw this.bug(`move the recovery point to ${offset}`)
+    if (offset > this.#durableEnd) throw this.failAssertion(`move the recovery point to ${offset}`)
     this.#recoveryPoint = Math.max(this.#recoveryPoint, offset)
   }
 
@@ -117,28 +119,28 @@ export class LogEnds {
   }
 
   /** Moves the high watermark. A leader's may lie below this replica's log start. */
-  committed(offset: number): void {
-    if (!(offset <= this.#logEnd)) throw this.bug(`move the high watermark to ${offset}`)
+  setHighWatermark(offset: number): void {
+    if (!(offset <= this.#logEnd)) throw this.failAssertion(`move the high watermark to ${offset}`)
     this.#highWatermark = Math.max(offset, this.#logStart)
   }
 
   /** Raises the log start. Only committed records may be deleted. */
-  deletedBefore(offset: number): void {
+  advanceLogStart(offset: number): void {
     if (!(offset >= this.#logStart && offset <= this.#highWatermark)) {
-      throw this.bug(`move the log start to ${offset}`)
+      throw this.failAssertion(`move the log start to ${offset}`)
     }
     this.#logStart = offset
   }
 
   /** Lets the checkpoint record a log start. Call it only when the new first segment is durable. */
-  startSynced(offset: number): void {
-    if (offset > this.#logStart) throw this.bug(`checkpoint the log start ${offset}`)
-    this.#checkpointStart = offset > 0 ? offset : null
+  setCheckpointLogStart(offset: number): void {
+    if (offset > this.#logStart) throw this.failAssertion(`checkpoint the log start ${offset}`)
+    this.#checkpointLogStart = offset > 0 ? offset : null
   }
 
   /** Records were removed from the end. A follower may lose committed ones (unclean election). */
-  truncated(logEnd: number): void {
-    if (!(logEnd >= this.#logStart)) throw this.bug(`truncate to ${logEnd}`)
+  truncateTo(logEnd: number): void {
+    if (!(logEnd >= this.#logStart)) throw this.failAssertion(`truncate to ${logEnd}`)
     this.#truncations += 1
     this.#logEnd = logEnd
     this.#durableEnd = Math.min(this.#durableEnd, logEnd)
@@ -147,17 +149,17 @@ export class LogEnds {
   }
 
   /** All records were removed, and the log restarts at `offset`, above or below its old ends. */
-  emptied(offset: number): void {
+  resetTo(offset: number): void {
     this.#logStart = this.#highWatermark = offset
-    this.truncated(offset)
+    this.truncateTo(offset)
   }
 
   /**
    * Reports a failed assertion about this log: takes its log dir offline, and returns what to
    * throw.
    */
-  bug(action: string): Error {
-    return this.#health.bug(
+  failAssertion(action: string): Error {
+    return this.#health.failAssertion(
       `Cannot ${action} in ${this.#name}: log start ${this.#logStart}, high watermark ${this.#highWatermark}, recovery point ${this.#recoveryPoint}, durable end ${this.#durableEnd}, log end ${this.#logEnd}, ${this.#truncations} truncations`,
     )
   }
@@ -165,8 +167,8 @@ export class LogEnds {
 
 /** The progress of a log dir's write queue, counted in jobs. */
 export interface QueueProgress {
-  readonly added: number
-  readonly done: number
+  readonly addedCount: number
+  readonly doneCount: number
 }
 
 interface QueuedAppend {
@@ -178,7 +180,7 @@ interface QueuedAppend {
 /**
  * Tracks up to which offset a log is in the page cache, and so survives the death of the process.
  */
-export class WrittenEnd {
+export class PageCacheEnd {
   readonly #queue: QueueProgress
   /** Oldest first; null while there are none. */
   #queued: QueuedAppend[] | null = null
@@ -188,26 +190,26 @@ export class WrittenEnd {
   }
 
   /** Records an append to a log that ended at `baseOffset`. Call it right after the write. */
-  appended(baseOffset: number): void {
-    const { added, done } = this.#queue
-    if (added === done || this.#queued?.at(-1)?.job === added) return
-    this.#queued = unwritten(this.#queued, done) ?? []
-    this.#queued.push({ job: added, baseOffset })
+  recordAppend(baseOffset: number): void {
+    const { addedCount, doneCount } = this.#queue
+    if (addedCount === doneCount || this.#queued?.at(-1)?.job === addedCount) return
+    this.#queued = dropWritten(this.#queued, doneCount) ?? []
+    this.#queued.push({ job: addedCount, baseOffset })
   }
 
-  truncated(logEnd: number): void {
+  recordTruncation(logEnd: number): void {
     this.#queued = this.#queued?.filter(({ baseOffset }) => baseOffset < logEnd) ?? null
   }
 
-  of(logEnd: number): number {
-    this.#queued = unwritten(this.#queued, this.#queue.done)
+  currentOffset(logEnd: number): number {
+    this.#queued = dropWritten(this.#queued, this.#queue.doneCount)
     return this.#queued?.[0]?.baseOffset ?? logEnd
   }
 }
 
 /** Drops the appends whose jobs are done. Not a private method, which costs each log 8 bytes. */
-function unwritten(queued: QueuedAppend[] | null, done: number): QueuedAppend[] | null {
+function dropWritten(queued: QueuedAppend[] | null, doneCount: number): QueuedAppend[] | null {
   if (queued === null) return null
-  while ((queued[0]?.job ?? Infinity) <= done) queued.shift()
+  while ((queued[0]?.job ?? Infinity) <= doneCount) queued.shift()
   return queued.length === 0 ? null : queued
 }

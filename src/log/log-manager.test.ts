@@ -464,10 +464,10 @@ describe('the metadata log', () => {
     const [path, clock] = [directory(), new MovableClock()]
     const manager = await open(path, { clock })
     await manager.openOrCreate('t', 0, freshUuid(), SMALL)
-    const log = await manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), SMALL)
+    const log = await manager.openMetadataLog(path, '__cluster_metadata', 0, freshUuid(), SMALL)
     log.append(batch(), EPOCH)
-    const writeSoon = vi.spyOn(Checkpoints.prototype, 'writeSoon')
-    while (log.dirtyBytes > 0) await clock.advance(1000)
+    const writeSoon = vi.spyOn(Checkpoints.prototype, 'scheduleWrite')
+    while (log.unflushedBytes > 0) await clock.advance(1000)
     await manager.close()
     expect(writeSoon).not.toHaveBeenCalled()
     writeSoon.mockRestore()
@@ -477,8 +477,10 @@ describe('the metadata log', () => {
     const path = directory()
     const config = { ...SMALL, cleanupDelete: false }
     const manager = await open(path)
-    const log = await manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)
-    expect(await manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)).toBe(log)
+    const log = await manager.openMetadataLog(path, '__cluster_metadata', 0, freshUuid(), config)
+    expect(await manager.openMetadataLog(path, '__cluster_metadata', 0, freshUuid(), config)).toBe(
+      log,
+    )
     for (let i = 0; i < 5; i++) log.append(batch({ mark: i }), EPOCH)
     await log.flush()
     expect([...manager.list()]).toEqual([])
@@ -486,11 +488,11 @@ describe('the metadata log', () => {
     expect(text(`${path}/recovery-point-offset-checkpoint`)).toBe('0\n0\n')
     const again = await (
       await open(path)
-    ).openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)
+    ).openMetadataLog(path, '__cluster_metadata', 0, freshUuid(), config)
     expect(again.recovery.verifiedBytes).toBe(again.sizeBytes)
     expect((await readAll(again)).length).toBe(5)
     await expect(
-      managers[1]?.openUnlisted('/nowhere', 'x', 0, freshUuid(), config),
+      managers[1]?.openMetadataLog('/nowhere', 'x', 0, freshUuid(), config),
     ).rejects.toThrow('not one of the log dirs')
   })
 })

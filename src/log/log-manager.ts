@@ -26,12 +26,12 @@ import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
 import { StoredLog } from './dirs/stored-log.ts'
 import { Cleaner } from './compaction/cleaner.ts'
-import { rejectWaiters } from './maintenance.ts'
+import { rejectFlushWaiters } from './maintenance.ts'
 
 const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
-const CLOSING_AT_ONCE = 8
-const ONE_MOVE_AT_FULL_SPEED = { movesAtOnce: 1, bytesPerSecond: Infinity }
+const CONCURRENT_CLOSES_MAX = 8
+const DEFAULT_MOVE_SETTINGS = { concurrentMovesMax: 1, bytesPerSecond: Infinity }
 
 export class LogManager {
   /** Called when new damage is found in a listed log. */
@@ -43,7 +43,7 @@ export class LogManager {
   readonly #options: LogManagerOptions
   readonly #dirs: LogDir[] = []
   readonly #catalog: Catalog
-  readonly #unlisted = new Map<string, StoredLog>()
+  readonly #metadataLogs = new Map<string, StoredLog>()
   readonly #housekeeping: Housekeeping
   readonly #scrubber: Scrubber
   #isClosed = false
@@ -51,7 +51,7 @@ export class LogManager {
   private constructor(deps: LogDeps, options: LogManagerOptions) {
     this.#options = options
     this.#catalog = new Catalog(options)
-    const { moveSettings = () => ONE_MOVE_AT_FULL_SPEED } = options
+    const { moveSettings = () => DEFAULT_MOVE_SETTINGS } = options
     this.moves = new Moves(this.#catalog, this.#dirs, moveSettings)
     this.#housekeeping = new Housekeeping(deps, {
       logs: () => this.list(),
@@ -59,9 +59,9 @@ export class LogManager {
       producerExpirationMs: () => producerExpirationMsOf(options),
     })
     const { retentionClock } = this.#housekeeping
-    const host = { ...deps, logs: () => this.list(), retentionClock }
+    const cleanerDeps = { ...deps, logs: () => this.list(), retentionClock }
     this.cleaner =
-      options.cleaner === undefined ? null : new Cleaner({ ...host, ...options.cleaner })
+      options.cleaner === undefined ? null : new Cleaner({ ...cleanerDeps, ...options.cleaner })
     this.#scrubber = new Scrubber(deps, {
       logs: () => this.list(),
       intervalMs: options.scrubIntervalMs ?? -1,
@@ -78,14 +78,14 @@ export class LogManager {
     const manager = new LogManager(deps, options)
     try {
       await manager.#openDirs(deps)
-      await manager.#catalog.finishChanges()
+      await manager.#catalog.finishInterruptedChanges()
       manager.#catalog.findMissing()
     } catch (error) {
       for (const dir of manager.#dirs) await dir.undoOpen()
       throw error
     }
-    if (options.configsKnown === undefined) manager.#startBackgroundWork()
-    else void options.configsKnown.then(() => manager.#startBackgroundWork())
+    if (options.whenConfigsLoaded === undefined) manager.#startBackgroundWork()
+    else void options.whenConfigsLoaded.then(() => manager.#startBackgroundWork())
     return manager
   }
 
@@ -99,7 +99,7 @@ export class LogManager {
 
   /** The broker epoch of the last clean shutdown; null unless all log dirs name the same one. */
   get previousBrokerEpoch(): number | null {
-    const epochs = new Set(this.#dirs.map((dir) => dir.lastStop.brokerEpoch))
+    const epochs = new Set(this.#dirs.map((dir) => dir.lastShutdown.brokerEpoch))
     const [epoch] = epochs
     return epochs.size === 1 ? (epoch ?? null) : null
   }
@@ -110,7 +110,7 @@ export class LogManager {
     return this.#dirs.some(({ disk, path }) => disk.exists(`${path}/${otherSpelling}`))
   }
 
-  get scrub(): ScrubStatus {
+  get scrubStatus(): ScrubStatus {
     return this.#scrubber.status
   }
 
@@ -119,7 +119,7 @@ export class LogManager {
    * repair.
    */
   failDir(path: string, cause: LogError): LogError {
-    return this.#dirAt(path).health.fail(cause)
+    return this.#dirAt(path).health.takeOffline(cause)
   }
 
   /** The disk for other files in a log dir, so that its writer knows of every sync there. */
@@ -130,7 +130,7 @@ export class LogManager {
   /** For the simulator. Throws AssertionError if an open log breaks a rule of invariants.ts. */
   checkInvariants(): void {
     for (const { opened } of this.list()) opened?.checkInvariants()
-    for (const { opened } of this.#unlisted.values()) opened?.checkInvariants()
+    for (const { opened } of this.#metadataLogs.values()) opened?.checkInvariants()
   }
 
   /** Null when this node has no such log, or its log dir is offline. */
@@ -202,8 +202,8 @@ export class LogManager {
   }
 
   /** Removes the checkpoint entries of a {@link missing} partition. Rejects with LogError. */
-  forgetMissing(which: TopicPartition): Promise<void> {
-    return this.#catalog.forgetMissing(which)
+  forgetMissing(topicPartition: TopicPartition): Promise<void> {
+    return this.#catalog.forgetMissing(topicPartition)
   }
 
   /** Resolves when no partition is being created, deleted or renamed. */
@@ -215,7 +215,7 @@ export class LogManager {
    * Opens or creates a log outside checkpoints and retention: `__cluster_metadata-0`. Opening
    * verifies all of it. Rejects with LogError.
    */
-  async openUnlisted(
+  async openMetadataLog(
     logDir: string,
     topic: string,
     partition: number,
@@ -223,12 +223,12 @@ export class LogManager {
     config: LogConfig,
   ): Promise<PartitionLog> {
     const dir = this.#dirAt(logDir)
-    dir.health.check()
+    dir.health.throwIfFailed()
     const stored =
-      this.#unlisted.get(partitionName(topic, partition)) ??
-      new StoredLog(dir, { topic, partition }, 'unlisted', this.#options)
-    this.#unlisted.set(stored.name, stored)
-    await dir.health.guard(() => dir.disk.makeDirectoryAsync(stored.dir))
+      this.#metadataLogs.get(partitionName(topic, partition)) ??
+      new StoredLog(dir, { topic, partition }, 'metadataLog', this.#options)
+    this.#metadataLogs.set(stored.name, stored)
+    await dir.health.withErrorHandling(() => dir.disk.makeDirectoryAsync(stored.dir))
     return stored.openAs(topicId, config)
   }
 
@@ -248,13 +248,15 @@ export class LogManager {
     ])
     for (const dir of this.#dirs) await dir.quiesce()
     const unclean = new Set<LogDir>()
-    const closing = new Semaphore(CLOSING_AT_ONCE)
-    const logs = [...this.list(), ...this.#unlisted.values()]
+    const closePermits = new Semaphore(CONCURRENT_CLOSES_MAX)
+    const logs = [...this.list(), ...this.#metadataLogs.values()]
     await Promise.all(
-      logs.map((stored) => closing.run(() => stored.close()).catch(() => unclean.add(stored.home))),
+      logs.map((stored) =>
+        closePermits.run(() => stored.close()).catch(() => unclean.add(stored.parentDir)),
+      ),
     )
     for (const stored of [...logs, ...this.#catalog.strays()]) {
-      if (!stored.prepareCleanStop()) unclean.add(stored.home)
+      if (!stored.prepareCleanShutdown()) unclean.add(stored.parentDir)
     }
     for (const dir of this.#dirs) await dir.close(!unclean.has(dir), options.brokerEpoch ?? -1)
   }
@@ -276,11 +278,11 @@ export class LogManager {
       this.#dirs.push(dir)
       this.#catalog.addDir(dir)
     }
-    if (this.#dirs.every((dir) => dir.failure !== null)) this.#dirs[0]?.health.check()
+    if (this.#dirs.every((dir) => dir.failure !== null)) this.#dirs[0]?.health.throwIfFailed()
   }
 
   #startBackgroundWork(): void {
-    this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastStop.clean))
+    this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastShutdown.clean))
     this.#scrubber.start()
     for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.start()
     this.cleaner?.start()
@@ -288,7 +290,7 @@ export class LogManager {
   }
 
   #dirAt(path: string): LogDir {
-    const dir = this.#dirs.find((one) => one.path === path)
+    const dir = this.#dirs.find((candidate) => candidate.path === path)
     if (dir !== undefined) return dir
     throw new LogError('NOT_FOUND', `Cannot use ${path}: it is not one of the log dirs`)
   }
@@ -301,8 +303,8 @@ export class LogManager {
   #onFailure(dir: LogDir, error: LogError): void {
     this.#catalog.dropDir(dir, error)
     this.moves.dropDir(dir)
-    for (const { home, opened } of this.#unlisted.values()) {
-      if (home === dir && opened !== null) rejectWaiters(opened.state, error)
+    for (const { parentDir, opened } of this.#metadataLogs.values()) {
+      if (parentDir === dir && opened !== null) rejectFlushWaiters(opened.state, error)
     }
     this.#options.onDirFailure?.(dir, error)
   }

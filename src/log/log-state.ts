@@ -6,13 +6,13 @@ import type { Checkpoints } from './dirs/checkpoints.ts'
 import type { DirHealth } from './dirs/dir-health.ts'
 import type { Trash } from './dirs/trash.ts'
 import type { DirWriter } from './disk/dir-writer.ts'
-import type { Reserve } from './disk/reserve.ts'
+import type { DiskReserve } from './disk/reserve.ts'
 import type { EpochFile } from './epochs/epoch-file.ts'
 import type { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
 import type { Backlog } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
-import type { LogEnds, WrittenEnd } from './log-ends.ts'
+import type { LogEnds, PageCacheEnd } from './log-ends.ts'
 import type { ProducerTime } from './producers/stale-producers.ts'
 import type { Producers } from './producers/producers.ts'
 import type { Snapshots } from './producers/snapshots.ts'
@@ -34,7 +34,7 @@ export interface LogState {
   /** `topic-partition` */
   readonly name: string
   /** False for the metadata log, which takes no part in checkpoints, retention or the journal. */
-  readonly listed: boolean
+  readonly isDataLog: boolean
   config: LogConfig
   /** A `closing` log takes no new work from outside, but still flushes. */
   phase: 'recovering' | 'open' | 'closing' | 'closed'
@@ -46,30 +46,30 @@ export interface LogState {
   segments: readonly Segment[]
   readonly ends: LogEnds
   /** Called when the log start moves. The change is still under way, so it must not use the log. */
-  onStartMoved: (() => void) | null
+  onLogStartChange: (() => void) | null
   /** Where retention has last moved the log start to since the log opened; 0 if it has not. */
-  retainedFrom: number
+  logStartAfterRetention: number
   /**
    * The range that the latest DeleteRecords requests have deleted, with no other deletion in
    * between.
    */
-  trimmed: { readonly offset: number; readonly offsetEnd: number } | null
+  deleteRecordsRange: { readonly offset: number; readonly offsetEnd: number } | null
 
-  readonly writtenEnd: WrittenEnd
+  readonly pageCacheEnd: PageCacheEnd
   readonly producers: Producers
   readonly snapshots: Snapshots
   readonly epochs: LeaderEpochs
   readonly epochFile: EpochFile
-  readonly directory: DirectorySync
-  readonly backlog: Backlog
+  readonly directorySync: DirectorySync
+  readonly flushState: Backlog
   readonly lock: LogLock
   /**
    * The newest offsets, still in the page cache. Null until the first append, and after a
    * truncation.
    */
-  hot: HotRange | null
+  pageCacheRange: HotRange | null
   /** Where recent reads have ended. Null until the first read, and after a truncation. */
-  hints: ReadHints | null
+  readHints: ReadHints | null
   /** Gets a copy of each append, while readers wait at the end of the log. */
   tailCache: TailCache | null
   readonly compaction: CompactionState
@@ -78,7 +78,7 @@ export interface LogState {
 /** What an append needs from the `ReadCache`. */
 interface TailCache {
   /** These batches, from `offset` on, have just become the end of the log. */
-  appended(log: LogState, batches: Buffer, offset: number): void
+  onAppend(log: LogState, batches: Buffer, offset: number): void
 }
 
 /** What a log needs from its log dir. */
@@ -94,11 +94,11 @@ export interface LogEnv {
   readonly health: DirHealth
   readonly checkpoints: Checkpoints
   readonly trash: Trash
-  readonly commits: DurabilityWaiters
+  readonly commitQueue: DurabilityWaiters
   /** Null when the journal is disabled. */
   readonly journal: CommitJournal | null
   /** Null when the log dir keeps no reserve for a full disk. */
-  readonly reserve: Pick<Reserve, 'isDiskNearlyFull'> | null
+  readonly reserve: Pick<DiskReserve, 'isDiskNearlyFull'> | null
   /** `producer.id.expiration.ms` */
   producerExpirationMs(): number
   /** A log's share of the node's stale producers: see producers/stale-producers.ts. */
@@ -106,15 +106,15 @@ export interface LogEnv {
   /**
    * Tells the background flusher that the log needs a full flush. Set `backlog.dirtySinceMs` first.
    */
-  needsFullFlush(log: LogState): void
+  enqueueFullFlush(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
-  flushed(startedMs: number): number
+  recordFlush(startedMs: number): number
   /** Reports newly found damage in the log with this name. */
-  damaged(name: string): void
+  notifyDamage(name: string): void
   /** Makes the names of the partition directories durable. Rejects with DiskError. */
-  syncEntries(): Promise<void>
+  syncLogDirectory(): Promise<void>
   /** Records a directory that is no replica of this node, and logs `message` once. */
-  noteStray(name: string, message?: string): void
+  addStray(name: string, message?: string): void
 }
 
 /**
@@ -132,7 +132,7 @@ export interface DurabilityWaiters {
   /** Flushes the log if necessary, and then resolves or rejects the waiter. */
   add(log: LogState, waiter: DurabilityWaiter): void
   /** Calls `append` at the end of this turn of the event loop, in time for that turn's flush. */
-  beforeRound(append: () => void): void
+  beforeNextFlush(append: () => void): void
   /** Rejects the log's waiters that need a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void
 }
@@ -142,7 +142,7 @@ export interface CommitJournal {
   /** True while the journal takes commits. */
   readonly isReady: boolean
   /** True if the journal would take a commit of the log now, provided that it has room. */
-  wouldTake(log: LogState): boolean
+  wouldAcceptCommit(log: LogState): boolean
   /** Makes the log independent of the journal, so that a replay cannot undo a truncation. */
   release(log: LogState): Promise<void>
   /** The log is deleted or is no replica any more, so its entries may be overwritten. */
@@ -151,7 +151,7 @@ export interface CommitJournal {
 
 /** Throws LogError FAILED or CLOSED when the log's files must not be touched any more. */
 export function checkUsable(log: LogState): void {
-  log.env.health.check()
+  log.env.health.throwIfFailed()
   if (log.phase === 'closed') throw closedError(log.name)
 }
 
@@ -165,7 +165,7 @@ export function watchChanges(log: LogState): IsUnchanged {
   return (segments = []) =>
     log.phase === 'open' &&
     log.ends.truncations === truncations &&
-    !segments.some((one) => one.retired)
+    !segments.some((segment) => segment.retired)
 }
 
 export type IsUnchanged = (segments?: readonly Segment[]) => boolean
@@ -181,7 +181,7 @@ export function unusableError(log: LogState): LogError {
 
 /** True if offsets may be missing because of compaction. Gaps stay when the policy changes. */
 export function mayHaveGapsIn(log: LogState): boolean {
-  return log.config.cleanupCompact || log.compaction.cleanEnd !== null
+  return log.config.cleanupCompact || log.compaction.firstDirtyOffset !== null
 }
 
 export function producerTimeOf({ env }: LogState): ProducerTime {
@@ -200,16 +200,16 @@ export function activeSegment(log: LogState): Segment {
 
 /** The last segment that begins at or before `offset`; null when all begin later. */
 export function segmentAt(log: LogState, offset: number): Segment | null {
-  return log.segments[countUpTo(log, offset) - 1] ?? null
+  return log.segments[countSegmentsUpTo(log, offset) - 1] ?? null
 }
 
 /** How many segments begin at or before `offset`. */
-export function countUpTo({ segments }: LogState, offset: number): number {
+export function countSegmentsUpTo({ segments }: LogState, offset: number): number {
   return countWhile(segments, ({ baseOffset }) => baseOffset <= offset)
 }
 
 export function segmentAfter(log: LogState, segment: Segment): Segment | null {
-  return log.segments[countUpTo(log, segment.baseOffset)] ?? null
+  return log.segments[countSegmentsUpTo(log, segment.baseOffset)] ?? null
 }
 
 /** The offset where a segment's records end (exclusive). */
@@ -217,13 +217,16 @@ export function offsetEndOfSegment(log: LogState, segment: Segment): number {
   return segmentAfter(log, segment)?.baseOffset ?? log.ends.logEnd
 }
 
-export function sizeOf({ segments }: Pick<LogState, 'segments'>): number {
+export function sizeOfSegments({ segments }: Pick<LogState, 'segments'>): number {
   return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
 /** Bytes that no sync of their segment covers. The journal may still hold them. */
 export function unsyncedBytesOf(log: LogState): number {
-  return log.segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.syncedBytes, 0)
+  return log.segments.reduce(
+    (sum, segment) => sum + segment.sizeBytes - segment.durability.syncedBytes,
+    0,
+  )
 }
 
 /** What an open log remembers about its compaction. */
@@ -236,14 +239,14 @@ export class CompactionState {
    * - 0: the log may have gaps, but no part of it is known to be compacted. That is so until the
    *   first round ends, after copying another replica's gaps, and after an older copy was restored.
    */
-  cleanEnd: number | null
+  firstDirtyOffset: number | null
   /** The wall time when the last round ended; null if there was none since the log opened. */
   cleanedAtMs: number | null = null
   /**
    * The wall time from which a round would remove all tombstones and markers that have a delete
    * horizon.
    */
-  removalDueMs: number
+  latestDeleteHorizonMs: number
   /** Why the last round failed, and when (monotonic); null if it did not. */
   failure: { readonly message: string; readonly atMs: number } | null = null
   /** The cleaner or a repair is writing new segments. Only one of them may at a time. */
@@ -251,13 +254,13 @@ export class CompactionState {
   /** The log is being copied to another log dir, so the cleaner begins no round. */
   isSuspended = false
   /** Counts the swaps of segments, so that a reader can tell that one began while it waited. */
-  swaps = 0
+  swapCount = 0
   /** The running swap. Reads below its `offsetEnd` must wait until it is `done`. */
-  swap: { readonly offsetEnd: number; readonly done: Promise<void> } | null = null
+  runningSwap: { readonly offsetEnd: number; readonly done: Promise<void> } | null = null
 
-  /** @param horizonMaxMs the latest delete horizon that an earlier process can have set */
-  constructor(cleanEnd: number | null, horizonMaxMs: number) {
-    this.cleanEnd = cleanEnd
-    this.removalDueMs = cleanEnd === null ? Infinity : horizonMaxMs
+  /** @param latestDeleteHorizonMs the latest delete horizon that an earlier process can have set */
+  constructor(firstDirtyOffset: number | null, latestDeleteHorizonMs: number) {
+    this.firstDirtyOffset = firstDirtyOffset
+    this.latestDeleteHorizonMs = firstDirtyOffset === null ? Infinity : latestDeleteHorizonMs
   }
 }

@@ -271,7 +271,7 @@ export async function openManager(
       configOf: () => config,
       // Appends reach the files at once, so that a copy of the files has them even on a slow
       // machine.
-      writesNow: true,
+      synchronousWrites: true,
       ...rest,
     },
   )
@@ -283,7 +283,12 @@ export function writerOn(disk: Disk, options: Partial<DirWriterOptions> = {}): D
   const onFailure = (error: DiskError): never => {
     throw error
   }
-  const defaults = { clock: realIo.clock, path: tmpdir(), openFilesMax: 10, writesNow: true }
+  const defaults = {
+    clock: realIo.clock,
+    path: tmpdir(),
+    openFilesMax: 10,
+    synchronousWrites: true,
+  }
   return new DirWriter({ ...defaults, disk, onFailure, ...options })
 }
 

@@ -19,16 +19,16 @@ import { retain } from './write/retain.ts'
 /**
  * Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted.
  *
- * @param jumpedMs see retention-clock.ts
+ * @param clockJumpMs see retention-clock.ts
  */
 export async function applyRetention(
   log: PartitionLog,
   nowMs: number,
-  jumpedMs = 0,
+  clockJumpMs = 0,
 ): Promise<number> {
   return log.whenUnpaused((state) => {
     state.config = log.config
-    return retain(state, { nowMs, jumpedMs })
+    return retain(state, { nowMs, clockJumpMs })
   })
 }
 
@@ -43,16 +43,16 @@ export async function runCompaction(
 /** Checks the whole log as fast as `mayRead` allows. Returns what was wrong with its indexes. */
 export async function scrub(
   log: PartitionLog,
-  mayRead: (sizeBytes: number) => Promise<void>,
+  throttle: (sizeBytes: number) => Promise<void>,
 ): Promise<string[]> {
-  return log.whenUnpaused((state) => scrubLog(state, mayRead))
+  return log.whenUnpaused((state) => scrubLog(state, throttle))
 }
 
 /**
  * Makes the records below `offset` durable, and checkpoints the recovery point, so that recovery
  * never truncates them.
  */
-export function checkpoint(log: PartitionLog, offset: number): Promise<void> {
+export function checkpointRecoveryPoint(log: PartitionLog, offset: number): Promise<void> {
   return log.whenUnpaused((state) => checkpointUpTo(state, offset))
 }
 
@@ -60,7 +60,9 @@ export function checkpoint(log: PartitionLog, offset: number): Promise<void> {
 export function copyToStrayDir(log: PartitionLog, offset: number): Promise<string> {
   const { state, logStart } = log
   const from = Math.max(offset, logStart)
-  return state.env.health.guard(() => new StrayDir(state).keepBatches(from, batchesFrom(log, from)))
+  return state.env.health.withErrorHandling(() =>
+    new StrayDir(state).keepBatches(from, batchesFrom(log, from)),
+  )
 }
 
 async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buffer> {
@@ -68,7 +70,7 @@ async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buf
     const options = { maxBytes: 1024 * 1024, offsetEndMax: log.logEnd, minOneBatch: true }
     const result = await log.read(offset, options)
     if (result.kind === 'batches') yield result.buffer
-    const damage = log.damage.find((one) => one.offset <= offset && offset < one.offsetEnd)
+    const damage = log.damage.find((range) => range.offset <= offset && offset < range.offsetEnd)
     const next = result.kind === 'batches' ? result.offsetEnd : (damage?.offsetEnd ?? log.logStart)
     if (next <= offset) return
     offset = next
@@ -76,8 +78,8 @@ async function* batchesFrom(log: PartitionLog, from: number): AsyncGenerator<Buf
 }
 
 /** Rejects all callers that wait for a flush of the log. */
-export function rejectWaiters(log: LogState, error: LogError): void {
-  log.env.commits.rejectFrom(log, -1, error)
+export function rejectFlushWaiters(log: LogState, error: LogError): void {
+  log.env.commitQueue.rejectFrom(log, -1, error)
 }
 
 /** Flushes the log and leaves its files as Kafka does at a clean shutdown. */
@@ -94,19 +96,19 @@ export async function closeLog({ state: log }: PartitionLog): Promise<void> {
 }
 
 /** Closes the log without flushing. Resolves when nothing touches its directory any more. */
-export async function abandonLog({ state: log }: PartitionLog): Promise<void> {
+export async function closeLogWithoutFlush({ state: log }: PartitionLog): Promise<void> {
   const { journal, health, writer } = log.env
   log.phase = 'closed'
-  rejectWaiters(log, closedError(log.name))
+  rejectFlushWaiters(log, closedError(log.name))
   await log.lock.run('end', () => {
     journal?.forget(log)
     closeFiles(log)
-    return health.synced(writer.written())
+    return health.awaitOrFailDir(writer.whenWritten())
   })
 }
 
 function closeFiles(log: LogState): void {
   log.phase = 'closed'
-  rejectWaiters(log, unusableError(log))
+  rejectFlushWaiters(log, unusableError(log))
   for (const segment of log.segments) segment.close()
 }

@@ -39,7 +39,7 @@ export interface LogManagerOptions {
    */
   readonly configOf: (topic: string) => LogConfig
   /** All background work waits for this, because it needs `configOf`. */
-  readonly configsKnown?: Promise<void>
+  readonly whenConfigsLoaded?: Promise<void>
   /**
    * The topic's id if this node has a replica of the partition, else null. Other directories are
    * not opened, because recovery would change them. By default every directory is a replica.
@@ -77,7 +77,7 @@ export interface LogManagerOptions {
    * Each append reaches the page cache before it returns, even if the event loop blocks. Default
    * false.
    */
-  readonly writesNow?: boolean
+  readonly synchronousWrites?: boolean
   /** Memory for queued writes. By default it is not reused. */
   readonly buffers?: BufferPool
   /** Maximum number of open files. Default 500, or fewer if the process has a low limit. */
@@ -105,16 +105,16 @@ export interface CleanerSettings {
   /** `log.cleaner.io.max.bytes.per.second`, above 0. */
   readonly bytesPerSecond: number
   /** `log.cleaner.io.buffer.size` */
-  readonly ioBytes: number
+  readonly ioBufferBytes: number
   /** `log.cleaner.dedupe.buffer.size` */
-  readonly mapBytes: number
+  readonly dedupeBufferBytes: number
   /** `log.cleaner.io.buffer.load.factor` */
-  readonly mapLoadFactor: number
+  readonly dedupeBufferLoadFactor: number
 }
 
 export interface MoveSettings {
   /** `num.replica.alter.log.dirs.threads`, at least 1. */
-  readonly movesAtOnce: number
+  readonly concurrentMovesMax: number
   /** `replica.alter.log.dirs.io.max.bytes.per.second`, for all moves together. */
   readonly bytesPerSecond: number
 }

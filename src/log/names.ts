@@ -20,34 +20,34 @@ export const SWAP_SUFFIX = '.swap'
 
 export const METADATA_PARTITION = '__cluster_metadata-0'
 export const PARTITION_METADATA = 'partition.metadata'
-export const LEADER_EPOCHS = 'leader-epoch-checkpoint'
+export const LEADER_EPOCH_CHECKPOINT_FILE = 'leader-epoch-checkpoint'
 export const META_PROPERTIES = 'meta.properties'
-export const LOCK = '.lock'
-export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
-export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
-export const LOG_STARTS = 'log-start-offset-checkpoint'
-export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
-export const CLEAN_ENDS = 'cleaner-offset-checkpoint'
+export const LOCK_FILE = '.lock'
+export const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown'
+export const RECOVERY_POINT_CHECKPOINT_FILE = 'recovery-point-offset-checkpoint'
+export const LOG_START_CHECKPOINT_FILE = 'log-start-offset-checkpoint'
+export const HIGH_WATERMARK_CHECKPOINT_FILE = 'replication-offset-checkpoint'
+export const CLEANER_CHECKPOINT_FILE = 'cleaner-offset-checkpoint'
 /**
  * Highwater's own file, present while the node runs and after a crash. Apache Kafka ignores it,
  * because it loads only folders (`LogManager.loadLogs`).
  */
-export const JOURNAL = 'highwater.journal'
+export const JOURNAL_FILE = 'highwater.journal'
 /** Also Highwater's own. Marks a log dir whose unflushed segments have no gaps between them. */
-export const CONTIGUOUS = 'highwater.contiguous'
+export const CONTIGUOUS_MARKER_FILE = 'highwater.contiguous'
 /**
  * Also Highwater's own. Holds the disk space that a node needs to delete data on a full disk, and
  * outlives a clean shutdown.
  */
-export const RESERVE = 'highwater.reserve'
+export const RESERVE_FILE = 'highwater.reserve'
 /** Exists in a partition's directory while its log lacks records that another replica may have. */
-export const LOST = 'highwater.lost'
+export const LOST_MARKER_FILE = 'highwater.lost'
 /** A restore from a backup writes this first. Nothing starts on a log dir that has it. */
-export const RESTORING = 'highwater.restoring'
+export const RESTORING_MARKER_FILE = 'highwater.restoring'
 /** The name of that file from the end of the restore until the node has first run. */
-export const RESTORED = 'highwater.restored'
+export const RESTORED_MARKER_FILE = 'highwater.restored'
 /** Begins the name of a folder with what the log dir held before a restore. It is made only on request. */
-export const BEFORE_RESTORE = 'highwater.before.'
+export const BEFORE_RESTORE_PREFIX = 'highwater.before.'
 
 /**
  * The longest file name that common file systems take, and the one that encrypted directories of
@@ -71,7 +71,7 @@ export function offsetOfFileName(name: string, suffix: string): number | null {
 }
 
 /** The offsets in those of the names that have this suffix, ascending. */
-export function offsetsOf(names: readonly string[], suffix: string): number[] {
+export function offsetsOfFileNames(names: readonly string[], suffix: string): number[] {
   const offsets = names.map((name) => offsetOfFileName(name, suffix))
   return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
 }
@@ -81,7 +81,7 @@ export function offsetsOf(names: readonly string[], suffix: string): number[] {
  * - `stray`: not a replica of this node. It was renamed to make way for one, and is kept.
  * - `future`: the copy of a replica that moves here from another log dir.
  */
-export type Fate = 'delete' | 'stray' | 'future'
+export type DirSuffix = 'delete' | 'stray' | 'future'
 
 /**
  * What a partition's directory is renamed to when it has to leave its place:
@@ -91,24 +91,26 @@ export type Fate = 'delete' | 'stray' | 'future'
  * @param id 32 hex digits
  * @param lengthMax the longest name that the file system takes
  */
-export function movedDirName(
+export function suffixedDirName(
   { topic, partition }: TopicPartition,
   id: string,
-  fate: Fate,
+  suffix: DirSuffix,
   lengthMax = NAME_LENGTH_MAX,
 ): string {
-  const rest = `-${partition}.${id}-${fate}`
+  const rest = `-${partition}.${id}-${suffix}`
   return topic.slice(0, lengthMax - rest.length) + rest
 }
 
 /**
- * Topic (the beginning of a long name), partition and fate in a name made by {@link movedDirName};
+ * Topic (the beginning of a long name), partition and fate in a name made by {@link suffixedDirName};
  * null for any other name.
  */
-export function parseMovedDirName(name: string): (TopicPartition & { readonly fate: Fate }) | null {
+export function parseSuffixedDirName(
+  name: string,
+): (TopicPartition & { readonly suffix: DirSuffix }) | null {
   const match = /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name)
   const parsed = parsePartitionDirName(match?.[1] ?? '')
-  return parsed === null ? null : { ...parsed, fate: match?.[2] as Fate }
+  return parsed === null ? null : { ...parsed, suffix: match?.[2] as DirSuffix }
 }
 
 /** "move" in ASCII. Apache Kafka reads no meaning into the ids of these names. */
@@ -119,36 +121,42 @@ export function newMoveId(random: Buffer): string {
   return MOVE_ID_PREFIX + random.toString('hex').slice(MOVE_ID_PREFIX.length)
 }
 
-/** The id in a name made by {@link movedDirName}, if {@link newMoveId} has made it; else null. */
+/** The id in a name made by {@link suffixedDirName}, if {@link newMoveId} has made it; else null. */
 export function moveIdOf(name: string): string | null {
   const id = /\.([0-9a-f]{32})-[a-z]+$/.exec(name)?.[1]
   return id?.startsWith(MOVE_ID_PREFIX) === true ? id : null
 }
 
 /** False if the name of the partition's `-future` directory would be too long (KAFKA-4893). */
-export function canMove(which: TopicPartition): boolean {
-  return movedDirName(which, '0'.repeat(32), 'future', Infinity).length <= NAME_LENGTH_MAX
+export function canMoveBetweenLogDirs(topicPartition: TopicPartition): boolean {
+  return (
+    suffixedDirName(topicPartition, '0'.repeat(32), 'future', Infinity).length <= NAME_LENGTH_MAX
+  )
 }
 
-/** Returns a test for the partition directories from which {@link movedDirName} makes these names. */
-export function movedFrom(movedNames: readonly string[]): (name: string) => boolean {
+/** Returns a test for the partition directories from which {@link suffixedDirName} makes these names. */
+export function originalNameMatcher(suffixedNames: readonly string[]): (name: string) => boolean {
   const wholeNames = new Set<string>()
-  const cutNames = new Set<string>()
-  const cutLengths = new Set<number>()
-  for (const moved of movedNames) {
-    const after = parseMovedDirName(moved)
-    if (after === null) continue
-    const isCut = moved.length === NAME_LENGTH_MAX || moved.length === SHORT_NAME_LENGTH_MAX
-    const names = isCut ? cutNames : wholeNames
-    names.add(partitionName(after.topic, after.partition))
-    if (isCut) cutLengths.add(after.topic.length)
+  const shortenedNames = new Set<string>()
+  const shortenedLengths = new Set<number>()
+  for (const suffixedName of suffixedNames) {
+    const parsed = parseSuffixedDirName(suffixedName)
+    if (parsed === null) continue
+    const isShortened =
+      suffixedName.length === NAME_LENGTH_MAX || suffixedName.length === SHORT_NAME_LENGTH_MAX
+    const names = isShortened ? shortenedNames : wholeNames
+    names.add(partitionName(parsed.topic, parsed.partition))
+    if (isShortened) shortenedLengths.add(parsed.topic.length)
   }
   return (name) => {
-    const before = parsePartitionDirName(name)
-    if (before === null) return false
-    const cutTo = (length: number): string =>
-      partitionName(before.topic.slice(0, length), before.partition)
-    return wholeNames.has(name) || [...cutLengths].some((length) => cutNames.has(cutTo(length)))
+    const original = parsePartitionDirName(name)
+    if (original === null) return false
+    const shortenTo = (length: number): string =>
+      partitionName(original.topic.slice(0, length), original.partition)
+    return (
+      wholeNames.has(name) ||
+      [...shortenedLengths].some((length) => shortenedNames.has(shortenTo(length)))
+    )
   }
 }
 
@@ -165,9 +173,11 @@ export function parsePartitionDirName(name: string): TopicPartition | null {
  * Like {@link parsePartitionDirName}, but also null for an invalid topic name and for the metadata
  * log.
  */
-export function replicaOfDirName(name: string): TopicPartition | null {
-  const which = parsePartitionDirName(name)
-  return which !== null && isTopicName(which.topic) && name !== METADATA_PARTITION ? which : null
+export function parseReplicaDirName(name: string): TopicPartition | null {
+  const topicPartition = parsePartitionDirName(name)
+  return topicPartition !== null && isTopicName(topicPartition.topic) && name !== METADATA_PARTITION
+    ? topicPartition
+    : null
 }
 
 /**

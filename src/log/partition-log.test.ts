@@ -403,9 +403,9 @@ describe('truncating a partition log', () => {
     const size = log.sizeBytes / 4
     await log.truncateTo(2)
     log.append(batch(), EPOCH)
-    expect([log.durableEnd, log.dirtyBytes]).toEqual([2, size])
+    expect([log.durableEnd, log.unflushedBytes]).toEqual([2, size])
     await log.flush()
-    expect([log.durableEnd, log.dirtyBytes]).toEqual([3, 0])
+    expect([log.durableEnd, log.unflushedBytes]).toEqual([3, 0])
   })
 
   test('rejects the waiters for truncated records, but not those for the rest', async () => {

@@ -7,14 +7,14 @@ import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
 import { deleteBefore, expiredEndOf, trimBefore } from './write/drop-front.ts'
 import { LogError } from './errors.ts'
-import { checkLog } from './invariants.ts'
+import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
 import { whenDurable } from './flush/log-flush.ts'
 import { activeSegment, unusableError } from './log-state.ts'
 import type { LogEnv, LogState } from './log-state.ts'
 import type { MovePause } from './moves/relocate.ts'
 import { relocate } from './moves/relocate.ts'
-import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
+import { rescanProducers, needsProducerRescan } from './damage/rescan-producers.ts'
 import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import type { CachedReadOptions } from './read/read-cache.ts'
@@ -32,14 +32,14 @@ import type {
   RecoveryOutcome,
   TimestampedOffset,
 } from './results.ts'
-import { dirtyBytesOf, sizeOfLog } from './sealed-segments.ts'
+import { unflushedBytesOf, sizeOfLog } from './sealed-segments.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { rollUnlessEmpty } from './write/roll.ts'
-import { restartAtTruncation, runAsync } from './disk/steps.ts'
-import type { Steps } from './disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from './disk/steps.ts'
+import type { ReadSteps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
 import { syncStartAndEnd, restartAt, truncateEnd } from './write/truncate.ts'
-import { compactionStatus, planCompaction, replacingEndOf } from './compaction/plan.ts'
+import { compactionStatus, planCompaction, compactionUpperBoundOf } from './compaction/plan.ts'
 import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 
 type ConfigOf = (topic: string) => LogConfig
@@ -51,7 +51,7 @@ type ConfigOf = (topic: string) => LogConfig
  * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
  * LogError FAILED or CLOSED.
  *
- * It stays the same object when the log moves to another log dir. In the {@link pause} before that,
+ * It stays the same object when the log moves to another log dir. In the {@link movePause} before that,
  * appends fail with LogError BUSY, and all other changes wait.
  *
  * This is what requests and replication do with a log. `maintenance.ts` has the background work.
@@ -62,21 +62,25 @@ export class PartitionLog {
   /** What recovery found and did when the log was opened. */
   readonly recovery: RecoveryOutcome
   #state: LogState
-  #pause: MovePause | null = null
+  #movePause: MovePause | null = null
   /** Null once the log has a configuration of its own. */
   #configOf: ConfigOf | null
   /** The number of running repairs and rescans, which may still complete the producer state. */
   #runningRepairs = 0
-  #rescan: SharedTask | null = null
+  #producerRescan: SharedTask | null = null
 
-  constructor(which: TopicPartition, { log, outcome }: LoadedLog, configOf: ConfigOf | null) {
-    this.topic = which.topic
-    this.partition = which.partition
+  constructor(
+    topicPartition: TopicPartition,
+    { log, outcome }: LoadedLog,
+    configOf: ConfigOf | null,
+  ) {
+    this.topic = topicPartition.topic
+    this.partition = topicPartition.partition
     this.recovery = outcome
     this.#state = log
     this.#configOf = configOf
     // There is nothing to repair: this only rescans the producers.
-    if (needsRescan(log)) void this.#rescanAfter(Promise.resolve())
+    if (needsProducerRescan(log)) void this.#rescanProducersAfter(Promise.resolve())
   }
 
   /** The path of the partition's directory. */
@@ -98,8 +102,8 @@ export class PartitionLog {
    * Appends are paused at the end of a move between log dirs. This resolves when they may continue,
    * or when the wait of requests times out. Null if there is nothing to wait for.
    */
-  get pause(): Promise<void> | null {
-    return this.#pause?.requestWait ?? null
+  get movePause(): Promise<void> | null {
+    return this.#movePause?.requestWait ?? null
   }
 
   /** What {@link configure} set last; until then, the topic's current configuration. */
@@ -113,24 +117,24 @@ export class PartitionLog {
   }
 
   get logStart(): number {
-    return this.#log.ends.logStart
+    return this.#usableState.ends.logStart
   }
 
   /**
    * The listener is called when the log start moves, for example by retention. The listener must
    * not use the log.
    */
-  set onStartMoved(listener: () => void) {
-    this.#state.onStartMoved = listener
+  set onLogStartChange(listener: () => void) {
+    this.#state.onLogStartChange = listener
   }
 
   get logEnd(): number {
-    return this.#log.ends.logEnd
+    return this.#usableState.ends.logEnd
   }
 
   /** Records below survive a power cut of this node. */
   get durableEnd(): number {
-    return this.#log.ends.durableEnd
+    return this.#usableState.ends.durableEnd
   }
 
   /**
@@ -139,35 +143,37 @@ export class PartitionLog {
    * can be below {@link logEnd}, because a write may be queued.
    */
   get ackEnd(): number {
-    return ackEndOf(this.#log)
+    return ackEndOf(this.#usableState)
   }
 
   /**
    * Resolves at the end of this turn of the event loop, if the log has appends that are written
    * only then. Otherwise null. See {@link AppendOptions.mayGather}.
    */
-  get gathering(): Promise<void> | null {
+  get coalescedWrite(): Promise<void> | null {
     const log = this.#state
-    const { gathering } = log.env.writer
-    return gathering !== null && activeSegment(log).log.hasQueuedChanges ? gathering : null
+    const { coalescedWrite } = log.env.writer
+    return coalescedWrite !== null && activeSegment(log).log.hasQueuedChanges
+      ? coalescedWrite
+      : null
   }
 
   /** Set by replication, at most to the log end. Starts as the checkpoint has it, clamped. */
   get highWatermark(): number {
-    return this.#log.ends.highWatermark
+    return this.#usableState.ends.highWatermark
   }
 
   set highWatermark(offset: number) {
-    const log = this.#log
+    const log = this.#usableState
     if (log.ends.highWatermark === offset) return
-    log.ends.committed(offset)
+    log.ends.setHighWatermark(offset)
     log.producers.onHighWatermark(offset)
-    if (log.listed) log.env.checkpoints.writeSoon('highWatermark')
+    if (log.isDataLog) log.env.checkpoints.scheduleWrite('highWatermark')
   }
 
   /** The first offset of a transaction that is open, or ended at or above the high watermark. */
   get firstUnstableOffset(): number | null {
-    return this.#log.producers.firstUnstableOffset
+    return this.#usableState.producers.firstUnstableOffset
   }
 
   get lastStableOffset(): number {
@@ -178,26 +184,26 @@ export class PartitionLog {
   }
 
   get sizeBytes(): number {
-    return sizeOfLog(this.#log)
+    return sizeOfLog(this.#usableState)
   }
 
   get segmentCount(): number {
-    return this.#log.segments.length
+    return this.#usableState.segments.length
   }
 
   /** Bytes that no completed flush covers. */
-  get dirtyBytes(): number {
-    return dirtyBytesOf(this.#state)
+  get unflushedBytes(): number {
+    return unflushedBytesOf(this.#state)
   }
 
   /** The wall time of the last successful flush; null if there was none since the log opened. */
   get flushedAtMs(): number | null {
-    return this.#state.backlog.flushedAtMs
+    return this.#state.flushState.flushedAtMs
   }
 
   /** The epoch of the last leader that took over or wrote; -1 when there was none. */
   get latestEpoch(): number {
-    return this.#log.epochs.latest
+    return this.#usableState.epochs.latest
   }
 
   /**
@@ -205,12 +211,12 @@ export class PartitionLog {
    * NO_SPACE, TOO_MANY_FILES or BUSY nothing was appended, and the caller may try again.
    */
   append(batch: CheckedBatch, options: AppendOptions): AppendResult {
-    return appendLeader(this.#writable, batch, options)
+    return appendLeader(this.#writableState, batch, options)
   }
 
   /** Appends the batches, without sequence numbers, that fit one write. Returns how many (≥ 1). */
   appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
-    return appendTogether(this.#writable, batches, options)
+    return appendTogether(this.#writableState, batches, options)
   }
 
   /**
@@ -218,12 +224,12 @@ export class PartitionLog {
    * the leader's high watermark on are new, so their producers are remembered in any case.
    */
   appendFollower(batches: Buffer, leaderHighWatermark = Infinity): FollowerAppendResult {
-    return appendFollower(this.#writable, batches, leaderHighWatermark)
+    return appendFollower(this.#writableState, batches, leaderHighWatermark)
   }
 
   /** True if {@link appendFollower} would take the batches if the log ended at `logEnd`. */
-  wouldAppendAt(logEnd: number, batches: Buffer): boolean {
-    return Array.isArray(checkFetched(batches, logEnd, this.#log.listed))
+  canAppendFollowerAt(logEnd: number, batches: Buffer): boolean {
+    return Array.isArray(checkFetched(batches, logEnd, this.#usableState.isDataLog))
   }
 
   /**
@@ -231,14 +237,14 @@ export class PartitionLog {
    * fail to detect a duplicate.
    */
   get mayMissDuplicates(): boolean {
-    const { producers, ends } = this.#log
+    const { producers, ends } = this.#usableState
     const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > ends.logStart)
     return isIncomplete && (this.#runningRepairs > 0 || this.damage.length > 0)
   }
 
   /** False when the log would accept a gap in the producer's sequence numbers. */
   knowsNextSequence(producerId: number): boolean {
-    return this.#log.producers.knowsNextSequence(producerId)
+    return this.#usableState.producers.knowsNextSequence(producerId)
   }
 
   /**
@@ -246,33 +252,34 @@ export class PartitionLog {
    * and when there is nothing to read.
    */
   read(offset: number, options: CachedReadOptions): ReadResult | Promise<ReadResult> {
-    const log = this.#log
-    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.read(offset, options))
-    const { swap } = log.compaction
-    if (swap !== null && offset < swap.offsetEnd) {
-      return swap.done.then(() => this.read(offset, options))
+    const log = this.#usableState
+    if (this.#movePause?.isRenaming)
+      return this.#movePause.ended.then(() => this.read(offset, options))
+    const { runningSwap } = log.compaction
+    if (runningSwap !== null && offset < runningSwap.offsetEnd) {
+      return runningSwap.done.then(() => this.read(offset, options))
     }
     return readBatches(this, offset, options)
   }
 
   /** The first record at or after the time, or null. Rejects with LogError UNREADABLE at damage. */
   offsetForTimestamp(timestampMs: number): Promise<TimestampedOffset | null> {
-    return this.#search((log) => findTimestamp(log, timestampMs))
+    return this.#runSearch((log) => findTimestamp(log, timestampMs))
   }
 
   /** The first record with the largest timestamp, or null. Rejects with UNREADABLE at damage. */
   offsetOfMaxTimestamp(): Promise<TimestampedOffset | null> {
-    return this.#search(findMaxTimestamp)
+    return this.#runSearch(findMaxTimestamp)
   }
 
   /** Where the largest epoch at or below `leaderEpoch` ends: the answer to OffsetForLeaderEpoch. */
   epochEndOffset(leaderEpoch: number): EpochEnd {
-    return this.#log.epochs.endOf(leaderEpoch, this.logEnd)
+    return this.#usableState.epochs.endOf(leaderEpoch, this.logEnd)
   }
 
   /** The epoch of the record at `offset`; -1 when unknown. */
   epochAt(offset: number): number {
-    return this.#log.epochs.epochAt(offset)
+    return this.#usableState.epochs.epochAt(offset)
   }
 
   /** Records that a new leader's epoch begins at the log end. */
@@ -283,12 +290,12 @@ export class PartitionLog {
 
   /** For DescribeProducers. */
   activeProducers(): ActiveProducer[] {
-    return Array.from(this.#log.producers.entries(), describeProducer)
+    return Array.from(this.#usableState.producers.entries(), describeProducer)
   }
 
   /** Null if the log does not know the producer. */
   producer(producerId: number): ActiveProducer | null {
-    const entry = this.#log.producers.find(producerId)
+    const entry = this.#usableState.producers.find(producerId)
     return entry === undefined ? null : describeProducer(entry)
   }
 
@@ -316,7 +323,7 @@ export class PartitionLog {
    * it. Until then the producer state may be incomplete.
    */
   get isTruncationIncomplete(): boolean {
-    return this.#state.backlog.isTruncationIncomplete
+    return this.#state.flushState.isTruncationIncomplete
   }
 
   /** Removes all batches that reach `offset` or beyond. Append nothing until it resolves. */
@@ -346,7 +353,7 @@ export class PartitionLog {
   }
 
   /** Like {@link deleteRecordsBefore}, for a client's DeleteRecords. */
-  trimBefore(offset: number): Promise<number> {
+  deleteRecordsForClient(offset: number): Promise<number> {
     return this.whenUnpaused((log) => trimBefore(log, Math.min(offset, this.highWatermark)))
   }
 
@@ -354,13 +361,13 @@ export class PartitionLog {
    * Retention may have deleted the records below this offset. Those from here to the log start were
    * deleted by DeleteRecords.
    */
-  get expiredEnd(): number {
+  get retentionDeletedEnd(): number {
     return expiredEndOf(this.#state)
   }
 
   /** Starts a new segment, unless the active one is empty. */
   roll(): void {
-    rollUnlessEmpty(this.#writable)
+    rollUnlessEmpty(this.#writableState)
   }
 
   /** The known damaged ranges. The log serves everything but these. */
@@ -372,7 +379,7 @@ export class PartitionLog {
 
   /** Replaces damaged batches with those of another replica, once they prove to be the same. */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
-    return this.whenUnpaused((log) => this.#rescanAfter(repairDamage(log, damage, fetch)))
+    return this.whenUnpaused((log) => this.#rescanProducersAfter(repairDamage(log, damage, fetch)))
   }
 
   /** The last round of compaction has failed. */
@@ -390,19 +397,19 @@ export class PartitionLog {
    * follower that truncates below it must copy the whole log again, because the replaced records
    * are gone.
    */
-  get replacingEnd(): number {
-    return replacingEndOf(this.#log)
+  get compactionUpperBound(): number {
+    return compactionUpperBoundOf(this.#usableState)
   }
 
   /** Takes the log dir offline, because an assertion of the log's user has failed. */
   failDir(bug: AssertionError): void {
-    this.#state.env.health.fail(bug)
+    this.#state.env.health.takeOffline(bug)
   }
 
   /** Forgets the producers that have been silent since `seenMsMin` (monotonic). */
-  expireProducers(seenMsMin: number): void {
+  expireProducers(lastSeenMsMin: number): void {
     const { producers, env } = this.#state
-    producers.expire(seenMsMin)
+    producers.expire(lastSeenMsMin)
     // The log's share shrinks when the node gets more logs.
     producers.trim(env.staleProducersKept())
   }
@@ -411,12 +418,12 @@ export class PartitionLog {
 
   /** Throws AssertionError: see invariants.ts. */
   checkInvariants(): void {
-    if (this.isUsable) checkLog(this.#state)
+    if (this.isUsable) checkLogInvariants(this.#state)
   }
 
   async planCompaction(context: CompactionContext): Promise<CompactionPlan> {
-    this.#log.config = this.config
-    return this.#search((log) => planCompaction(log, context))
+    this.#usableState.config = this.config
+    return this.#runSearch((log) => planCompaction(log, context))
   }
 
   /** The state, even if the log is not usable. A move replaces the object, so do not keep it. */
@@ -426,72 +433,75 @@ export class PartitionLog {
 
   /** Begins work that changes files: at once, or when the pause of a move has ended. */
   whenUnpaused<T>(work: (log: LogState) => Promise<T>): Promise<T> {
-    if (this.#pause !== null) return this.#pause.ended.then(() => this.whenUnpaused(work))
-    return work(this.#log)
+    if (this.#movePause !== null) return this.#movePause.ended.then(() => this.whenUnpaused(work))
+    return work(this.#usableState)
   }
 
-  pauseFor(pause: MovePause): void {
-    this.#pause = pause
+  pauseForMove(pause: MovePause): void {
+    this.#movePause = pause
   }
 
   /**
    * Closes the files, and continues with their copies in the log dir `env`. The log must be paused.
    */
-  continueIn(env: LogEnv): void {
+  switchToLogDir(env: LogEnv): void {
     this.#state = relocate(this.#state, env)
   }
 
   /** Ends the pause. */
   resume(): void {
-    const pause = this.#pause
-    this.#pause = null
+    const pause = this.#movePause
+    this.#movePause = null
     pause?.end()
     // Closing the files has ended a running repair or rescan.
     if (pause?.isRenaming !== true || !this.isUsable) return
-    if (needsRescan(this.#state)) void this.#rescanAfter(Promise.resolve())
-    if (this.damage.length > 0) this.#state.env.damaged(this.#state.name)
+    if (needsProducerRescan(this.#state)) void this.#rescanProducersAfter(Promise.resolve())
+    if (this.damage.length > 0) this.#state.env.notifyDamage(this.#state.name)
   }
 
-  get #log(): LogState {
+  get #usableState(): LogState {
     if (!this.isUsable) throw unusableError(this.#state)
     return this.#state
   }
 
-  get #writable(): LogState {
-    if (this.#pause === null) return this.#log
-    throw new LogError('BUSY', `Cannot append to ${this.#log.name} now: it changes its log dir`)
+  get #writableState(): LogState {
+    if (this.#movePause === null) return this.#usableState
+    throw new LogError(
+      'BUSY',
+      `Cannot append to ${this.#usableState.name} now: it changes its log dir`,
+    )
   }
 
   /** Waits for the repair, and then adds what has become readable to the producer state. */
-  async #rescanAfter<T>(repair: Promise<T>): Promise<T> {
+  async #rescanProducersAfter<T>(repair: Promise<T>): Promise<T> {
     this.#runningRepairs += 1
     try {
       return await repair
     } finally {
-      this.#rescan ??= new SharedTask(async () => {
-        while (this.#pause !== null) await this.#pause.ended
+      this.#producerRescan ??= new SharedTask(async () => {
+        while (this.#movePause !== null) await this.#movePause.ended
         await rescanProducers(this.#state)
       })
-      await this.#rescan.request()
+      await this.#producerRescan.request()
       this.#runningRepairs -= 1
     }
   }
 
-  async #search<T>(steps: (log: LogState) => Steps<T>): Promise<T> {
+  async #runSearch<T>(steps: (log: LogState) => ReadSteps<T>): Promise<T> {
     for (;;) {
-      while (this.#pause?.isRenaming) await this.#pause.ended
-      const log = this.#log
+      while (this.#movePause?.isRenaming) await this.#movePause.ended
+      const log = this.#usableState
       const { segments } = log
       try {
-        const found = await runAsync(restartAtTruncation(log, () => steps(log)))
+        const found = await runReadsAsync(restartOnTruncation(log, () => steps(log)))
         if (log === this.#state) return found
       } catch (error) {
         // The log has moved to another log dir during the search.
         if (log !== this.#state) continue
         if (error instanceof RecordsError) throw new LogError('UNREADABLE', error.message, error)
-        const failure = log.env.health.failed(error)
+        const failure = log.env.health.handleError(error)
         // If a segment was deleted or swapped during the search, search the current ones.
-        await log.compaction.swap?.done
+        await log.compaction.runningSwap?.done
         if (failure.code !== 'CLOSED' || log.segments === segments) throw failure
       }
     }

@@ -4,8 +4,8 @@ import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
 import { countExpired } from './write/retain.ts'
 import { SharedTask } from './tasks/shared-task.ts'
-import { run, runAsync, runNow } from './disk/steps.ts'
-import type { Steps } from './disk/steps.ts'
+import { runReads, runReadsAsync, runReadsSync } from './disk/steps.ts'
+import type { ReadSteps } from './disk/steps.ts'
 import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './logs.fixture.ts'
 
 const dir = temporaryDirectory()
@@ -70,40 +70,43 @@ describe('read steps', () => {
   realDisk.writeFile(`${dir}/digits`, Buffer.from('0123456789'))
   const file = new LogFile(writer, `${dir}/digits`)
 
-  function* digits(hot: (index: number) => boolean, count = 4): Steps<string> {
+  function* digits(hot: (index: number) => boolean, count = 4): ReadSteps<string> {
     let text = ''
     for (let position = 0; position < count; position++) {
-      text += (yield { file, position, sizeBytes: 1, hot: hot(position) }).toString()
+      text += (yield { file, position, sizeBytes: 1, inPageCache: hot(position) }).toString()
     }
     return text
   }
 
   test('give the same result however they are run, and only cold reads need a promise', async () => {
-    expect(runNow(digits(() => false))).toBe('0123')
-    expect(await runAsync(digits(() => true))).toBe('0123')
-    expect(run(digits(() => true))).toBe('0123')
-    const mixed = run(digits((index) => index !== 2))
+    expect(runReadsSync(digits(() => false))).toBe('0123')
+    expect(await runReadsAsync(digits(() => true))).toBe('0123')
+    expect(runReads(digits(() => true))).toBe('0123')
+    const mixed = runReads(digits((index) => index !== 2))
     expect(mixed).toBeInstanceOf(Promise)
     expect(await mixed).toBe('0123')
   })
 
   test('pass an error to the caller, on the event loop and in the thread pool', async () => {
-    function* failing(): Steps<string> {
-      yield { file, position: 0, sizeBytes: 1, hot: false }
+    function* failing(): ReadSteps<string> {
+      yield { file, position: 0, sizeBytes: 1, inPageCache: false }
       throw new Error('no')
     }
-    expect(() => runNow(failing())).toThrow('no')
-    await expect(runAsync(failing())).rejects.toThrow('no')
+    expect(() => runReadsSync(failing())).toThrow('no')
+    await expect(runReadsAsync(failing())).rejects.toThrow('no')
     const missing = new LogFile(writer, `${dir}/missing`)
-    function* catching(): Steps<string> {
+    function* catching(): ReadSteps<string> {
       try {
-        yield { file: missing, position: 0, sizeBytes: 1, hot: false }
+        yield { file: missing, position: 0, sizeBytes: 1, inPageCache: false }
       } catch {
         return 'caught'
       }
       return 'not caught'
     }
-    expect([runNow(catching()), await runAsync(catching())]).toEqual(['caught', 'caught'])
+    expect([runReadsSync(catching()), await runReadsAsync(catching())]).toEqual([
+      'caught',
+      'caught',
+    ])
   })
 })
 

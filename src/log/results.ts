@@ -77,7 +77,7 @@ export type ReadResult = ReadBatches | ReadOutOfRange | ReadCorrupt
 export interface ReadBatches {
   readonly kind: 'batches'
   /** The size of a first batch that was not read, because of `firstBatchBytesMax`. */
-  readonly neededBytes?: number | undefined
+  readonly oversizedBatchBytes?: number | undefined
   /**
    * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when there
    * is nothing up to the bound, or nothing that fits.
@@ -86,7 +86,7 @@ export interface ReadBatches {
   /** Offset after the last batch of `buffer`; the offset asked for when it is empty. */
   readonly offsetEnd: number
   /** True if it is known that no batch belongs to a transaction. */
-  readonly isPlain?: boolean | undefined
+  readonly isNonTransactional?: boolean | undefined
   /** Null unless asked for. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null
 }

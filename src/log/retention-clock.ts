@@ -9,24 +9,24 @@
 import type { Clock } from '../io/index.ts'
 
 /** The wall clock may run this far ahead of the monotonic one without counting as a jump. */
-const SLACK_MS = 60_000
+const DRIFT_TOLERANCE_MS = 60_000
 /** Beyond this many, the oldest jump counts as part of the next, and so takes effect later. */
 const JUMPS_MAX = 1000
 
 export interface WallTime {
   readonly nowMs: number
   /** The part of `nowMs` that comes from forward jumps since the process started. Default 0. */
-  readonly jumpedMs?: number
+  readonly clockJumpMs?: number
 }
 
 /**
  * The age of a segment's records, whose timestamps producers have chosen.
  *
- * @param quietMs how long this process has not appended to the segment (monotonic)
+ * @param msSinceLastAppend how long this process has not appended to the segment (monotonic)
  */
-export function ageOf(timestampMs: number, quietMs: number, now: WallTime): number {
+export function ageOf(timestampMs: number, msSinceLastAppend: number, now: WallTime): number {
   const wallAgeMs = now.nowMs - timestampMs
-  return Math.min(wallAgeMs, Math.max(wallAgeMs - (now.jumpedMs ?? 0), quietMs))
+  return Math.min(wallAgeMs, Math.max(wallAgeMs - (now.clockJumpMs ?? 0), msSinceLastAppend))
 }
 
 export class RetentionClock {
@@ -34,7 +34,7 @@ export class RetentionClock {
   /** The wall time minus the monotonic time at startup. */
   readonly #offsetMs: number
   /** When `jumpedMs` was seen to change (monotonic), oldest first. */
-  readonly #jumps: { readonly atMs: number; readonly jumpedMs: number }[] = []
+  readonly #jumps: { readonly atMs: number; readonly clockJumpMs: number }[] = []
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -43,22 +43,23 @@ export class RetentionClock {
 
   now(): Required<WallTime> {
     const nowMs = this.#clock.wallMs()
-    const steadyMs = this.#clock.monotonicMs() + this.#offsetMs + SLACK_MS
-    return { nowMs, jumpedMs: Math.max(0, nowMs - steadyMs) }
+    const expectedMsMax = this.#clock.monotonicMs() + this.#offsetMs + DRIFT_TOLERANCE_MS
+    return { nowMs, clockJumpMs: Math.max(0, nowMs - expectedMsMax) }
   }
 
   /**
    * The time to compare with a deadline that a node has set `waitMs` ahead of its wall clock. It
    * leaves out the jumps of the last `waitMs`, because the deadline may be older than those.
    */
-  nowMsAfter(waitMs: number): number {
-    const { nowMs, jumpedMs } = this.now()
+  nowMsForDeadline(waitMs: number): number {
+    const { nowMs, clockJumpMs } = this.now()
     const atMs = this.#clock.monotonicMs()
-    if (Math.abs(jumpedMs - (this.#jumps.at(-1)?.jumpedMs ?? 0)) > SLACK_MS) {
-      this.#jumps.push({ atMs, jumpedMs })
+    if (Math.abs(clockJumpMs - (this.#jumps.at(-1)?.clockJumpMs ?? 0)) > DRIFT_TOLERANCE_MS) {
+      this.#jumps.push({ atMs, clockJumpMs })
       if (this.#jumps.length > JUMPS_MAX) this.#jumps.shift()
     }
-    const believedMs = this.#jumps.findLast((jump) => atMs - jump.atMs >= waitMs)?.jumpedMs ?? 0
-    return nowMs - Math.max(0, jumpedMs - believedMs)
+    const confirmedJumpMs =
+      this.#jumps.findLast((jump) => atMs - jump.atMs >= waitMs)?.clockJumpMs ?? 0
+    return nowMs - Math.max(0, clockJumpMs - confirmedJumpMs)
   }
 }

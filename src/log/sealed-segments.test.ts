@@ -66,7 +66,7 @@ describe.each([false, true])('in a log with many segments (journal: %s)', (hasJo
       'largest timestamp': async () =>
         expect(await world.settle(log.offsetOfMaxTimestamp())).toMatchObject({ offset: COUNT - 1 }),
       retention: async () => expect(await world.settle(applyRetention(log, 0))).toBe(0),
-      metrics: () => Promise.resolve([log.sizeBytes, log.dirtyBytes]),
+      metrics: () => Promise.resolve([log.sizeBytes, log.unflushedBytes]),
     }
     const costly: string[] = []
     for (const [name, request] of Object.entries(requests)) {

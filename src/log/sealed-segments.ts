@@ -4,7 +4,7 @@
  * have changed.
  */
 import { countWhile } from '../base/index.ts'
-import { activeSegment, sizeOf } from './log-state.ts'
+import { activeSegment, sizeOfSegments } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segments/segment.ts'
 
@@ -12,21 +12,21 @@ import type { Segment } from './segments/segment.ts'
  * Keyed by the array of segments, which is replaced at each roll, deletion, truncation and
  * compaction.
  */
-const known = new WeakMap<readonly Segment[], SealedSegments>()
+const cache = new WeakMap<readonly Segment[], SealedSegments>()
 
 export function sealedSegmentsOf({ segments }: LogState): SealedSegments {
-  let sealed = known.get(segments)
+  let sealed = cache.get(segments)
   if (sealed === undefined) {
     sealed = new SealedSegments(segments)
     // Most idle logs have one segment, and must stay small.
-    if (segments.length > 1) known.set(segments, sealed)
+    if (segments.length > 1) cache.set(segments, sealed)
   }
   return sealed
 }
 
 /** Call this whenever you change the bytes or an index of a segment that may be sealed. */
-export function noteRewrite(log: LogState): void {
-  known.delete(log.segments)
+export function invalidateSealedSegmentCache(log: LogState): void {
+  cache.delete(log.segments)
 }
 
 export function sizeOfLog(log: LogState): number {
@@ -40,9 +40,12 @@ export function segmentsToSync(log: LogState): readonly Segment[] {
 }
 
 /** Bytes that a power cut could lose. */
-export function dirtyBytesOf(log: LogState): number {
+export function unflushedBytesOf(log: LogState): number {
   const segments = segmentsToSync(log)
-  return segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.durableBytes, 0)
+  return segments.reduce(
+    (sum, segment) => sum + segment.sizeBytes - segment.durability.durableBytes,
+    0,
+  )
 }
 
 class SealedSegments {
@@ -54,13 +57,13 @@ class SealedSegments {
   readonly #sealed: readonly Segment[]
   #fullySyncedCount = 0
   /** Has at least the segments that list an aborted transaction. */
-  #withAborts: readonly Segment[]
+  #segmentsWithAborts: readonly Segment[]
   /** For each of the first segments, the largest timestamp in it or before it. */
-  readonly #largestUpTo: number[] = []
+  readonly #runningMaxTimestamps: number[] = []
 
   constructor(segments: readonly Segment[]) {
-    this.#sealed = this.#withAborts = segments.slice(0, -1)
-    this.sizeBytes = sizeOf({ segments: this.#sealed })
+    this.#sealed = this.#segmentsWithAborts = segments.slice(0, -1)
+    this.sizeBytes = sizeOfSegments({ segments: this.#sealed })
   }
 
   /** How many segments at the front are wholly durable, with their indexes. */
@@ -72,11 +75,11 @@ class SealedSegments {
   /** The first segment that begins after `offset` and may list an aborted transaction. */
   nextWithAborts(offset: number): Segment | null {
     for (;;) {
-      const list = this.#withAborts
+      const list = this.#segmentsWithAborts
       const next = list[countWhile(list, ({ baseOffset }) => baseOffset <= offset)]
       if (next === undefined || next.indexes.mayHaveAborts) return next ?? null
       // Filter again: an index is known to be empty only after it was read.
-      this.#withAborts = list.filter(({ indexes }) => indexes.mayHaveAborts)
+      this.#segmentsWithAborts = list.filter(({ indexes }) => indexes.mayHaveAborts)
     }
   }
 
@@ -89,7 +92,7 @@ class SealedSegments {
    * How many segments at the front have a known largest timestamp, and the first of them with the
    * largest of all. Null if there are none.
    */
-  newest(): { readonly count: number; readonly segment: Segment } | null {
+  findMaxTimestampSegment(): { readonly count: number; readonly segment: Segment } | null {
     const timestamps = this.#timestamps()
     const largestMs = timestamps.at(-1)
     const segment =
@@ -99,7 +102,7 @@ class SealedSegments {
 
   /** Adds the timestamps that searches have read and checked since the last call. */
   #timestamps(): readonly number[] {
-    const list = this.#largestUpTo
+    const list = this.#runningMaxTimestamps
     for (;;) {
       const segment = this.#sealed[list.length]
       const largestMs = segment?.sizeBytes === 0 ? -Infinity : segment?.indexes.checkedLargestMs

@@ -107,7 +107,7 @@ describe('a partition', () => {
   test('neither commits nor replicates buffered appends before they reach the page cache', async () => {
     const partition = await makePartition(false, { replicas: [1, 2], isr: [1] })
     const { log } = partition
-    vi.spyOn(log.state.env.writer.budget, 'isCovered').mockReturnValue(true)
+    vi.spyOn(log.state.env.writer.budget, 'fitsInReserve').mockReturnValue(true)
     partition.append(batchOf('a'), 1)
     await log.advanceAckEnd()
     partition.append(batchOf('b'), 1)

@@ -69,7 +69,7 @@ export class Partition {
     this.endWhileClosed = log.logEnd
     this.#policy = policy
     // A bound function needs half the memory of an arrow function, which also retains its scope.
-    log.onStartMoved = this.#startMoved.bind(this)
+    log.onLogStartChange = this.#startMoved.bind(this)
   }
 
   #startMoved(): void {
@@ -379,9 +379,9 @@ export class Partition {
       if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
       // Wait until the buffered appends of this event loop turn are in the page cache, and send
       // them together.
-      const { gathering } = this.log
-      if (gathering !== null)
-        return gathering.then(() => this.fetchForFollower(spec, follower, true))
+      const { coalescedWrite } = this.log
+      if (coalescedWrite !== null)
+        return coalescedWrite.then(() => this.fetchForFollower(spec, follower, true))
       return readForFollower(leader, follower.nodeId, spec)
     } catch (error) {
       return storageError(error)

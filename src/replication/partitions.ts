@@ -540,7 +540,7 @@ export class Partitions {
 
   #forgetLoss({ topic, index }: LocalReplica): void {
     const stored = this.#options.logs.get(topic, index)
-    if (stored !== null && stored.lostEnd > 0) stored.forgetLoss()
+    if (stored !== null && stored.endBeforeLoss > 0) stored.clearLoss()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

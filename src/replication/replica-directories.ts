@@ -100,7 +100,7 @@ export class ReplicaDirectories {
     const { logs, nodeId } = this.#env
     const { topics, features } = this.#env.image()
     const topic = topics.byName(log.topic)
-    const { directoryId, failure } = log.home
+    const { directoryId, failure } = log.parentDir
     if (failure !== null) this.#onDirFailure()
     const isHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
     if (!isHere || directoryId === null || features.metadataVersion < LOG_DIRECTORIES_SINCE) {

@@ -96,7 +96,7 @@ class Scene extends TestWorld {
   }
 
   logEndOn(id: number): number | undefined {
-    return this.node(id).running.parts.logs.get('load', 0)?.extent?.logEnd
+    return this.node(id).running.parts.logs.get('load', 0)?.offsetsAndSize?.logEnd
   }
 
   socket(): Promise<Connection> {

@@ -83,7 +83,7 @@ class Scene extends TestWorld {
   }
 
   logStartOn(id: number): number | undefined {
-    return this.node(id).running.parts.logs.get(STATE, 0)?.extent?.logStart
+    return this.node(id).running.parts.logs.get(STATE, 0)?.offsetsAndSize?.logStart
   }
 }
 

@@ -196,7 +196,7 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
         const ONE = { ...EXACT, maxRecords: 1 }
         expect(await a.fetch(ONE)).toBe('0-0#1')
         const { logs } = queue.node(1).running.parts
-        const writes = () => logs.get('__share_group_state', 0)?.extent?.logEnd ?? NaN
+        const writes = () => logs.get('__share_group_state', 0)?.offsetsAndSize?.logEnd ?? NaN
         const writesBefore = writes()
         const hits = vi.spyOn(ReadCache.prototype, 'find')
         onTestFinished(() => hits.mockRestore())

@@ -14,8 +14,8 @@ export const flushCoversWhatCameLater: Exhibit = {
   patches: [
     {
       file: 'src/log/flush/log-flush.ts',
-      find: 'ends.flushed(target)',
-      replace: 'ends.flushed(ends.flushTarget())',
+      find: 'ends.advanceDurableEnd(target)',
+      replace: 'ends.advanceDurableEnd(ends.flushTarget())',
     },
   ],
 }

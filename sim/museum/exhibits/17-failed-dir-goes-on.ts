@@ -13,7 +13,7 @@ export const failedDirGoesOn: Exhibit = {
   patches: [
     {
       file: 'src/log/dirs/dir-health.ts',
-      find: '\n    return this.fail(error)',
+      find: '\n    return this.takeOffline(error)',
       replace: "\n    return new LogError('TOO_MANY_FILES', error.message, error)",
     },
   ],

@@ -16,8 +16,9 @@ export const twinsShareADirectory: Exhibit = {
     },
     {
       file: 'src/log/dirs/catalog.ts',
-      find: 'const which = replicaOfDirName(found)',
-      replace: 'if (found !== name) continue\n      const which = replicaOfDirName(found)',
+      find: 'const topicPartition = parseReplicaDirName(found)',
+      replace:
+        'if (found !== name) continue\n      const topicPartition = parseReplicaDirName(found)',
     },
   ],
 }

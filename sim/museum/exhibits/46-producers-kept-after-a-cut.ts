@@ -12,7 +12,7 @@ export const producersKeptAfterACut: Exhibit = {
   patches: [
     {
       file: 'src/log/write/truncate.ts',
-      find: 'await runAsync(reloadProducers(log, logEnd))',
+      find: 'await runReadsAsync(reloadProducers(log, logEnd))',
       replace: '',
     },
   ],

@@ -6,15 +6,15 @@ export const fullMapCommitsAbortedData: Exhibit = {
     'After the key map filled up in mid-segment, the next round takes aborted data for committed',
   source: 'KAFKA-13727',
   profile: 'compaction',
-  needs: (run) => run.cleaner.mapBytes < 1_000 && run.keys > 9,
+  needs: (run) => run.cleaner.dedupeBufferBytes < 1_000 && run.keys > 9,
   complaint: /^compaction: key/,
   seeds: 100,
   patches: [
     {
       file: 'src/log/compaction/round.ts',
-      find: 'if (txn !== null) this.#aborted.add(txn)',
+      find: 'if (txn !== null) this.#abortedTransactions.add(txn)',
       replace:
-        'if (txn !== null && this.#log.segments.some((one) => one.baseOffset === this.#log.compaction.cleanEnd)) this.#aborted.add(txn)',
+        'if (txn !== null && this.#log.segments.some((one) => one.baseOffset === this.#log.compaction.firstDirtyOffset)) this.#abortedTransactions.add(txn)',
     },
   ],
 }

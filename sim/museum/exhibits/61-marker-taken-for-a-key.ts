@@ -10,7 +10,7 @@ export const markerTakenForAKey: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/record-filter.ts',
-      find: 'if (isControl(header)) return this.#ofMarker(buffer, header, needsHeader)',
+      find: 'if (isControl(header)) return this.#filterMarker(buffer, header, retainEmpty)',
       replace: '',
     },
   ],

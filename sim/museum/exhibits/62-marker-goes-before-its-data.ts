@@ -10,7 +10,7 @@ export const markerGoesBeforeItsData: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/record-filter.ts',
-      find: ' || this.#context.kept.has(header.producerId)',
+      find: ' || this.#context.retainedTransactions.has(header.producerId)',
       replace: '',
     },
   ],

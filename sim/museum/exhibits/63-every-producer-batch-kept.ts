@@ -11,7 +11,7 @@ export const everyProducerBatchKept: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/record-filter.ts',
-      find: 'return this.#lastBatches.has(lastOffsetOf(header))',
+      find: 'return this.#producerLastOffsets.has(lastOffsetOf(header))',
       replace: 'return header.producerId >= 0',
     },
   ],

@@ -10,7 +10,7 @@ export const tombstonesKeptForEver: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/plan.ts',
-      find: ' || isRemovalDue',
+      find: ' || hasExpiredTombstones',
       replace: '',
     },
   ],

@@ -10,7 +10,7 @@ export const emptiedLogEnd: Exhibit = {
   patches: [
     {
       file: 'src/log/compaction/round.ts',
-      find: 'leftBytes === 0',
+      find: 'remainingBytes === 0',
       replace: 'false',
     },
   ],

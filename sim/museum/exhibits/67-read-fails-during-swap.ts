@@ -11,7 +11,7 @@ export const readFailsDuringSwap: Exhibit = {
   patches: [
     {
       file: 'src/log/partition-log.ts',
-      find: 'swap !== null && offset < swap.offsetEnd',
+      find: 'runningSwap !== null && offset < runningSwap.offsetEnd',
       replace: 'false',
     },
   ],

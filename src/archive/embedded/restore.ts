@@ -8,11 +8,11 @@ import {
   EMBEDDED_IDENTITY,
   encodeMetaProperties,
   finishLogDir,
-  LOCK,
+  LOCK_FILE,
   LOG_CONFIG_DEFAULTS,
   LogBuilder,
   META_PROPERTIES,
-  RESTORING,
+  RESTORING_MARKER_FILE,
   snapshotOffsetOf,
   syncAncestors,
 } from '../../log/index.ts'
@@ -29,7 +29,7 @@ import { withHeldArchive } from './reading.ts'
 
 /** A marker begins with this, which tells it from that of a cluster's restore. */
 const MARKER = 'an embedded log\n'
-const NO_DATA = new Set(['lost+found', LOCK, `${RESTORING}.tmp`])
+const NO_DATA = new Set(['lost+found', LOCK_FILE, `${RESTORING_MARKER_FILE}.tmp`])
 
 /** What is restored of a point. */
 interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
@@ -61,13 +61,13 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
 
     disk.makeDirectory(path)
     await syncAncestors(disk, path)
-    const unlock = disk.lock(`${path}/${LOCK}`)
+    const unlock = disk.lock(`${path}/${LOCK_FILE}`)
     try {
       await begin(disk, path, reader.identity.id, content)
       await writeLog({ disk, entropy, path }, reader, content, options.onProgress).catch(
         offerToSkip,
       )
-      await disk.removeAsync(`${path}/${RESTORING}`)
+      await disk.removeAsync(`${path}/${RESTORING_MARKER_FILE}`)
       await disk.syncDirectory(path)
     } finally {
       unlock()
@@ -90,19 +90,19 @@ function leftoversIn(disk: Disk, path: string): string[] {
   const isOurs = markerIn(disk, path).startsWith(MARKER)
   const names = disk.list(path).flatMap(({ name }) => (NO_DATA.has(name) ? [] : [name]))
   const other = names.find((name) => !isOurs || !isRestored(name.replace(/\.tmp$/, '')))
-  if (other === undefined) return names.filter((name) => name !== RESTORING)
+  if (other === undefined) return names.filter((name) => name !== RESTORING_MARKER_FILE)
   const message = `Cannot restore into ${path}: it holds ${other}. A restore never overwrites: move the directory away, or choose an empty one`
   throw new BackupError('NOT_EMPTY', message)
 }
 
 /** Empty if there is none. */
 function markerIn(disk: Disk, path: string): string {
-  const file = `${path}/${RESTORING}`
+  const file = `${path}/${RESTORING_MARKER_FILE}`
   return disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
 }
 
 function isRestored(name: string): boolean {
-  const names = [RESTORING, LOG_NAME, META_PROPERTIES, ...BUILT_FILES]
+  const names = [RESTORING_MARKER_FILE, LOG_NAME, META_PROPERTIES, ...BUILT_FILES]
   return names.includes(name) || snapshotOffsetOf(name) !== null
 }
 
@@ -157,7 +157,7 @@ async function begin(disk: Disk, path: string, archive: string, content: Content
   }
   // A marker must never vouch for the records of another point.
   await disk.syncDirectory(path)
-  await writeDurably(disk, path, RESTORING, marker)
+  await writeDurably(disk, path, RESTORING_MARKER_FILE, marker)
 }
 
 async function writeLog(

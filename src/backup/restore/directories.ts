@@ -7,12 +7,12 @@ import { someOf } from '../../base/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import {
-  BEFORE_RESTORE,
+  BEFORE_RESTORE_PREFIX,
   BUILT_FILES,
-  LOCK,
+  LOCK_FILE,
   parsePartitionDirName,
-  RESTORED,
-  RESTORING,
+  RESTORED_MARKER_FILE,
+  RESTORING_MARKER_FILE,
   syncAncestors,
 } from '../../log/index.ts'
 import { BOOTSTRAP_FILE, METADATA_LOG_DIRECTORY, QUORUM_STATE_FILE } from '../../quorum/index.ts'
@@ -46,7 +46,12 @@ export interface FoundMarker extends Marker {
 }
 
 /** These say nothing about a directory's use. */
-const NO_DATA = new Set(['lost+found', LOCK, 'highwater.host.lock', `${RESTORING}.tmp`])
+const NO_DATA = new Set([
+  'lost+found',
+  LOCK_FILE,
+  'highwater.host.lock',
+  `${RESTORING_MARKER_FILE}.tmp`,
+])
 
 /** `meta.properties` goes first, because without it Apache Kafka does not start either. */
 const OWN_FILES = [
@@ -64,21 +69,23 @@ export function inspect(disk: Disk, path: string): FoundMarker | null {
   if (disk.stat(path) === null) return null
   const names = dataIn(disk, path)
   if (names.length === 0) return null
-  const name = [RESTORING, RESTORED].find((marker) => names.includes(marker))
+  const name = [RESTORING_MARKER_FILE, RESTORED_MARKER_FILE].find((marker) =>
+    names.includes(marker),
+  )
   const marker = name === undefined ? null : parseMarker(disk.readFile(`${path}/${name}`))
   if (marker === null) throw notEmpty(path, `it holds ${someOf(names.sort())}`)
   // Apache Kafka knows no marker, and may have started between the formatting and the last step.
   const hasRun = disk.exists(`${path}/${METADATA_LOG_DIRECTORY}/${QUORUM_STATE_FILE}`)
-  if (name === RESTORING && hasRun) {
+  if (name === RESTORING_MARKER_FILE && hasRun) {
     throw notEmpty(path, 'a node has run on it since an earlier restore began')
   }
-  return { ...marker, isFinished: name === RESTORED, hasRun }
+  return { ...marker, isFinished: name === RESTORED_MARKER_FILE, hasRun }
 }
 
 /** The names that show a use of the directory. What a restore has moved aside shows none. */
 export function dataIn(disk: Disk, path: string): string[] {
   const names = disk.list(path).map(({ name }) => name)
-  return names.filter((name) => !NO_DATA.has(name) && !name.startsWith(BEFORE_RESTORE))
+  return names.filter((name) => !NO_DATA.has(name) && !name.startsWith(BEFORE_RESTORE_PREFIX))
 }
 
 /** Markers and archives are input, and their names become paths. */
@@ -137,13 +144,13 @@ export function keptPartitions(earlier: Marker | null, marker: Marker): Set<stri
 export async function lockDirectory(disk: Disk, path: string): Promise<() => void> {
   disk.makeDirectory(path)
   await syncAncestors(disk, path)
-  return disk.lock(`${path}/${LOCK}`)
+  return disk.lock(`${path}/${LOCK_FILE}`)
 }
 
 /** Takes back the end of a restore that no node has used. Do it in all directories before any {@link begin}. */
 export async function reopen(disk: Disk, path: string): Promise<void> {
-  if (disk.exists(`${path}/${RESTORED}`)) {
-    await disk.renameAsync(`${path}/${RESTORED}`, `${path}/${RESTORING}`)
+  if (disk.exists(`${path}/${RESTORED_MARKER_FILE}`)) {
+    await disk.renameAsync(`${path}/${RESTORED_MARKER_FILE}`, `${path}/${RESTORING_MARKER_FILE}`)
   }
   await disk.syncDirectory(path)
 }
@@ -168,19 +175,19 @@ export async function begin(
     }
     await disk.syncDirectory(path)
   }
-  await writeDurably(disk, path, RESTORING, JSON.stringify(marker))
+  await writeDurably(disk, path, RESTORING_MARKER_FILE, JSON.stringify(marker))
 }
 
 /** Makes the next run search the whole point for damage. */
 export async function forgetDamage(disk: Disk, path: string, marker: Marker): Promise<void> {
   if (marker.holes === undefined) return
   const holes = { ...marker.holes, packs: [] }
-  await writeDurably(disk, path, RESTORING, JSON.stringify({ ...marker, holes }))
+  await writeDurably(disk, path, RESTORING_MARKER_FILE, JSON.stringify({ ...marker, holes }))
 }
 
 export async function finish(disk: Disk, path: string): Promise<void> {
-  if (disk.exists(`${path}/${RESTORING}`)) {
-    await disk.renameAsync(`${path}/${RESTORING}`, `${path}/${RESTORED}`)
+  if (disk.exists(`${path}/${RESTORING_MARKER_FILE}`)) {
+    await disk.renameAsync(`${path}/${RESTORING_MARKER_FILE}`, `${path}/${RESTORED_MARKER_FILE}`)
   }
   await disk.syncDirectory(path)
 }

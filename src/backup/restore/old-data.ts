@@ -1,6 +1,6 @@
 /** What a directory held before a restore. It moves into a folder there: a volume has no other place. */
 import { DiskError, sleep } from '../../io/index.ts'
-import { BEFORE_RESTORE, META_PROPERTIES } from '../../log/index.ts'
+import { BEFORE_RESTORE_PREFIX, META_PROPERTIES } from '../../log/index.ts'
 import { dataIn, inspect, lockDirectory } from './directories.ts'
 import { RestoreError } from './error.ts'
 import type { RestoreDeps } from './plan.ts'
@@ -20,7 +20,7 @@ export class OldData {
   /** @param clusterId the new cluster's */
   constructor(deps: RestoreDeps, path: string, clusterId: string) {
     this.path = path
-    this.folder = `${path}/${BEFORE_RESTORE}${clusterId}`
+    this.folder = `${path}/${BEFORE_RESTORE_PREFIX}${clusterId}`
     this.#deps = deps
     this.#clusterId = clusterId
   }

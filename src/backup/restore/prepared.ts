@@ -6,7 +6,7 @@
 import type { ArchiveReader } from '../../archive/index.ts'
 import { manualPage, someOf } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { RESTORED, RESTORING } from '../../log/index.ts'
+import { RESTORED_MARKER_FILE, RESTORING_MARKER_FILE } from '../../log/index.ts'
 import {
   newRestoredClusterId,
   readIdentity,
@@ -117,7 +117,10 @@ function refuseSecondRestore(
 function hasRunHere(disk: Disk, node: RestoreTarget, clusterId: string): boolean {
   const { metadataLogDir: path, nodeId, isController } = node
   if (readIdentity(disk, path)?.clusterId !== clusterId) return false
-  if ([RESTORING, RESTORED].some((marker) => disk.exists(`${path}/${marker}`))) return false
+  if (
+    [RESTORING_MARKER_FILE, RESTORED_MARKER_FILE].some((marker) => disk.exists(`${path}/${marker}`))
+  )
+    return false
   // A broker that was left out has formatted itself and copied the metadata, but was refused.
   return (
     isController ||

@@ -59,9 +59,9 @@ export function* dumpLogDir(path: string): Generator<Item> {
   for (const { name } of dirs.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const partition = partitionOfDir(name)
     if (partition === null) continue
-    const { fate } = partition
+    const { suffix } = partition
     yield {
-      kind: fate === undefined ? 'partition' : KINDS[fate],
+      kind: suffix === undefined ? 'partition' : KINDS[suffix],
       dir: name,
       ...sizesOf(join(path, name)),
       ...Object.fromEntries(offsets.map(([title, known]) => [title, known.get(name) ?? null])),

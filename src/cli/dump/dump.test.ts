@@ -211,8 +211,8 @@ describe('names', () => {
     const own = Object.values<unknown>(names)
       .filter((name) => typeof name === 'string')
       // The last one begins the name of a folder.
-      .filter((name) => name.startsWith('highwater.') && name !== names.BEFORE_RESTORE)
-    expect(own).toContain(names.CONTIGUOUS)
+      .filter((name) => name.startsWith('highwater.') && name !== names.BEFORE_RESTORE_PREFIX)
+    expect(own).toContain(names.CONTIGUOUS_MARKER_FILE)
     expect(own.filter((name) => fileKind(`/data/${name}`) === null)).toEqual([])
   })
 

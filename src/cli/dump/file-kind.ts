@@ -1,8 +1,8 @@
 /** Identifies a file in a log directory by its name and its parent directory. */
 import { basename, dirname } from 'node:path'
 import type { TopicPartition } from '../../base/index.ts'
-import { parseMovedDirName, parsePartitionDirName } from '../../log/index.ts'
-import type { Fate } from '../../log/index.ts'
+import { parseSuffixedDirName, parsePartitionDirName } from '../../log/index.ts'
+import type { DirSuffix } from '../../log/index.ts'
 
 export type FileKind =
   | 'segment'
@@ -72,7 +72,9 @@ export function recordKind(path: string): RecordKind {
 }
 
 /** Parses the name of a partition directory, including a renamed one. Null for other names. */
-export function partitionOfDir(path: string): (TopicPartition & { readonly fate?: Fate }) | null {
+export function partitionOfDir(
+  path: string,
+): (TopicPartition & { readonly suffix?: DirSuffix }) | null {
   const name = basename(path)
-  return parsePartitionDirName(name) ?? parseMovedDirName(name)
+  return parsePartitionDirName(name) ?? parseSuffixedDirName(name)
 }

@@ -22,9 +22,9 @@ const CLEANER: CleanerSettings = {
   threads: 1,
   backoffMs: 1000,
   bytesPerSecond: Infinity,
-  ioBytes: 0,
-  mapBytes: 10_000,
-  mapLoadFactor: 0.9,
+  ioBufferBytes: 0,
+  dedupeBufferBytes: 10_000,
+  dedupeBufferLoadFactor: 0.9,
 }
 
 /** `a=1 b=` is a batch with a value for the key `a` and a tombstone for `b`. */

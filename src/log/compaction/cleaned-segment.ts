@@ -31,15 +31,15 @@ const SPARE_BYTES = 64 * 1024 * 1024
 export class CleanedSegment {
   readonly baseOffset: number
   /** The final names of the files that it has written. */
-  readonly names: string[]
+  readonly fileNames: string[]
   sizeBytes = 0
   readonly #log: LogState
   readonly #throttle: IoLimits['throttle']
   readonly #transactions: OpenTransactions
   readonly #indexes: IndexBuilder
-  readonly #aborted: AbortedTxn[] = []
+  readonly #abortedTxns: AbortedTxn[] = []
   /** The ranges that the next {@link write} takes. */
-  readonly #pending: { buffer: Buffer; start: number; end: number }[] = []
+  readonly #pendingRanges: { buffer: Buffer; start: number; end: number }[] = []
   #file: AsyncFile | null = null
   #writtenBytes = 0
   #syncedBytes = 0
@@ -52,7 +52,7 @@ export class CleanedSegment {
     throttle: IoLimits['throttle'],
   ) {
     this.baseOffset = baseOffset
-    this.names = [offsetFileName(baseOffset, LOG_SUFFIX)]
+    this.fileNames = [offsetFileName(baseOffset, LOG_SUFFIX)]
     this.#log = log
     this.#throttle = throttle
     this.#transactions = transactions
@@ -66,24 +66,26 @@ export class CleanedSegment {
   /**
    * True if the batch would keep the segment within `sizeBytesMax` and its offsets within an int32.
    */
-  takes(header: BatchHeader, sizeBytesMax = INT32_MAX): boolean {
-    const isNear = lastOffsetOf(header) - this.baseOffset <= INT32_MAX
-    return isNear && (this.sizeBytes === 0 || this.sizeBytes + header.sizeBytes <= sizeBytesMax)
+  canAppend(header: BatchHeader, sizeBytesMax = INT32_MAX): boolean {
+    const isOffsetInRange = lastOffsetOf(header) - this.baseOffset <= INT32_MAX
+    return (
+      isOffsetInRange && (this.sizeBytes === 0 || this.sizeBytes + header.sizeBytes <= sizeBytesMax)
+    )
   }
 
   /** Adds the next batch. `buffer` must stay unchanged until {@link write} has resolved. */
   add(buffer: Buffer, header = readBatchHeader(buffer, 0)): void {
     const { position: start, sizeBytes } = header
-    if (!this.takes(header)) {
+    if (!this.canAppend(header)) {
       throw new LogError('TOO_LARGE', `The segment at offset ${this.baseOffset} would exceed 2 GiB`)
     }
-    const last = this.#pending.at(-1)
+    const last = this.#pendingRanges.at(-1)
     if (last?.buffer === buffer && last.end === start) last.end += sizeBytes
-    else this.#pending.push({ buffer, start, end: start + sizeBytes })
+    else this.#pendingRanges.push({ buffer, start, end: start + sizeBytes })
     this.#indexes.addBatch(header, this.sizeBytes)
     this.sizeBytes += sizeBytes
     const aborted = this.#transactions.apply(buffer, header)
-    if (aborted !== null) this.#aborted.push(aborted)
+    if (aborted !== null) this.#abortedTxns.push(aborted)
   }
 
   /** Writes the batches that were added. */
@@ -97,7 +99,7 @@ export class CleanedSegment {
       const message = `${env.path} has no room for the copy of a segment: ${freeBytes} bytes are free`
       throw new LogError('NO_SPACE', message)
     }
-    const parts = this.#pending
+    const parts = this.#pendingRanges
       .splice(0)
       .map(({ buffer, start, end }) => buffer.subarray(start, end))
     await this.#openFile.writeAsync(parts, this.#writtenBytes)
@@ -119,8 +121,8 @@ export class CleanedSegment {
     const { offsets, times } = this.#indexes.contents()
     await this.#writeIndex(INDEX_SUFFIX, encodeOffsetEntries(offsets, baseOffset))
     await this.#writeIndex(TIME_INDEX_SUFFIX, encodeTimeEntries(times, baseOffset))
-    if (this.#aborted.length > 0) {
-      await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#aborted))
+    if (this.#abortedTxns.length > 0) {
+      await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#abortedTxns))
     }
     const segment = new Segment(env.writer, path, baseOffset)
     segment.onDisk = segment.wasScanned = true
@@ -146,7 +148,7 @@ export class CleanedSegment {
   }
 
   #writeIndex(suffix: string, content: Buffer): Promise<void> {
-    this.names.push(offsetFileName(this.baseOffset, suffix))
+    this.fileNames.push(offsetFileName(this.baseOffset, suffix))
     return writeWholeFile(this.#log.env.disk, this.#pathOf(suffix), content, { sync: true })
   }
 

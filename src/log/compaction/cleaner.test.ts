@@ -39,7 +39,7 @@ describe('compaction', () => {
     'a batch of thousands of records keeps the newest of each key',
     async (rig) => {
       const pairs = Array.from({ length: 3000 }, (_, offset) => `${offset % 2000}=${offset}`)
-      rig.tune({ mapBytes: 1_000_000 })
+      rig.tune({ dedupeBufferBytes: 1_000_000 })
       rig.segment(pairs.join(' '))
       await rig.sleep()
       const newest = pairs.map((pair, offset) => `${offset}:${pair}`).slice(1000)
@@ -90,7 +90,7 @@ describe('compaction', () => {
     await rig.sleep()
     rig.append([keyed('b=3')], 0)
     rig.log.highWatermark = 4
-    expect(rig.log.replacingEnd).toBe(3)
+    expect(rig.log.compactionUpperBound).toBe(3)
     await rig.log.truncateTo(2)
     await rig.start()
     rig.segment('a=2', 'c=1')
@@ -103,7 +103,7 @@ describe('compaction of transactions', () => {
   scenario('aborted data stays aborted when the map fills up in mid-segment', async (rig) => {
     const text = (value: string): string =>
       Array.from({ length: 25 }, (_, key) => `${key}=${value}`).join(' ')
-    rig.tune({ mapBytes: 320 })
+    rig.tune({ dedupeBufferBytes: 320 })
     rig.segment(text('kept'), inTransaction(text('aborted'), 1), abort(1))
     for (let reads = 0; reads < 100; reads++) {
       const visible = (await consume(rig.log)).filter(({ isAborted }) => !isAborted)
@@ -138,7 +138,7 @@ describe('compaction of transactions', () => {
   scenario(
     'of 5,000 transactions on one key only the last is left',
     async (rig) => {
-      rig.tune({ ioBytes: 500_000 })
+      rig.tune({ ioBufferBytes: 500_000 })
       for (let i = 0; i < 5000; i++) {
         rig.append([inTransaction(`a=${i}`, 1, i), commit(1)], 0)
         rig.log.highWatermark = rig.log.logEnd
@@ -228,7 +228,7 @@ describe('compaction under faults', () => {
         { topic: 't', problem: expect.stringContaining('has 20000 bytes') },
       ])
       expect(other.compaction?.dirtyBytes).toBe(0)
-      rig.tune({ mapBytes: 100_000 })
+      rig.tune({ dedupeBufferBytes: 100_000 })
       await rig.sleep(25_000)
       expect([rig.manager.uncleanable(), rig.log.compaction?.dirtyBytes]).toEqual([[], 0])
     },

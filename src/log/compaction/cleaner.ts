@@ -4,7 +4,7 @@ import { Budget } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
-import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
+import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { runCompaction } from '../maintenance.ts'
 import type { CleanerOptions } from '../manager-options.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -15,10 +15,10 @@ import type { RoundResult } from './round.ts'
 
 const BACKOFF_MS_MIN = 10
 /** An uncleanable log is tried again after this many times `log.cleaner.backoff.ms`. */
-const RETRY_BACKOFFS = 20
+const UNCLEANABLE_RETRY_BACKOFFS = 20
 const CHUNK_BYTES_MIN = 4096
 
-export interface CleanerHost extends CleanerOptions {
+export interface CleanerDeps extends CleanerOptions {
   readonly clock: Clock
   readonly telemetry: Telemetry
   readonly logs: () => Iterable<StoredLog>
@@ -32,163 +32,170 @@ export interface CleanerStats {
   bytesAfter: number
   lastRound: (RoundResult & { readonly tookMs: number }) | null
   /** When the cleaner last looked at all logs (monotonic), and the worst values that it saw. */
-  lastSearch: { readonly atMs: number; readonly dirtyRatio: number; readonly overdueMs: number }
+  lastScan: {
+    readonly atMs: number
+    readonly dirtyRatio: number
+    readonly compactionDelayMs: number
+  }
 }
 
 export class Cleaner {
   readonly stats: CleanerStats
-  readonly #host: CleanerHost
+  readonly #deps: CleanerDeps
   /** One for each running worker. */
   readonly #throttlers = new Set<Throttler>()
-  #sleep: { readonly timer: Timer; readonly backoffMs: number } | null = null
-  #work: Promise<void> = Promise.resolve()
+  #scheduledScan: { readonly timer: Timer; readonly backoffMs: number } | null = null
+  #runningPass: Promise<void> = Promise.resolve()
   #isStopped = false
 
-  constructor(host: CleanerHost) {
-    this.#host = host
-    const lastSearch = { atMs: host.clock.monotonicMs(), dirtyRatio: 0, overdueMs: 0 }
-    this.stats = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastSearch }
+  constructor(deps: CleanerDeps) {
+    this.#deps = deps
+    const lastScan = { atMs: deps.clock.monotonicMs(), dirtyRatio: 0, compactionDelayMs: 0 }
+    this.stats = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastScan }
   }
 
   /** Looks for work after `log.cleaner.backoff.ms`. */
   start(): void {
     if (this.#isStopped) return
     const backoffMs = this.#backoffMs
-    const timer = this.#host.clock.after(backoffMs, () => {
-      this.#sleep = null
-      this.#work = this.#cleanAll().then(() => this.start())
+    const timer = this.#deps.clock.after(backoffMs, () => {
+      this.#scheduledScan = null
+      this.#runningPass = this.#cleanAll().then(() => this.start())
     })
-    this.#sleep = { timer, backoffMs }
+    this.#scheduledScan = { timer, backoffMs }
   }
 
   /** Call this when the settings may have changed, so that a new backoff applies at once. */
   reconfigure(): void {
-    if (this.#sleep === null || this.#sleep.backoffMs === this.#backoffMs) return
-    this.#sleep.timer.cancel()
+    if (this.#scheduledScan === null || this.#scheduledScan.backoffMs === this.#backoffMs) return
+    this.#scheduledScan.timer.cancel()
     this.start()
   }
 
   /** Cancels the running rounds. Resolves when they have removed their unfinished files. */
   async stop(): Promise<void> {
     this.#isStopped = true
-    this.#sleep?.timer.cancel()
+    this.#scheduledScan?.timer.cancel()
     for (const throttler of this.#throttlers) throttler.stop()
-    await this.#work
+    await this.#runningPass
   }
 
   get #backoffMs(): number {
-    return Math.max(BACKOFF_MS_MIN, this.#host.settings().backoffMs)
+    return Math.max(BACKOFF_MS_MIN, this.#deps.settings().backoffMs)
   }
 
   async #cleanAll(): Promise<void> {
     for (let rounds = -1; rounds < this.stats.rounds;) {
-      const { threads } = this.#host.settings()
+      const { threads } = this.#deps.settings()
       if (threads === 0) return
       rounds = this.stats.rounds
-      const due = await this.#findDue()
-      const length = Math.min(threads, due.length)
-      await Promise.all(Array.from({ length }, () => this.#runWorker(due, threads)))
+      const logsToClean = await this.#findLogsToClean()
+      const length = Math.min(threads, logsToClean.length)
+      await Promise.all(Array.from({ length }, () => this.#runWorker(logsToClean, threads)))
     }
   }
 
-  async #findDue(): Promise<PartitionLog[]> {
-    const { clock } = this.#host
-    const search = { atMs: clock.monotonicMs(), dirtyRatio: 0, overdueMs: 0 }
-    const due: { log: PartitionLog; dirtyRatio: number }[] = []
+  async #findLogsToClean(): Promise<PartitionLog[]> {
+    const { clock } = this.#deps
+    const scan = { atMs: clock.monotonicMs(), dirtyRatio: 0, compactionDelayMs: 0 }
+    const logsToClean: { log: PartitionLog; dirtyRatio: number }[] = []
     const budget = new Budget(clock, 'background')
-    for (const stored of this.#host.logs()) {
+    for (const stored of this.#deps.logs()) {
       if (budget.isSpent()) await budget.yield()
       if (this.#isStopped) return []
       if (!stored.config.cleanupCompact) continue
       const log = await stored.open().catch(ignoreLogError)
-      const plan = log === null ? null : await this.#plan(log)
+      const plan = log === null ? null : await this.#planOrSkip(log)
       if (log === null || plan === null) continue
-      search.dirtyRatio = Math.max(search.dirtyRatio, plan.dirtyRatio)
-      search.overdueMs = Math.max(search.overdueMs, plan.overdueMs)
-      if (plan.isDue) due.push({ log, dirtyRatio: plan.dirtyRatio })
+      scan.dirtyRatio = Math.max(scan.dirtyRatio, plan.dirtyRatio)
+      scan.compactionDelayMs = Math.max(scan.compactionDelayMs, plan.compactionDelayMs)
+      if (plan.needsCompaction) logsToClean.push({ log, dirtyRatio: plan.dirtyRatio })
     }
-    this.stats.lastSearch = search
-    return due.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ log }) => log)
+    this.stats.lastScan = scan
+    return logsToClean.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ log }) => log)
   }
 
   /** Null if the log cannot be compacted now. */
-  async #plan(log: PartitionLog): Promise<CompactionPlan | null> {
+  async #planOrSkip(log: PartitionLog): Promise<CompactionPlan | null> {
     const failedAtMs = log.state.compaction.failure?.atMs ?? -Infinity
-    if (this.#host.clock.monotonicMs() < failedAtMs + RETRY_BACKOFFS * this.#backoffMs) return null
+    if (this.#deps.clock.monotonicMs() < failedAtMs + UNCLEANABLE_RETRY_BACKOFFS * this.#backoffMs)
+      return null
     try {
       const plan = await log.planCompaction(this.#contextOf(log))
-      if (!plan.isDue) log.state.compaction.failure = null
+      if (!plan.needsCompaction) log.state.compaction.failure = null
       return plan
     } catch (error) {
-      this.#failed(log, error)
+      this.#markUncleanable(log, error)
       return null
     }
   }
 
   /** Takes logs from the shared list. The workers share the rate limit and the memory equally. */
-  async #runWorker(due: PartitionLog[], threads: number): Promise<void> {
-    const { clock, settings } = this.#host
+  async #runWorker(logsToClean: PartitionLog[], threads: number): Promise<void> {
+    const { clock, settings } = this.#deps
     const throttler = new Throttler(clock, () => settings().bytesPerSecond / this.#throttlers.size)
     this.#throttlers.add(throttler)
-    while (due.length > 0 && !this.#isStopped) {
-      const log = due.shift() as PartitionLog
-      await this.#clean(log, throttler, threads).catch((error: unknown) => this.#failed(log, error))
+    while (logsToClean.length > 0 && !this.#isStopped) {
+      const log = logsToClean.shift() as PartitionLog
+      await this.#clean(log, throttler, threads).catch((error: unknown) =>
+        this.#markUncleanable(log, error),
+      )
     }
     this.#throttlers.delete(throttler)
   }
 
   async #clean(log: PartitionLog, throttler: Throttler, threads: number): Promise<void> {
     // The log or its configuration may have changed while it waited for a worker.
-    const plan = log.config.cleanupCompact ? await this.#plan(log) : null
-    if (plan?.isDue !== true) return
-    const { clock, settings } = this.#host
-    const { mapBytes, mapLoadFactor, ioBytes } = settings()
+    const plan = log.config.cleanupCompact ? await this.#planOrSkip(log) : null
+    if (plan?.needsCompaction !== true) return
+    const { clock, settings } = this.#deps
+    const { dedupeBufferBytes, dedupeBufferLoadFactor, ioBufferBytes } = settings()
     const startedMs = clock.monotonicMs()
     const result = await runCompaction(log, {
       ...this.#contextOf(log),
       offsetEnd: plan.offsetEnd,
-      mapBytes: mapBytes / threads,
-      mapLoadFactor,
-      chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBytes / threads / 2)),
+      dedupeBufferBytes: dedupeBufferBytes / threads,
+      dedupeBufferLoadFactor,
+      chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBufferBytes / threads / 2)),
       throttle: async (sizeBytes) => {
         if ((await throttler.next(sizeBytes)) && log.config.cleanupCompact) return
         throw new LogError('CLOSED', 'The node stops, or the topic is no longer compacted')
       },
     })
-    this.#succeeded(log, result, clock.monotonicMs() - startedMs)
+    this.#recordSuccess(log, result, clock.monotonicMs() - startedMs)
   }
 
   #contextOf({ topic, partition, config }: PartitionLog): CompactionContext {
-    const { retentionClock, isFullyReplicated } = this.#host
+    const { retentionClock, isFullyReplicated } = this.#deps
     return {
-      nowMs: retentionClock.nowMsAfter(config.deleteRetentionMs),
-      wall: retentionClock.now(),
+      nowMs: retentionClock.nowMsForDeadline(config.deleteRetentionMs),
+      wallTime: retentionClock.now(),
       isFullyReplicated: isFullyReplicated(topic, partition),
     }
   }
 
-  #succeeded(log: PartitionLog, result: RoundResult, tookMs: number): void {
+  #recordSuccess(log: PartitionLog, result: RoundResult, tookMs: number): void {
     const { stats } = this
-    const { cleanEnd, bytesBefore, bytesAfter } = result
+    const { firstDirtyOffset, bytesBefore, bytesAfter } = result
     log.state.compaction.failure = null
     stats.rounds += 1
     stats.bytesBefore += bytesBefore
     stats.bytesAfter += bytesAfter
     stats.lastRound = { ...result, tookMs }
     const partition = partitionName(log)
-    const message = `${partition}: compacted below offset ${cleanEnd}, from ${bytesBefore} to ${bytesAfter} bytes in ${Math.round(tookMs)} ms`
-    const fields = { partition, cleanEnd, bytesBefore, bytesAfter }
-    this.#host.telemetry.log('info', 'log.compacted', message, fields)
+    const message = `${partition}: compacted below offset ${firstDirtyOffset}, from ${bytesBefore} to ${bytesAfter} bytes in ${Math.round(tookMs)} ms`
+    const fields = { partition, cleanEnd: firstDirtyOffset, bytesBefore, bytesAfter }
+    this.#deps.telemetry.log('info', 'log.compacted', message, fields)
   }
 
   /**
    * Marks the log as uncleanable, also after an error of the runtime such as a failed allocation.
    * The cleaner continues with the other logs. Only a failed assertion is rethrown.
    */
-  #failed(log: PartitionLog, error: unknown): void {
+  #markUncleanable(log: PartitionLog, error: unknown): void {
     if (error instanceof AssertionError || !(error instanceof Error)) throw error
-    if (error instanceof LogError && SKIPPED_SILENTLY.has(error.code)) return
-    const { clock, telemetry } = this.#host
+    if (error instanceof LogError && SILENTLY_SKIPPED_CODES.has(error.code)) return
+    const { clock, telemetry } = this.#deps
     const isNew = !log.isUncleanable
     log.state.compaction.failure = { message: error.message, atMs: clock.monotonicMs() }
     if (!isNew) return

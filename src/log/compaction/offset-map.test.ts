@@ -42,9 +42,9 @@ test('the set of newest offsets agrees with the offset map, also when newer reco
   }))
   const keys = records.map(({ offset }, start) => ({ start, length: 1, offset }))
   expect(map.putAll(Buffer.concat(records.map(({ key }) => key)), keys)).toBeUndefined()
-  const covered = records.filter(({ offset }) => map.newest.covers(offset))
+  const covered = records.filter(({ offset }) => map.latestOffsets.covers(offset))
   expect(covered).toHaveLength(512)
-  expect(covered.filter(({ offset }) => map.newest.has(offset))).toEqual(
+  expect(covered.filter(({ offset }) => map.latestOffsets.has(offset))).toEqual(
     covered.filter(({ key, offset }) => map.get(key, 0, 1) === offset),
   )
 })
@@ -59,5 +59,5 @@ test('the offset map takes no key after the first one that does not fit, not eve
 
 test('a compaction round that ends before the first dirty offset gets an empty offset map', () => {
   const options = { sizeBytes: 1024, loadFactor: 0.9, keysMax: -100, offsetMin: 500, seed: 1 }
-  expect(new OffsetMap(options).newest.covers(500)).toBe(false)
+  expect(new OffsetMap(options).latestOffsets.covers(500)).toBe(false)
 })

@@ -12,8 +12,8 @@ const ENTRY_HEADER_BYTES = 12
 const LENGTH_BYTES = 4
 /** The share of the memory for slots. With keys of 16 bytes, slots and entries run out together. */
 const SLOT_SHARE = 0.25
-/** The largest share of the memory for {@link OffsetMap.newest}: 16 million offsets by default. */
-const NEWEST_SHARE = 1 / 64
+/** The largest share of the memory for {@link OffsetMap.latestOffsets}: 16 million offsets by default. */
+const BITMAP_SHARE = 1 / 64
 const SIZE_BYTES_MAX = 2 ** 31
 /** Up to this length a loop is faster than a call into Buffer's native code. */
 const SHORT_KEY_BYTES = 64
@@ -23,7 +23,7 @@ const HASHES = new Int32Array(GROUP_KEYS)
 const PREFETCHED = new Int32Array(GROUP_KEYS)
 
 /** Where a record's key lies in a buffer, and the offset of that record. */
-export interface Key {
+export interface KeyRef {
   readonly start: number
   readonly length: number
   readonly offset: number
@@ -46,7 +46,7 @@ export class OffsetMap {
    * The offsets that the map holds, as far as the set covers them. Asking it is much cheaper than
    * {@link get}, which misses the processor's cache twice for each key.
    */
-  readonly newest: OffsetSet
+  readonly latestOffsets: OffsetBitmap
   readonly #slots: Uint32Array
   readonly #entries: Buffer
   readonly #view: DataView
@@ -60,12 +60,12 @@ export class OffsetMap {
     const load = Math.min(Math.max(loadFactor, 0.01), 0.95)
     const slotsMax = (sizeBytes * SLOT_SHARE) / SLOT_BYTES
     const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
-    const newestBytes = Math.ceil(Math.min(Math.max(0, keysMax) / 8, sizeBytes * NEWEST_SHARE))
-    this.newest = new OffsetSet(offsetMin, newestBytes)
+    const bitmapBytes = Math.ceil(Math.min(Math.max(0, keysMax) / 8, sizeBytes * BITMAP_SHARE))
+    this.latestOffsets = new OffsetBitmap(offsetMin, bitmapBytes)
     // The operating system provides the pages of both only when they are first used.
     this.#slots = new Uint32Array(2 * slotCount)
     this.#entries = Buffer.allocUnsafeSlow(
-      Math.max(0, sizeBytes - this.#slots.byteLength - newestBytes),
+      Math.max(0, sizeBytes - this.#slots.byteLength - bitmapBytes),
     )
     this.#view = new DataView(this.#entries.buffer)
     this.#countMax = Math.max(1, Math.floor(slotCount * load))
@@ -83,16 +83,16 @@ export class OffsetMap {
   }
 
   /** Sets the offsets of the keys, in order. Stops at a new key that does not fit, and returns it. */
-  putAll(bytes: Buffer, keys: readonly Key[]): Key | undefined {
+  putAll(bytes: Buffer, keys: readonly KeyRef[]): KeyRef | undefined {
     for (let first = 0; first < keys.length; first += GROUP_KEYS) {
       const count = Math.min(GROUP_KEYS, keys.length - first)
       for (let i = 0; i < count; i++) {
-        const { start, length } = keys[first + i] as Key
+        const { start, length } = keys[first + i] as KeyRef
         HASHES[i] = hashOf(bytes, start, length, this.#seed)
       }
       this.#prefetch(count)
       for (let i = 0; i < count; i++) {
-        const key = keys[first + i] as Key
+        const key = keys[first + i] as KeyRef
         if (!this.#put(bytes, key, HASHES[i] as number)) return key
       }
     }
@@ -110,38 +110,38 @@ export class OffsetMap {
       PREFETCHED[i] = slots[this.#firstSlotOf(HASHES[i] as number) + 1] as number
     }
     for (let i = 0; i < count; i++) {
-      const at = PREFETCHED[i] as number
-      const header = Math.max(0, at - ENTRY_HEADER_BYTES)
+      const position = PREFETCHED[i] as number
+      const header = Math.max(0, position - ENTRY_HEADER_BYTES)
       // V8 would remove a read whose value goes nowhere.
-      PREFETCHED[i] = (entries[header] as number) + (entries[at] as number)
+      PREFETCHED[i] = (entries[header] as number) + (entries[position] as number)
     }
   }
 
-  #put(bytes: Buffer, { start, length, offset }: Key, hash: number): boolean {
-    const slot = this.#slotOf(hash, bytes, start, length)
-    let at = this.#slots[slot + 1] as number
-    if (at === 0) {
+  #put(bytes: Buffer, { start, length, offset }: KeyRef, hash: number): boolean {
+    const slot = this.#findSlot(hash, bytes, start, length)
+    let position = this.#slots[slot + 1] as number
+    if (position === 0) {
       const entries = this.#entries
-      at = this.#usedBytes + ENTRY_HEADER_BYTES
-      if (this.#count === this.#countMax || at + length > entries.length) return false
-      if (length > SHORT_KEY_BYTES) bytes.copy(entries, at, start, start + length)
-      else for (let i = 0; i < length; i++) entries[at + i] = bytes[start + i] as number
-      this.#view.setUint32(at - LENGTH_BYTES, length)
+      position = this.#usedBytes + ENTRY_HEADER_BYTES
+      if (this.#count === this.#countMax || position + length > entries.length) return false
+      if (length > SHORT_KEY_BYTES) bytes.copy(entries, position, start, start + length)
+      else for (let i = 0; i < length; i++) entries[position + i] = bytes[start + i] as number
+      this.#view.setUint32(position - LENGTH_BYTES, length)
       this.#slots[slot] = hash
-      this.#slots[slot + 1] = at
-      this.#usedBytes = at + length
+      this.#slots[slot + 1] = position
+      this.#usedBytes = position + length
       this.#count += 1
-    } else this.newest.set(this.#view.getFloat64(at - ENTRY_HEADER_BYTES), false)
-    this.newest.set(offset, true)
-    this.#view.setFloat64(at - ENTRY_HEADER_BYTES, offset)
+    } else this.latestOffsets.set(this.#view.getFloat64(position - ENTRY_HEADER_BYTES), false)
+    this.latestOffsets.set(offset, true)
+    this.#view.setFloat64(position - ENTRY_HEADER_BYTES, offset)
     return true
   }
 
   /** The offset of the key at `bytes[start]`; -1 if the map does not have it. */
   get(bytes: Buffer, start: number, length: number): number {
-    const slot = this.#slotOf(hashOf(bytes, start, length, this.#seed), bytes, start, length)
-    const at = this.#slots[slot + 1] as number
-    return at === 0 ? -1 : this.#view.getFloat64(at - ENTRY_HEADER_BYTES)
+    const slot = this.#findSlot(hashOf(bytes, start, length, this.#seed), bytes, start, length)
+    const position = this.#slots[slot + 1] as number
+    return position === 0 ? -1 : this.#view.getFloat64(position - ENTRY_HEADER_BYTES)
   }
 
   #firstSlotOf(hash: number): number {
@@ -149,23 +149,26 @@ export class OffsetMap {
   }
 
   /** Linear probing: finds the slot that has the key, or the free one where it belongs. */
-  #slotOf(hash: number, bytes: Buffer, start: number, length: number): number {
+  #findSlot(hash: number, bytes: Buffer, start: number, length: number): number {
     const slots = this.#slots
     for (let slot = this.#firstSlotOf(hash); ; slot += 2) {
       if (slot === slots.length) slot = 0
-      const at = slots[slot + 1] as number
-      if (at === 0 || (slots[slot] === hash && this.#hasKeyAt(at, bytes, start, length)))
+      const position = slots[slot + 1] as number
+      if (
+        position === 0 ||
+        (slots[slot] === hash && this.#hasKeyAt(position, bytes, start, length))
+      )
         return slot
     }
   }
 
-  #hasKeyAt(at: number, bytes: Buffer, start: number, length: number): boolean {
+  #hasKeyAt(position: number, bytes: Buffer, start: number, length: number): boolean {
     const entries = this.#entries
-    if (this.#view.getUint32(at - LENGTH_BYTES) !== length) return false
+    if (this.#view.getUint32(position - LENGTH_BYTES) !== length) return false
     if (length > SHORT_KEY_BYTES) {
-      return bytes.compare(entries, at, at + length, start, start + length) === 0
+      return bytes.compare(entries, position, position + length, start, start + length) === 0
     }
-    for (let i = 0; i < length; i++) if (entries[at + i] !== bytes[start + i]) return false
+    for (let i = 0; i < length; i++) if (entries[position + i] !== bytes[start + i]) return false
     return true
   }
 }
@@ -173,15 +176,15 @@ export class OffsetMap {
 /** A multiply-and-shift hash of 30 bits, which V8 holds without allocating. */
 function hashOf(bytes: Buffer, start: number, length: number, seed: number): number {
   let hash = seed
-  for (let at = start; at < start + length; at++) {
-    hash = Math.imul(hash ^ (bytes[at] as number), 0x9e37_79b1)
+  for (let position = start; position < start + length; position++) {
+    hash = Math.imul(hash ^ (bytes[position] as number), 0x9e37_79b1)
     hash ^= hash >>> 15
   }
   return hash >>> 2
 }
 
 /** A set of offsets with one bit for each. It ignores offsets outside its range. */
-class OffsetSet {
+class OffsetBitmap {
   readonly #start: number
   readonly #end: number
   readonly #bits: Uint8Array
@@ -214,7 +217,8 @@ class OffsetSet {
 
   /** The set must cover `[offset, offsetEnd)`. */
   hasAny(offset: number, offsetEnd: number): boolean {
-    for (let at = offset; at < offsetEnd; at++) if (this.has(at)) return true
+    for (let position = offset; position < offsetEnd; position++)
+      if (this.has(position)) return true
     return false
   }
 }

@@ -1,8 +1,8 @@
 /** Decides whether a log needs compaction, and how far (LogCleanerManager in Apache Kafka). */
 import { INT32_MAX } from '../../base/index.ts'
 import { BATCH_HEADER_SIZE, readBatchHeader } from '../../records/index.ts'
-import type { Steps } from '../disk/steps.ts'
-import { activeSegment, offsetEndOfSegment, sizeOf } from '../log-state.ts'
+import type { ReadSteps } from '../disk/steps.ts'
+import { activeSegment, offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 import type { CompactionStatus } from '../results.ts'
@@ -16,48 +16,57 @@ export interface CompactionContext {
   /** The wall time for delete horizons. It may lag, which only keeps tombstones for longer. */
   readonly nowMs: number
   /** The time for `min.compaction.lag.ms` and `max.compaction.lag.ms`. Default: `nowMs`. */
-  readonly wall?: WallTime
+  readonly wallTime?: WallTime
   /** All replicas are in sync, so none of them still needs an old tombstone or marker. */
   readonly isFullyReplicated: boolean
 }
 
 export interface CompactionPlan {
-  readonly isDue: boolean
+  readonly needsCompaction: boolean
   /** A round may compact the segments below this offset. */
   readonly offsetEnd: number
   /** The share of their bytes that was never compacted. */
   readonly dirtyRatio: number
   /** By how much their oldest dirty record has exceeded `max.compaction.lag.ms`. */
-  readonly overdueMs: number
+  readonly compactionDelayMs: number
 }
 
-export function* planCompaction(log: LogState, now: CompactionContext): Steps<CompactionPlan> {
+export function* planCompaction(
+  log: LogState,
+  context: CompactionContext,
+): ReadSteps<CompactionPlan> {
   const { config, compaction } = log
-  const { wall = { nowMs: now.nowMs } } = now
-  const cleanEnd = compaction.cleanEnd ?? 0
-  const clean = segmentsBelow(log, cleanEnd)
+  const { wallTime = { nowMs: context.nowMs } } = context
+  const firstDirtyOffset = compaction.firstDirtyOffset ?? 0
+  const clean = segmentsBelow(log, firstDirtyOffset)
   const dirty: Segment[] = []
-  let overdueMs = 0
-  let offsetEnd = cleanableEndOf(log)
+  let compactionDelayMs = 0
+  let offsetEnd = firstUncleanableOffsetOf(log)
   for (const segment of segmentsBelow(log, offsetEnd).slice(clean.length)) {
-    if (yield* isTooYoung(log, segment, wall)) {
+    if (yield* isWithinMinCompactionLag(log, segment, wallTime)) {
       offsetEnd = segment.baseOffset
       break
     }
     dirty.push(segment)
-    overdueMs = Math.max(overdueMs, yield* overdueMsOf(log, segment, wall.nowMs))
+    compactionDelayMs = Math.max(
+      compactionDelayMs,
+      yield* compactionDelayMsOf(log, segment, wallTime.nowMs),
+    )
   }
-  const dirtyBytes = sizeOf({ segments: dirty })
-  const dirtyRatio = dirtyBytes === 0 ? 0 : dirtyBytes / (dirtyBytes + sizeOf({ segments: clean }))
+  const dirtyBytes = sizeOfSegments({ segments: dirty })
+  const dirtyRatio =
+    dirtyBytes === 0 ? 0 : dirtyBytes / (dirtyBytes + sizeOfSegments({ segments: clean }))
   // Without this, tombstones would stay for ever in a log that nobody writes to (KAFKA-8522).
-  const isRemovalDue = now.isFullyReplicated && now.nowMs >= compaction.removalDueMs
-  const isWanted = dirtyRatio > config.minCleanableDirtyRatio || overdueMs > 0 || isRemovalDue
-  const isPossible = offsetEnd >= cleanEnd && clean.length + dirty.length > 0
+  const hasExpiredTombstones =
+    context.isFullyReplicated && context.nowMs >= compaction.latestDeleteHorizonMs
+  const isTriggered =
+    dirtyRatio > config.minCleanableDirtyRatio || compactionDelayMs > 0 || hasExpiredTombstones
+  const isPossible = offsetEnd >= firstDirtyOffset && clean.length + dirty.length > 0
   return {
-    isDue: isWanted && isPossible && !compaction.isSuspended,
+    needsCompaction: isTriggered && isPossible && !compaction.isSuspended,
     offsetEnd,
     dirtyRatio,
-    overdueMs,
+    compactionDelayMs,
   }
 }
 
@@ -66,7 +75,7 @@ export function* planCompaction(log: LogState, now: CompactionContext): Steps<Co
  * the high watermark, an open transaction may abort, and a power cut may lose what lies above the
  * recovery point.
  */
-export function cleanableEndOf(log: LogState): number {
+export function firstUncleanableOffsetOf(log: LogState): number {
   const stableEnd = Math.min(log.ends.highWatermark, log.producers.firstUnstableOffset ?? Infinity)
   return Math.min(stableEnd, log.ends.recoveryPoint, activeSegment(log).baseOffset)
 }
@@ -77,48 +86,61 @@ export function groupSegments(log: LogState, segments: readonly Segment[]): Segm
   // The time index has the larger entries, of 12 bytes.
   const indexedBytesMax = (indexSizeMaxBytes / 12) * Math.max(indexIntervalBytes, BATCH_HEADER_SIZE)
   const groups: Segment[][] = []
-  let roomBytes = -1
+  let remainingBytes = -1
   let baseOffset = 0
   for (const segment of segments) {
-    const isTooFar = offsetEndOfSegment(log, segment) - 1 - baseOffset > INT32_MAX
-    if (segment.sizeBytes > roomBytes || isTooFar) {
+    const exceedsOffsetRange = offsetEndOfSegment(log, segment) - 1 - baseOffset > INT32_MAX
+    if (segment.sizeBytes > remainingBytes || exceedsOffsetRange) {
       groups.push([])
-      roomBytes = Math.min(segmentBytes, indexedBytesMax)
+      remainingBytes = Math.min(segmentBytes, indexedBytesMax)
       baseOffset = segment.baseOffset
     }
     groups.at(-1)?.push(segment)
-    roomBytes -= segment.sizeBytes
+    remainingBytes -= segment.sizeBytes
   }
   return groups
 }
 
 export function compactionStatus(log: LogState): CompactionStatus {
-  const { cleanEnd, cleanedAtMs, failure } = log.compaction
-  const cleanBytes = sizeOf({ segments: segmentsBelow(log, cleanEnd ?? 0) })
+  const { firstDirtyOffset, cleanedAtMs, failure } = log.compaction
+  const cleanBytes = sizeOfSegments({ segments: segmentsBelow(log, firstDirtyOffset ?? 0) })
   const dirtyBytes = sizeOfLog(log) - cleanBytes
   return { cleanBytes, dirtyBytes, cleanedAtMs, problem: failure?.message ?? null }
 }
 
 /** Records below this offset may have replaced older ones. */
-export function replacingEndOf(log: LogState): number {
-  const { cleanEnd } = log.compaction
-  if (cleanEnd === null) return 0
+export function compactionUpperBoundOf(log: LogState): number {
+  const { firstDirtyOffset } = log.compaction
+  if (firstDirtyOffset === null) return 0
   // With 0 it is unknown how far the log is compacted, here or by its leader. Any other clean end
   // moves only after a round, so take the cleaner's own limit: the active segment.
-  const end = cleanEnd === 0 ? Infinity : activeSegment(log).baseOffset
+  const end = firstDirtyOffset === 0 ? Infinity : activeSegment(log).baseOffset
   return Math.min(end, log.ends.highWatermark)
 }
 
-function* isTooYoung(log: LogState, segment: Segment, now: WallTime): Steps<boolean> {
+function* isWithinMinCompactionLag(
+  log: LogState,
+  segment: Segment,
+  now: WallTime,
+): ReadSteps<boolean> {
   const { minCompactionLagMs } = log.config
   if (minCompactionLagMs === 0) return false
   const newestMs = (yield* segmentTimestamp(log, segment)) ?? segment.modifiedMs()
   return ageOf(newestMs, segment.quietMs, now) < minCompactionLagMs
 }
 
-function* overdueMsOf({ config }: LogState, segment: Segment, nowMs: number): Steps<number> {
+function* compactionDelayMsOf(
+  { config }: LogState,
+  segment: Segment,
+  nowMs: number,
+): ReadSteps<number> {
   if (config.maxCompactionLagMs === Infinity || segment.sizeBytes === 0) return 0
-  const first = yield { file: segment.log, position: 0, sizeBytes: BATCH_HEADER_SIZE, hot: false }
+  const first = yield {
+    file: segment.log,
+    position: 0,
+    sizeBytes: BATCH_HEADER_SIZE,
+    inPageCache: false,
+  }
   const timestampMs = first.length < BATCH_HEADER_SIZE ? -1 : readBatchHeader(first, 0).maxTimestamp
   return nowMs - (timestampMs < 0 ? segment.modifiedMs() : timestampMs) - config.maxCompactionLagMs
 }

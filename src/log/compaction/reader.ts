@@ -4,18 +4,18 @@ import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/i
 import type { BatchHeader } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { FileWindow } from '../disk/file-window.ts'
-import { runAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
 import { offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /** The clock is read only after this much work. A record counts as its size plus a fixed cost. */
-const CHECK_BYTES = 32 * 1024
+const CLOCK_CHECK_INTERVAL_BYTES = 32 * 1024
 const RECORD_COST_BYTES = 128
 
 /** Whole, valid batches. The buffer is valid until the reader continues. */
-export interface Chunk {
+export interface BatchChunk {
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
 }
@@ -31,7 +31,7 @@ export class SegmentReader {
   readonly #log: LogState
   readonly #limits: IoLimits
   readonly #budget: Budget
-  #uncheckedBytes = 0
+  #bytesSinceClockCheck = 0
 
   constructor(log: LogState, limits: IoLimits) {
     this.#log = log
@@ -40,24 +40,24 @@ export class SegmentReader {
   }
 
   /** Rejects with DamagedLog: a rewritten batch gets a new CRC, which would hide the damage. */
-  async *chunks(segments: readonly Segment[]): AsyncGenerator<Chunk> {
+  async *chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for (const segment of segments) yield* this.#chunksOf(segment)
   }
 
-  /** Counts the work on one record or batch. True: the caller must {@link pause} now. */
-  mustPause(sizeBytes: number): boolean {
-    this.#uncheckedBytes += sizeBytes + RECORD_COST_BYTES
-    if (this.#uncheckedBytes < CHECK_BYTES) return false
-    this.#uncheckedBytes = 0
+  /** Counts the work on one record or batch. True: the caller must {@link yieldToEventLoop} now. */
+  shouldYield(sizeBytes: number): boolean {
+    this.#bytesSinceClockCheck += sizeBytes + RECORD_COST_BYTES
+    if (this.#bytesSinceClockCheck < CLOCK_CHECK_INTERVAL_BYTES) return false
+    this.#bytesSinceClockCheck = 0
     return this.#budget.isSpent()
   }
 
   /** Gives the event loop a turn. */
-  pause(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     return this.#budget.yield()
   }
 
-  async *#chunksOf(segment: Segment): AsyncGenerator<Chunk> {
+  async *#chunksOf(segment: Segment): AsyncGenerator<BatchChunk> {
     const { baseOffset, sizeBytes: end } = segment
     const { chunkBytes, throttle } = this.#limits
     const window = new FileWindow(segment.log, end, Math.min(chunkBytes, end), false)
@@ -70,7 +70,7 @@ export class SegmentReader {
     })
     let wantedBytes = BATCH_HEADER_SIZE
     while (walker.sizeBytes < end) {
-      await runAsync(window.load(walker.sizeBytes, wantedBytes))
+      await runReadsAsync(window.load(walker.sizeBytes, wantedBytes))
       await throttle(window.bytes.length)
       this.#budget.renew()
       const { bytes: buffer, start } = window
@@ -86,11 +86,11 @@ export class SegmentReader {
         if (!window.has(position, wantedBytes)) break
         problem = walker.verify(buffer, header.position, end - position)?.message
         headers.push(header)
-        if (this.mustPause(header.sizeBytes)) await this.pause()
+        if (this.shouldYield(header.sizeBytes)) await this.yieldToEventLoop()
       }
       if (problem !== undefined) {
         // This reports the damage, which starts its repair.
-        await runAsync(checkAndReindex(this.#log, segment))
+        await runReadsAsync(checkAndReindex(this.#log, segment))
         throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
       }
       yield { buffer, headers }

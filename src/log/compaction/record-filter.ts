@@ -17,25 +17,25 @@ import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
 /** What a round knows about the log. Only `kept` changes while the round copies. */
 export interface FilterContext extends CompactionContext {
-  readonly map: OffsetMap
+  readonly offsetMap: OffsetMap
   /** The map has the dirty records below this offset. Later records stay as they are. */
-  readonly mapEnd: number
-  readonly aborted: AbortedTransactions
+  readonly offsetMapEnd: number
+  readonly abortedTransactions: AbortedTransactions
   /**
    * The transactions of which the round has kept a batch, and not yet met the marker. The caller
    * must apply each kept batch to it (`CleanedSegment.add` does) before it asks about the next.
    */
-  readonly kept: OpenTransactions
+  readonly retainedTransactions: OpenTransactions
 }
 
 export class RecordFilter {
   /** The latest delete horizon among the kept batches; null if none has one. */
-  horizonMaxMs: number | null = null
+  latestDeleteHorizonMs: number | null = null
   readonly #reader: SegmentReader
   readonly #context: FilterContext
   readonly #newHorizonMs: number
   /** The last offset of each known producer's last batch below the high watermark. */
-  readonly #lastBatches = new Set<number>()
+  readonly #producerLastOffsets = new Set<number>()
   /** Producer id -> epoch, for producers whose epoch is known only from a marker. */
   readonly #markerEpochs = new Map<number, number>()
   readonly #epochStarts: ReadonlySet<number>
@@ -51,7 +51,7 @@ export class RecordFilter {
     for (const { producerId, epoch, batches } of log.producers.entries()) {
       const last = batches.findLast(({ lastOffset }) => lastOffset < log.ends.highWatermark)
       if (last === undefined) this.#markerEpochs.set(producerId, epoch)
-      else this.#lastBatches.add(last.lastOffset)
+      else this.#producerLastOffsets.add(last.lastOffset)
     }
   }
 
@@ -61,14 +61,20 @@ export class RecordFilter {
    *
    * @param isLast it is the last batch of the new segment
    */
-  async of(buffer: Buffer, header: BatchHeader, isLast: boolean): Promise<Buffer | 'same' | null> {
-    const { mapEnd, aborted } = this.#context
-    const needsHeader = this.#needsHeader(header, isLast)
-    if (header.baseOffset >= mapEnd) return 'same'
-    if (header.recordCount === 0) return needsHeader ? 'same' : null
-    if (isControl(header)) return this.#ofMarker(buffer, header, needsHeader)
-    const left = aborted.includes(header) ? null : await this.#ofData(buffer, header)
-    return left ?? (needsHeader ? emptiedBatch(buffer, header) : null)
+  async filterBatch(
+    buffer: Buffer,
+    header: BatchHeader,
+    isLast: boolean,
+  ): Promise<Buffer | 'unchanged' | null> {
+    const { offsetMapEnd, abortedTransactions } = this.#context
+    const retainEmpty = this.#mustRetainEmptyBatch(header, isLast)
+    if (header.baseOffset >= offsetMapEnd) return 'unchanged'
+    if (header.recordCount === 0) return retainEmpty ? 'unchanged' : null
+    if (isControl(header)) return this.#filterMarker(buffer, header, retainEmpty)
+    const filtered = abortedTransactions.includes(header)
+      ? null
+      : await this.#filterDataBatch(buffer, header)
+    return filtered ?? (retainEmpty ? emptiedBatch(buffer, header) : null)
   }
 
   /**
@@ -80,51 +86,59 @@ export class RecordFilter {
    * - those of a forgotten producer let this log find its sequence numbers again
    *   (find-forgotten.ts).
    */
-  #needsHeader(header: BatchHeader, isLast: boolean): boolean {
+  #mustRetainEmptyBatch(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#epochStarts.has(header.baseOffset)) return true
     const range = this.#producers.forgotten?.rangeOf(header.producerId)
     if (range && range.offset <= header.baseOffset && header.baseOffset < range.offsetEnd)
       return true
     if (isControl(header)) return this.#markerEpochs.get(header.producerId) === header.producerEpoch
-    return this.#lastBatches.has(lastOffsetOf(header))
+    return this.#producerLastOffsets.has(lastOffsetOf(header))
   }
 
   /** A marker stays while its transaction has a batch, and then as long as a tombstone would. */
-  async #ofMarker(
+  async #filterMarker(
     buffer: Buffer,
     header: BatchHeader,
-    needsHeader: boolean,
-  ): Promise<Buffer | 'same' | null> {
-    if (!isTransactional(header) || this.#context.kept.has(header.producerId)) return 'same'
+    retainEmpty: boolean,
+  ): Promise<Buffer | 'unchanged' | null> {
+    if (!isTransactional(header) || this.#context.retainedTransactions.has(header.producerId))
+      return 'unchanged'
     // Some clients fail at a control batch without a record, so a marker is never emptied.
-    if (this.#isExpired(header)) return needsHeader ? 'same' : null
+    if (this.#isPastDeleteHorizon(header)) return retainEmpty ? 'unchanged' : null
     const filter = new BatchFilter(buffer, header)
     while (filter.next()) filter.keep()
     return this.#rebuild(filter, header, true)
   }
 
-  async #ofData(buffer: Buffer, header: BatchHeader): Promise<Buffer | 'same' | null> {
-    const { map, mapEnd } = this.#context
+  async #filterDataBatch(
+    buffer: Buffer,
+    header: BatchHeader,
+  ): Promise<Buffer | 'unchanged' | null> {
+    const { offsetMap, offsetMapEnd } = this.#context
     // A tombstone may be removed only after it was in the map, because only then are the older
     // values of its key gone.
-    const isMapped = offsetEndOf(header) <= mapEnd
-    const dropsTombstones = isMapped && this.#isExpired(header)
-    const isCovered = isMapped && map.newest.covers(header.baseOffset, offsetEndOf(header))
-    if (isCovered && !map.newest.hasAny(header.baseOffset, offsetEndOf(header))) return null
+    const isInOffsetMap = offsetEndOf(header) <= offsetMapEnd
+    const dropsTombstones = isInOffsetMap && this.#isPastDeleteHorizon(header)
+    const isInBitmap =
+      isInOffsetMap && offsetMap.latestOffsets.covers(header.baseOffset, offsetEndOf(header))
+    if (isInBitmap && !offsetMap.latestOffsets.hasAny(header.baseOffset, offsetEndOf(header)))
+      return null
     const filter = new BatchFilter(buffer, header)
     let hasTombstone = false
     while (filter.next()) {
       const { keyStart, keyLength, valueLength } = filter.record
-      if (this.#reader.mustPause(keyLength + valueLength)) await this.#reader.pause()
-      const isNewest = isCovered
-        ? map.newest.has(filter.offset)
-        : keyLength >= 0 && map.get(filter.bytes, keyStart, keyLength) <= filter.offset
+      if (this.#reader.shouldYield(keyLength + valueLength)) await this.#reader.yieldToEventLoop()
+      const isNewest = isInBitmap
+        ? offsetMap.latestOffsets.has(filter.offset)
+        : keyLength >= 0 && offsetMap.get(filter.bytes, keyStart, keyLength) <= filter.offset
       if (!isNewest) continue
       if (valueLength < 0 && dropsTombstones) continue
       hasTombstone ||= valueLength < 0
       filter.keep()
     }
-    return filter.keptCount === 0 ? null : this.#rebuild(filter, header, hasTombstone && isMapped)
+    return filter.keptCount === 0
+      ? null
+      : this.#rebuild(filter, header, hasTombstone && isInOffsetMap)
   }
 
   /** @param awaitsRemoval the batch has tombstones or a marker that a later round may remove */
@@ -132,16 +146,19 @@ export class RecordFilter {
     filter: BatchFilter,
     header: BatchHeader,
     awaitsRemoval: boolean,
-  ): Promise<Buffer> | 'same' {
+  ): Promise<Buffer> | 'unchanged' {
     const oldMs = deleteHorizonOf(header)
     const getsHorizon = awaitsRemoval && oldMs === null && filter.takesHorizon(this.#newHorizonMs)
     const newMs = getsHorizon ? this.#newHorizonMs : null
     const horizonMs = awaitsRemoval ? (oldMs ?? newMs) : null
-    if (horizonMs !== null) this.horizonMaxMs = Math.max(this.horizonMaxMs ?? 0, horizonMs)
-    return newMs === null && filter.keptCount === header.recordCount ? 'same' : filter.build(newMs)
+    if (horizonMs !== null)
+      this.latestDeleteHorizonMs = Math.max(this.latestDeleteHorizonMs ?? 0, horizonMs)
+    return newMs === null && filter.keptCount === header.recordCount
+      ? 'unchanged'
+      : filter.build(newMs)
   }
 
-  #isExpired(header: BatchHeader): boolean {
+  #isPastDeleteHorizon(header: BatchHeader): boolean {
     const { nowMs, isFullyReplicated } = this.#context
     return isFullyReplicated && nowMs >= (deleteHorizonOf(header) ?? Infinity)
   }

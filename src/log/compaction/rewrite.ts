@@ -19,7 +19,7 @@ import type { IoLimits } from './reader.ts'
 import { SwapFiles } from './swap-files.ts'
 import { OpenTransactions } from './transactions.ts'
 
-export class Rewrite {
+export class SegmentRewrite {
   /** The transactions that are open after the batches written so far. */
   readonly transactions = new OpenTransactions()
   readonly #log: LogState
@@ -40,18 +40,18 @@ export class Rewrite {
   static async run<T>(
     log: LogState,
     { throttle }: Pick<IoLimits, 'throttle'>,
-    work: (rewrite: Rewrite) => Promise<T>,
+    work: (rewrite: SegmentRewrite) => Promise<T>,
   ): Promise<T> {
     const { compaction } = log
     if (compaction.isRewriting) throw new LogError('CLOSED', `${log.name} is being rewritten`)
-    const rewrite = new Rewrite(log, throttle)
+    const rewrite = new SegmentRewrite(log, throttle)
     compaction.isRewriting = true
     try {
       await rewrite.#prepare()
       return await work(rewrite)
     } catch (error) {
       // After a truncation, a reader may have mistaken the missing bytes for damage.
-      if (!(error instanceof DiskError)) rewrite.check()
+      if (!(error instanceof DiskError)) rewrite.checkUnchanged()
       throw error
     } finally {
       await rewrite.discard().finally(() => (compaction.isRewriting = false))
@@ -59,10 +59,10 @@ export class Rewrite {
   }
 
   /** Throws LogError if the log was closed or truncated, or has lost one of these segments. */
-  check(segments: readonly Segment[] = []): void {
-    const { env, backlog, name } = this.#log
-    env.health.check()
-    if (this.#isUnchanged(segments) && !backlog.isTruncationIncomplete) return
+  checkUnchanged(segments: readonly Segment[] = []): void {
+    const { env, flushState, name } = this.#log
+    env.health.throwIfFailed()
+    if (this.#isUnchanged(segments) && !flushState.isTruncationIncomplete) return
     throw new LogError('CLOSED', `${name} has changed while its segments were copied`)
   }
 
@@ -71,7 +71,7 @@ export class Rewrite {
     await this.#outputs.at(-1)?.finish()
     const output = new CleanedSegment(this.#log, baseOffset, this.transactions, this.#throttle)
     this.#outputs.push(output)
-    await this.#locked('flush', () => output.create())
+    await this.#withLock('flush', () => output.create())
     return output
   }
 
@@ -79,18 +79,18 @@ export class Rewrite {
    * Atomically puts the new segments in the place of `old`. Their batches must reach into the last
    * old segment, because recovery learns from them which segments they replace.
    */
-  async replace(old: readonly Segment[]): Promise<void> {
+  async replace(oldSegments: readonly Segment[]): Promise<void> {
     const log = this.#log
     await this.#outputs.at(-1)?.finish()
-    await this.#locked('start', async () => {
-      this.check(old)
-      const fresh: Segment[] = []
-      for (const output of this.#outputs) fresh.push(await output.writeIndexes())
+    await this.#withLock('start', async () => {
+      this.checkUnchanged(oldSegments)
+      const newSegments: Segment[] = []
+      for (const output of this.#outputs) newSegments.push(await output.writeIndexes())
       // An old snapshot may list a transaction as open whose marker is about to go.
-      const offsetEnd = offsetEndOfSegment(log, old.at(-1) as Segment)
+      const offsetEnd = offsetEndOfSegment(log, oldSegments.at(-1) as Segment)
       log.snapshots.remove((offset) => offset < offsetEnd)
-      await log.env.health.synced(log.env.writer.syncDirectory(log.path))
-      await this.#swap(old, fresh, offsetEnd)
+      await log.env.health.awaitOrFailDir(log.env.writer.syncDirectory(log.path))
+      await this.#swap(oldSegments, newSegments, offsetEnd)
     })
   }
 
@@ -102,9 +102,9 @@ export class Rewrite {
   }
 
   /** Durably records that the log is compacted below `offset`. */
-  setCleanEnd(offset: number): Promise<void> {
-    return this.#locked('flush', () => {
-      this.#log.compaction.cleanEnd = offset
+  saveFirstDirtyOffset(offset: number): Promise<void> {
+    return this.#withLock('flush', () => {
+      this.#log.compaction.firstDirtyOffset = offset
       return saveCleanEnd(this.#log)
     })
   }
@@ -115,56 +115,59 @@ export class Rewrite {
     const { checkpoints, journal } = log.env
     // A leftover of a failed attempt would make recovery drop a committed swap.
     await this.#removeCleanedFiles()
-    await this.#locked('flush', async () => {
+    await this.#withLock('flush', async () => {
       // Markers in later segments decide which records stay, so they must be durable too.
       await syncSegments(log)
-      await log.env.health.synced(log.directory.sync())
+      await log.env.health.awaitOrFailDir(log.directorySync.sync())
       // Above the recovery point, recovery would mistake an offset gap for lost records.
-      await checkpoints.save(log.name, 'recoveryPoint')
+      await checkpoints.writeIfChanged(log.name, 'recoveryPoint')
       // Only records below the high watermark replace older ones. A follower must still know that
       // bound after a restart: if it truncates below it, it has to copy the whole log again.
-      await checkpoints.save(log.name, 'highWatermark')
+      await checkpoints.writeIfChanged(log.name, 'highWatermark')
     })
     // Give the log an entry in the cleaner checkpoint before it has a gap, so that recovery accepts
     // gaps.
-    await this.setCleanEnd(log.compaction.cleanEnd ?? 0)
+    await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
     // A replay of the journal would write old batches into the new files.
-    if (journal !== null) await this.#locked('end', () => journal.release(log))
+    if (journal !== null) await this.#withLock('end', () => journal.release(log))
   }
 
   async #swap(
-    old: readonly Segment[],
-    fresh: readonly Segment[],
+    oldSegments: readonly Segment[],
+    newSegments: readonly Segment[],
     offsetEnd: number,
   ): Promise<void> {
     const log = this.#log
     const { compaction, env } = log
-    const names = this.#outputs.splice(0).flatMap((output) => output.names)
+    const names = this.#outputs.splice(0).flatMap((output) => output.fileNames)
     const files = new SwapFiles(env, log.path)
     const { promise: done, resolve } = Promise.withResolvers<void>()
     try {
       await files.commit(names)
-      compaction.swaps += 1
-      compaction.swap = { offsetEnd, done }
-      for (const segment of old) segment.retire()
-      await env.writer.written()
+      compaction.swapCount += 1
+      compaction.runningSwap = { offsetEnd, done }
+      for (const segment of oldSegments) segment.retire()
+      await env.writer.whenWritten()
       await files.complete(
         names,
-        old.map(({ baseOffset }) => baseOffset),
+        oldSegments.map(({ baseOffset }) => baseOffset),
       )
-      const appendedMs = old.reduce((last, one) => Math.max(last, one.appendedMs), -Infinity)
-      for (const segment of fresh) segment.appendedMs = appendedMs
+      const appendedMs = oldSegments.reduce(
+        (last, segment) => Math.max(last, segment.appendedMs),
+        -Infinity,
+      )
+      for (const segment of newSegments) segment.appendedMs = appendedMs
       const others = log.segments.filter(({ retired }) => !retired)
-      log.segments = [...others, ...fresh].sort((a, b) => a.baseOffset - b.baseOffset)
+      log.segments = [...others, ...newSegments].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {
       // The files no longer match the log in memory. The next startup finishes or undoes the swap.
-      if (error instanceof DiskError) throw env.health.fail(error)
+      if (error instanceof DiskError) throw env.health.takeOffline(error)
       if (error instanceof LogError) throw error
       // The cleaner survives any other error, but this log must not be used any more.
       const message = `Cannot swap segments of ${log.name}: ${String(error)}`
       throw new AssertionError(message, { cause: error })
     } finally {
-      compaction.swap = null
+      compaction.runningSwap = null
       resolve()
     }
   }
@@ -176,15 +179,15 @@ export class Rewrite {
       // The path of a closed log may belong to another one by now.
       if (log.phase === 'closed' || health.failure !== null) return
       for (const { name } of disk.list(log.path)) {
-        const isOurs = name.endsWith(CLEANED_SUFFIX) && /^\d{20}\./.test(name)
-        if (isOurs) await disk.removeAsync(`${log.path}/${name}`)
+        const isCleanedSegmentFile = name.endsWith(CLEANED_SUFFIX) && /^\d{20}\./.test(name)
+        if (isCleanedSegmentFile) await disk.removeAsync(`${log.path}/${name}`)
       }
     })
   }
 
-  #locked(mode: LockMode, work: () => Promise<void>): Promise<void> {
+  #withLock(mode: LockMode, work: () => Promise<void>): Promise<void> {
     return this.#log.lock.run(mode, () => {
-      this.check()
+      this.checkUnchanged()
       return work()
     })
   }

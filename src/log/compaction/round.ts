@@ -7,33 +7,33 @@
  */
 import { BatchFilter, isControl, isTransactional } from '../../records/index.ts'
 import { DamagedLog, LogError } from '../errors.ts'
-import { offsetEndOfSegment, sizeOf } from '../log-state.ts'
+import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
 import { OffsetMap } from './offset-map.ts'
-import type { Key } from './offset-map.ts'
-import { cleanableEndOf, groupSegments } from './plan.ts'
+import type { KeyRef } from './offset-map.ts'
+import { firstUncleanableOffsetOf, groupSegments } from './plan.ts'
 import type { CompactionContext } from './plan.ts'
 import { SegmentReader } from './reader.ts'
-import type { Chunk, IoLimits } from './reader.ts'
-import { Rewrite } from './rewrite.ts'
+import type { BatchChunk, IoLimits } from './reader.ts'
+import { SegmentRewrite } from './rewrite.ts'
 import { RecordFilter } from './record-filter.ts'
 import { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
 /** The map gets the keys of about this many bytes of records at a time. */
-const KEY_RUN_BYTES = 8 * 1024
+const KEY_GROUP_BYTES = 8 * 1024
 
 export interface RoundOptions extends CompactionContext, IoLimits {
   /** From the plan. */
   readonly offsetEnd: number
-  readonly mapBytes: number
-  readonly mapLoadFactor: number
+  readonly dedupeBufferBytes: number
+  readonly dedupeBufferLoadFactor: number
 }
 
 export interface RoundResult {
   /** The log is now compacted below this offset. */
-  readonly cleanEnd: number
+  readonly firstDirtyOffset: number
   /** The size of the compacted segments before and after the round. */
   readonly bytesBefore: number
   readonly bytesAfter: number
@@ -46,32 +46,34 @@ export interface RoundResult {
  * The segments that were swapped until then stay compacted.
  */
 export function compact(log: LogState, options: RoundOptions): Promise<RoundResult> {
-  return log.env.health.guard(() => {
-    const segments = segmentsBelow(log, Math.min(options.offsetEnd, cleanableEndOf(log)))
+  return log.env.health.withErrorHandling(() => {
+    const segments = segmentsBelow(log, Math.min(options.offsetEnd, firstUncleanableOffsetOf(log)))
     const [damage] = segments.flatMap((segment) => segment.damage)
     if (damage !== undefined) throw new DamagedLog(damage.offset, damage.position, damage.problem)
-    return Rewrite.run(log, options, (rewrite) => new Round(log, rewrite, segments, options).run())
+    return SegmentRewrite.run(log, options, (rewrite) =>
+      new CompactionRound(log, rewrite, segments, options).run(),
+    )
   })
 }
 
-class Round {
+class CompactionRound {
   readonly #log: LogState
-  readonly #rewrite: Rewrite
+  readonly #rewrite: SegmentRewrite
   readonly #segments: readonly Segment[]
   readonly #offsetEnd: number
   readonly #options: RoundOptions
   readonly #reader: SegmentReader
-  readonly #aborted = new AbortedTransactions()
-  #knowsAborted = false
+  readonly #abortedTransactions = new AbortedTransactions()
+  #hasCollectedAborted = false
 
   constructor(
     log: LogState,
-    rewrite: Rewrite,
+    rewrite: SegmentRewrite,
     segments: readonly Segment[],
     options: RoundOptions,
   ) {
     const last = segments.at(-1)
-    rewrite.check(segments)
+    rewrite.checkUnchanged(segments)
     this.#log = log
     this.#rewrite = rewrite
     this.#segments = segments
@@ -83,48 +85,60 @@ class Round {
   async run(): Promise<RoundResult> {
     const log = this.#log
     const { compaction, env } = log
-    const dirtyStart = compaction.cleanEnd ?? 0
-    const map = new OffsetMap({
-      sizeBytes: this.#options.mapBytes,
-      loadFactor: this.#options.mapLoadFactor,
-      keysMax: this.#offsetEnd - dirtyStart,
-      offsetMin: dirtyStart,
+    const firstDirtyOffset = compaction.firstDirtyOffset ?? 0
+    const offsetMap = new OffsetMap({
+      sizeBytes: this.#options.dedupeBufferBytes,
+      loadFactor: this.#options.dedupeBufferLoadFactor,
+      keysMax: this.#offsetEnd - firstDirtyOffset,
+      offsetMin: firstDirtyOffset,
       seed: Math.floor(env.entropy.random() * 2 ** 30),
     })
-    const mapEnd = await this.#fill(map, dirtyStart)
+    const offsetMapEnd = await this.#buildOffsetMap(offsetMap, firstDirtyOffset)
 
-    const kept = this.#rewrite.transactions
-    const context = { ...this.#options, map, mapEnd, aborted: this.#aborted, kept }
+    const retainedTransactions = this.#rewrite.transactions
+    const context = {
+      ...this.#options,
+      offsetMap,
+      offsetMapEnd,
+      abortedTransactions: this.#abortedTransactions,
+      retainedTransactions,
+    }
     const filter = new RecordFilter(log, this.#reader, context)
-    const segments = this.#segments.filter(({ baseOffset }) => baseOffset < mapEnd)
+    const segments = this.#segments.filter(({ baseOffset }) => baseOffset < offsetMapEnd)
     let bytesAfter = 0
-    for (const group of groupSegments(log, segments)) bytesAfter += await this.#copy(group, filter)
+    for (const group of groupSegments(log, segments))
+      bytesAfter += await this.#cleanSegments(group, filter)
 
-    await this.#rewrite.setCleanEnd(mapEnd)
+    await this.#rewrite.saveFirstDirtyOffset(offsetMapEnd)
     compaction.cleanedAtMs = env.clock.wallMs()
-    compaction.removalDueMs = filter.horizonMaxMs ?? Infinity
-    const bytesBefore = sizeOf({ segments })
-    return { cleanEnd: mapEnd, bytesBefore, bytesAfter, mapUtilization: map.utilization }
+    compaction.latestDeleteHorizonMs = filter.latestDeleteHorizonMs ?? Infinity
+    const bytesBefore = sizeOfSegments({ segments })
+    return {
+      firstDirtyOffset: offsetMapEnd,
+      bytesBefore,
+      bytesAfter,
+      mapUtilization: offsetMap.utilization,
+    }
   }
 
   /**
    * Adds the keys of the dirty records to the map until it is full. Returns the offset where it
    * stopped.
    */
-  async #fill(map: OffsetMap, dirtyStart: number): Promise<number> {
+  async #buildOffsetMap(offsetMap: OffsetMap, firstDirtyOffset: number): Promise<number> {
     const reader = this.#reader
-    const dirty = this.#segments.slice(segmentsBelow(this.#log, dirtyStart).length)
+    const dirty = this.#segments.slice(segmentsBelow(this.#log, firstDirtyOffset).length)
     for await (const { buffer, headers } of this.#chunks(dirty)) {
       for (const header of headers) {
-        if (isControl(header) || this.#aborted.includes(header)) continue
+        if (isControl(header) || this.#abortedTransactions.includes(header)) continue
         const records = new BatchFilter(buffer, header)
         while (records.hasNext) {
           const start = records.record.end
-          const refused = map.putAll(records.bytes, nextKeys(records, dirtyStart))
-          if (reader.mustPause(records.record.end - start)) await reader.pause()
-          if (refused === undefined) continue
-          if (!map.isEmpty) return refused.offset
-          const message = `The key at offset ${refused.offset} has ${refused.length} bytes, too many for log.cleaner.dedupe.buffer.size`
+          const overflowKey = offsetMap.putAll(records.bytes, nextKeys(records, firstDirtyOffset))
+          if (reader.shouldYield(records.record.end - start)) await reader.yieldToEventLoop()
+          if (overflowKey === undefined) continue
+          if (!offsetMap.isEmpty) return overflowKey.offset
+          const message = `The key at offset ${overflowKey.offset} has ${overflowKey.length} bytes, too many for log.cleaner.dedupe.buffer.size`
           throw new LogError('TOO_LARGE', message)
         }
       }
@@ -133,18 +147,18 @@ class Round {
   }
 
   /** Replaces the group by one segment with its surviving records. Returns that segment's size. */
-  async #copy(group: readonly Segment[], filter: RecordFilter): Promise<number> {
+  async #cleanSegments(group: readonly Segment[], filter: RecordFilter): Promise<number> {
     const output = await this.#rewrite.addSegment((group[0] as Segment).baseOffset)
-    let leftBytes = sizeOf({ segments: group })
+    let remainingBytes = sizeOfSegments({ segments: group })
     let isChanged = group.length > 1
     for await (const { buffer, headers } of this.#chunks(group)) {
       for (const header of headers) {
-        leftBytes -= header.sizeBytes
-        const left = await filter.of(buffer, header, leftBytes === 0)
-        if (left === 'same') output.add(buffer, header)
-        else if (left !== null) output.add(left)
-        isChanged ||= left !== 'same'
-        if (this.#reader.mustPause(0)) await this.#reader.pause()
+        remainingBytes -= header.sizeBytes
+        const filtered = await filter.filterBatch(buffer, header, remainingBytes === 0)
+        if (filtered === 'unchanged') output.add(buffer, header)
+        else if (filtered !== null) output.add(filtered)
+        isChanged ||= filtered !== 'unchanged'
+        if (this.#reader.shouldYield(0)) await this.#reader.yieldToEventLoop()
       }
       await output.write()
     }
@@ -154,10 +168,11 @@ class Round {
   }
 
   /** Reads segments. Before the first transactional batch, finds the aborted transactions. */
-  async *#chunks(segments: readonly Segment[]): AsyncGenerator<Chunk> {
+  async *#chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for await (const chunk of this.#reader.chunks(segments)) {
-      this.#rewrite.check(segments)
-      if (!this.#knowsAborted && chunk.headers.some(isTransactional)) await this.#findAborted()
+      this.#rewrite.checkUnchanged(segments)
+      if (!this.#hasCollectedAborted && chunk.headers.some(isTransactional))
+        await this.#collectAbortedTransactions()
       yield chunk
     }
   }
@@ -166,16 +181,16 @@ class Round {
    * Reads the markers themselves. The transaction index would be quicker, but it has no checksum,
    * and one missing entry would let aborted records replace committed ones for good.
    */
-  async #findAborted(): Promise<void> {
+  async #collectAbortedTransactions(): Promise<void> {
     const open = new OpenTransactions()
     const offsetEnd = this.#offsetEnd
-    this.#knowsAborted = true
+    this.#hasCollectedAborted = true
     for await (const { buffer, headers } of this.#reader.chunks(this.#log.segments)) {
       for (const header of headers) {
         if (header.baseOffset >= offsetEnd && open.firstOffset >= offsetEnd) return
         const txn = open.apply(buffer, header)
-        if (txn !== null) this.#aborted.add(txn)
-        if (this.#reader.mustPause(0)) await this.#reader.pause()
+        if (txn !== null) this.#abortedTransactions.add(txn)
+        if (this.#reader.shouldYield(0)) await this.#reader.yieldToEventLoop()
       }
     }
     if (open.firstOffset >= offsetEnd) return
@@ -184,10 +199,10 @@ class Round {
 }
 
 /** Steps through the next few records, and returns the keys of those from `offsetMin` on. */
-function nextKeys(records: BatchFilter, offsetMin: number): Key[] {
+function nextKeys(records: BatchFilter, offsetMin: number): KeyRef[] {
   const { record } = records
-  const end = record.end + KEY_RUN_BYTES
-  const keys: Key[] = []
+  const end = record.end + KEY_GROUP_BYTES
+  const keys: KeyRef[] = []
   while (record.end < end && records.next()) {
     const { offset } = records
     const { keyStart: start, keyLength: length } = record

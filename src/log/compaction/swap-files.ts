@@ -41,10 +41,10 @@ export class SwapFiles {
   /** @param names the final names of the durable `.cleaned` files, the lowest segment's first */
   async commit(names: readonly string[]): Promise<void> {
     for (const [index, name] of [...names.entries()].toReversed()) {
-      if (index === 0) await this.sync()
+      if (index === 0) await this.syncDirectory()
       await this.#rename(name + CLEANED_SUFFIX, name + SWAP_SUFFIX)
     }
-    await this.sync()
+    await this.syncDirectory()
   }
 
   /**
@@ -59,23 +59,23 @@ export class SwapFiles {
         SEGMENT_SUFFIXES.map((suffix) => offsetFileName(offset, suffix)),
       ),
     )
-    for (const name of names.filter((one) => one.endsWith(LOG_SUFFIX)).sort()) {
+    for (const name of names.filter((fileName) => fileName.endsWith(LOG_SUFFIX)).sort()) {
       await this.#rename(name + SWAP_SUFFIX, name)
-      await this.sync()
+      await this.syncDirectory()
     }
-    for (const name of names.filter((one) => !one.endsWith(LOG_SUFFIX))) {
+    for (const name of names.filter((fileName) => !fileName.endsWith(LOG_SUFFIX))) {
       await this.#rename(name + SWAP_SUFFIX, name)
     }
-    await this.sync()
+    await this.syncDirectory()
   }
 
   /** Durably removes those of the files that exist. */
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) await this.#env.disk.removeAsync(`${this.#path}/${name}`)
-    await this.sync()
+    await this.syncDirectory()
   }
 
-  sync(): Promise<void> {
+  syncDirectory(): Promise<void> {
     return this.#retry('TOO_MANY_FILES', () => this.#env.disk.syncDirectory(this.#path))
   }
 

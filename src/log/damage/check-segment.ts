@@ -7,14 +7,14 @@ import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { affectsTransactions } from '../producers/producers.ts'
-import { noteRewrite } from '../sealed-segments.ts'
+import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { restartAtTruncation, runPaced } from '../disk/steps.ts'
-import type { Steps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsThrottled } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { scanForDamage } from './damage-scan.ts'
-import { TxnCheck } from './txn-check.ts'
+import { TxnIndexCheck } from './txn-check.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
 
 /**
@@ -24,33 +24,33 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
  * @returns false if the segment was truncated, repaired or removed meanwhile, so that the result
  *   was discarded
  */
-export function* checkAndReindex(log: LogState, segment: Segment): Steps<boolean> {
+export function* checkAndReindex(log: LogState, segment: Segment): ReadSteps<boolean> {
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
-  const isSame = yield* updateDamage(log, segment, (header, position) => {
+  const isScanValid = yield* scanAndRecordDamage(log, segment, (header, position) => {
     builder.addBatch(header, position)
   })
   // Reindex even without damage: in that case a wrong index caused the problem.
-  if (isSame) yield* reindex(log, segment, builder, end)
-  return isSame
+  if (isScanValid) yield* reindex(log, segment, builder, end)
+  return isScanValid
 }
 
 /** Scrubs all segments as fast as `mayRead` allows. Returns what was wrong with their indexes. */
 export async function scrubLog(
   log: LogState,
-  mayRead: (sizeBytes: number) => Promise<void>,
+  throttle: (sizeBytes: number) => Promise<void>,
 ): Promise<string[]> {
   const problems: string[] = []
   for (const segment of log.segments) {
     const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
     if (segment.retired || isUnused) continue
     try {
-      const steps = restartAtTruncation(log, () => scrubSegment(log, segment))
-      const found = await runPaced(steps, mayRead)
+      const steps = restartOnTruncation(log, () => scrubSegment(log, segment))
+      const found = await runReadsThrottled(steps, throttle)
       if (found.length > 0) scheduleFullFlush(log)
       for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
-      if (!segment.retired) throw log.env.health.failed(error)
+      if (!segment.retired) throw log.env.health.handleError(error)
     }
   }
   return problems
@@ -62,44 +62,44 @@ export async function scrubLog(
  *
  * @returns what was wrong with the indexes
  */
-function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
+function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   if (segment === activeSegment(log)) {
-    yield* updateDamage(log, segment, () => {})
+    yield* scanAndRecordDamage(log, segment, () => {})
     return []
   }
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
   const offsets = yield* segment.indexes.offsets.entries(false)
-  const check = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
-  const txns = TxnCheck.of(
+  const indexCheck = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
+  const txnCheck = TxnIndexCheck.of(
     producersAt(log, segment.baseOffset),
-    segment.baseOffset < (log.compaction.cleanEnd ?? 0),
+    segment.baseOffset < (log.compaction.firstDirtyOffset ?? 0),
   )
-  const isSame = yield* updateDamage(log, segment, (header, position, buffer) => {
+  const isScanValid = yield* scanAndRecordDamage(log, segment, (header, position, buffer) => {
     builder.addBatch(header, position)
-    check.addBatch(header, position)
-    txns?.addBatch(header, buffer)
+    indexCheck.addBatch(header, position)
+    txnCheck?.addBatch(header, buffer)
   })
-  if (!isSame) return []
+  if (!isScanValid) return []
   const isUnchanged = watchChanges(log)
   if (segment.damage.length > 0) {
     yield* reindex(log, segment, builder, end)
     return []
   }
-  const { offsetIndex, timeIndex } = check.problems(true)
+  const { offsetIndex, timeIndex } = indexCheck.problems(true)
   const problems: string[] = []
   if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
   // An index that is only suspect is rebuilt without a report.
-  if (problems.length > 0 || check.mayBeFlipped) yield* reindex(log, segment, builder, end)
+  if (problems.length > 0 || indexCheck.mayHaveBitFlip) yield* reindex(log, segment, builder, end)
   const entries = yield* segment.indexes.txns.entries(false)
-  const txnIndex = txns?.problem(entries) ?? null
-  if (txnIndex === null || txns === null) return problems
+  const txnIndexProblem = txnCheck?.findMismatch(entries) ?? null
+  if (txnIndexProblem === null || txnCheck === null) return problems
   // Leave the index alone if the log was closed or the segment removed during the read.
   if (!isUnchanged([segment])) return problems
-  noteRewrite(log)
-  segment.indexes.txns.replace(entries, txns.corrected(entries))
-  return [...problems, `transaction index: ${txnIndex}`]
+  invalidateSealedSegmentCache(log)
+  segment.indexes.txns.replace(entries, txnCheck.expectedEntries(entries))
+  return [...problems, `transaction index: ${txnIndexProblem}`]
 }
 
 /** The open transactions at the start of the segment; null if there is no snapshot for it. */
@@ -111,7 +111,11 @@ function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[
  * Scans the segment and records its damage. Returns false if the segment was truncated, repaired or
  * removed meanwhile.
  */
-export function* updateDamage(log: LogState, segment: Segment, visit: VisitAll): Steps<boolean> {
+export function* scanAndRecordDamage(
+  log: LogState,
+  segment: Segment,
+  visit: VisitAll,
+): ReadSteps<boolean> {
   const isUnchanged = watchChanges(log)
   const { repairWrites } = segment
   const range = {
@@ -137,7 +141,7 @@ function* reindex(
   segment: Segment,
   builder: IndexBuilder,
   from: number,
-): Steps<void> {
+): ReadSteps<void> {
   const { baseOffset, log: file } = segment
   const isUnchanged = watchChanges(log)
   const addBatch = (header: BatchHeader, position: number): boolean => {
@@ -151,7 +155,7 @@ function* reindex(
     if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position
   }
-  noteRewrite(log)
+  invalidateSealedSegmentCache(log)
   segment.indexes.replace(builder.contents())
   segment.indexes.offsetsTrusted = true
 }

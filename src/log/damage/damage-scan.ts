@@ -14,7 +14,7 @@ import type { Damage } from '../results.ts'
 import type { FileWindow } from '../disk/file-window.ts'
 import { findNextBatch, scanBatches, windowOn } from '../segments/scan.ts'
 import type { ScanRange, Visit, VisitAll } from '../segments/scan.ts'
-import type { ReadableFile, Steps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 
 const VERIFY = { verify: true, hot: false } as const
 
@@ -35,34 +35,34 @@ export interface DamageScanRange {
 }
 
 /** Checks the whole range and visits each valid batch. Returns the damaged parts in file order. */
-export function* scanForDamage(range: DamageScanRange, visit: VisitAll): Steps<Damage[]> {
-  const whole = { ...range, from: 0, nextOffset: range.offsetEnd }
-  const window = windowOn(whole, VERIFY)
+export function* scanForDamage(range: DamageScanRange, visit: VisitAll): ReadSteps<Damage[]> {
+  const wholeRange = { ...range, from: 0, nextOffset: range.offsetEnd }
+  const window = windowOn(wholeRange, VERIFY)
   const damage: Damage[] = []
   /** The offset after the last valid batch. */
   let offset = range.baseOffset
   /** Damage that has begun. The next valid batch ends it. */
-  let open: Pick<Damage, 'position' | 'problem'> | null = null
+  let unclosedDamage: Pick<Damage, 'position' | 'problem'> | null = null
 
   const endDamage = (positionEnd: number, offsetEnd: number): void => {
-    if (open !== null) damage.push({ ...open, positionEnd, offset, offsetEnd })
-    open = null
+    if (unclosedDamage !== null) damage.push({ ...unclosedDamage, positionEnd, offset, offsetEnd })
+    unclosedDamage = null
   }
-  const accept: Visit = (header, position, buffer) => {
+  const onValidBatch: Visit = (header, position, buffer) => {
     endDamage(position, header.baseOffset)
     offset = offsetEndOf(header)
     visit(header, position, buffer)
     return true
   }
 
-  for (let rest: ScanRange = whole; ;) {
-    const { position, problem } = yield* scanBatches(rest, VERIFY, accept, window)
+  for (let remaining: ScanRange = wholeRange; ;) {
+    const { position, problem } = yield* scanBatches(remaining, VERIFY, onValidBatch, window)
     if (problem === null) break
-    open ??= { position, problem }
-    rest = yield* skipBadBatch({ ...whole, from: position, offsetMin: offset }, window)
+    unclosedDamage ??= { position, problem }
+    remaining = yield* skipBadBatch({ ...wholeRange, from: position, offsetMin: offset }, window)
   }
   if (offset < range.offsetEnd && !range.mayHaveGaps) {
-    open ??= { position: range.end, problem: 'records are missing at the end' }
+    unclosedDamage ??= { position: range.end, problem: 'records are missing at the end' }
   }
   endDamage(range.end, Math.max(range.offsetEnd, offset))
   return damage
@@ -72,7 +72,7 @@ export function* scanForDamage(range: DamageScanRange, visit: VisitAll): Steps<D
 function* skipBadBatch(
   range: ScanRange & { readonly offsetMin: number },
   window: FileWindow,
-): Steps<ScanRange> {
+): ReadSteps<ScanRange> {
   const { from, end, offsetMin } = range
   if (!window.has(from, BATCH_HEADER_SIZE) || end - from < BATCH_HEADER_SIZE) {
     return { ...range, from: end }

@@ -209,10 +209,10 @@ test('the scrub is throttled, starts automatically, and stops with the node', as
   const opened = await openManager(path, options)
   manager = opened.manager
   await clock.advance(1000)
-  expect(manager.scrub).toMatchObject({ passes: 0 })
-  for (let i = 0; i < 60 && manager.scrub.passes === 0; i++) await clock.advance(500)
-  expect(manager.scrub.passes).toBeGreaterThan(0)
-  expect(manager.scrub.bytes).toBeGreaterThan(2500)
+  expect(manager.scrubStatus).toMatchObject({ passes: 0 })
+  for (let i = 0; i < 60 && manager.scrubStatus.passes === 0; i++) await clock.advance(500)
+  expect(manager.scrubStatus.passes).toBeGreaterThan(0)
+  expect(manager.scrubStatus.bytes).toBeGreaterThan(2500)
   expect(opened.telemetry.lines.some(({ event }) => event === 'log.damaged')).toBe(true)
 })
 

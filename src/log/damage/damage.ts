@@ -33,7 +33,7 @@ export function replaceDamage(log: LogState, segment: Segment, found: readonly D
       !before.some((known) => known.position <= position && positionEnd <= known.positionEnd),
   )
   for (const damage of newDamage) reportDamage(log, segment, damage)
-  if (newDamage.length > 0) log.env.damaged(log.name)
+  if (newDamage.length > 0) log.env.notifyDamage(log.name)
 }
 
 export function reportDamage(log: LogState, segment: Segment, damage: Damage): void {

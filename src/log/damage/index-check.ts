@@ -17,9 +17,9 @@ export class IndexCheck {
   #offsetsMatched = 0
   #timesMatched = 0
   /** The entry whose position has been reached, but whose offset has not. */
-  #awaited: OffsetPosition | null = null
+  #pendingEntry: OffsetPosition | null = null
   #indexedPosition = 0
-  #mayBeFlipped = false
+  #mayHaveBitFlip = false
   #largestMs = -1
   #problems: IndexProblems = { offsetIndex: null, timeIndex: null }
 
@@ -31,8 +31,8 @@ export class IndexCheck {
   /** Compares the next valid batch with the indexes. */
   addBatch(header: BatchHeader, position: number): void {
     const lastOffset = lastOffsetOf(header)
-    this.#noteOffset(lastOffset, position)
-    this.#noteTime(header.maxTimestamp, lastOffset)
+    this.#checkOffsetIndex(lastOffset, position)
+    this.#checkTimeIndex(header.maxTimestamp, lastOffset)
   }
 
   /**
@@ -41,8 +41,8 @@ export class IndexCheck {
    * @param isSealed the segment takes no more appends, so the time index must have its final entry
    */
   problems(isSealed: boolean): IndexProblems {
-    const left = this.#awaited ?? this.#offsets[this.#offsetsMatched]
-    if (left !== undefined) this.#addProblem('offsetIndex', describeMismatch(left))
+    const unmatched = this.#pendingEntry ?? this.#offsets[this.#offsetsMatched]
+    if (unmatched !== undefined) this.#addProblem('offsetIndex', describeMismatch(unmatched))
     const time = this.#times[this.#timesMatched]
     if (time !== undefined) {
       const { timestampMs, offset } = time
@@ -67,30 +67,31 @@ export class IndexCheck {
    * correct if both were appended together, but a flipped bit looks the same. Reads work in both
    * cases.
    */
-  get mayBeFlipped(): boolean {
-    return this.#mayBeFlipped
+  get mayHaveBitFlip(): boolean {
+    return this.#mayHaveBitFlip
   }
 
   /**
    * An entry holds the first position and the last offset of one append, which may span several
    * batches. A leader appends one batch at a time.
    */
-  #noteOffset(lastOffset: number, position: number): void {
+  #checkOffsetIndex(lastOffset: number, position: number): void {
     const next = this.#offsets[this.#offsetsMatched]
     if (next?.position === position) {
-      if (this.#awaited !== null) this.#addProblem('offsetIndex', describeMismatch(this.#awaited))
-      this.#awaited = next
+      if (this.#pendingEntry !== null)
+        this.#addProblem('offsetIndex', describeMismatch(this.#pendingEntry))
+      this.#pendingEntry = next
       this.#offsetsMatched += 1
       this.#indexedPosition = position
-      if (next.offset !== lastOffset) this.#mayBeFlipped = true
+      if (next.offset !== lastOffset) this.#mayHaveBitFlip = true
     }
-    if (this.#awaited?.offset === lastOffset) this.#awaited = null
+    if (this.#pendingEntry?.offset === lastOffset) this.#pendingEntry = null
     if (position - this.#indexedPosition > ENTRY_DISTANCE_BYTES_MAX) {
       this.#addProblem('offsetIndex', `no entry for ${position - this.#indexedPosition} bytes`)
     }
   }
 
-  #noteTime(timestampMs: number, lastOffset: number): void {
+  #checkTimeIndex(timestampMs: number, lastOffset: number): void {
     if (timestampMs <= this.#largestMs) return
     this.#largestMs = timestampMs
     const next = this.#times[this.#timesMatched]

@@ -16,8 +16,8 @@ import {
   readBatchHeader,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import type { Chunk } from '../compaction/reader.ts'
-import { Rewrite } from '../compaction/rewrite.ts'
+import type { BatchChunk } from '../compaction/reader.ts'
+import { SegmentRewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, watchChanges } from '../log-state.ts'
@@ -29,7 +29,7 @@ import { REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
 /** A range is compared in memory, so a larger one counts as different. */
-const SAME_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
+const IN_PLACE_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
 const FLUSH_POLLS = 30
 const FLUSH_POLL_MS = 100
 
@@ -38,41 +38,41 @@ const FLUSH_POLL_MS = 100
  * damaged bytes cannot be compared, so an equal size has to serve as proof that the records are the
  * same.
  */
-export async function fetchSameRange(
+export async function fetchRangeIfSameSize(
   log: LogState,
   damage: Damage,
   fetch: FetchBatches,
 ): Promise<Buffer | null> {
   const parts: Buffer[] = []
-  let roomBytes = damage.positionEnd - damage.position
-  if (roomBytes > SAME_BYTES_MAX || damage.offset < log.ends.logStart) return null
+  let remainingBytes = damage.positionEnd - damage.position
+  if (remainingBytes > IN_PLACE_BYTES_MAX || damage.offset < log.ends.logStart) return null
   for await (const { buffer, headers } of fetchRange(log, damage.offset, damage.offsetEnd, fetch)) {
-    roomBytes -= buffer.length
-    if (roomBytes < 0 || (headers[0]?.baseOffset ?? Infinity) < damage.offset) return null
+    remainingBytes -= buffer.length
+    if (remainingBytes < 0 || (headers[0]?.baseOffset ?? Infinity) < damage.offset) return null
     parts.push(buffer)
   }
-  return roomBytes === 0 ? Buffer.concat(parts) : null
+  return remainingBytes === 0 ? Buffer.concat(parts) : null
 }
 
 /** Atomically replaces all records by the other replica's. Returns how many bytes it copied. */
-export async function recopy(log: LogState, fetch: FetchBatches): Promise<number> {
+export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches): Promise<number> {
   const offsetEnd = await rollAndFlush(log)
-  const old = segmentsBelow(log, offsetEnd)
+  const oldSegments = segmentsBelow(log, offsetEnd)
   // The caller's `fetch` limits the rate.
-  return Rewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
+  return SegmentRewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
     const { config } = log
     const { logStart } = log.ends
-    let copiedEnd = (old[0] as Segment).baseOffset
+    let copiedEnd = (oldSegments[0] as Segment).baseOffset
     let output = await rewrite.addSegment(copiedEnd)
     let sizeBytes = 0
     const add = async (buffer: Buffer, header: BatchHeader): Promise<void> => {
-      if (!output.takes(header, config.segmentBytes))
+      if (!output.canAppend(header, config.segmentBytes))
         output = await rewrite.addSegment(header.baseOffset)
       output.add(buffer, header)
       copiedEnd = offsetEndOf(header)
     }
     for await (const { buffer, headers } of fetchRange(log, logStart, offsetEnd, fetch)) {
-      rewrite.check(old)
+      rewrite.checkUnchanged(oldSegments)
       for (const header of headers) await add(buffer, header)
       await output.write()
       sizeBytes += buffer.length
@@ -86,8 +86,8 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
     }
     // It is unknown how far the other replica has compacted. A clean end of 0 allows gaps, and
     // makes the cleaner start over.
-    await rewrite.setCleanEnd(0)
-    await rewrite.replace(old)
+    await rewrite.saveFirstDirtyOffset(0)
+    await rewrite.replace(oldSegments)
     return sizeBytes
   })
 }
@@ -100,7 +100,7 @@ async function rollAndFlush(log: LogState): Promise<number> {
   const { clock } = log.env
   const offsetEnd = await log.lock.run('flush', async () => {
     checkUsable(log)
-    if (log.backlog.isTruncationIncomplete)
+    if (log.flushState.isTruncationIncomplete)
       throw new LogError('CLOSED', `${log.name} is being truncated`)
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.ends.logEnd)
     return log.ends.logEnd
@@ -121,7 +121,7 @@ async function* fetchRange(
   offset: number,
   offsetEnd: number,
   fetch: FetchBatches,
-): AsyncGenerator<Chunk> {
+): AsyncGenerator<BatchChunk> {
   // The log may start inside its first batch.
   let offsetMin = (log.segments[0] as Segment).baseOffset
   while (offset < offsetEnd) {
@@ -130,10 +130,10 @@ async function* fetchRange(
     const walker = new BatchWalker({ offsetMin, mayHaveGaps: true, epochs: log.epochs })
     const headers: BatchHeader[] = []
     let sizeBytes = 0
-    let reached = offset
-    while (sizeBytes < bytes.length && reached < offsetEnd) {
-      reached = Math.max(reached, baseOffsetAt(bytes, sizeBytes))
-      if (reached >= offsetEnd) break
+    let nextOffset = offset
+    while (sizeBytes < bytes.length && nextOffset < offsetEnd) {
+      nextOffset = Math.max(nextOffset, baseOffsetAt(bytes, sizeBytes))
+      if (nextOffset >= offsetEnd) break
       const problem = walker.verify(bytes, sizeBytes)
       // Apache Kafka cuts off the last batch when the response is full.
       if (problem?.kind === 'partial' && sizeBytes > 0) break
@@ -142,10 +142,10 @@ async function* fetchRange(
       }
       headers.push(readBatchHeader(bytes, sizeBytes))
       sizeBytes = walker.sizeBytes
-      reached = walker.offsetEnd
+      nextOffset = walker.offsetEnd
     }
-    if (reached <= offset) throw new LogError('UNREADABLE', `no records at offset ${offset}`)
+    if (nextOffset <= offset) throw new LogError('UNREADABLE', `no records at offset ${offset}`)
     yield { buffer: bytes.subarray(0, sizeBytes), headers }
-    offset = offsetMin = reached
+    offset = offsetMin = nextOffset
   }
 }

@@ -8,12 +8,12 @@ import type { Damage, LogDamage } from '../results.ts'
 import { checkAndReindex } from './check-segment.ts'
 import { activeSegment, mayHaveGapsIn, watchChanges } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
-import { fetchSameRange, recopy } from './recopy.ts'
+import { fetchRangeIfSameSize, replaceLogFromReplica } from './recopy.ts'
 import { validateReplacement, REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
-import { noteRewrite } from '../sealed-segments.ts'
+import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/steps.ts'
 
 export type RepairOutcome =
   | {
@@ -30,27 +30,35 @@ export type RepairOutcome =
 /** Rejects with LogError. */
 export async function repairDamage(
   log: LogState,
-  asked: LogDamage,
+  requested: LogDamage,
   fetch: FetchBatches,
 ): Promise<RepairOutcome> {
-  const segment = log.segments.find((one) => one.log.path === asked.file)
+  const segment = log.segments.find((candidate) => candidate.log.path === requested.file)
   // Take the range as it is now: a truncation may have shortened it since the caller saw it.
-  const damage = segment?.damage.find(({ position }) => position === asked.position)
+  const damage = segment?.damage.find(({ position }) => position === requested.position)
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.ends.logStart) {
     return { kind: 'gone' }
   }
   const repair = new Repair(log, segment, damage)
   let problem: string | null = null
-  if (!mayHaveGapsIn(log)) problem = await repair.fill(fetch)
-  else if (!(await repair.fillIfSame(fetch))) {
-    const sizeBytes = await log.env.health.guard(() => recopy(log, fetch))
+  if (!mayHaveGapsIn(log)) problem = await repair.overwriteRange(fetch)
+  else if (!(await repair.overwriteRangeIfSameSize(fetch))) {
+    const sizeBytes = await log.env.health.withErrorHandling(() =>
+      replaceLogFromReplica(log, fetch),
+    )
     return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem }
   }
   await repair.syncAndRecheck()
-  if (!repair.isStillNeeded) return { kind: 'gone' }
-  const { left, sizeBytes } = repair
-  if (left === null) return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
-  return { kind: 'ended', offsetEnd: left.offset, sizeBytes, problem: problem ?? left.problem }
+  if (!repair.isStillValid) return { kind: 'gone' }
+  const { remainingDamage, sizeBytes } = repair
+  if (remainingDamage === null)
+    return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
+  return {
+    kind: 'ended',
+    offsetEnd: remainingDamage.offset,
+    sizeBytes,
+    problem: problem ?? remainingDamage.problem,
+  }
 }
 
 class Repair {
@@ -59,7 +67,7 @@ class Repair {
   readonly #damage: Damage
   readonly #isUnchanged: IsUnchanged
   /** The range is at the end of a sealed segment. Only there may the replacement differ in size. */
-  readonly #isEnd: boolean
+  readonly #isAtSegmentEnd: boolean
   #position: number
 
   constructor(log: LogState, segment: Segment, damage: Damage) {
@@ -67,12 +75,13 @@ class Repair {
     this.#segment = segment
     this.#damage = damage
     this.#isUnchanged = watchChanges(log)
-    this.#isEnd = damage.positionEnd === segment.sizeBytes && segment !== activeSegment(log)
+    this.#isAtSegmentEnd =
+      damage.positionEnd === segment.sizeBytes && segment !== activeSegment(log)
     this.#position = damage.position
   }
 
   /** False once the log was truncated or closed, or the segment was removed. */
-  get isStillNeeded(): boolean {
+  get isStillValid(): boolean {
     return this.#isUnchanged([this.#segment])
   }
 
@@ -82,39 +91,44 @@ class Repair {
   }
 
   /** The damage that remains in the range. */
-  get left(): Damage | null {
+  get remainingDamage(): Damage | null {
     const { offset, offsetEnd } = this.#damage
     const { damage } = this.#segment
-    return damage.find((one) => one.offset < offsetEnd && offset < one.offsetEnd) ?? null
+    return (
+      damage.find((candidate) => candidate.offset < offsetEnd && offset < candidate.offsetEnd) ??
+      null
+    )
   }
 
   /**
    * Fetches, verifies and writes the range, one fetch at a time. Returns why it stopped early, or
    * null.
    */
-  async fill(fetch: FetchBatches): Promise<string | null> {
+  async overwriteRange(fetch: FetchBatches): Promise<string | null> {
     const { positionEnd, offsetEnd } = this.#damage
     let { offset } = this.#damage
     while (offset < offsetEnd) {
-      const roomBytes = (this.#isEnd ? INT32_MAX : positionEnd) - this.#position
-      const bytes = await fetch(offset, Math.min(REPAIR_FETCH_BYTES, roomBytes))
+      const availableBytes = (this.#isAtSegmentEnd ? INT32_MAX : positionEnd) - this.#position
+      const bytes = await fetch(offset, Math.min(REPAIR_FETCH_BYTES, availableBytes))
       // There must be no `await` between this check and the write.
-      if (!this.isStillNeeded) return null
+      if (!this.isStillValid) return null
       if ('problem' in bytes) return bytes.problem
-      const gap = { offset, offsetEnd, roomBytes, isExact: !this.#isEnd }
-      const found = validateReplacement(bytes, gap, (at) => this.#log.epochs.epochAt(at))
-      if (found.kind === 'refused') return found.message
-      this.#write(bytes.subarray(0, found.sizeBytes))
-      offset = found.offsetEnd
+      const range = { offset, offsetEnd, availableBytes, mustFillExactly: !this.#isAtSegmentEnd }
+      const validated = validateReplacement(bytes, range, (recordOffset) =>
+        this.#log.epochs.epochAt(recordOffset),
+      )
+      if (validated.kind === 'refused') return validated.message
+      this.#write(bytes.subarray(0, validated.sizeBytes))
+      offset = validated.offsetEnd
     }
-    if (this.#isEnd) this.#cutRest()
+    if (this.#isAtSegmentEnd) this.#truncateTail()
     return null
   }
 
   /** For a compacted log. Returns false if the other replica has other records in the range. */
-  async fillIfSame(fetch: FetchBatches): Promise<boolean> {
-    const bytes = await fetchSameRange(this.#log, this.#damage, fetch)
-    if (!this.isStillNeeded) return true
+  async overwriteRangeIfSameSize(fetch: FetchBatches): Promise<boolean> {
+    const bytes = await fetchRangeIfSameSize(this.#log, this.#damage, fetch)
+    if (!this.isStillValid) return true
     if (bytes === null) return false
     this.#write(bytes)
     return true
@@ -122,35 +136,35 @@ class Repair {
 
   /** Syncs the written bytes and scans the segment for damage again. */
   async syncAndRecheck(): Promise<void> {
-    if (this.sizeBytes === 0 || !this.isStillNeeded) return
+    if (this.sizeBytes === 0 || !this.isStillValid) return
     const { health } = this.#log.env
-    await health.synced(this.#segment.sync())
+    await health.awaitOrFailDir(this.#segment.sync())
     // Invalidate running damage scans: they may have read the old bytes while the new ones were
     // queued.
     this.#segment.repairWrites += 1
-    await health.guard(() => runAsync(checkAndReindex(this.#log, this.#segment)))
+    await health.withErrorHandling(() => runReadsAsync(checkAndReindex(this.#log, this.#segment)))
   }
 
   #write(bytes: Buffer): void {
     const { env } = this.#log
-    env.health.check()
+    env.health.throwIfFailed()
     try {
-      noteRewrite(this.#log)
+      invalidateSealedSegmentCache(this.#log)
       this.#segment.overwriteDamage(bytes, this.#position)
     } catch (error) {
-      throw env.health.failed(error)
+      throw env.health.handleError(error)
     }
     this.#position += bytes.length
   }
 
-  #cutRest(): void {
+  #truncateTail(): void {
     if (this.#position >= this.#segment.sizeBytes) return
     try {
-      noteRewrite(this.#log)
+      invalidateSealedSegmentCache(this.#log)
       this.#segment.sizeBytes = this.#position
       this.#segment.cut()
     } catch (error) {
-      throw this.#log.env.health.failed(error)
+      throw this.#log.env.health.handleError(error)
     }
   }
 }

@@ -6,7 +6,7 @@ import { batch } from '../logs.fixture.ts'
 /** Three batches: offsets 10 and 11 of epoch 3, then 12 to 14, and 15 of epoch 4. */
 const BATCHES = [stamped(2, 10, 3), stamped(3, 12, 3), stamped(1, 15, 4)]
 const ALL = Buffer.concat(BATCHES)
-const GAP = { offset: 10, offsetEnd: 16, roomBytes: ALL.length, isExact: true }
+const GAP = { offset: 10, offsetEnd: 16, availableBytes: ALL.length, mustFillExactly: true }
 
 function stamped(records: number, baseOffset: number, leaderEpoch: number): Buffer {
   const { buffer } = batch({ records, mark: baseOffset })
@@ -52,13 +52,13 @@ test.each([
     Buffer.concat([stamped(2, 10, 3), stamped(1, 15, 4)]),
     GAP,
   ],
-  ['the right offsets in too many bytes', ALL, { ...GAP, roomBytes: ALL.length - 1 }],
-  ['the right offsets in too few bytes', ALL, { ...GAP, roomBytes: ALL.length + 1 }],
+  ['the right offsets in too many bytes', ALL, { ...GAP, availableBytes: ALL.length - 1 }],
+  ['the right offsets in too few bytes', ALL, { ...GAP, availableBytes: ALL.length + 1 }],
   ['too few offsets that leave no room', ALL, { ...GAP, offsetEnd: 17 }],
   [
     'another history of these offsets',
     stamped(6, 10, 2),
-    { ...GAP, roomBytes: stamped(6, 10, 2).length },
+    { ...GAP, availableBytes: stamped(6, 10, 2).length },
   ],
 ])('a repair refuses %s as a replacement', (_, bytes, gap) => {
   expect(validateReplacement(bytes, gap, epochAt)).toMatchObject({ kind: 'refused' })
@@ -66,13 +66,13 @@ test.each([
 
 test('a repair refuses batches at offsets whose leader epoch is unknown', () => {
   const unknown = stamped(6, 10, -1)
-  const gap = { ...GAP, roomBytes: unknown.length }
+  const gap = { ...GAP, availableBytes: unknown.length }
   expect(validateReplacement(unknown, gap, () => -1)).toMatchObject({ kind: 'refused' })
 })
 
 test('at the end of a file, a replacement may be smaller than the available space, but not larger', () => {
-  const roomy = { ...GAP, roomBytes: ALL.length + 100, isExact: false }
+  const roomy = { ...GAP, availableBytes: ALL.length + 100, mustFillExactly: false }
   expect(validateReplacement(ALL, roomy, epochAt)).toMatchObject({ kind: 'fits', offsetEnd: 16 })
-  const tight = { ...roomy, roomBytes: ALL.length - 1 }
+  const tight = { ...roomy, availableBytes: ALL.length - 1 }
   expect(validateReplacement(ALL, tight, epochAt)).toMatchObject({ kind: 'refused' })
 })

@@ -14,14 +14,14 @@ export interface FetchFailure {
   readonly problem: string
 }
 
-export interface Gap {
+export interface RangeToReplace {
   /** Offsets that the batches must fill, without a gap. */
   readonly offset: number
   readonly offsetEnd: number
   /** The space that the file has for them. */
-  readonly roomBytes: number
+  readonly availableBytes: number
   /** Valid batches follow the gap, so the replacement must fill the space exactly. */
-  readonly isExact: boolean
+  readonly mustFillExactly: boolean
 }
 
 export type ReplacementCheck =
@@ -43,33 +43,37 @@ export type ReplacementCheck =
  */
 export function validateReplacement(
   bytes: Buffer,
-  gap: Gap,
+  range: RangeToReplace,
   epochAt: (offset: number) => number,
 ): ReplacementCheck {
-  const walker = new BatchWalker({ offsetMin: gap.offset })
-  while (walker.sizeBytes < bytes.length && walker.offsetEnd < gap.offsetEnd) {
-    const { sizeBytes: at, offsetEnd: due } = walker
-    const problem = walker.verify(bytes, at)
+  const walker = new BatchWalker({ offsetMin: range.offset })
+  while (walker.sizeBytes < bytes.length && walker.offsetEnd < range.offsetEnd) {
+    const { sizeBytes: batchPosition, offsetEnd: expectedOffset } = walker
+    const problem = walker.verify(bytes, batchPosition)
     // Apache Kafka cuts off the last batch when the response is full.
-    if (problem?.kind === 'partial' && at > 0) break
+    if (problem?.kind === 'partial' && batchPosition > 0) break
     if (problem !== null) return refused(problem.message)
-    const { baseOffset, leaderEpoch } = readBatchHeader(bytes, at)
-    if (baseOffset !== due || walker.offsetEnd > gap.offsetEnd) {
+    const { baseOffset, leaderEpoch } = readBatchHeader(bytes, batchPosition)
+    if (baseOffset !== expectedOffset || walker.offsetEnd > range.offsetEnd) {
       const found = `${baseOffset} to ${walker.offsetEnd - 1}`
-      return refused(`a batch of the offsets ${found} where ${due} to ${gap.offsetEnd - 1} are due`)
+      return refused(
+        `a batch of the offsets ${found} where ${expectedOffset} to ${range.offsetEnd - 1} are due`,
+      )
     }
-    const epoch = epochAt(due)
+    const epoch = epochAt(expectedOffset)
     if (epoch < 0 || leaderEpoch !== epoch) {
-      return refused(`leader epoch ${leaderEpoch} at offset ${due} where ${epoch} is due`)
+      return refused(
+        `leader epoch ${leaderEpoch} at offset ${expectedOffset} where ${epoch} is due`,
+      )
     }
   }
   const { sizeBytes: position, offsetEnd: offset } = walker
   if (position === 0) return refused(`no records at offset ${offset}`)
-  const isFull = position === gap.roomBytes
-  const isMisfit = gap.isExact && (offset === gap.offsetEnd) !== isFull
-  if (position > gap.roomBytes || isMisfit) {
+  const isFull = position === range.availableBytes
+  const isSizeMismatch = range.mustFillExactly && (offset === range.offsetEnd) !== isFull
+  if (position > range.availableBytes || isSizeMismatch) {
     return refused(
-      `${position} bytes for the offsets ${gap.offset} to ${offset - 1} where there are ${gap.roomBytes} for all up to ${gap.offsetEnd - 1}`,
+      `${position} bytes for the offsets ${range.offset} to ${offset - 1} where there are ${range.availableBytes} for all up to ${range.offsetEnd - 1}`,
     )
   }
   return { kind: 'fits', sizeBytes: position, offsetEnd: offset }

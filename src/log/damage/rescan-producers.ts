@@ -8,8 +8,8 @@
  */
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { restartAtTruncation, runAsync } from '../disk/steps.ts'
-import type { Steps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
 import {
   offsetEndOfSegment,
@@ -23,53 +23,53 @@ import type { ProducerTime } from '../producers/stale-producers.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
-import { noteRewrite } from '../sealed-segments.ts'
+import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { Visit } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import { checkAndReindex, updateDamage } from './check-segment.ts'
+import { checkAndReindex, scanAndRecordDamage } from './check-segment.ts'
 
 /** A concurrent truncation, repair or removal of a segment forces another attempt. */
-const TRIES = 5
+const ATTEMPTS_MAX = 5
 
 /** True if the producer state lacks a range that is still in the log. */
-export function needsRescan(log: LogState): boolean {
-  return log.segments.some((segment) => missingIn(log, segment).length > 0)
+export function needsProducerRescan(log: LogState): boolean {
+  return log.segments.some((segment) => missingRangesIn(log, segment).length > 0)
 }
 
 /**
- * Call it after each repair, and when a log opens that {@link needsRescan}; one call at a time per
+ * Call it after each repair, and when a log opens that {@link needsProducerRescan}; one call at a time per
  * log. Also reports the ranges that are still damaged, which starts their repair. Never rejects.
  */
 export async function rescanProducers(log: LogState): Promise<void> {
-  for (let tries = 0; tries < TRIES && log.phase === 'open'; tries++) {
+  for (let attempts = 0; attempts < ATTEMPTS_MAX && log.phase === 'open'; attempts++) {
     try {
-      const first = await runAsync(firstRepaired(log))
+      const first = await runReadsAsync(findFirstRepairedSegment(log))
       if (first === null) return
-      await new Replay(log).from(first)
+      await new ProducerStateRebuild(log).runFrom(first)
     } catch (error) {
       // Try again only after CLOSED, which means that the log changed meanwhile. A failed log dir
       // logs its own error.
-      if (log.env.health.failed(error).code !== 'CLOSED') return
-      await log.compaction.swap?.done
+      if (log.env.health.handleError(error).code !== 'CLOSED') return
+      await log.compaction.runningSwap?.done
     }
   }
 }
 
 /** The first segment with readable batches that the producer state lacks. */
-function* firstRepaired(log: LogState): Steps<Segment | null> {
+function* findFirstRepairedSegment(log: LogState): ReadSteps<Segment | null> {
   for (const segment of log.segments) {
-    if (missingIn(log, segment).length === 0) continue
+    if (missingRangesIn(log, segment).length === 0) continue
     if (!segment.wasScanned) yield* checkAndReindex(log, segment)
     const isDamaged = ({ offset, offsetEnd }: OffsetRange): boolean =>
       segment.damage.some((damage) => damage.offset <= offset && offsetEnd <= damage.offsetEnd)
-    if (!missingIn(log, segment).every(isDamaged)) return segment
+    if (!missingRangesIn(log, segment).every(isDamaged)) return segment
   }
   return null
 }
 
-function missingIn(log: LogState, segment: Segment): OffsetRange[] {
+function missingRangesIn(log: LogState, segment: Segment): OffsetRange[] {
   if (segment.retired) return []
   return log.producers.missing.flatMap((range) => {
     const offset = Math.max(range.offset, segment.baseOffset)
@@ -79,14 +79,14 @@ function missingIn(log: LogState, segment: Segment): OffsetRange[] {
 }
 
 /** Builds a second producer state beside the live one, and swaps it in at the log end. */
-class Replay {
+class ProducerStateRebuild {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
   readonly #now: ProducerTime
   readonly #producers = new Producers()
   /** The offset of the snapshot that the replay began with. */
-  #start = 0
-  #isAdopted = false
+  #snapshotOffset = 0
+  #isInstalled = false
 
   constructor(log: LogState) {
     this.#log = log
@@ -95,40 +95,42 @@ class Replay {
   }
 
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
-  async from(first: Segment): Promise<void> {
+  async runFrom(first: Segment): Promise<void> {
     const log = this.#log
-    const load = (): Steps<number> => loadSnapshot(log, first.baseOffset, this.#producers)
-    this.#start = await runAsync(restartAtTruncation(log, load))
-    let segment = segmentAt(log, this.#start) ?? log.segments[0] ?? null
-    while (segment !== null && (await runAsync(this.#replay(segment)))) {
-      await this.#save(segment)
-      if (this.#isAdopted) return
+    const load = (): ReadSteps<number> => loadSnapshot(log, first.baseOffset, this.#producers)
+    this.#snapshotOffset = await runReadsAsync(restartOnTruncation(log, load))
+    let segment = segmentAt(log, this.#snapshotOffset) ?? log.segments[0] ?? null
+    while (segment !== null && (await runReadsAsync(this.#replaySegment(segment)))) {
+      await this.#persistSegmentState(segment)
+      if (this.#isInstalled) return
       segment = segmentAfter(log, segment)
     }
   }
 
   /** Syncs the segment's index, then replaces its snapshots. Until then a restart replays again. */
-  async #save(segment: Segment): Promise<void> {
+  async #persistSegmentState(segment: Segment): Promise<void> {
     const log = this.#log
-    const { env, directory, snapshots } = log
-    directory.changed()
-    await env.health.synced(segment.indexes.txns.file.sync())
-    await env.health.synced(directory.sync())
+    const { env, directorySync, snapshots } = log
+    directorySync.changed()
+    await env.health.awaitOrFailDir(segment.indexes.txns.file.sync())
+    await env.health.awaitOrFailDir(directorySync.sync())
     if (!this.#isUnchanged([segment])) throw new LogError('CLOSED', `${log.name} has changed`)
     const end = segmentAfter(log, segment)?.baseOffset ?? Infinity
-    snapshots.remove((offset) => Math.max(segment.baseOffset, this.#start) < offset && offset < end)
-    if (!this.#isAdopted) {
+    snapshots.remove(
+      (offset) => Math.max(segment.baseOffset, this.#snapshotOffset) < offset && offset < end,
+    )
+    if (!this.#isInstalled) {
       snapshots.remove((offset) => offset === end)
       snapshots.write(end, this.#producers)
     }
-    directory.changed()
+    directorySync.changed()
   }
 
   /**
    * Applies the segment's batches to the new state, and corrects its index. False if the log has
    * changed.
    */
-  *#replay(segment: Segment): Steps<boolean> {
+  *#replaySegment(segment: Segment): ReadSteps<boolean> {
     const log = this.#log
     const { txns } = segment.indexes
     const aborted: AbortedTxn[] = []
@@ -139,8 +141,8 @@ class Replay {
     }
     const stored = yield* txns.entries(false)
     let from = segment.sizeBytes
-    const isSame = yield* updateDamage(log, segment, apply)
-    if (!isSame) return false
+    const isScanValid = yield* scanAndRecordDamage(log, segment, apply)
+    if (!isScanValid) return false
     for (const damage of segment.damage) this.#producers.markMissing(damage)
     while (from < segment.sizeBytes) {
       const { log: file, baseOffset, sizeBytes: end } = segment
@@ -156,12 +158,12 @@ class Replay {
     const isComplete = this.#producers.missing.every(
       ({ offsetEnd }) => offsetEnd <= log.ends.logStart,
     )
-    if (isComplete && segment.baseOffset >= this.#start) {
-      noteRewrite(log)
+    if (isComplete && segment.baseOffset >= this.#snapshotOffset) {
+      invalidateSealedSegmentCache(log)
       txns.replace(stored, aborted)
     }
-    this.#isAdopted = segmentAfter(log, segment) === null
-    if (this.#isAdopted) log.producers.adopt(this.#producers, log.ends.highWatermark)
+    this.#isInstalled = segmentAfter(log, segment) === null
+    if (this.#isInstalled) log.producers.adopt(this.#producers, log.ends.highWatermark)
     return true
   }
 
@@ -169,7 +171,7 @@ class Replay {
   #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { producerId, baseOffset } = header
     const { highWatermark } = this.#log.ends
-    if (producerId < 0 || baseOffset < this.#start) return null
+    if (producerId < 0 || baseOffset < this.#snapshotOffset) return null
     // The replay must not forget a producer that the live state knows, whose entry it has to correct.
     const aborted =
       this.#log.producers.find(producerId) === undefined

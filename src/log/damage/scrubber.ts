@@ -5,7 +5,7 @@
 import { partitionName } from '../../base/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
-import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
+import { LogError, SILENTLY_SKIPPED_CODES } from '../errors.ts'
 import { Throttler } from '../tasks/throttler.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { scrub } from '../maintenance.ts'
@@ -40,7 +40,7 @@ export class Scrubber {
   readonly #throttler: Throttler
   #status: ScrubStatus = { bytes: 0, indexesRebuilt: 0, passes: 0, lastPassMs: null }
   #timer: Timer | null = null
-  #work: Promise<void> = Promise.resolve()
+  #runningPass: Promise<void> = Promise.resolve()
   #stopped = false
 
   constructor(
@@ -59,7 +59,7 @@ export class Scrubber {
 
   start(): void {
     const { intervalMs } = this.#options
-    if (intervalMs > 0) this.#after(Math.min(FIRST_PASS_MS, intervalMs))
+    if (intervalMs > 0) this.#schedulePass(Math.min(FIRST_PASS_MS, intervalMs))
   }
 
   /** Resolves when the running pass has stopped. */
@@ -67,17 +67,17 @@ export class Scrubber {
     this.#stopped = true
     this.#timer?.cancel()
     this.#throttler.stop()
-    await this.#work
+    await this.#runningPass
   }
 
-  #after(delayMs: number): void {
+  #schedulePass(delayMs: number): void {
     if (this.#stopped) return
     this.#timer = this.#clock.after(delayMs, () => {
-      this.#work = this.#pass()
+      this.#runningPass = this.#runPass()
     })
   }
 
-  async #pass(): Promise<void> {
+  async #runPass(): Promise<void> {
     const beganMs = this.#clock.monotonicMs()
     // An empty log needs no read, so a run of them would never yield to the event loop.
     const budget = new Budget(this.#clock, 'background')
@@ -89,13 +89,13 @@ export class Scrubber {
     const { passes } = this.#status
     this.#status = { ...this.#status, passes: passes + 1, lastPassMs: this.#clock.wallMs() }
     const tookMs = this.#clock.monotonicMs() - beganMs
-    this.#after(Math.max(0, this.#options.intervalMs - tookMs))
+    this.#schedulePass(Math.max(0, this.#options.intervalMs - tookMs))
   }
 
   async #scrub(stored: StoredLog): Promise<void> {
     try {
       const log = await stored.open()
-      const problems = await scrub(log, (sizeBytes) => this.#mayRead(sizeBytes))
+      const problems = await scrub(log, (sizeBytes) => this.#throttleRead(sizeBytes))
       for (const problem of problems) {
         this.#telemetry.log('warn', 'log.rebuilt', `${partitionName(log)}: ${problem}`)
       }
@@ -104,13 +104,13 @@ export class Scrubber {
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       // A deleted log needs no scrub; a failed log dir has been reported already.
-      if (SKIPPED_SILENTLY.has(error.code)) return
+      if (SILENTLY_SKIPPED_CODES.has(error.code)) return
       this.#telemetry.log('warn', 'log.scrub.failed', error.message, { code: error.code })
     }
   }
 
   /** Waits until the rate limit allows the read. Rejects with LogError CLOSED after a shutdown. */
-  async #mayRead(sizeBytes: number): Promise<void> {
+  async #throttleRead(sizeBytes: number): Promise<void> {
     if (!(await this.#throttler.next(sizeBytes))) {
       throw new LogError('CLOSED', 'The scrub ends: the logs are being closed')
     }

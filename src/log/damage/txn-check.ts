@@ -6,7 +6,7 @@ import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
 /** Only open transactions matter here, so all producers count as expired, and few are kept. */
-const END_OF_TIME: ProducerTime = {
+const ALL_PRODUCERS_EXPIRED: ProducerTime = {
   monotonicMs: 0,
   wallMs: Infinity,
   expirationMs: 0,
@@ -17,7 +17,7 @@ const END_OF_TIME: ProducerTime = {
  * Computes the expected transaction index of a segment, by replaying its batches on the producer
  * state at its start.
  */
-export class TxnCheck {
+export class TxnIndexCheck {
   readonly #producers = new Producers()
   readonly #aborted: AbortedTxn[] = []
   /** Earlier batches or markers are unknown, because they were compacted away or are damaged. */
@@ -25,21 +25,24 @@ export class TxnCheck {
 
   private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
     const stored = producers.map((entry) => ({ entry, seenAtMs: null }))
-    this.#producers.load(stored, END_OF_TIME)
+    this.#producers.load(stored, ALL_PRODUCERS_EXPIRED)
     this.#isPartial = isCompacted || this.#producers.missing.length > 0
     // A state that lacks a marker merges two transactions into one, so use none of it.
     if (this.#isPartial) this.#producers.clear()
   }
 
   /** Null if the check needs the producer state, and that is unknown. */
-  static of(producers: readonly ProducerEntry[] | null, isCompacted: boolean): TxnCheck | null {
-    if (isCompacted) return new TxnCheck([], true)
-    return producers === null ? null : new TxnCheck(producers, false)
+  static of(
+    producers: readonly ProducerEntry[] | null,
+    isCompacted: boolean,
+  ): TxnIndexCheck | null {
+    if (isCompacted) return new TxnIndexCheck([], true)
+    return producers === null ? null : new TxnIndexCheck(producers, false)
   }
 
   /** Applies the next valid batch, which lies in `buffer` at `header.position`. */
   addBatch(header: BatchHeader, buffer: Buffer): void {
-    const aborted = this.#producers.replay(header, buffer, END_OF_TIME)
+    const aborted = this.#producers.replay(header, buffer, ALL_PRODUCERS_EXPIRED)
     if (aborted !== null) this.#aborted.push(aborted)
     // Forget ended transactions at once, so that memory does not grow with the segment.
     this.#producers.onHighWatermark(Infinity)
@@ -49,7 +52,7 @@ export class TxnCheck {
    * What the index should hold in place of `entries`. With partial knowledge, a transaction may have
    * begun before its first known batch. It is then enough that the entries cover this segment's data.
    */
-  corrected(entries: readonly AbortedTxn[]): AbortedTxn[] {
+  expectedEntries(entries: readonly AbortedTxn[]): AbortedTxn[] {
     if (!this.#isPartial) return this.#aborted
     const byMarker = new Map(entries.map((txn) => [txn.lastOffset, txn]))
     for (const txn of this.#aborted) {
@@ -66,8 +69,8 @@ export class TxnCheck {
    * What is wrong with the entries; null when nothing is. Their last stable offsets are hints, and
    * not compared.
    */
-  problem(entries: readonly AbortedTxn[]): string | null {
-    const aborted = this.corrected(entries)
+  findMismatch(entries: readonly AbortedTxn[]): string | null {
+    const aborted = this.expectedEntries(entries)
     for (let index = 0; index < Math.max(entries.length, aborted.length); index++) {
       const [found, wanted] = [entries[index], aborted[index]]
       const isSame =

@@ -14,13 +14,13 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
-import { rejectWaiters } from '../maintenance.ts'
+import { rejectFlushWaiters } from '../maintenance.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
 import { MoveTraces } from '../moves/traces.ts'
-import { finishDeletion, moveDir } from './move-dir.ts'
-import { movedFrom, parseMovedDirName, replicaOfDirName } from '../names.ts'
+import { finishDeletion, renamePartitionDir } from './move-dir.ts'
+import { originalNameMatcher, parseSuffixedDirName, parseReplicaDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { writePartitionMetadata } from './partition-metadata.ts'
 import { StoredLog } from './stored-log.ts'
@@ -34,9 +34,9 @@ const NEW_PARTITION_BYTES = 16 * 1024
 const PREFERRED_MAX = 100_000
 
 export class Catalog {
-  readonly traces = new MoveTraces()
+  readonly moveLeftovers = new MoveTraces()
   /** Called when a log is deleted, or turns out to be no replica. */
-  onUnlisted: (stored: StoredLog) => void = () => {}
+  onLogRemoved: (stored: StoredLog) => void = () => {}
   readonly #options: LogManagerOptions
   readonly #operations = new KeyedQueue()
   /** The replicas of this node, by directory name. */
@@ -48,15 +48,15 @@ export class Catalog {
    * catalog never creates such a name in another log dir, because two logs would then have
    * different records at the same offsets.
    */
-  readonly #names = new Map<LogDir, Set<string>>()
+  readonly #namesByDir = new Map<LogDir, Set<string>>()
   /** Partitions whose directories are gone, with the log dir that has their checkpoint entries. */
-  readonly #missing = new Map<string, LogDir>()
-  /** The `…-delete` directories that startup has found, until {@link finishChanges}. */
-  readonly #deleted = new Map<LogDir, string[]>()
+  readonly #missingLogs = new Map<string, LogDir>()
+  /** The `…-delete` directories that startup has found, until {@link finishInterruptedChanges}. */
+  readonly #dirsToDelete = new Map<LogDir, string[]>()
   /** Where logs that do not exist yet are to be created. */
-  readonly #preferred = new Map<string, LogDir>()
+  readonly #preferredDirs = new Map<string, LogDir>()
   /** A failed log dir could not be listed, so it may hold any partition. */
-  #hasUnknownDir = false
+  #hasUnreadableDir = false
   #isClosed = false
 
   constructor(options: LogManagerOptions) {
@@ -82,152 +82,164 @@ export class Catalog {
   /** Lists the partitions of a log dir at startup. */
   addDir(dir: LogDir): void {
     const names = new Set<string>()
-    this.#names.set(dir, names)
+    this.#namesByDir.set(dir, names)
     const deleted: string[] = []
     for (const name of this.#directoriesIn(dir)) {
-      if (this.traces.add(dir, name)) continue
-      const fate = parseMovedDirName(name)?.fate
-      if (fate === 'delete') deleted.push(name)
-      else if (fate !== undefined) dir.noteStray(name)
-      const which = replicaOfDirName(name)
-      if (which === null) continue
-      const stored = new StoredLog(dir, which, 'found', this.#options)
+      if (this.moveLeftovers.add(dir, name)) continue
+      const suffix = parseSuffixedDirName(name)?.suffix
+      if (suffix === 'delete') deleted.push(name)
+      else if (suffix !== undefined) dir.addStray(name)
+      const topicPartition = parseReplicaDirName(name)
+      if (topicPartition === null) continue
+      const stored = new StoredLog(dir, topicPartition, 'found', this.#options)
       names.add(stored.name)
-      if (dir.failure === null) this.#addFound(stored)
+      if (dir.failure === null) this.#registerFoundLog(stored)
     }
-    if (deleted.length > 0) this.#deleted.set(dir, deleted)
+    if (deleted.length > 0) this.#dirsToDelete.set(dir, deleted)
   }
 
   /**
    * Finishes interrupted moves and deletions. Call it after the last {@link addDir}: a move leaves
    * directories in two log dirs.
    */
-  async finishChanges(): Promise<void> {
-    const isTaken = (name: string): boolean => this.#homeOf(name) !== undefined
-    for (const { dir, name, ...which } of await this.traces.finishCommitted(isTaken)) {
-      this.#names.get(dir)?.add(name)
-      if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
+  async finishInterruptedChanges(): Promise<void> {
+    const isTaken = (name: string): boolean => this.#logDirOf(name) !== undefined
+    for (const { dir, name, ...topicPartition } of await this.moveLeftovers.finishCommitted(
+      isTaken,
+    )) {
+      this.#namesByDir.get(dir)?.add(name)
+      if (dir.failure === null)
+        this.#registerFoundLog(new StoredLog(dir, topicPartition, 'found', this.#options))
     }
-    this.traces.classifyFutures((name) => this.get(name))
+    this.moveLeftovers.classifyFutures((name) => this.get(name))
     // Finish deletions only now, because a write of the checkpoints drops the entries of all
     // partitions that are not registered yet.
-    for (const [dir, deleted] of this.#deleted) {
+    for (const [dir, deleted] of this.#dirsToDelete) {
       if (dir.failure !== null) continue
-      await dir.syncEntries().then(
+      await dir.syncLogDirectory().then(
         () => this.#finishDeletions(dir, deleted),
-        (error: unknown) => dir.health.syncFailed(error),
+        (error: unknown) => dir.health.handleSyncError(error),
       )
     }
-    this.#deleted.clear()
+    this.#dirsToDelete.clear()
   }
 
   /**
-   * Call it after {@link finishChanges}. The entries of a missing partition are the only evidence
+   * Call it after {@link finishInterruptedChanges}. The entries of a missing partition are the only evidence
    * of the loss, so they stay until the node has dealt with it.
    */
   findMissing(): void {
-    for (const dir of this.#names.keys()) {
-      for (const name of dir.checkpoints.foundNames()) {
-        if (this.#homeOf(name) !== undefined || dir.checkpoints.endOf(name) === 0) continue
-        if (this.traces.has(name)) continue
-        dir.checkpoints.keep(name)
-        this.#missing.set(name, dir)
+    for (const dir of this.#namesByDir.keys()) {
+      for (const name of dir.checkpoints.loadedNames()) {
+        if (this.#logDirOf(name) !== undefined || dir.checkpoints.highestOffsetOf(name) === 0)
+          continue
+        if (this.moveLeftovers.has(name)) continue
+        dir.checkpoints.retainEntries(name)
+        this.#missingLogs.set(name, dir)
       }
     }
   }
 
   missing(): MissingLog[] {
     return [
-      ...[...this.#missing.keys()].flatMap((name) => replicaOfDirName(name) ?? []),
-      ...this.traces.missing((name) => this.#logs.has(name)),
+      ...[...this.#missingLogs.keys()].flatMap((name) => parseReplicaDirName(name) ?? []),
+      ...this.moveLeftovers.missing((name) => this.#logs.has(name)),
     ]
   }
 
-  forgetMissing(which: TopicPartition): Promise<void> {
-    return this.#run(which, (name) => this.#forgetMissing(name))
+  forgetMissing(topicPartition: TopicPartition): Promise<void> {
+    return this.#runSerialized(topicPartition, (name) => this.#forgetMissing(name))
   }
 
   /** Removes the logs of a failed log dir from the catalog, and rejects their waiting callers. */
   dropDir(dir: LogDir, error: LogError): void {
     for (const stored of this.#logs.values()) {
-      if (stored.home !== dir) continue
+      if (stored.parentDir !== dir) continue
       this.#logs.delete(stored.name)
-      if (stored.opened !== null) rejectWaiters(stored.opened.state, error)
+      if (stored.opened !== null) rejectFlushWaiters(stored.opened.state, error)
     }
   }
 
   /** Opens the topic's log, or creates it. Anything else with its name is renamed and kept. */
-  openOrCreate(which: TopicPartition, topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
-    return this.#run(which, async (name) => {
+  openOrCreate(
+    topicPartition: TopicPartition,
+    topicId: Uuid,
+    config: LogConfig,
+  ): Promise<PartitionLog> {
+    return this.#runSerialized(topicPartition, async (name) => {
       let stored = this.#logs.get(name)
       if (stored !== undefined && !stored.belongsTo(topicId)) {
         await this.#markStray(stored)
         stored = undefined
       }
-      stored ??= this.#relistStray(name, topicId) ?? (await this.#create(which, name, topicId))
+      stored ??=
+        this.#restoreStrayAsReplica(name, topicId) ??
+        (await this.#create(topicPartition, name, topicId))
       return stored.openAs(topicId, config)
     })
   }
 
   /** Deletes the log if it exists and, where `topicId` is given, belongs to that topic. */
-  delete(which: TopicPartition, topicId?: Uuid): Promise<void> {
-    return this.#run(which, async (name) => {
+  delete(topicPartition: TopicPartition, topicId?: Uuid): Promise<void> {
+    return this.#runSerialized(topicPartition, async (name) => {
       const stored = this.#logs.get(name)
       if (stored === undefined || (topicId !== undefined && !stored.belongsTo(topicId))) return
-      const { home, config } = stored
+      const { parentDir, config } = stored
       this.#logs.delete(name)
-      this.onUnlisted(stored)
-      await stored.abandon()
-      const moved = await moveDir(home, which, 'delete').catch((error: unknown) => {
-        this.#listAsStray(stored)
-        throw error
-      })
+      this.onLogRemoved(stored)
+      await stored.closeWithoutFlush()
+      const newName = await renamePartitionDir(parentDir, topicPartition, 'delete').catch(
+        (error: unknown) => {
+          this.#registerStray(stored)
+          throw error
+        },
+      )
       // Make the rename durable before deleting any file. Otherwise a power cut could restore the
       // old directory name, and the log in it would lack some segments.
-      await this.#release(home, name)
-      await finishDeletion(home, [name], [moved], config.fileDeleteDelayMs)
-      if (this.traces.has(name)) await this.traces.release(name, 'deleted')
+      await this.#releaseName(parentDir, name)
+      await finishDeletion(parentDir, [name], [newName], config.fileDeleteDelayMs)
+      if (this.moveLeftovers.has(name)) await this.moveLeftovers.release(name, 'deleted')
     })
   }
 
   /** Removes a log that is not a replica of this node from the catalog, and keeps its files. */
   markStray(stored: StoredLog): Promise<void> {
-    return this.#run(stored, async (name) => {
+    return this.#runSerialized(stored, async (name) => {
       if (this.#logs.get(name) === stored) await this.#markStray(stored)
     })
   }
 
   /** Renames a stray now if it has the name of this topic's partition but is not its log. */
-  async renameConflictingStray(which: TopicPartition, topicId: Uuid): Promise<void> {
-    if (!this.#strays.has(partitionName(which.topic, which.partition))) return
-    await this.#run(which, async (name) => {
+  async renameConflictingStray(topicPartition: TopicPartition, topicId: Uuid): Promise<void> {
+    if (!this.#strays.has(partitionName(topicPartition.topic, topicPartition.partition))) return
+    await this.#runSerialized(topicPartition, async (name) => {
       const stray = this.#strays.get(name)
-      if (stray?.home.failure === null && this.#reread(stray).topicId !== topicId) {
+      if (stray?.parentDir.failure === null && this.#reread(stray).topicId !== topicId) {
         await this.#renameConflicting(name)
       }
     })
   }
 
-  prefer(name: string, dir: LogDir): void {
-    this.#preferred.delete(name)
-    this.#preferred.set(name, dir)
-    const [oldest = name] = this.#preferred.keys()
-    if (this.#preferred.size > PREFERRED_MAX) this.#preferred.delete(oldest)
+  setPreferredLogDir(name: string, dir: LogDir): void {
+    this.#preferredDirs.delete(name)
+    this.#preferredDirs.set(name, dir)
+    const [oldest = name] = this.#preferredDirs.keys()
+    if (this.#preferredDirs.size > PREFERRED_MAX) this.#preferredDirs.delete(oldest)
   }
 
   /** Runs the switch of a move while the log can be neither deleted nor marked as a stray. */
   runExclusively<T>(stored: StoredLog, work: () => Promise<T>): Promise<T> {
-    return this.#run(stored, (name) => {
-      stored.home.health.check()
+    return this.#runSerialized(stored, (name) => {
+      stored.parentDir.health.throwIfFailed()
       if (this.#logs.get(name) !== stored) throw closedError(name)
       return work()
     })
   }
 
   /** Removes the entries of a move's copy, unless a new log with this name has taken them over. */
-  forgetCopy(name: string, dir: LogDir): Promise<void> {
+  removeFutureLogCheckpoints(name: string, dir: LogDir): Promise<void> {
     return this.#operations.run(name.toLowerCase(), async () => {
-      if (this.#homeOf(name) !== dir) await dir.checkpoints.remove(name)
+      if (this.#logDirOf(name) !== dir) await dir.checkpoints.remove(name)
     })
   }
 
@@ -236,11 +248,11 @@ export class Catalog {
    * commit is durable.
    */
   changeLogDir(stored: StoredLog, target: LogDir, marker: string): void {
-    const { home: source, name } = stored
-    this.traces.add(source, marker)
-    this.#names.get(source)?.delete(name)
-    this.#names.get(target)?.add(name)
-    stored.home = target
+    const { parentDir: source, name } = stored
+    this.moveLeftovers.add(source, marker)
+    this.#namesByDir.get(source)?.delete(name)
+    this.#namesByDir.get(target)?.add(name)
+    stored.parentDir = target
     if (target.failure === null) this.#logs.set(name, stored)
     else this.#logs.delete(name)
   }
@@ -249,13 +261,16 @@ export class Catalog {
    * Removes the directories that moves of a log have left behind, if the log is in the log dir with
    * this id or `directoryId` is null. Never rejects: the next startup finds whatever is left.
    */
-  async releaseTraces(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
-    if (!this.traces.has(partitionName(which))) return
+  async removeMoveLeftovers(
+    topicPartition: TopicPartition,
+    directoryId: Uuid | null,
+  ): Promise<void> {
+    if (!this.moveLeftovers.has(partitionName(topicPartition))) return
     try {
-      await this.#run(which, async (name) => {
-        const home = this.#homeOf(name)
-        if (directoryId !== null && home?.directoryId !== directoryId) return
-        await this.traces.release(name, home ?? 'unknown')
+      await this.#runSerialized(topicPartition, async (name) => {
+        const parentDir = this.#logDirOf(name)
+        if (directoryId !== null && parentDir?.directoryId !== directoryId) return
+        await this.moveLeftovers.release(name, parentDir ?? 'unknown')
       })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -274,12 +289,17 @@ export class Catalog {
     return this.idle()
   }
 
-  #run<T>(which: TopicPartition, work: (name: string) => Promise<T>): Promise<T> {
-    const name = partitionName(which.topic, which.partition)
+  #runSerialized<T>(
+    topicPartition: TopicPartition,
+    work: (name: string) => Promise<T>,
+  ): Promise<T> {
+    const name = partitionName(topicPartition.topic, topicPartition.partition)
     if (this.#isClosed) return Promise.reject(closedError(name))
     return this.#operations.run(name.toLowerCase(), () => {
-      const home = this.#homeOf(name)
-      return home === undefined ? work(name) : home.health.guard(() => work(name))
+      const parentDir = this.#logDirOf(name)
+      return parentDir === undefined
+        ? work(name)
+        : parentDir.health.withErrorHandling(() => work(name))
     })
   }
 
@@ -287,9 +307,9 @@ export class Catalog {
     try {
       return dir.disk.list(dir.path).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
     } catch (error) {
-      const failure = dir.health.failed(error)
+      const failure = dir.health.handleError(error)
       if (failure.code !== 'FAILED') throw failure
-      this.#hasUnknownDir = true
+      this.#hasUnreadableDir = true
       return []
     }
   }
@@ -299,105 +319,109 @@ export class Catalog {
    * partition.
    */
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
-    const wasDeleted = movedFrom(deleted)
-    const names = [...dir.checkpoints.foundNames()].filter(
+    const wasDeleted = originalNameMatcher(deleted)
+    const names = [...dir.checkpoints.loadedNames()].filter(
       (name) =>
-        this.#names.get(dir)?.has(name) !== true && !this.traces.has(name) && wasDeleted(name),
+        this.#namesByDir.get(dir)?.has(name) !== true &&
+        !this.moveLeftovers.has(name) &&
+        wasDeleted(name),
     )
     // A full disk must not prevent startup.
     await Promise.allSettled([finishDeletion(dir, names, deleted, 0)])
   }
 
   async #forgetMissing(name: string): Promise<void> {
-    await this.#missing.get(name)?.checkpoints.remove(name)
-    this.#missing.delete(name)
+    await this.#missingLogs.get(name)?.checkpoints.remove(name)
+    this.#missingLogs.delete(name)
   }
 
-  #addFound(stored: StoredLog): void {
-    const { home, name } = stored
+  #registerFoundLog(stored: StoredLog): void {
+    const { parentDir, name } = stored
     const other = this.#logs.get(name)
     if (other !== undefined) {
-      const message = `Cannot use log dir ${home.path}: it has a copy of ${name}, as has ${other.logDir}. Move the one that is out of date out of the log dir`
+      const message = `Cannot use log dir ${parentDir.path}: it has a copy of ${name}, as has ${other.logDir}. Move the one that is out of date out of the log dir`
       throw new LogError('UNREADABLE', message)
     }
     this.#logs.set(name, stored)
-    home.checkpoints.keep(name)
+    parentDir.checkpoints.retainEntries(name)
     // The metadata log dir may have been one of `log.dirs` earlier. Its partitions are still
     // served.
-    home.holdsPartitions = true
+    parentDir.holdsPartitions = true
   }
 
-  async #create(which: TopicPartition, name: string, topicId: Uuid): Promise<StoredLog> {
-    const failedDirs = [...this.#names].filter(([dir]) => dir.failure !== null)
-    if (this.#hasUnknownDir || failedDirs.some(([, names]) => names.has(name))) {
+  async #create(topicPartition: TopicPartition, name: string, topicId: Uuid): Promise<StoredLog> {
+    const failedDirs = [...this.#namesByDir].filter(([dir]) => dir.failure !== null)
+    if (this.#hasUnreadableDir || failedDirs.some(([, names]) => names.has(name))) {
       throw new LogError('FAILED', `Cannot create ${name}: it may be in a log dir that has failed`)
     }
-    const lostIn = this.#missing.get(name)
-    const lostEnd = lostIn?.checkpoints.endOf(name) ?? 0
-    if (lostIn !== undefined) {
-      const message = `${lostIn.path}/${name} is gone, although it had records up to offset ${lostEnd}. A new log starts at 0`
-      lostIn.telemetry.log('error', 'log.lost', message, { partition: name })
+    const lostLogDir = this.#missingLogs.get(name)
+    const endBeforeLoss = lostLogDir?.checkpoints.highestOffsetOf(name) ?? 0
+    if (lostLogDir !== undefined) {
+      const message = `${lostLogDir.path}/${name} is gone, although it had records up to offset ${endBeforeLoss}. A new log starts at 0`
+      lostLogDir.telemetry.log('error', 'log.lost', message, { partition: name })
       await this.#forgetMissing(name)
     }
     await this.#renameConflicting(name)
-    if (this.traces.has(name)) await this.traces.release(name, 'unknown')
-    const dir = this.#homeOf(name) ?? this.#takePreferred(name) ?? this.#emptiestDir()
-    const stored = new StoredLog(dir, which, 'created', this.#options)
-    stored.lostEnd = lostEnd
-    this.#names.get(dir)?.add(stored.name)
+    if (this.moveLeftovers.has(name)) await this.moveLeftovers.release(name, 'unknown')
+    const dir = this.#logDirOf(name) ?? this.#takePreferred(name) ?? this.#leastLoadedDir()
+    const stored = new StoredLog(dir, topicPartition, 'created', this.#options)
+    stored.endBeforeLoss = endBeforeLoss
+    this.#namesByDir.get(dir)?.add(stored.name)
     await dir.checkpoints.remove(name)
     await dir.journal?.invalidate(name)
-    await dir.partitionWork.run(() => dir.health.guard(() => this.#makeDirectory(stored, topicId)))
-    dir.health.check()
+    await dir.partitionOpenPermits.run(() =>
+      dir.health.withErrorHandling(() => this.#makeDirectory(stored, topicId)),
+    )
+    dir.health.throwIfFailed()
     this.#logs.set(stored.name, stored)
     return stored
   }
 
   /** Creates the directory and its topic id file without a sync. The first flush syncs both. */
-  async #makeDirectory({ home, name, dir: path }: StoredLog, topicId: Uuid): Promise<void> {
-    home.health.check()
+  async #makeDirectory({ parentDir, name, dir: path }: StoredLog, topicId: Uuid): Promise<void> {
+    parentDir.health.throwIfFailed()
     if (this.#isClosed) throw closedError(name)
     try {
-      home.writer.budget.checkRoomForData(NEW_PARTITION_BYTES, path)
-      await home.disk.makeDirectoryAsync(path)
-      await writePartitionMetadata(home.disk, path, topicId)
+      parentDir.writer.budget.checkSpaceForData(NEW_PARTITION_BYTES, path)
+      await parentDir.disk.makeDirectoryAsync(path)
+      await writePartitionMetadata(parentDir.disk, path, topicId)
     } catch (error) {
-      const failure = home.health.failed(error)
-      if (home.failure === null) {
-        await home.disk.removeAsync(path)
-        await this.#release(home, name)
+      const failure = parentDir.health.handleError(error)
+      if (parentDir.failure === null) {
+        await parentDir.disk.removeAsync(path)
+        await this.#releaseName(parentDir, name)
       }
       throw failure
     }
   }
 
   async #markStray(stored: StoredLog): Promise<void> {
-    const { home, name } = stored
-    const isAnonymous = stored.topicId === null && stored.content === 'log'
-    this.#listAsStray(stored)
-    await stored.abandon()
+    const { parentDir, name } = stored
+    const lacksTopicId = stored.topicId === null && stored.content === 'log'
+    this.#registerStray(stored)
+    await stored.closeWithoutFlush()
     // Rename a log without a topic id now. Otherwise the next startup could mistake it for the log
     // of a new partition with the same name.
-    if (isAnonymous) await this.#renameToStray(home, stored, name)
+    if (lacksTopicId) await this.#renameToStray(parentDir, stored, name)
   }
 
-  #listAsStray(stored: StoredLog): void {
+  #registerStray(stored: StoredLog): void {
     this.#logs.delete(stored.name)
-    this.onUnlisted(stored)
+    this.onLogRemoved(stored)
     this.#strays.set(stored.name, stored)
-    stored.home.noteStray(stored.name)
+    stored.parentDir.addStray(stored.name)
   }
 
   /**
    * Lists a stray as a replica again if it has this topic id. The metadata may have been out of
    * date when the log was marked as a stray.
    */
-  #relistStray(name: string, topicId: Uuid): StoredLog | null {
+  #restoreStrayAsReplica(name: string, topicId: Uuid): StoredLog | null {
     const stray = this.#strays.get(name)
-    const stored = stray?.home.failure === null ? this.#reread(stray) : null
+    const stored = stray?.parentDir.failure === null ? this.#reread(stray) : null
     if (stored?.topicId !== topicId) return null
     this.#strays.delete(name)
-    stored.home.forgetStray(name)
+    stored.parentDir.removeStray(name)
     this.#logs.set(name, stored)
     return stored
   }
@@ -407,7 +431,7 @@ export class Catalog {
    * since startup.
    */
   #reread(stray: StoredLog): StoredLog {
-    return new StoredLog(stray.home, stray, 'found', this.#options)
+    return new StoredLog(stray.parentDir, stray, 'found', this.#options)
   }
 
   /**
@@ -415,73 +439,73 @@ export class Catalog {
    * startup.
    */
   async #renameConflicting(name: string): Promise<void> {
-    for (const dir of this.#names.keys()) {
+    for (const dir of this.#namesByDir.keys()) {
       const path = `${dir.path}/${name}`
       if (dir.failure !== null || !dir.disk.exists(path)) continue
-      const found = await dir.health.guard(async () => spellingOf(dir, name))
-      const which = replicaOfDirName(found)
-      if (which === null || this.#logs.has(found)) {
+      const found = await dir.health.withErrorHandling(async () => nameOnDisk(dir, name))
+      const topicPartition = parseReplicaDirName(found)
+      if (topicPartition === null || this.#logs.has(found)) {
         const message = `Cannot create ${path}: the file system does not tell upper and lower case apart, and ${found} is in use. Delete one of the two topics, or move one to another broker`
         throw new LogError('INVALID', message)
       }
-      const moved = await this.#renameToStray(dir, which, found)
-      const message = `Renamed ${dir.path}/${found} to ${moved}: it was in the way of a new partition, and is no replica of this node`
+      const newName = await this.#renameToStray(dir, topicPartition, found)
+      const message = `Renamed ${dir.path}/${found} to ${newName}: it was in the way of a new partition, and is no replica of this node`
       dir.telemetry.log('warn', 'log.stray', message)
     }
     // An operator may have removed the stray. The new partition must not inherit its checkpoint
     // entries.
-    const home = this.#strays.get(name)?.home
-    if (home?.failure === null) await home.checkpoints.remove(name)
-    home?.forgetStray(name)
+    const parentDir = this.#strays.get(name)?.parentDir
+    if (parentDir?.failure === null) await parentDir.checkpoints.remove(name)
+    parentDir?.removeStray(name)
     this.#strays.delete(name)
   }
 
   /**
    * Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name.
    */
-  async #renameToStray(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
-    this.#names.get(dir)?.add(name)
+  async #renameToStray(dir: LogDir, topicPartition: TopicPartition, name: string): Promise<string> {
+    this.#namesByDir.get(dir)?.add(name)
     // First remove checkpoint entries that show records. Without their directory they would look
     // like a lost partition.
-    if (dir.checkpoints.endOf(name) > 0) await dir.checkpoints.remove(name)
-    const moved = await moveDir(dir, which, 'stray')
+    if (dir.checkpoints.highestOffsetOf(name) > 0) await dir.checkpoints.remove(name)
+    const newName = await renamePartitionDir(dir, topicPartition, 'stray')
     this.#strays.delete(name)
-    dir.forgetStray(name)
-    dir.noteStray(moved)
-    await this.#release(dir, name)
+    dir.removeStray(name)
+    dir.addStray(newName)
+    await this.#releaseName(dir, name)
     await dir.checkpoints.remove(name)
-    return moved
+    return newName
   }
 
   /**
    * Syncs the log dir after the partition's directory was renamed or removed. Only then may another
    * log dir use the name.
    */
-  async #release(dir: LogDir, name: string): Promise<void> {
-    await dir.health.synced(dir.syncEntries())
-    this.#names.get(dir)?.delete(name)
+  async #releaseName(dir: LogDir, name: string): Promise<void> {
+    await dir.health.awaitOrFailDir(dir.syncLogDirectory())
+    this.#namesByDir.get(dir)?.delete(name)
   }
 
   #takePreferred(name: string): LogDir | undefined {
-    const dir = this.#preferred.get(name)
-    this.#preferred.delete(name)
+    const dir = this.#preferredDirs.get(name)
+    this.#preferredDirs.delete(name)
     return dir?.failure === null && !dir.isCordoned ? dir : undefined
   }
 
-  #homeOf(name: string): LogDir | undefined {
-    return [...this.#names].find(([, names]) => names.has(name))?.[0]
+  #logDirOf(name: string): LogDir | undefined {
+    return [...this.#namesByDir].find(([, names]) => names.has(name))?.[0]
   }
 
   /**
    * The working log dir with the fewest partitions. A stalled one comes later, and a cordoned one
    * last: the controller may have assigned the replica just before the cordon.
    */
-  #emptiestDir(): LogDir {
+  #leastLoadedDir(): LogDir {
     const load = (dir: LogDir): number =>
       dir.writer.device.isStalled(dir.clock.monotonicMs())
         ? Number.MAX_SAFE_INTEGER
-        : (this.#names.get(dir)?.size ?? 0)
-    const [best] = [...this.#names.keys()]
+        : (this.#namesByDir.get(dir)?.size ?? 0)
+    const [best] = [...this.#namesByDir.keys()]
       .filter(({ failure, path }) => failure === null && this.#options.dirs.includes(path))
       .sort((a, b) => Number(a.isCordoned) - Number(b.isCordoned) || load(a) - load(b))
     if (best !== undefined) return best
@@ -494,7 +518,7 @@ function closedError(name: string): LogError {
 }
 
 /** How the directory spells an entry that exists: as asked, unless the file system ignores case. */
-function spellingOf({ disk, path }: LogDir, name: string): string {
+function nameOnDisk({ disk, path }: LogDir, name: string): string {
   const names = disk.list(path).map((entry) => entry.name)
   if (names.includes(name)) return name
   return names.find((other) => other.toLowerCase() === name.toLowerCase()) ?? name

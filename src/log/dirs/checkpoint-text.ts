@@ -16,7 +16,7 @@ export function encodeCheckpoint(lines: readonly string[]): string {
  * Apache Kafka creates each checkpoint file empty, and fills it when it first has something to
  * record. Such a file is treated like a missing one.
  */
-export function isUnwritten(text: string): boolean {
+export function isEmptyCheckpoint(text: string): boolean {
   return text === ''
 }
 
@@ -24,7 +24,7 @@ export function isUnwritten(text: string): boolean {
  * The words of each entry; null when the text is not a whole checkpoint with `words` words to a
  * line.
  */
-function decodeCheckpoint(text: string, words: number): string[][] | null {
+function decodeCheckpoint(text: string, fieldCount: number): string[][] | null {
   const lines = text.split('\n')
   const count = Number(lines[1])
   if (lines[0]?.trim() !== VERSION || !/^\d+$/.test(lines[1]?.trim() ?? '')) return null
@@ -32,7 +32,7 @@ function decodeCheckpoint(text: string, words: number): string[][] | null {
   if (rows.length !== count || lines.slice(2 + count).some((line) => line.trim() !== ''))
     return null
   const entries = rows.map((row) => row.trim().split(/\s+/))
-  return entries.every((entry) => entry.length === words) ? entries : null
+  return entries.every((entry) => entry.length === fieldCount) ? entries : null
 }
 
 /** `leader-epoch-checkpoint`: an epoch and its first offset a line; both ascend. */
@@ -44,9 +44,9 @@ export function decodeEpochs(text: string): EpochEntry[] | null {
     const epoch = parseNumber(row[0], INT32_MAX)
     const startOffset = parseNumber(row[1])
     if (epoch === null || startOffset === null) return null
-    const before = entries.at(-1)
+    const previous = entries.at(-1)
     const ascends =
-      before === undefined || (epoch > before.epoch && startOffset > before.startOffset)
+      previous === undefined || (epoch > previous.epoch && startOffset > previous.startOffset)
     if (!ascends) return null
     entries.push({ epoch, startOffset })
   }
@@ -76,10 +76,10 @@ export function decodeOffsets(text: string): Map<string, number> | null {
 
 /** Parses a decimal number. Returns null if it is malformed or above `max`. */
 function parseNumber(
-  word: string | undefined,
+  field: string | undefined,
   max: number = Number.MAX_SAFE_INTEGER,
 ): number | null {
-  if (word === undefined || !/^\d+$/.test(word)) return null
-  const value = Number(word)
+  if (field === undefined || !/^\d+$/.test(field)) return null
+  const value = Number(field)
   return value <= max ? value : null
 }

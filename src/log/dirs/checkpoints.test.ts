@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { RECOVERY_POINTS } from '../names.ts'
+import { RECOVERY_POINT_CHECKPOINT_FILE } from '../names.ts'
 import { decodeOffsets } from './checkpoint-text.ts'
 import { LogDir } from './log-dir.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
@@ -29,10 +29,10 @@ test('a large checkpoint is collected over several turns of the event loop, and 
           visits += 1
           return offset
         },
-        checkpointStart: null,
+        checkpointLogStart: null,
         highWatermark: 0,
       },
-      compaction: { cleanEnd: null },
+      compaction: { firstDirtyOffset: null },
     })
   }
   await world.settle(checkpoints.write('recoveryPoint'))
@@ -44,8 +44,8 @@ test('a large checkpoint is collected over several turns of the event loop, and 
   expect(visits).toBeGreaterThan(0)
   expect(visits).toBeLessThan(LOGS / 2)
   offset = 9
-  await world.settle(Promise.all([running, checkpoints.save('t-0', 'recoveryPoint')]))
+  await world.settle(Promise.all([running, checkpoints.writeIfChanged('t-0', 'recoveryPoint')]))
 
-  const saved = decodeOffsets(io.disk.readFile(`/log/${RECOVERY_POINTS}`).toString())
+  const saved = decodeOffsets(io.disk.readFile(`/log/${RECOVERY_POINT_CHECKPOINT_FILE}`).toString())
   expect([saved?.size, saved?.get('t-0')]).toEqual([LOGS, 9])
 })

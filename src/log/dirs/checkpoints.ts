@@ -10,17 +10,22 @@
  */
 import { Budget, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
-import { decodeOffsets, encodeCheckpoint, isUnwritten } from './checkpoint-text.ts'
+import { decodeOffsets, encodeCheckpoint, isEmptyCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
 import type { LogEnds } from '../log-ends.ts'
-import { CLEAN_ENDS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
+import {
+  CLEANER_CHECKPOINT_FILE,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+} from '../names.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 
 const FILE_NAMES = {
-  recoveryPoint: RECOVERY_POINTS,
-  logStart: LOG_STARTS,
-  highWatermark: HIGH_WATERMARKS,
-  cleanEnd: CLEAN_ENDS,
+  recoveryPoint: RECOVERY_POINT_CHECKPOINT_FILE,
+  logStart: LOG_START_CHECKPOINT_FILE,
+  highWatermark: HIGH_WATERMARK_CHECKPOINT_FILE,
+  firstDirtyOffset: CLEANER_CHECKPOINT_FILE,
 } as const
 export type CheckpointKind = keyof typeof FILE_NAMES
 const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
@@ -35,11 +40,11 @@ const REMOVAL_RETRY_MS = 5000
 /** The offsets of an open log that the checkpoints record. */
 export interface CheckpointedLog {
   readonly name: string
-  readonly ends: Pick<LogEnds, 'recoveryPoint' | 'checkpointStart' | 'highWatermark'>
-  readonly compaction: { readonly cleanEnd: number | null }
+  readonly ends: Pick<LogEnds, 'recoveryPoint' | 'checkpointLogStart' | 'highWatermark'>
+  readonly compaction: { readonly firstDirtyOffset: number | null }
 }
 
-export interface CheckpointsHost {
+export interface CheckpointsEnv {
   readonly path: string
   readonly disk: AsyncDisk
   readonly clock: Clock
@@ -49,7 +54,7 @@ export interface CheckpointsHost {
 
 interface CheckpointFile {
   /** What the file held at startup, by partition name. Null: it was missing or malformed. */
-  found: Map<string, number> | null
+  loaded: Map<string, number> | null
   /** What the last write made durable. Null while a write runs, and after a failed one. */
   written: ReadonlyMap<string, number> | null
   timer: Timer | null
@@ -57,7 +62,7 @@ interface CheckpointFile {
 }
 
 export class Checkpoints {
-  readonly #host: CheckpointsHost
+  readonly #logDir: CheckpointsEnv
   readonly #highWatermarkIntervalMs: number
   readonly #files: Record<CheckpointKind, CheckpointFile>
   /** The partitions that have a directory here; null for those that nobody has opened. */
@@ -68,21 +73,21 @@ export class Checkpoints {
   readonly #onRemoved: Array<() => void> = []
   #removalTimer: Timer | null = null
   #recoveryPointsDueMs = -Infinity
-  #hasCleanEnds = false
+  #usesCleanerCheckpoint = false
   #isStopped = false
 
-  constructor(host: CheckpointsHost, highWatermarkIntervalMs: number) {
-    this.#host = host
+  constructor(logDir: CheckpointsEnv, highWatermarkIntervalMs: number) {
+    this.#logDir = logDir
     this.#highWatermarkIntervalMs = highWatermarkIntervalMs
     const file = (kind: CheckpointKind): CheckpointFile => {
-      const task = new SharedTask(() => host.health.guard(() => this.#write(kind)))
-      return { found: null, written: null, timer: null, task }
+      const task = new SharedTask(() => logDir.health.withErrorHandling(() => this.#write(kind)))
+      return { loaded: null, written: null, timer: null, task }
     }
     this.#files = {
       recoveryPoint: file('recoveryPoint'),
       logStart: file('logStart'),
       highWatermark: file('highWatermark'),
-      cleanEnd: file('cleanEnd'),
+      firstDirtyOffset: file('firstDirtyOffset'),
     }
   }
 
@@ -91,21 +96,21 @@ export class Checkpoints {
    * flushed.
    */
   get hasRecoveryPoints(): boolean {
-    return this.#files.recoveryPoint.found !== null
+    return this.#files.recoveryPoint.loaded !== null
   }
 
   /** Reads the files. A malformed one is ignored, as in Kafka. Throws DiskError. */
   load(): void {
-    const { disk, telemetry } = this.#host
+    const { disk, telemetry } = this.#logDir
     for (const kind of KINDS) {
-      const path = `${this.#host.path}/${FILE_NAMES[kind]}`
+      const path = `${this.#logDir.path}/${FILE_NAMES[kind]}`
       if (!disk.exists(path)) continue
-      this.#hasCleanEnds ||= kind === 'cleanEnd'
+      this.#usesCleanerCheckpoint ||= kind === 'firstDirtyOffset'
       const text = disk.readFile(path).toString('utf8')
-      if (isUnwritten(text)) continue
-      const found = decodeOffsets(text)
-      this.#files[kind].found = found
-      if (found !== null) continue
+      if (isEmptyCheckpoint(text)) continue
+      const loaded = decodeOffsets(text)
+      this.#files[kind].loaded = loaded
+      if (loaded !== null) continue
       const message = `Cannot read ${path}: it is not a checkpoint; going on without it`
       telemetry.log('warn', 'log.checkpoint.unreadable', message)
     }
@@ -118,30 +123,30 @@ export class Checkpoints {
    */
   offsetOf(name: string, kind: CheckpointKind): number | null {
     const log = this.#logs.get(name) ?? null
-    if (log === null) return this.#files[kind].found?.get(name) ?? null
-    if (kind === 'cleanEnd') return log.compaction.cleanEnd
-    return kind === 'logStart' ? log.ends.checkpointStart : log.ends[kind]
+    if (log === null) return this.#files[kind].loaded?.get(name) ?? null
+    if (kind === 'firstDirtyOffset') return log.compaction.firstDirtyOffset
+    return kind === 'logStart' ? log.ends.checkpointLogStart : log.ends[kind]
   }
 
   /** The partitions that the files named at startup, without those removed since. */
-  foundNames(): Set<string> {
-    return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].found?.keys() ?? [])]))
+  loadedNames(): Set<string> {
+    return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].loaded?.keys() ?? [])]))
   }
 
   /** The offset that a partition's log is known to have reached; 0 if it has no entries. */
-  endOf(name: string): number {
+  highestOffsetOf(name: string): number {
     const kinds = ['recoveryPoint', 'highWatermark', 'logStart'] as const
     return Math.max(...kinds.map((kind) => this.offsetOf(name, kind) ?? 0))
   }
 
   /** Keeps the entries of a partition unchanged until its log is opened. */
-  keep(name: string): void {
+  retainEntries(name: string): void {
     this.#logs.set(name, null)
   }
 
   /** Gives a kept partition the recovery point 0, unless it has one. */
   ensureRecoveryPoint(name: string): void {
-    const found = (this.#files.recoveryPoint.found ??= new Map())
+    const found = (this.#files.recoveryPoint.loaded ??= new Map())
     if (!found.has(name)) found.set(name, 0)
   }
 
@@ -155,8 +160,8 @@ export class Checkpoints {
   /** Durably adds the entries of a log that is about to move here. Rejects with LogError. */
   async add(log: CheckpointedLog): Promise<void> {
     this.track(log)
-    this.#hasCleanEnds ||= log.compaction.cleanEnd !== null
-    const writes = this.#usedKinds.map((kind) => this.save(log.name, kind))
+    this.#usesCleanerCheckpoint ||= log.compaction.firstDirtyOffset !== null
+    const writes = this.#usedKinds.map((kind) => this.writeIfChanged(log.name, kind))
     await Promise.allSettled(writes)
     await Promise.all(writes)
   }
@@ -167,7 +172,7 @@ export class Checkpoints {
    */
   async remove(name: string): Promise<void> {
     if (this.#logs.delete(name)) this.#removed.add(name)
-    for (const kind of KINDS) if (this.#files[kind].found?.delete(name)) this.#removed.add(name)
+    for (const kind of KINDS) if (this.#files[kind].loaded?.delete(name)) this.#removed.add(name)
     if (!this.#removed.has(name)) return
     await Promise.all(this.#usedKinds.map((kind) => this.write(kind)))
     this.#removed.delete(name)
@@ -179,14 +184,14 @@ export class Checkpoints {
    */
   retryRemoval(onRemoved: () => void): void {
     if (this.#isStopped || this.#onRemoved.push(onRemoved) > 1) return
-    this.#removalTimer = this.#host.clock.after(REMOVAL_RETRY_MS, () => {
+    this.#removalTimer = this.#logDir.clock.after(REMOVAL_RETRY_MS, () => {
       const waiting = this.#onRemoved.splice(0)
       Promise.all(this.#usedKinds.map((kind) => this.write(kind))).then(
         () => {
           if (!this.#isStopped) for (const callback of waiting) callback()
         },
         (error: unknown) => {
-          if (this.#host.health.failed(error).code === 'FAILED') return
+          if (this.#logDir.health.handleError(error).code === 'FAILED') return
           for (const callback of waiting) this.retryRemoval(callback)
         },
       )
@@ -195,12 +200,12 @@ export class Checkpoints {
 
   /** Resolves when the current offsets survive a power cut. Rejects with LogError. */
   write(kind: CheckpointKind): Promise<void> {
-    this.#hasCleanEnds ||= kind === 'cleanEnd'
+    this.#usesCleanerCheckpoint ||= kind === 'firstDirtyOffset'
     return this.#files[kind].task.request()
   }
 
   /** Like {@link write}, but does nothing if the partition's offset is known to be durable. */
-  save(name: string, kind: CheckpointKind): Promise<void> {
+  writeIfChanged(name: string, kind: CheckpointKind): Promise<void> {
     const { written } = this.#files[kind]
     const isSaved = written !== null && (written.get(name) ?? null) === this.offsetOf(name, kind)
     return isSaved ? Promise.resolve() : this.write(kind)
@@ -211,21 +216,22 @@ export class Checkpoints {
   }
 
   /** Schedules a background write, unless one is scheduled already. */
-  writeSoon(kind: 'recoveryPoint' | 'highWatermark'): void {
+  scheduleWrite(kind: 'recoveryPoint' | 'highWatermark'): void {
     const file = this.#files[kind]
     if (file.timer !== null || this.#isStopped) return
-    const { clock, health, telemetry } = this.#host
+    const { clock, health, telemetry } = this.#logDir
     let delayMs = this.#highWatermarkIntervalMs
     if (kind === 'recoveryPoint') {
       const nowMs = clock.monotonicMs()
       delayMs = Math.max(0, this.#recoveryPointsDueMs - nowMs)
-      const pacedMs = Math.ceil(this.#logs.size * RECOVERY_POINT_MS_PER_LOG)
-      this.#recoveryPointsDueMs = nowMs + delayMs + Math.max(RECOVERY_POINT_INTERVAL_MS, pacedMs)
+      const scaledIntervalMs = Math.ceil(this.#logs.size * RECOVERY_POINT_MS_PER_LOG)
+      this.#recoveryPointsDueMs =
+        nowMs + delayMs + Math.max(RECOVERY_POINT_INTERVAL_MS, scaledIntervalMs)
     }
     file.timer = clock.after(delayMs, () => {
       file.timer = null
       this.write(kind).catch((error: unknown) => {
-        const { code, message } = health.failed(error)
+        const { code, message } = health.handleError(error)
         if (code !== 'FAILED') telemetry.log('warn', 'log.checkpoint.failed', message, { code })
       })
     })
@@ -242,15 +248,15 @@ export class Checkpoints {
 
   /** A log dir gets a cleaner checkpoint only when one of its logs needs it. */
   get #usedKinds(): CheckpointKind[] {
-    return KINDS.filter((kind) => kind !== 'cleanEnd' || this.#hasCleanEnds)
+    return KINDS.filter((kind) => kind !== 'firstDirtyOffset' || this.#usesCleanerCheckpoint)
   }
 
   /**
    * An offset that changes after its entry was collected gets into the file with the next write.
    */
   async #write(kind: CheckpointKind): Promise<void> {
-    const { disk, path, health, clock } = this.#host
-    health.check()
+    const { disk, path, health, clock } = this.#logDir
+    health.throwIfFailed()
     const file = this.#files[kind]
     file.written = null
     const offsets = new Map<string, number>()
@@ -260,7 +266,7 @@ export class Checkpoints {
     for (const name of names) {
       if (budget.isSpent()) {
         await budget.yield()
-        health.check()
+        health.throwIfFailed()
       }
       const offset = this.offsetOf(name, kind)
       if (offset === null) continue

@@ -19,7 +19,7 @@ export class DirHealth {
   }
 
   /** Throws LogError FAILED if the log dir has failed. */
-  check(): void {
+  throwIfFailed(): void {
     if (this.failure !== null) throw this.failure
   }
 
@@ -28,63 +28,63 @@ export class DirHealth {
    * dir offline, unless it is a lack of space or descriptors, or a name that is too long. So does
    * an AssertionError.
    */
-  failed(error: unknown): LogError {
+  handleError(error: unknown): LogError {
     if (error instanceof LogError) return error
     if (error instanceof DamagedLog) return new LogError('UNREADABLE', error.message, error)
-    if (error instanceof AssertionError) this.fail(error)
+    if (error instanceof AssertionError) this.takeOffline(error)
     if (!(error instanceof DiskError)) throw error
     if (this.failure !== null) return this.failure
     if (error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES') {
       return new LogError(error.code, error.message, error)
     }
     if (error.code === 'NAME_TOO_LONG') return new LogError('INVALID', error.message, error)
-    return this.fail(error)
+    return this.takeOffline(error)
   }
 
   /**
-   * Like {@link failed}, for background work that others wait for. They must get an answer even
+   * Like {@link handleError}, for background work that others wait for. They must get an answer even
    * after a failed assertion, so this method returns that error instead of rethrowing it.
    */
-  failedWork(error: unknown): LogError {
-    return error instanceof AssertionError ? this.fail(error) : this.failed(error)
+  handleBackgroundError(error: unknown): LogError {
+    return error instanceof AssertionError ? this.takeOffline(error) : this.handleError(error)
   }
 
   /**
-   * Like {@link failed}, for a sync: a full disk also fails the log dir, because that sync has lost
+   * Like {@link handleError}, for a sync: a full disk also fails the log dir, because that sync has lost
    * data.
    */
-  syncFailed(error: unknown): LogError {
-    if (error instanceof DiskError && error.code === 'NO_SPACE') return this.fail(error)
-    return this.failed(error)
+  handleSyncError(error: unknown): LogError {
+    if (error instanceof DiskError && error.code === 'NO_SPACE') return this.takeOffline(error)
+    return this.handleError(error)
   }
 
   /** Awaits a sync. Rejects with LogError, also if another file failed the log dir meanwhile. */
-  async synced(sync: Promise<unknown>): Promise<void> {
+  async awaitOrFailDir(sync: Promise<unknown>): Promise<void> {
     try {
       await sync
     } catch (error) {
-      throw this.syncFailed(error)
+      throw this.handleSyncError(error)
     }
-    this.check()
+    this.throwIfFailed()
   }
 
   /**
-   * Like {@link synced}, for syncs that run concurrently. It waits for all of them, so that an
+   * Like {@link awaitOrFailDir}, for syncs that run concurrently. It waits for all of them, so that an
    * early retriable error cannot hide a later one that has lost data.
    */
-  async allSynced(syncs: readonly Promise<unknown>[]): Promise<void> {
-    const watched = syncs.map((sync) => this.synced(sync))
+  async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
+    const watched = syncs.map((sync) => this.awaitOrFailDir(sync))
     await Promise.allSettled(watched)
-    this.check()
+    this.throwIfFailed()
     await Promise.all(watched)
   }
 
   /** Runs `work` and turns its disk errors into LogErrors. */
-  async guard<T>(work: () => Promise<T>): Promise<T> {
+  async withErrorHandling<T>(work: () => Promise<T>): Promise<T> {
     try {
       return await work()
     } catch (error) {
-      throw this.failed(error)
+      throw this.handleError(error)
     }
   }
 
@@ -92,14 +92,14 @@ export class DirHealth {
    * Returns the error to throw for a failed assertion. The log dir is offline by then, so whoever
    * catches the error cannot write or acknowledge anything more.
    */
-  bug(message: string): AssertionError {
+  failAssertion(message: string): AssertionError {
     const error = new AssertionError(message)
-    this.fail(error)
+    this.takeOffline(error)
     return error
   }
 
   /** Takes the log dir offline until the next startup. */
-  fail(cause: DiskError | LogError | AssertionError): LogError {
+  takeOffline(cause: DiskError | LogError | AssertionError): LogError {
     if (this.failure !== null) return this.failure
     const reason = cause instanceof AssertionError ? describeBug(cause) : cause.message
     const message = `Log dir ${this.#path} has failed: ${reason}`

@@ -4,7 +4,7 @@
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import { LOCK } from '../names.ts'
+import { LOCK_FILE } from '../names.ts'
 
 /**
  * Makes the directory if it is missing, and locks it. Returns a function that releases the lock.
@@ -14,7 +14,7 @@ import { LOCK } from '../names.ts'
 export function lockLogDir(disk: Disk, path: string): () => void {
   disk.makeDirectory(path)
   try {
-    return disk.lock(`${path}/${LOCK}`)
+    return disk.lock(`${path}/${LOCK_FILE}`)
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'LOCKED') throw error
     throw new LogError('LOCKED', `Cannot use log dir ${path}: another process does`, error)

@@ -6,8 +6,8 @@ import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
 import { DirWriter } from '../disk/dir-writer.ts'
 import { diskWithReserve } from '../disk/disk-with-reserve.ts'
-import { Reserve } from '../disk/reserve.ts'
-import { watchedDisk } from '../disk/device.ts'
+import { DiskReserve } from '../disk/reserve.ts'
+import { withDeviceLimits } from '../disk/device.ts'
 import { LogError } from '../errors.ts'
 import { CommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
@@ -18,7 +18,11 @@ import { discardJournal, replayJournal } from '../journal/replay.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { producerExpirationMsOf } from '../manager-options.ts'
 import type { JournalStats, LogDeps, LogDirStatus, LogManagerOptions } from '../manager-options.ts'
-import { METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
+import {
+  METADATA_PARTITION,
+  parsePartitionDirName,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+} from '../names.ts'
 import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
@@ -28,9 +32,9 @@ import { DirHealth } from './dir-health.ts'
 import {
   readCleanShutdown,
   removeCleanShutdown,
-  removeContiguousMark,
+  removeContiguousMarker,
   writeCleanShutdown,
-  writeContiguousMark,
+  writeContiguousMarker,
 } from './markers.ts'
 import type { CleanShutdown } from './markers.ts'
 import {
@@ -42,7 +46,7 @@ import {
 import { Trash } from './trash.ts'
 
 /** How many partitions are created or opened, and how many renamed, at the same time. */
-const PARTITIONS_AT_ONCE = 8
+const CONCURRENT_PARTITIONS_MAX = 8
 
 export interface LogDirOptions extends LogManagerOptions {
   /** This log dir's share of the open files. */
@@ -64,24 +68,24 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly checkpoints: Checkpoints
   readonly trash: Trash
   readonly journal: Journal | null
-  readonly commits: CommitQueue
-  readonly reserve: Reserve | null
+  readonly commitQueue: CommitQueue
+  readonly reserve: DiskReserve | null
   readonly flushTimes = new FlushTimes()
   /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
-  readonly partitionWork = new Semaphore(PARTITIONS_AT_ONCE)
+  readonly partitionOpenPermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   /**
    * The same for renames. On Windows a rename may wait for a file that another program holds open,
    * and must not keep logs from opening.
    */
-  readonly partitionMoves = new Semaphore(PARTITIONS_AT_ONCE)
+  readonly partitionRenamePermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   directoryId: Uuid | null = null
   holdsPartitions: boolean
   /** How the previous process left the log dir. */
-  lastStop: CleanShutdown = { clean: false, brokerEpoch: null }
+  lastShutdown: CleanShutdown = { clean: false, brokerEpoch: null }
   readonly #options: LogDirOptions
   readonly #rawDisk: Disk
   readonly #flusher: Flusher
-  readonly #entries = new SharedTask(() => this.disk.syncDirectory(this.path))
+  readonly #directorySync = new SharedTask(() => this.disk.syncDirectory(this.path))
   readonly #strays = new Set<string>()
   #unlock: (() => void) | null = null
 
@@ -101,21 +105,22 @@ export class LogDir implements LogEnv, LogDirStatus {
       telemetry.log('error', 'log.dir.failed', error.message, { dir: path })
       options.onFailure(this, error)
     })
-    const onFailure = (error: DiskError): void => void this.health.fail(error)
+    const onFailure = (error: DiskError): void => void this.health.takeOffline(error)
     const { reserveBytes: sizeBytesMax } = options
-    const onError = (error: unknown): void => void this.health.failed(error)
+    const onError = (error: unknown): void => void this.health.handleError(error)
     const reserve =
       sizeBytesMax === undefined
         ? null
-        : new Reserve({ disk, clock, entropy, telemetry, path, sizeBytesMax, onError })
-    const drawing = reserve === null || sizeBytesMax === 0 ? disk : diskWithReserve(disk, reserve)
+        : new DiskReserve({ disk, clock, entropy, telemetry, path, sizeBytesMax, onError })
+    const retryingDisk =
+      reserve === null || sizeBytesMax === 0 ? disk : diskWithReserve(disk, reserve)
     this.reserve = reserve
-    this.writer = new DirWriter({ ...options, disk: drawing, clock, path, reserve, onFailure })
-    this.disk = watchedDisk(drawing, this.writer.device)
+    this.writer = new DirWriter({ ...options, disk: retryingDisk, clock, path, reserve, onFailure })
+    this.disk = withDeviceLimits(retryingDisk, this.writer.device)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes, options) : null
-    this.commits = new CommitQueue(clock, this.journal)
+    this.commitQueue = new CommitQueue(clock, this.journal)
   }
 
   /**
@@ -129,15 +134,15 @@ export class LogDir implements LogEnv, LogDirStatus {
     try {
       this.#unlock = lockLogDir(this.#rawDisk, this.path)
       this.reserve?.open()
-      this.directoryId = await this.#identify()
-      const lastStop = readCleanShutdown(disk, this.path)
+      this.directoryId = await this.#checkOrWriteMetaProperties()
+      const lastShutdown = readCleanShutdown(disk, this.path)
       // The mark lets recovery treat a gap between unflushed segments of a compacted log as a lost
       // tail. A manager without a cleaner compacts nothing, so it writes none.
-      if (this.#options.cleaner !== undefined && (lastStop.clean || !this.#hasPartitions())) {
-        await writeContiguousMark(disk, this.path)
+      if (this.#options.cleaner !== undefined && (lastShutdown.clean || !this.#hasPartitions())) {
+        await writeContiguousMarker(disk, this.path)
       }
       await removeLargerJournal(disk, this.path)
-      if (lastStop.clean) {
+      if (lastShutdown.clean) {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
       } else {
@@ -145,10 +150,10 @@ export class LogDir implements LogEnv, LogDirStatus {
       }
       if (this.#isUnused()) await this.checkpoints.write('recoveryPoint')
       this.checkpoints.load()
-      this.lastStop = lastStop
+      this.lastShutdown = lastShutdown
     } catch (error) {
       if (error instanceof LogError && error.code === 'LOCKED') throw error
-      const failure = this.health.failed(error)
+      const failure = this.health.handleError(error)
       if (failure.code === 'FAILED') return
       this.#unlock?.()
       throw failure
@@ -166,7 +171,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     return cordoned.includes(this.path) || cordoned.length === dirs.length
   }
 
-  get holdsFiles(): boolean {
+  get openFilesBlockRenames(): boolean {
     return this.#rawDisk.holdsFiles === true
   }
 
@@ -184,14 +189,14 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.#strays.has(name)
   }
 
-  noteStray(name: string, message?: string): void {
+  addStray(name: string, message?: string): void {
     if (message !== undefined && !this.#strays.has(name)) {
       this.telemetry.log('warn', 'log.stray', message)
     }
     this.#strays.add(name)
   }
 
-  forgetStray(name: string): void {
+  removeStray(name: string): void {
     this.#strays.delete(name)
   }
 
@@ -203,28 +208,32 @@ export class LogDir implements LogEnv, LogDirStatus {
     return staleProducersKept(this.#options.logCount())
   }
 
-  needsFullFlush(log: LogState): void {
+  enqueueFullFlush(log: LogState): void {
     this.#flusher.track(log)
   }
 
-  flushed(startedMs: number): number {
+  recordFlush(startedMs: number): number {
     const atMs = this.clock.wallMs()
     this.flushTimes.note(this.clock.monotonicMs() - startedMs, atMs)
     return atMs
   }
 
-  damaged(name: string): void {
+  notifyDamage(name: string): void {
     this.#options.onDamage(name)
   }
 
-  syncEntries(): Promise<void> {
-    return this.#entries.request()
+  syncLogDirectory(): Promise<void> {
+    return this.#directorySync.request()
   }
 
   /** Stops all background work and waits for what has begun. */
   async quiesce(): Promise<void> {
     this.#flusher.close()
-    await Promise.all([this.checkpoints.stop(), this.journal?.quiesce(), this.#entries.idle()])
+    await Promise.all([
+      this.checkpoints.stop(),
+      this.journal?.quiesce(),
+      this.#directorySync.idle(),
+    ])
   }
 
   /**
@@ -236,8 +245,8 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
-      await this.trash.empty()
-      await this.writer.written()
+      await this.trash.removeAllNow()
+      await this.writer.whenWritten()
       await this.checkpoints.writeAll()
       const isJournalGone = (await this.journal?.remove()) ?? true
       if (isClean && isJournalGone) await this.#markClean(brokerEpoch)
@@ -246,14 +255,14 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /** Undoes {@link open} after a refused startup. The checkpoints stay as they were found. */
   undoOpen(): Promise<void> {
-    const { clean, brokerEpoch } = this.lastStop
+    const { clean, brokerEpoch } = this.lastShutdown
     return this.#unlockAfter(async () => {
       if (clean) await this.#markClean(brokerEpoch ?? -1)
     })
   }
 
   async #markClean(brokerEpoch: number): Promise<void> {
-    await removeContiguousMark(this.disk, this.path)
+    await removeContiguousMarker(this.disk, this.path)
     await writeCleanShutdown(this.disk, this.path, brokerEpoch)
   }
 
@@ -261,9 +270,9 @@ export class LogDir implements LogEnv, LogDirStatus {
     try {
       if (this.failure === null) await lastWrites()
     } catch (error) {
-      this.health.failed(error)
+      this.health.handleError(error)
     } finally {
-      await this.writer.written().catch(() => undefined)
+      await this.writer.whenWritten().catch(() => undefined)
       await this.reserve?.stop()
       this.journal?.close()
       this.trash.close()
@@ -273,7 +282,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   }
 
   /** Checks or writes `meta.properties`. Returns the directory id. */
-  async #identify(): Promise<Uuid> {
+  async #checkOrWriteMetaProperties(): Promise<Uuid> {
     const { disk, path, entropy } = this
     const { clusterId, nodeId, format } = this.#options
     const meta = readMetaProperties(disk, path)
@@ -303,7 +312,9 @@ export class LogDir implements LogEnv, LogDirStatus {
    * gap in it.
    */
   #isUnused(): boolean {
-    return !this.disk.exists(`${this.path}/${RECOVERY_POINTS}`) && !this.#hasPartitions()
+    return (
+      !this.disk.exists(`${this.path}/${RECOVERY_POINT_CHECKPOINT_FILE}`) && !this.#hasPartitions()
+    )
   }
 
   #hasPartitions(): boolean {
@@ -319,7 +330,11 @@ export class LogDir implements LogEnv, LogDirStatus {
  * not open needs no sync: we did not create it.
  */
 export async function syncAncestors(disk: AsyncDisk, path: string): Promise<void> {
-  for (let at = path, parent = dirname(at); parent !== at; at = parent, parent = dirname(at)) {
+  for (
+    let child = path, parent = dirname(child);
+    parent !== child;
+    child = parent, parent = dirname(child)
+  ) {
     try {
       await disk.syncDirectory(parent)
     } catch (error) {

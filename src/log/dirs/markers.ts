@@ -1,7 +1,7 @@
 /** The marker files by which a process tells the next one what it may rely on at startup. */
 import { DiskError, writeDurably, writeWholeFile } from '../../io/index.ts'
 import type { AsyncDisk } from '../../io/index.ts'
-import { CLEAN_SHUTDOWN, CONTIGUOUS, LOST } from '../names.ts'
+import { CLEAN_SHUTDOWN_FILE, CONTIGUOUS_MARKER_FILE, LOST_MARKER_FILE } from '../names.ts'
 
 // `.kafka_cleanshutdown`: the log dir was closed cleanly
 // (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). The stop counts as clean if
@@ -14,7 +14,7 @@ export interface CleanShutdown {
 }
 
 export function readCleanShutdown(disk: AsyncDisk, dirPath: string): CleanShutdown {
-  const path = `${dirPath}/${CLEAN_SHUTDOWN}`
+  const path = `${dirPath}/${CLEAN_SHUTDOWN_FILE}`
   if (!disk.exists(path)) return { clean: false, brokerEpoch: null }
   const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(disk.readFile(path).toString('utf8'))
   const brokerEpoch = match === null ? -1 : Number(match[1])
@@ -23,7 +23,7 @@ export function readCleanShutdown(disk: AsyncDisk, dirPath: string): CleanShutdo
 }
 
 export async function removeCleanShutdown(disk: AsyncDisk, dirPath: string): Promise<void> {
-  await disk.removeAsync(`${dirPath}/${CLEAN_SHUTDOWN}`)
+  await disk.removeAsync(`${dirPath}/${CLEAN_SHUTDOWN_FILE}`)
   await disk.syncDirectory(dirPath)
 }
 
@@ -32,7 +32,12 @@ export async function writeCleanShutdown(
   dirPath: string,
   brokerEpoch: number,
 ): Promise<void> {
-  await writeDurably(disk, dirPath, CLEAN_SHUTDOWN, JSON.stringify({ version: 0, brokerEpoch }))
+  await writeDurably(
+    disk,
+    dirPath,
+    CLEAN_SHUTDOWN_FILE,
+    JSON.stringify({ version: 0, brokerEpoch }),
+  )
 }
 
 // `highwater.contiguous` is an empty file. It says that every unflushed segment in the log dir
@@ -40,14 +45,14 @@ export async function writeCleanShutdown(
 // between such segments is a lost tail. Apache Kafka gives no such guarantee, because it also
 // compacts above the recovery point in its checkpoint.
 
-export function hasContiguousMark(disk: AsyncDisk, dirPath: string): boolean {
-  return disk.exists(`${dirPath}/${CONTIGUOUS}`)
+export function hasContiguousMarker(disk: AsyncDisk, dirPath: string): boolean {
+  return disk.exists(`${dirPath}/${CONTIGUOUS_MARKER_FILE}`)
 }
 
 /** Call it only while the log dir has no unflushed records. Rejects with DiskError. */
-export async function writeContiguousMark(disk: AsyncDisk, dirPath: string): Promise<void> {
+export async function writeContiguousMarker(disk: AsyncDisk, dirPath: string): Promise<void> {
   try {
-    await writeWholeFile(disk, `${dirPath}/${CONTIGUOUS}`, Buffer.alloc(0))
+    await writeWholeFile(disk, `${dirPath}/${CONTIGUOUS_MARKER_FILE}`, Buffer.alloc(0))
   } catch (error) {
     // A node must be able to start on a full disk.
     if (error instanceof DiskError && error.code === 'NO_SPACE') return
@@ -56,24 +61,29 @@ export async function writeContiguousMark(disk: AsyncDisk, dirPath: string): Pro
   await disk.syncDirectory(dirPath)
 }
 
-export async function removeContiguousMark(disk: AsyncDisk, dirPath: string): Promise<void> {
-  if (hasContiguousMark(disk, dirPath)) await disk.removeAsync(`${dirPath}/${CONTIGUOUS}`)
+export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): Promise<void> {
+  if (hasContiguousMarker(disk, dirPath))
+    await disk.removeAsync(`${dirPath}/${CONTIGUOUS_MARKER_FILE}`)
 }
 
 // A file in a partition's directory that says how far the log had reached before it lost records. The
 // checkpoints say that only until they are written again, and the loss must outlive a restart.
 
 /** 0 if there is no mark, or it cannot be understood. Throws DiskError. */
-export function readLostMark(disk: AsyncDisk, dir: string): number {
-  const path = `${dir}/${LOST}`
+export function readLostMarker(disk: AsyncDisk, dir: string): number {
+  const path = `${dir}/${LOST_MARKER_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
   return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
 }
 
-/** @param end 0 removes the mark */
-export async function writeLostMark(disk: AsyncDisk, dir: string, end: number): Promise<void> {
-  if (end > 0) return writeDurably(disk, dir, LOST, `${end}\n`)
-  if (!disk.exists(`${dir}/${LOST}`)) return
-  await disk.removeAsync(`${dir}/${LOST}`)
+/** @param endBeforeLoss 0 removes the mark */
+export async function writeLostMarker(
+  disk: AsyncDisk,
+  dir: string,
+  endBeforeLoss: number,
+): Promise<void> {
+  if (endBeforeLoss > 0) return writeDurably(disk, dir, LOST_MARKER_FILE, `${endBeforeLoss}\n`)
+  if (!disk.exists(`${dir}/${LOST_MARKER_FILE}`)) return
+  await disk.removeAsync(`${dir}/${LOST_MARKER_FILE}`)
   await disk.syncDirectory(dir)
 }

@@ -47,7 +47,7 @@ export function parseMetaProperties(text: string): MetaProperties | string {
   const version = (properties['version'] ?? '').trim()
   if (version !== '0' && version !== '1') return `version '${version}', need 1`
   if (clusterId === undefined || clusterId === '') {
-    return version === '0' ? `no cluster.id; ${OF_ZOOKEEPER}` : 'no cluster.id'
+    return version === '0' ? `no cluster.id; ${ZOOKEEPER_LOG_DIR_MESSAGE}` : 'no cluster.id'
   }
   if (nodeId === undefined || !/^\d+$/.test(nodeId) || Number(nodeId) > INT32_MAX) {
     return `node.id ${String(nodeId)}, need a number up to ${INT32_MAX}`
@@ -59,7 +59,7 @@ export function parseMetaProperties(text: string): MetaProperties | string {
 }
 
 /** The reason for refusing a log dir that has version 0 and no metadata log. */
-export const OF_ZOOKEEPER =
+export const ZOOKEEPER_LOG_DIR_MESSAGE =
   'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
 
 /**
@@ -92,13 +92,13 @@ export async function writeMetaProperties(
 export function checkIdentity(
   dirPath: string,
   found: MetaProperties,
-  wanted: { readonly clusterId: string; readonly nodeId: number },
+  expected: { readonly clusterId: string; readonly nodeId: number },
 ): void {
   for (const key of ['clusterId', 'nodeId'] as const) {
-    if (found[key] === wanted[key]) continue
+    if (found[key] === expected[key]) continue
     throw new LogError(
       'WRONG_IDENTITY',
-      `Cannot use log dir ${dirPath}: its ${META_PROPERTIES} has ${key} ${found[key]}, this node has ${wanted[key]}`,
+      `Cannot use log dir ${dirPath}: its ${META_PROPERTIES} has ${key} ${found[key]}, this node has ${expected[key]}`,
     )
   }
 }

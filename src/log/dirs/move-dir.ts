@@ -4,40 +4,41 @@ import type { TopicPartition } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogDir } from './log-dir.ts'
-import { movedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
-import type { Fate } from '../names.ts'
+import { suffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
+import type { DirSuffix } from '../names.ts'
 
 /**
  * Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError.
  *
  * @param moveId makes it the marker of that move, whose name must not be shortened
  */
-export function moveDir(
+export function renamePartitionDir(
   dir: LogDir,
-  which: TopicPartition,
-  fate: Fate,
+  topicPartition: TopicPartition,
+  suffix: DirSuffix,
   moveId?: string,
 ): Promise<string> {
-  const from = partitionName(which.topic, which.partition)
+  const from = partitionName(topicPartition.topic, topicPartition.partition)
   const id = moveId ?? dir.entropy.randomBytes(16).toString('hex')
-  const move = (): Promise<string> =>
-    rename(dir, from, movedDirName(which, id, fate)).catch((error: unknown) => {
+  const renameWithFallback = (): Promise<string> =>
+    rename(dir, from, suffixedDirName(topicPartition, id, suffix)).catch((error: unknown) => {
       const isTooLong = error instanceof DiskError && error.code === 'NAME_TOO_LONG'
       if (!isTooLong || moveId !== undefined) throw error
-      return rename(dir, from, movedDirName(which, id, fate, SHORT_NAME_LENGTH_MAX))
+      return rename(dir, from, suffixedDirName(topicPartition, id, suffix, SHORT_NAME_LENGTH_MAX))
     })
-  return dir.partitionMoves.run(() => dir.health.guard(move))
+  return dir.partitionRenamePermits.run(() => dir.health.withErrorHandling(renameWithFallback))
 }
 
 /** Renames a directory of the log dir, without a sync. Rejects with LogError. */
-export async function renameIn(dir: LogDir, from: string, to: string): Promise<void> {
-  await dir.health.guard(() => rename(dir, from, to))
+export async function renameInLogDir(dir: LogDir, from: string, to: string): Promise<void> {
+  await dir.health.withErrorHandling(() => rename(dir, from, to))
 }
 
 async function rename(dir: LogDir, from: string, to: string): Promise<string> {
-  dir.health.check()
+  dir.health.throwIfFailed()
   await dir.disk.renameAsync(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
-    if (!dir.holdsFiles || !(error instanceof DiskError) || error.code !== 'DENIED') throw error
+    if (!dir.openFilesBlockRenames || !(error instanceof DiskError) || error.code !== 'DENIED')
+      throw error
     // A shell whose working directory is in there is enough to cause this. The log dir itself is
     // healthy.
     const message = `${error.message}. A program seems to use the directory, so it stays for now`
@@ -62,13 +63,13 @@ export async function finishDeletion(
   const { checkpoints, trash } = dir
   const paths = dirNames.map((name) => `${dir.path}/${name}`)
   const removeDirectories = (): void => {
-    if (dir.failure === null) trash.add(paths, delayMs)
+    if (dir.failure === null) trash.scheduleRemoval(paths, delayMs)
   }
   try {
     await Promise.all(names.map((name) => checkpoints.remove(name)))
   } catch (error) {
     if (dir.failure === null) {
-      trash.add(paths, delayMs, { onlyContents: true })
+      trash.scheduleRemoval(paths, delayMs, { onlyContents: true })
       checkpoints.retryRemoval(removeDirectories)
     }
     throw error

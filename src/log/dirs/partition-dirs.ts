@@ -6,14 +6,14 @@ import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, Entropy } from '../../io/index.ts'
 import {
-  HIGH_WATERMARKS,
-  movedDirName,
-  parseMovedDirName,
-  RECOVERY_POINTS,
-  replicaOfDirName,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  suffixedDirName,
+  parseSuffixedDirName,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+  parseReplicaDirName,
   SHORT_NAME_LENGTH_MAX,
 } from '../names.ts'
-import type { Fate } from '../names.ts'
+import type { DirSuffix } from '../names.ts'
 import { contentOf } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
 import { decodeOffsets } from './checkpoint-text.ts'
@@ -25,7 +25,7 @@ export interface PartitionDir extends TopicPartition {
   readonly logDir: string
   readonly name: string
   /** Null if the directory has the plain name of its partition. */
-  readonly fate: Exclude<Fate, 'delete'> | null
+  readonly suffix: Exclude<DirSuffix, 'delete'> | null
   readonly topicId: Uuid | null
   readonly content: DirContent
   readonly sizeBytes: number
@@ -35,14 +35,22 @@ export interface PartitionDir extends TopicPartition {
 export function listPartitionDirs(disk: AsyncDisk, logDir: string): PartitionDir[] {
   const names = disk.list(logDir).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
   return names.sort().flatMap((name) => {
-    const moved = parseMovedDirName(name)
-    const which = moved ?? replicaOfDirName(name)
-    const fate = moved?.fate ?? null
-    if (which === null || fate === 'delete') return []
+    const suffixed = parseSuffixedDirName(name)
+    const topicPartition = suffixed ?? parseReplicaDirName(name)
+    const suffix = suffixed?.suffix ?? null
+    if (topicPartition === null || suffix === 'delete') return []
     const path = `${logDir}/${name}`
     try {
       const [topicId, content] = [readPartitionMetadata(disk, path), contentOf(disk, path)]
-      return { ...which, logDir, name, fate, topicId, content, sizeBytes: sizeOf(disk, path) }
+      return {
+        ...topicPartition,
+        logDir,
+        name,
+        suffix,
+        topicId,
+        content,
+        sizeBytes: sizeOf(disk, path),
+      }
     } catch (error) {
       if (error instanceof DiskError && error.code === 'NOT_FOUND') return []
       throw error
@@ -59,10 +67,10 @@ export async function removePartitionDir(
   dir: PartitionDir,
 ): Promise<void> {
   const id = entropy.randomBytes(16).toString('hex')
-  const moved = `${dir.logDir}/${movedDirName(dir, id, 'delete', SHORT_NAME_LENGTH_MAX)}`
-  await disk.renameAsync(`${dir.logDir}/${dir.name}`, moved)
+  const deletePath = `${dir.logDir}/${suffixedDirName(dir, id, 'delete', SHORT_NAME_LENGTH_MAX)}`
+  await disk.renameAsync(`${dir.logDir}/${dir.name}`, deletePath)
   await disk.syncDirectory(dir.logDir)
-  await disk.removeAsync(moved)
+  await disk.removeAsync(deletePath)
 }
 
 /** The bytes of the files directly in the directory. A log has no others. */
@@ -78,22 +86,25 @@ export interface LogDirContents {
   readonly checkpointed: readonly string[]
   /** A node has opened this log dir. */
   readonly wasOpened: boolean
-  readonly lastStop: CleanShutdown
+  readonly lastShutdown: CleanShutdown
 }
 
 /** Looks at a log dir without locking or changing it. All functions throw DiskError. */
 export function inspectLogDir(disk: AsyncDisk, path: string): LogDirContents {
   const entries = disk.stat(path) === null ? [] : disk.list(path)
   const checkpoints = entries
-    .filter(({ name }) => name === RECOVERY_POINTS || name === HIGH_WATERMARKS)
+    .filter(
+      ({ name }) =>
+        name === RECOVERY_POINT_CHECKPOINT_FILE || name === HIGH_WATERMARK_CHECKPOINT_FILE,
+    )
     .map(({ name }) => decodeOffsets(disk.readFile(`${path}/${name}`).toString('utf8')))
   return {
     partitions: entries
-      .filter(({ name, kind }) => kind === 'directory' && replicaOfDirName(name) !== null)
+      .filter(({ name, kind }) => kind === 'directory' && parseReplicaDirName(name) !== null)
       .map(({ name }) => name)
       .sort(),
     checkpointed: [...new Set(checkpoints.flatMap((offsets) => [...(offsets?.keys() ?? [])]))],
     wasOpened: checkpoints.length > 0,
-    lastStop: readCleanShutdown(disk, path),
+    lastShutdown: readCleanShutdown(disk, path),
   }
 }

@@ -9,9 +9,9 @@ test('the trash removes each file after its own delay, whatever was deleted befo
   const { disk, clock, telemetry } = world.machine('a').process('a').io
   for (const name of ['/late', '/soon', '/now']) disk.writeFile(name, Buffer.from('x'))
   const trash = new Trash({ disk, clock, telemetry, writer: writerOn(disk, { clock }) })
-  trash.add(['/late'], 7 * 24 * 60 * 60 * 1000)
-  trash.add(['/soon'], 60_000)
-  trash.add(['/now'], 0)
+  trash.scheduleRemoval(['/late'], 7 * 24 * 60 * 60 * 1000)
+  trash.scheduleRemoval(['/soon'], 60_000)
+  trash.scheduleRemoval(['/now'], 0)
   const left = (): string[] => ['/late', '/soon', '/now'].filter((name) => disk.exists(name))
   await world.run({ forMs: 1_000 })
   expect(left()).toEqual(['/late', '/soon'])

@@ -1,13 +1,13 @@
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 
-export interface TrashHost {
+export interface TrashEnv {
   readonly disk: AsyncDisk
-  readonly writer: { written(): Promise<void> }
+  readonly writer: { whenWritten(): Promise<void> }
   readonly clock: Clock
   readonly telemetry: Telemetry
 }
 
-interface Item {
+interface PendingRemoval {
   readonly paths: readonly string[]
   /** The paths are directories, which stay. */
   readonly onlyContents: boolean
@@ -18,26 +18,26 @@ interface Item {
 
 /** Removes renamed files and directories after `file.delete.delay.ms`, one at a time. */
 export class Trash {
-  readonly #host: TrashHost
+  readonly #logDir: TrashEnv
   /** Ordered by due time. */
-  readonly #items: Item[] = []
+  readonly #items: PendingRemoval[] = []
   #timer: Timer | null = null
   #removing: Promise<void> | null = null
 
-  constructor(host: TrashHost) {
-    this.#host = host
+  constructor(logDir: TrashEnv) {
+    this.#logDir = logDir
   }
 
-  add(paths: readonly string[], delayMs: number, { onlyContents = false } = {}): void {
-    const dueMs = this.#host.clock.monotonicMs() + delayMs
-    const renamed = this.#host.writer.written().catch(() => undefined)
+  scheduleRemoval(paths: readonly string[], delayMs: number, { onlyContents = false } = {}): void {
+    const dueMs = this.#logDir.clock.monotonicMs() + delayMs
+    const renamed = this.#logDir.writer.whenWritten().catch(() => undefined)
     const index = this.#items.findLastIndex((other) => other.dueMs <= dueMs) + 1
     this.#items.splice(index, 0, { paths, onlyContents, dueMs, renamed })
     if (index === 0) this.#schedule()
   }
 
   /** Removes everything without further delay. */
-  async empty(): Promise<void> {
+  async removeAllNow(): Promise<void> {
     for (const item of this.#items.splice(0)) await this.#remove(item)
     await this.#removing
   }
@@ -52,7 +52,7 @@ export class Trash {
     this.#timer?.cancel()
     const [first] = this.#items
     if (first === undefined || this.#removing !== null) return
-    const { clock } = this.#host
+    const { clock } = this.#logDir
     this.#timer = clock.after(Math.max(0, first.dueMs - clock.monotonicMs()), () => {
       const due = this.#items.shift()
       if (due === undefined) return
@@ -63,8 +63,8 @@ export class Trash {
     })
   }
 
-  async #remove({ paths, onlyContents, renamed }: Item): Promise<void> {
-    const { disk, telemetry } = this.#host
+  async #remove({ paths, onlyContents, renamed }: PendingRemoval): Promise<void> {
+    const { disk, telemetry } = this.#logDir
     await renamed
     for (const path of paths) {
       try {

@@ -17,7 +17,7 @@ test('the device is busy until its last full sync has ended', async () => {
 
 test('an in-place sync makes the device busy only when it is late', () => {
   const device = new Device(clock)
-  device.noteSync('inPlace')
+  device.beginSync('inPlace')
   expect([7, 8].map((ms) => device.isBusy(NOW_MS + ms))).toEqual([false, true])
 })
 
@@ -31,9 +31,9 @@ test('the device is stalled while a sync takes more than half a second', async (
 
 test('a slow write makes the device busy for a second', () => {
   const device = new Device(clock)
-  device.noteWrite(NOW_MS - 40, 1_000_000)
+  device.recordWrite(NOW_MS - 40, 1_000_000)
   expect(device.isBusy(NOW_MS)).toBe(false)
-  device.noteWrite(NOW_MS - 41, 1_000_000)
+  device.recordWrite(NOW_MS - 41, 1_000_000)
   expect([999, 1000].map((ms) => device.isBusy(NOW_MS + ms))).toEqual([true, false])
 })
 

@@ -13,7 +13,7 @@ import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
 
 /** An in-place sync makes the device busy only after it has run this long. */
-const LATE_MS = 8
+const IN_PLACE_SYNC_GRACE_MS = 8
 /** A sync that runs this long means that the device has stalled. */
 const STALLED_MS = 500
 /** A page cache write that takes this much longer than its copying was throttled by the kernel. */
@@ -35,15 +35,15 @@ interface RunningSync {
 
 export class Device {
   // Each waiting call holds a pool thread. These limits leave threads for the other devices.
-  readonly reads = new Semaphore(4)
-  readonly changes = new Semaphore(2)
+  readonly readPermits = new Semaphore(4)
+  readonly writePermits = new Semaphore(2)
   /**
-   * Consumers' large reads leave one permit of {@link reads}, so that followers and small reads
+   * Consumers' large reads leave one permit of {@link readPermits}, so that followers and small reads
    * never queue behind them. This also bounds how much one turn of the event loop has to check and
    * send for them.
    */
-  readonly bulkReads = new Semaphore(3)
-  readonly #syncs = new Semaphore(4)
+  readonly bulkReadPermits = new Semaphore(3)
+  readonly #syncPermits = new Semaphore(4)
   readonly #clock: Clock
   /** Oldest first. */
   readonly #running: RunningSync[] = []
@@ -65,7 +65,7 @@ export class Device {
   }
 
   /** Records that a write on the event loop, begun at `startedMs`, has just returned. */
-  noteWrite(startedMs: number, sizeBytes: number): void {
+  recordWrite(startedMs: number, sizeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()
     const waitedMs = nowMs - startedMs - sizeBytes / COPIED_BYTES_PER_MS
     if (waitedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
@@ -76,37 +76,40 @@ export class Device {
    * `noteSync`.
    */
   sync(call: () => Promise<void>): Promise<void> {
-    return this.#syncs.run(async () => {
-      const ended = this.noteSync('full')
+    return this.#syncPermits.run(async () => {
+      const endSync = this.beginSync('full')
       try {
         await call()
       } finally {
-        ended()
+        endSync()
       }
     })
   }
 
   /** Records that a sync begins now, without waiting for a permit. Call the result at its end. */
-  noteSync(kind: SyncKind): () => void {
+  beginSync(kind: SyncKind): () => void {
     const startedMs = this.#clock.monotonicMs()
-    const sync = { startedMs, busyFromMs: kind === 'full' ? startedMs : startedMs + LATE_MS }
+    const sync = {
+      startedMs,
+      busyFromMs: kind === 'full' ? startedMs : startedMs + IN_PLACE_SYNC_GRACE_MS,
+    }
     this.#running.push(sync)
     return () => void this.#running.splice(this.#running.indexOf(sync), 1)
   }
 }
 
 /** Wraps `disk` so that `device` sees every sync and limits the calls that wait for it. */
-export function watchedDisk(disk: Disk, device: Device): AsyncDisk {
-  const { changes } = device
+export function withDeviceLimits(disk: Disk, device: Device): AsyncDisk {
+  const { writePermits } = device
   // A call that waits for a file which another program holds open would block all other changes, so
   // it takes no permit.
-  const changeName = (change: () => Promise<void>): Promise<void> =>
-    disk.holdsFiles === true ? change() : changes.run(change)
-  const watched = (file: DiskFile): AsyncFile => ({
+  const renameOrRemove = (change: () => Promise<void>): Promise<void> =>
+    disk.holdsFiles === true ? change() : writePermits.run(change)
+  const wrapFile = (file: DiskFile): AsyncFile => ({
     size: () => file.size(),
     read: (target, position) => file.read(target, position),
-    writeAsync: (buffers, position) => changes.run(() => file.writeAsync(buffers, position)),
-    truncateAsync: (sizeBytes) => changes.run(() => file.truncateAsync(sizeBytes)),
+    writeAsync: (buffers, position) => writePermits.run(() => file.writeAsync(buffers, position)),
+    truncateAsync: (sizeBytes) => writePermits.run(() => file.truncateAsync(sizeBytes)),
     sync: () => device.sync(() => file.sync()),
     close: () => file.close(),
   })
@@ -116,11 +119,12 @@ export function watchedDisk(disk: Disk, device: Device): AsyncDisk {
     list: (path) => disk.list(path),
     readFile: (path) => disk.readFile(path),
     space: (path) => disk.space(path),
-    open: (path, mode) => watched(disk.open(path, mode)),
-    openAsync: async (path, mode) => watched(await changes.run(() => disk.openAsync(path, mode))),
-    makeDirectoryAsync: (path) => changes.run(() => disk.makeDirectoryAsync(path)),
-    renameAsync: (from, to, kind) => changeName(() => disk.renameAsync(from, to, kind)),
-    removeAsync: (path) => changeName(() => disk.removeAsync(path)),
+    open: (path, mode) => wrapFile(disk.open(path, mode)),
+    openAsync: async (path, mode) =>
+      wrapFile(await writePermits.run(() => disk.openAsync(path, mode))),
+    makeDirectoryAsync: (path) => writePermits.run(() => disk.makeDirectoryAsync(path)),
+    renameAsync: (from, to, kind) => renameOrRemove(() => disk.renameAsync(from, to, kind)),
+    removeAsync: (path) => renameOrRemove(() => disk.removeAsync(path)),
     syncDirectory: (path) => device.sync(() => disk.syncDirectory(path)),
   }
 }

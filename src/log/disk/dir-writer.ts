@@ -11,14 +11,14 @@
  * batches of other segments may overtake such a write.
  *
  * The file system does not show a queued change. Read segment files through `LogFile`, which serves
- * queued bytes from memory. Await {@link DirWriter.written} before you list or look up files.
+ * queued bytes from memory. Await {@link DirWriter.whenWritten} before you list or look up files.
  */
 import { BufferPool } from '../../base/index.ts'
 import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { Device } from './device.ts'
 import { FileCache } from './file-cache.ts'
-import type { Reserve } from './reserve.ts'
+import type { DiskReserve } from './reserve.ts'
 import { WriteBudget } from './write-budget.ts'
 import { WriteQueue } from './write-queue.ts'
 
@@ -31,11 +31,11 @@ export interface DirWriterOptions {
   /**
    * Never queue: every change has reached the page cache on return, even if the event loop blocks.
    */
-  readonly writesNow?: boolean | undefined
+  readonly synchronousWrites?: boolean | undefined
   /** Memory for queued bytes. By default it is not reused. */
   readonly buffers?: BufferPool | undefined
   /** The reserve that `disk` draws on. */
-  readonly reserve?: Reserve | null
+  readonly reserve?: DiskReserve | null
   /** A queued change failed for good. The files no longer match what the logs believe. */
   readonly onFailure: (error: DiskError) => void
 }
@@ -44,13 +44,13 @@ export interface DirWriterOptions {
  * One change, in a synchronous form for the event loop and an asynchronous one for the thread pool.
  * Either must be safe to repeat after a failure.
  */
-export interface Change {
-  readonly onLoop: () => unknown
-  readonly offLoop: () => Promise<unknown>
+export interface FileChange {
+  readonly runSync: () => unknown
+  readonly runAsync: () => Promise<unknown>
   /** Set when the change creates this path, so that the writer checks for room first. */
-  readonly creates?: string
+  readonly createsPath?: string
   /** It is queued only so that the other appends of this turn can join it. */
-  readonly isGathered?: boolean
+  readonly isCoalesced?: boolean
 }
 
 export class DirWriter {
@@ -61,10 +61,10 @@ export class DirWriter {
   readonly buffers: BufferPool
   readonly clock: Clock
   readonly #disk: Disk
-  readonly #writesNow: boolean
+  readonly #synchronousWrites: boolean
   /** How many of the queued changes are gathered appends. */
-  #gatheredCount = 0
-  #gathering: Promise<void> | null = null
+  #coalescedCount = 0
+  #coalescedWrite: Promise<void> | null = null
   #turn = 0
   #turnState: 'open' | 'ending' | 'over' = 'over'
   #idleMs = 0
@@ -78,23 +78,26 @@ export class DirWriter {
     this.buffers = options.buffers ?? new BufferPool(0)
     this.clock = clock
     this.#disk = disk
-    this.#writesNow = options.writesNow ?? false
+    this.#synchronousWrites = options.synchronousWrites ?? false
   }
 
   /** True when a change must join the queue instead of happening now. */
   mustQueue(nowMs = this.clock.monotonicMs()): boolean {
-    return !this.#writesNow && (!this.queue.isEmpty || this.device.isBusy(nowMs))
+    return !this.#synchronousWrites && (!this.queue.isEmpty || this.device.isBusy(nowMs))
   }
 
   /** Like {@link mustQueue}, for the batches of a segment that has no queued change. */
   mustQueueBatches(nowMs: number): boolean {
-    const { added, done } = this.queue
-    return !this.#writesNow && (added - done > this.#gatheredCount || this.device.isBusy(nowMs))
+    const { addedCount, doneCount } = this.queue
+    return (
+      !this.#synchronousWrites &&
+      (addedCount - doneCount > this.#coalescedCount || this.device.isBusy(nowMs))
+    )
   }
 
   /** True if an append of this size may wait for the end of the turn. */
-  mayGather(sizeBytes: number): boolean {
-    return !this.#writesNow && this.budget.isCovered(sizeBytes)
+  mayCoalesce(sizeBytes: number): boolean {
+    return !this.#synchronousWrites && this.budget.fitsInReserve(sizeBytes)
   }
 
   /**
@@ -117,70 +120,74 @@ export class DirWriter {
    * Resolves after the queue's next run, which writes the gathered appends unless the device is too
    * slow for that. Null if this turn has gathered none.
    */
-  get gathering(): Promise<void> | null {
-    return this.#gathering
+  get coalescedWrite(): Promise<void> | null {
+    return this.#coalescedWrite
   }
 
   /** Queues a change. `onDone` runs after it has reached the page cache. Throws DiskError. */
-  enqueue({ onLoop, offLoop, creates, isGathered = false }: Change, onDone?: () => void): void {
+  enqueue(
+    { runSync, runAsync, createsPath, isCoalesced = false }: FileChange,
+    onDone?: () => void,
+  ): void {
     const { queue, device, clock } = this
-    if (creates !== undefined) this.budget.checkNewFile(creates, queue.added - queue.done)
+    if (createsPath !== undefined)
+      this.budget.checkNewFile(createsPath, queue.addedCount - queue.doneCount)
     // Write on the event loop again as soon as possible: under load, the slower thread pool never
     // catches up.
-    const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? offLoop() : onLoop())
+    const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? runAsync() : runSync())
     queue.add(run, () => {
-      if (isGathered) this.#gatheredCount -= 1
+      if (isCoalesced) this.#coalescedCount -= 1
       onDone?.()
     })
-    if (!isGathered) return
-    this.#gatheredCount += 1
-    this.#gathering ??= nextTurn(clock).then(() => {
-      this.#gathering = null
+    if (!isCoalesced) return
+    this.#coalescedCount += 1
+    this.#coalescedWrite ??= nextTurn(clock).then(() => {
+      this.#coalescedWrite = null
     })
   }
 
   /** Resolves when all earlier changes are in the page cache. Rejects with DiskError. */
-  written(): Promise<void> {
+  whenWritten(): Promise<void> {
     return this.queue.drained()
   }
 
   makeDirectory(path: string): void {
     this.#apply({
-      creates: path,
-      onLoop: () => this.#disk.makeDirectory(path),
-      offLoop: () => this.#disk.makeDirectoryAsync(path),
+      createsPath: path,
+      runSync: () => this.#disk.makeDirectory(path),
+      runAsync: () => this.#disk.makeDirectoryAsync(path),
     })
   }
 
   /** Creates or overwrites a small file. The caller must leave `content` unchanged. */
   writeFile(path: string, content: Uint8Array): void {
     this.#apply({
-      creates: path,
-      onLoop: () => this.#disk.writeFile(path, content),
-      offLoop: () => writeWholeFile(this.#disk, path, content),
+      createsPath: path,
+      runSync: () => this.#disk.writeFile(path, content),
+      runAsync: () => writeWholeFile(this.#disk, path, content),
     })
   }
 
   /** Renames a file if it exists. */
   rename(from: string, to: string): void {
     const disk = this.#disk
-    this.#changeName({
-      onLoop: () => disk.exists(from) && disk.rename(from, to),
-      offLoop: () => disk.renameAsync(from, to).catch(ignoreMissing),
+    this.#renameOrRemove({
+      runSync: () => disk.exists(from) && disk.rename(from, to),
+      runAsync: () => disk.renameAsync(from, to).catch(ignoreMissing),
     })
   }
 
   /** Removes a file if it exists. */
   remove(path: string): void {
-    this.#changeName({
-      onLoop: () => this.#disk.removeFile(path),
-      offLoop: () => this.#disk.removeAsync(path),
+    this.#renameOrRemove({
+      runSync: () => this.#disk.removeFile(path),
+      runAsync: () => this.#disk.removeAsync(path),
     })
   }
 
   /** Makes all earlier changes to the names in a directory durable. Rejects with DiskError. */
   async syncDirectory(path: string): Promise<void> {
-    await this.written()
+    await this.whenWritten()
     await this.device.sync(() => this.#disk.syncDirectory(path))
   }
 
@@ -188,14 +195,14 @@ export class DirWriter {
    * Holds all later changes back until the earlier changes to the names in a directory are durable.
    * Does nothing if this writer never queues: its user must sync those names in advance.
    */
-  syncDirectoryFirst(path: string): void {
-    if (this.#writesNow) return
+  enqueueDirectorySyncBarrier(path: string): void {
+    if (this.#synchronousWrites) return
     const sync = (): Promise<void> => this.device.sync(() => this.#disk.syncDirectory(path))
     this.queue.add(() =>
       sync().catch((error: unknown) => {
         // The queue would try again after a full disk, but a failed sync must never be repeated.
-        const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
-        throw isFull ? new DiskError('IO', 'sync', path, error.cause) : error
+        const isNoSpace = error instanceof DiskError && error.code === 'NO_SPACE'
+        throw isNoSpace ? new DiskError('IO', 'sync', path, error.cause) : error
       }),
     )
   }
@@ -204,7 +211,7 @@ export class DirWriter {
    * Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError.
    */
   async syncFile(path: string): Promise<void> {
-    await this.written()
+    await this.whenWritten()
     const sync = async (): Promise<void> => {
       const file = this.#disk.open(path, 'write')
       await file.sync().finally(() => file.close())
@@ -212,17 +219,17 @@ export class DirWriter {
     await this.device.sync(sync).catch(ignoreMissing)
   }
 
-  #apply(change: Change): void {
+  #apply(change: FileChange): void {
     if (this.mustQueue()) this.enqueue(change)
-    else change.onLoop()
+    else change.runSync()
   }
 
   /**
    * A rename or removal that may have to wait for a file that another program holds open never
    * happens on the event loop.
    */
-  #changeName(change: Change): void {
-    if (this.#disk.holdsFiles === true && !this.#writesNow) this.queue.add(change.offLoop)
+  #renameOrRemove(change: FileChange): void {
+    if (this.#disk.holdsFiles === true && !this.#synchronousWrites) this.queue.add(change.runAsync)
     else this.#apply(change)
   }
 }

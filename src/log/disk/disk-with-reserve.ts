@@ -1,39 +1,39 @@
 import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
-import type { Reserve } from './reserve.ts'
+import type { DiskReserve } from './reserve.ts'
 
 /** How much of the reserve the first retry frees. Each further retry frees twice as much. */
-const FIRST_DRAW_BYTES = 8 * 1024
+const FIRST_RELEASE_BYTES = 8 * 1024
 
 /**
  * Wraps `disk` so that a change which finds it full draws on `reserve` and is repeated. That is
  * safe, because each write names its position. A sync is never repeated: its failure has lost data.
  */
-export function diskWithReserve(disk: Disk, reserve: Reserve): Disk {
-  function now<T>(change: () => T): T {
-    for (let sizeBytes = FIRST_DRAW_BYTES; ; sizeBytes *= 2) {
+export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
+  function withRetry<T>(change: () => T): T {
+    for (let sizeBytes = FIRST_RELEASE_BYTES; ; sizeBytes *= 2) {
       try {
         return change()
       } catch (error) {
-        if (!isFull(error) || !reserve.draw(sizeBytes)) throw error
+        if (!isNoSpaceError(error) || !reserve.releaseSpace(sizeBytes)) throw error
       }
     }
   }
-  async function later<T>(change: () => Promise<T>): Promise<T> {
-    for (let sizeBytes = FIRST_DRAW_BYTES; ; sizeBytes *= 2) {
+  async function withRetryAsync<T>(change: () => Promise<T>): Promise<T> {
+    for (let sizeBytes = FIRST_RELEASE_BYTES; ; sizeBytes *= 2) {
       try {
         return await change()
       } catch (error) {
-        if (!isFull(error) || !(await reserve.drawLater(sizeBytes))) throw error
+        if (!isNoSpaceError(error) || !(await reserve.releaseSpaceAsync(sizeBytes))) throw error
       }
     }
   }
-  const drawing = (file: DiskFile): DiskFile => ({
+  const wrapFile = (file: DiskFile): DiskFile => ({
     path: file.path,
-    write: (buffers, position) => now(() => file.write(buffers, position)),
-    writeAsync: (buffers, position) => later(() => file.writeAsync(buffers, position)),
-    truncate: (sizeBytes) => now(() => file.truncate(sizeBytes)),
-    truncateAsync: (sizeBytes) => later(() => file.truncateAsync(sizeBytes)),
+    write: (buffers, position) => withRetry(() => file.write(buffers, position)),
+    writeAsync: (buffers, position) => withRetryAsync(() => file.writeAsync(buffers, position)),
+    truncate: (sizeBytes) => withRetry(() => file.truncate(sizeBytes)),
+    truncateAsync: (sizeBytes) => withRetryAsync(() => file.truncateAsync(sizeBytes)),
     size: () => file.size(),
     read: (target, position) => file.read(target, position),
     readAsync: (target, position) => file.readAsync(target, position),
@@ -45,13 +45,14 @@ export function diskWithReserve(disk: Disk, reserve: Reserve): Disk {
   })
   return {
     holdsFiles: disk.holdsFiles ?? false,
-    open: (path, mode) => drawing(now(() => disk.open(path, mode))),
-    openAsync: async (path, mode) => drawing(await later(() => disk.openAsync(path, mode))),
-    writeFile: (path, data) => now(() => disk.writeFile(path, data)),
-    makeDirectory: (path) => now(() => disk.makeDirectory(path)),
-    makeDirectoryAsync: (path) => later(() => disk.makeDirectoryAsync(path)),
-    rename: (from, to) => now(() => disk.rename(from, to)),
-    renameAsync: (from, to, kind) => later(() => disk.renameAsync(from, to, kind)),
+    open: (path, mode) => wrapFile(withRetry(() => disk.open(path, mode))),
+    openAsync: async (path, mode) =>
+      wrapFile(await withRetryAsync(() => disk.openAsync(path, mode))),
+    writeFile: (path, data) => withRetry(() => disk.writeFile(path, data)),
+    makeDirectory: (path) => withRetry(() => disk.makeDirectory(path)),
+    makeDirectoryAsync: (path) => withRetryAsync(() => disk.makeDirectoryAsync(path)),
+    rename: (from, to) => withRetry(() => disk.rename(from, to)),
+    renameAsync: (from, to, kind) => withRetryAsync(() => disk.renameAsync(from, to, kind)),
     readFile: (path) => disk.readFile(path),
     exists: (path) => disk.exists(path),
     stat: (path) => disk.stat(path),
@@ -66,6 +67,6 @@ export function diskWithReserve(disk: Disk, reserve: Reserve): Disk {
   }
 }
 
-function isFull(error: unknown): boolean {
+function isNoSpaceError(error: unknown): boolean {
   return error instanceof DiskError && error.code === 'NO_SPACE'
 }

@@ -12,9 +12,9 @@ const EMERGENCY_EVICTIONS = 64
 /** A file that is open only while the cache has room for it. */
 export interface CachedFile {
   readonly path: string
-  open: DiskFile | null
+  handle: DiskFile | null
   /** The file was used since the cache last looked for one to close. */
-  isRecent: boolean
+  wasRecentlyUsed: boolean
   /** Number of unfinished calls that need the file to stay open. */
   pins: number
 }
@@ -35,25 +35,25 @@ export class FileCache {
   }
 
   /** Returns the open file. It may be closed again by the next call, unless it is pinned. */
-  use(cached: CachedFile, mode: 'write' | 'create' = 'write'): DiskFile {
-    cached.isRecent = true
-    if (cached.open !== null) return cached.open
+  getOrOpen(cached: CachedFile, mode: 'write' | 'create' = 'write'): DiskFile {
+    cached.wasRecentlyUsed = true
+    if (cached.handle !== null) return cached.handle
     while (this.#open.size >= this.#openMax && this.#evictOne());
     try {
-      cached.open = this.disk.open(cached.path, mode)
+      cached.handle = this.disk.open(cached.path, mode)
     } catch (error) {
       // Sockets use descriptors too: give some back and try once more.
       if (!(error instanceof DiskError) || error.code !== 'TOO_MANY_FILES') throw error
       for (let i = 0; i < EMERGENCY_EVICTIONS && this.#evictOne(); i++);
-      cached.open = this.disk.open(cached.path, mode)
+      cached.handle = this.disk.open(cached.path, mode)
     }
     this.#open.add(cached)
-    return cached.open
+    return cached.handle
   }
 
   close(cached: CachedFile): void {
-    cached.open?.close()
-    cached.open = null
+    cached.handle?.close()
+    cached.handle = null
     this.#open.delete(cached)
   }
 
@@ -62,11 +62,11 @@ export class FileCache {
     for (let passes = this.#open.size * 2; passes > 0; passes--) {
       const oldest = this.#open.values().next().value
       if (oldest === undefined) return false
-      if (oldest.pins === 0 && !oldest.isRecent) {
+      if (oldest.pins === 0 && !oldest.wasRecentlyUsed) {
         this.close(oldest)
         return true
       }
-      oldest.isRecent = false
+      oldest.wasRecentlyUsed = false
       this.#open.delete(oldest)
       this.#open.add(oldest)
     }

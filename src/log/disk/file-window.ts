@@ -1,5 +1,5 @@
 import type { LogFile } from './log-file.ts'
-import type { ReadableFile, Steps } from './steps.ts'
+import type { ReadableFile, ReadSteps } from './steps.ts'
 
 /** A part of a file in memory, so that a walk over many small batches needs few reads. */
 export class FileWindow {
@@ -9,15 +9,15 @@ export class FileWindow {
   start = 0
   readonly #file: ReadableFile
   readonly #end: number
-  readonly #hot: boolean
-  readonly #memory: Buffer
+  readonly #inPageCache: boolean
+  readonly #buffer: Buffer
 
   /** The window never reads past the position `end`. */
-  constructor(file: ReadableFile, end: number, chunkBytes: number, hot: boolean) {
+  constructor(file: ReadableFile, end: number, chunkBytes: number, inPageCache: boolean) {
     this.#file = file
     this.#end = end
-    this.#hot = hot
-    this.#memory = Buffer.allocUnsafe(chunkBytes)
+    this.#inPageCache = inPageCache
+    this.#buffer = Buffer.allocUnsafe(chunkBytes)
   }
 
   has(position: number, sizeBytes: number): boolean {
@@ -29,11 +29,17 @@ export class FileWindow {
    * Moves the window to `position`. It then holds at least `wantedBytes`, unless the file ends
    * first.
    */
-  *load(position: number, wantedBytes: number): Steps<void> {
-    const memory = this.#memory
-    const sizeBytes = Math.min(Math.max(memory.length, wantedBytes), this.#end - position)
-    const into = sizeBytes <= memory.length ? memory : Buffer.allocUnsafe(sizeBytes)
-    this.bytes = yield { file: this.#file, position, sizeBytes, hot: this.#hot, into }
+  *load(position: number, wantedBytes: number): ReadSteps<void> {
+    const buffer = this.#buffer
+    const sizeBytes = Math.min(Math.max(buffer.length, wantedBytes), this.#end - position)
+    const into = sizeBytes <= buffer.length ? buffer : Buffer.allocUnsafe(sizeBytes)
+    this.bytes = yield {
+      file: this.#file,
+      position,
+      sizeBytes,
+      inPageCache: this.#inPageCache,
+      into,
+    }
     this.start = position
   }
 }
@@ -54,15 +60,15 @@ export class RewritingWindow extends FileWindow {
     this.#file = file
   }
 
-  override load(position: number, wantedBytes: number): Steps<void> {
+  override load(position: number, wantedBytes: number): ReadSteps<void> {
     this.rewriteUpTo(position)
     return super.load(position, wantedBytes)
   }
 
   /** Writes the window's bytes before `position`. Call it with the position where the scan ended. */
   rewriteUpTo(position: number): void {
-    const passed = this.bytes.subarray(0, position - this.start)
-    if (passed.length > 0) this.#file.rewrite(passed, this.start)
-    this.rewrittenBytes += passed.length
+    const scanned = this.bytes.subarray(0, position - this.start)
+    if (scanned.length > 0) this.#file.rewrite(scanned, this.start)
+    this.rewrittenBytes += scanned.length
   }
 }

@@ -91,7 +91,13 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
   const machine = world.machine('a')
   const { disk, clock } = machine.process('a').io
   const buffers = new PoisonedPool(1_000_000, 1)
-  const writer = writerOn(disk, { clock, buffers, path: '/', openFilesMax: 1, writesNow: false })
+  const writer = writerOn(disk, {
+    clock,
+    buffers,
+    path: '/',
+    openFilesMax: 1,
+    synchronousWrites: false,
+  })
   let endSync = seed % 4 === 0 ? null : keepBusy(writer.device)
   const twins = [new Twin(new LogFile(writer, '/a')), new Twin(new LogFile(writer, '/b'))] as const
   for (const step of steps) {
@@ -115,7 +121,7 @@ async function compare(seed: number, steps: readonly Step[]): Promise<void> {
     for (const each of twins) await each.expectRead('read', 0, 2000)
   }
   for (const { file } of twins) file.close()
-  await world.settle(writer.written())
+  await world.settle(writer.whenWritten())
   for (const { file, content } of twins) expect(disk.readFile(file.path)).toEqual(content)
   expect(writer.files.openCount).toBe(0)
 }

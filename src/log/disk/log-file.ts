@@ -2,19 +2,19 @@ import type { BufferPool } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
 import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import type { Change, DirWriter } from './dir-writer.ts'
+import type { FileChange, DirWriter } from './dir-writer.ts'
 import type { CachedFile } from './file-cache.ts'
-import { Tail } from './tail.ts'
+import { QueuedTail } from './tail.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 
 /** A longer append gains less from sharing a write than its copy costs. */
-const GATHERED_BYTES_MAX = 32 * 1024
+const COALESCED_BYTES_MAX = 32 * 1024
 /** Gathered appends are copied side by side, into blocks of at least this size. */
-const GATHERING_BLOCK_BYTES = 8 * 1024
+const COALESCING_BLOCK_BYTES = 8 * 1024
 
 /** `repeated`: the file has these bytes already. `gathered`: it waits only for others to join it. */
-type WriteKind = 'fresh' | 'repeated' | 'gathered'
+type WriteKind = 'normal' | 'rewrite' | 'coalesced'
 
 /**
  * A file that an open log changes without waiting: a segment or an index. Changes go
@@ -28,20 +28,20 @@ export class LogFile {
    * A move between log dirs has copied the file up to this position. The move raises it, and every
    * change lowers it to the position of that change.
    */
-  copiedBytes = 0
+  bytesCopiedByMove = 0
   readonly #writer: DirWriter
   readonly #cached: CachedFile
   #queuedChanges = 0
   /** Null while the page cache has the whole file. */
-  #tail: Tail | null = null
+  #tail: QueuedTail | null = null
   /** The newest queued change, if it is a write that has not begun. An adjacent write joins it. */
-  #joinable: QueuedWrite | null = null
+  #mergeableWrite: QueuedWrite | null = null
   #isClosed = false
 
   constructor(writer: DirWriter, path: string) {
     this.path = path
     this.#writer = writer
-    this.#cached = { path, open: null, isRecent: false, pins: 0 }
+    this.#cached = { path, handle: null, wasRecentlyUsed: false, pins: 0 }
   }
 
   /** False if the page cache has every change. */
@@ -58,13 +58,13 @@ export class LogFile {
   create(): void {
     const { files } = this.#writer
     this.#resize(0, {
-      creates: this.path,
-      onLoop: () => {
-        const file = files.use(this.#cached, 'create')
+      createsPath: this.path,
+      runSync: () => {
+        const file = files.getOrOpen(this.#cached, 'create')
         // ext4 starts to flush a file at its close if it was ever truncated to 0 (`auto_da_alloc`).
         if (file.size() > 0) file.truncate(0)
       },
-      offLoop: () => writeWholeFile(files.disk, this.path, NO_BYTES),
+      runAsync: () => writeWholeFile(files.disk, this.path, NO_BYTES),
     })
   }
 
@@ -79,7 +79,7 @@ export class LogFile {
 
   /** Writes at `position`, where the content ends. The caller may reuse `bytes` afterwards. */
   append(bytes: Buffer, position: number): void {
-    if (!this.#writeNow(bytes, position)) this.#enqueueAppend(bytes, position, false)
+    if (!this.#tryWriteSync(bytes, position)) this.#enqueueAppend(bytes, position, false)
   }
 
   /**
@@ -96,55 +96,57 @@ export class LogFile {
     if (writer.mustQueueBatches(nowMs)) return this.#enqueueAppend(bytes, position, false)
     // Only an immediate write can refuse its batch, so gather only if the write cannot run out of
     // descriptors or disk space.
-    const gathers =
+    const shouldCoalesce =
       expectsMore &&
-      bytes.length <= GATHERED_BYTES_MAX &&
-      this.#cached.open !== null &&
-      writer.mayGather(bytes.length)
-    if (gathers || this.hasQueuedChanges) this.#enqueueAppend(bytes, position, gathers)
-    else this.#writeOnLoop([bytes], position, nowMs)
+      bytes.length <= COALESCED_BYTES_MAX &&
+      this.#cached.handle !== null &&
+      writer.mayCoalesce(bytes.length)
+    if (shouldCoalesce || this.hasQueuedChanges)
+      this.#enqueueAppend(bytes, position, shouldCoalesce)
+    else this.#writeSync([bytes], position, nowMs)
   }
 
   /** Writes over older content. Reads may return the old bytes until the next {@link sync}. */
   overwrite(bytes: Buffer, position: number): void {
-    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, 'fresh')
+    if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'normal')
   }
 
   /** Like {@link overwrite}, for bytes that the file has already. So a full disk has room for them. */
   rewrite(bytes: Buffer, position: number): void {
-    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, 'repeated')
+    if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'rewrite')
   }
 
   /** Fills `target` and returns the bytes read: fewer only at the end of the file. */
   read(target: Uint8Array, position: number): number {
     this.#checkOpen()
     if (this.#tail === null) return this.#file.read(target, position)
-    const { front, sizeBytes } = this.#tail.read(target, position)
-    const count = front.length === 0 ? 0 : this.#file.read(front, position)
-    return count < front.length ? count : sizeBytes
+    const { filePart, sizeBytes } = this.#tail.read(target, position)
+    const count = filePart.length === 0 ? 0 : this.#file.read(filePart, position)
+    return count < filePart.length ? count : sizeBytes
   }
 
   /** Like {@link read}, off the event loop. Throws at once if the file cannot be opened. */
   readAsync(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen()
-    const { front = target, sizeBytes = target.length } = this.#tail?.read(target, position) ?? {}
-    if (front.length === 0) return Promise.resolve(sizeBytes)
-    const { reads } = this.#writer.device
+    const { filePart = target, sizeBytes = target.length } =
+      this.#tail?.read(target, position) ?? {}
+    if (filePart.length === 0) return Promise.resolve(sizeBytes)
+    const { readPermits } = this.#writer.device
     const file = this.#file
     this.#cached.pins += 1
     // No `async`: every Fetch of old records comes through here, and would pay for six promises.
     const succeed = (count: number): number => {
-      reads.release()
+      readPermits.release()
       this.#unpin()
-      return count < front.length ? count : sizeBytes
+      return count < filePart.length ? count : sizeBytes
     }
     const fail = (error: unknown): never => {
-      reads.release()
+      readPermits.release()
       this.#unpin()
       throw error
     }
-    const read = (): Promise<number> => file.readAsync(front, position).then(succeed, fail)
-    return reads.acquire()?.then(read) ?? read()
+    const read = (): Promise<number> => file.readAsync(filePart, position).then(succeed, fail)
+    return readPermits.acquire()?.then(read) ?? read()
   }
 
   /** Makes all earlier changes durable (fdatasync). */
@@ -155,7 +157,7 @@ export class LogFile {
     // descriptors.
     await device.sync(() => {
       this.#checkOpen()
-      return this.#pinned((file) => file.sync())
+      return this.#withPinnedFile((file) => file.sync())
     })
   }
 
@@ -170,32 +172,32 @@ export class LogFile {
   }
 
   get #file(): DiskFile {
-    return this.#writer.files.use(this.#cached)
+    return this.#writer.files.getOrOpen(this.#cached)
   }
 
   #beginChange(position: number): void {
     this.#checkOpen()
-    if (position < this.copiedBytes) this.copiedBytes = position
+    if (position < this.bytesCopiedByMove) this.bytesCopiedByMove = position
   }
 
   /** Returns false, without writing, when the write must be queued. */
-  #writeNow(bytes: Buffer, position: number): boolean {
+  #tryWriteSync(bytes: Buffer, position: number): boolean {
     this.#beginChange(position)
     const writer = this.#writer
     const nowMs = writer.clock.monotonicMs()
     if (writer.mustQueue(nowMs)) return false
-    this.#writeOnLoop([bytes], position, nowMs)
+    this.#writeSync([bytes], position, nowMs)
     return true
   }
 
-  #writeOnLoop(buffers: readonly Buffer[], position: number, nowMs: number): void {
+  #writeSync(buffers: readonly Buffer[], position: number, nowMs: number): void {
     const sizeBytes = this.#file.write(buffers, position)
-    this.#writer.device.noteWrite(nowMs, sizeBytes)
+    this.#writer.device.recordWrite(nowMs, sizeBytes)
   }
 
-  #enqueueAppend(bytes: Buffer, position: number, isGathered: boolean): void {
-    const block = this.#enqueueWrite(bytes, position, isGathered ? 'gathered' : 'fresh')
-    this.#tail ??= new Tail(position)
+  #enqueueAppend(bytes: Buffer, position: number, isCoalesced: boolean): void {
+    const block = this.#enqueueWrite(bytes, position, isCoalesced ? 'coalesced' : 'normal')
+    this.#tail ??= new QueuedTail(position)
     if (block !== null) this.#tail.append(block, position)
     this.#tail.end = position + bytes.length
   }
@@ -203,51 +205,55 @@ export class LogFile {
   /** Queues a copy of `bytes`. Returns the block that begins with it, or null if it joins one. */
   #enqueueWrite(bytes: Buffer, position: number, kind: WriteKind): Buffer | null {
     const { budget, buffers } = this.#writer
-    const needsSpace = kind !== 'repeated'
-    if (kind === 'gathered') budget.reserveCovered(bytes.length)
-    else budget.reserve(bytes.length, this.path, needsSpace)
-    if (this.#joinable?.end !== position || this.#joinable.needsSpace !== needsSpace) {
-      this.#joinable = this.#newWrite(position, kind)
+    const needsSpace = kind !== 'rewrite'
+    if (kind === 'coalesced') budget.admitUnchecked(bytes.length)
+    else budget.admit(bytes.length, this.path, needsSpace)
+    if (this.#mergeableWrite?.end !== position || this.#mergeableWrite.needsSpace !== needsSpace) {
+      this.#mergeableWrite = this.#newWrite(position, kind)
     }
-    return this.#joinable.add(bytes, buffers, kind === 'gathered' ? GATHERING_BLOCK_BYTES : 0)
+    return this.#mergeableWrite.add(
+      bytes,
+      buffers,
+      kind === 'coalesced' ? COALESCING_BLOCK_BYTES : 0,
+    )
   }
 
   #newWrite(position: number, kind: WriteKind): QueuedWrite {
-    const write = new QueuedWrite(position, kind !== 'repeated')
+    const write = new QueuedWrite(position, kind !== 'rewrite')
     const begin = (): Buffer[] => {
-      if (this.#joinable === write) this.#joinable = null
+      if (this.#mergeableWrite === write) this.#mergeableWrite = null
       return write.content()
     }
-    const change: Change = {
-      onLoop: () => this.#writeOnLoop(begin(), position, this.#writer.clock.monotonicMs()),
-      offLoop: () => this.#pinned((file) => file.writeAsync(begin(), position)),
-      isGathered: kind === 'gathered',
+    const change: FileChange = {
+      runSync: () => this.#writeSync(begin(), position, this.#writer.clock.monotonicMs()),
+      runAsync: () => this.#withPinnedFile((file) => file.writeAsync(begin(), position)),
+      isCoalesced: kind === 'coalesced',
     }
     this.#enqueue(change, write)
     return write
   }
 
-  #truncation(sizeBytes: number): Change {
+  #truncation(sizeBytes: number): FileChange {
     return {
-      onLoop: () => this.#file.truncate(sizeBytes),
-      offLoop: () => this.#pinned((file) => file.truncateAsync(sizeBytes)),
+      runSync: () => this.#file.truncate(sizeBytes),
+      runAsync: () => this.#withPinnedFile((file) => file.truncateAsync(sizeBytes)),
     }
   }
 
   /** Makes a change after which the content ends at `end`. */
-  #resize(end: number, change: Change): void {
+  #resize(end: number, change: FileChange): void {
     this.#beginChange(end)
     if (!this.#writer.mustQueue()) {
-      change.onLoop()
+      change.runSync()
       return
     }
     this.#enqueue(change, null)
-    this.#tail ??= new Tail(end)
+    this.#tail ??= new QueuedTail(end)
     this.#tail.truncate(end)
   }
 
   /** The memory of `write` is freed when the change is done. */
-  #enqueue(change: Change, write: QueuedWrite | null): void {
+  #enqueue(change: FileChange, write: QueuedWrite | null): void {
     const writer = this.#writer
     writer.enqueue(change, () => {
       this.#queuedChanges -= 1
@@ -260,10 +266,10 @@ export class LogFile {
       this.#releaseIfClosed()
     })
     this.#queuedChanges += 1
-    this.#joinable = null
+    this.#mergeableWrite = null
   }
 
-  async #pinned<T>(call: (file: DiskFile) => Promise<T>): Promise<T> {
+  async #withPinnedFile<T>(call: (file: DiskFile) => Promise<T>): Promise<T> {
     const file = this.#file
     this.#cached.pins += 1
     try {

@@ -7,7 +7,7 @@ import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, SMALL } from '../logs.fixture.ts'
 import { diskWithReserve } from './disk-with-reserve.ts'
-import { noSpace, Reserve } from './reserve.ts'
+import { noSpaceError, DiskReserve } from './reserve.ts'
 
 const KIB = 1024
 const DIR = '/log'
@@ -25,7 +25,7 @@ async function start(reserveBytes = RESERVE_BYTES, machine = new World({ seed: 1
   const logs = await world.settle(LogManager.open(io, { ...options, configOf: () => CONFIG }))
   const log = await world.settle(logs.openOrCreate('t', 0, TOPIC_ID, CONFIG))
   const metadata = await world.settle(
-    logs.openUnlisted(DIR, '__cluster_metadata', 0, TOPIC_ID, CONFIG),
+    logs.openMetadataLog(DIR, '__cluster_metadata', 0, TOPIC_ID, CONFIG),
   )
   const pass = (): Promise<void> => world.run({ forMs: 3_000 })
   await pass()
@@ -150,7 +150,7 @@ test('the reserve file grows from one buffer, yet it does not compress and has n
   const { io } = world.machine('a').process('node')
   await world.settle(io.disk.makeDirectoryAsync(DIR))
   const randomBytes = vi.spyOn(io.entropy, 'randomBytes')
-  const reserve = new Reserve({ ...io, path: DIR, sizeBytesMax, onError: () => {} })
+  const reserve = new DiskReserve({ ...io, path: DIR, sizeBytesMax, onError: () => {} })
   reserve.open()
   reserve.start()
   await world.run({ forMs: 5_000 })
@@ -171,11 +171,11 @@ test('files that are replaced concurrently at startup share the one inode of the
   const space = io.disk.space(DIR)
   vi.spyOn(io.disk, 'space').mockImplementation(() => ({ ...space, freeFiles: freeFiles() }))
   vi.spyOn(io.disk, 'openAsync').mockImplementation(async (path, mode) => {
-    if (!io.disk.exists(path) && freeFiles() === 0) throw noSpace(path, 'no inode is free')
+    if (!io.disk.exists(path) && freeFiles() === 0) throw noSpaceError(path, 'no inode is free')
     return io.disk.open(path, mode)
   })
   const options = { ...io, path: DIR, sizeBytesMax: RESERVE_BYTES, onError: vi.fn() }
-  const reserve = new Reserve(options)
+  const reserve = new DiskReserve(options)
   reserve.open()
   const drawing = diskWithReserve(io.disk, reserve)
   await world.settle(Promise.all(names.map((name) => writeDurably(drawing, DIR, name, 'new'))))

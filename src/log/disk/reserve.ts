@@ -6,7 +6,7 @@
  * - A write that finds the disk full draws on the reserve: the file shrinks a little, and the write
  *   is repeated (`disk-with-reserve.ts`). A program that keeps filling the disk gets only the small
  *   part that was freed and not used.
- * - Records and new partitions ask {@link Reserve.checkRoom} first, so they stop before that point.
+ * - Records and new partitions ask {@link DiskReserve.checkFreeSpace} first, so they stop before that point.
  * - The file grows back as soon as there is room.
  *
  * Its content means nothing, so it is never synced. It outlives a clean shutdown, because a disk
@@ -14,14 +14,14 @@
  */
 import { DiskError, sleep } from '../../io/index.ts'
 import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
-import { RESERVE } from '../names.ts'
+import { RESERVE_FILE } from '../names.ts'
 
 /** The reserve takes at most this share of its file system. */
 const SHARE_MAX = 1 / 16
 /** Records leave this much free, so that routine writes need not draw on the reserve. */
 const SPARE_BYTES = 128 * 1024
 /** With less room for records than this, the next large fetch of a follower may not fit. */
-const LOW_BYTES = 16 * 1024 * 1024
+const NEARLY_FULL_BYTES = 16 * 1024 * 1024
 /** A new reserve grows by one step per interval, so that a startup does not pay for all of it. */
 const STEP_BYTES = 1024 * 1024
 const INTERVAL_MS = 1000
@@ -41,93 +41,93 @@ export interface ReserveOptions {
   readonly onError: (error: unknown) => void
 }
 
-export class Reserve {
+export class DiskReserve {
   /** The current size of the file, which writes can still draw on. */
-  heldBytes = 0
+  reservedBytes = 0
   readonly #options: ReserveOptions
   readonly #path: string
-  readonly #free: FreeSpace
-  #wantedBytes = 0
+  readonly #freeSpace: FreeSpace
+  #targetBytes = 0
   /** A write has drawn on the reserve, and the file has not grown back yet. */
-  #isDrawn = false
+  #needsRefill = false
   #isStarted = false
   #inodeWaits = 0
   #timer: Timer | null = null
   /** Kept while the file grows: an idle node would be slow to collect a new buffer for each step. */
   #filler: Buffer | null = null
   /** The last change of the file off the event loop. These run one at a time. Never rejects. */
-  #changes: Promise<unknown> = Promise.resolve()
+  #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(options: ReserveOptions) {
     this.#options = options
-    this.#path = `${options.path}/${RESERVE}`
-    this.#free = new FreeSpace(options.disk, options.clock, options.path)
+    this.#path = `${options.path}/${RESERVE_FILE}`
+    this.#freeSpace = new FreeSpace(options.disk, options.clock, options.path)
   }
 
   /** Finds the file, and changes nothing. Call it under the log dir's lock. Throws DiskError. */
   open(): void {
     const { disk, path, sizeBytesMax } = this.#options
-    this.heldBytes = this.#fileBytes()
+    this.reservedBytes = this.#fileBytes()
     if (sizeBytesMax === 0) return
-    this.#wantedBytes = Math.min(sizeBytesMax, Math.floor(disk.space(path).totalBytes * SHARE_MAX))
+    this.#targetBytes = Math.min(sizeBytesMax, Math.floor(disk.space(path).totalBytes * SHARE_MAX))
   }
 
   /** From now on, brings the file to its size in the background. */
   start(): void {
     this.#isStarted = true
-    this.#adjustAfter(0)
+    this.#scheduleResize(0)
   }
 
   /** Ends the background work. Writes can still draw. */
   async stop(): Promise<void> {
     this.#isStarted = false
     this.#timer?.cancel()
-    await this.#changes
+    await this.#lastChange
   }
 
   /** Throws DiskError NO_SPACE unless `sizeBytes` fit on the disk beside the whole reserve. */
-  checkRoom(sizeBytes: number, path: string): void {
-    if (this.#hasRoom(sizeBytes)) return
+  checkFreeSpace(sizeBytes: number, path: string): void {
+    if (this.#hasFreeSpace(sizeBytes)) return
     const reason = `the disk is full, except for the reserve for deleting data. Delete or trim a topic, lower its retention, or add space`
-    throw noSpace(path, reason)
+    throw noSpaceError(path, reason)
   }
 
   /** True if records are refused, or will be soon. Throws DiskError. */
   get isDiskNearlyFull(): boolean {
-    return !this.#hasRoom(LOW_BYTES)
+    return !this.#hasFreeSpace(NEARLY_FULL_BYTES)
   }
 
   /** Frees `sizeBytes`, or what is left. Returns false if that cannot help. Throws DiskError. */
-  draw(sizeBytes: number): boolean {
-    if (!this.#canHelp()) return false
-    this.#noteDrawn()
-    this.heldBytes = Math.max(0, this.heldBytes - sizeBytes)
+  releaseSpace(sizeBytes: number): boolean {
+    if (!this.#canReleaseSpace()) return false
+    this.#markUsed()
+    this.reservedBytes = Math.max(0, this.reservedBytes - sizeBytes)
     const file = this.#options.disk.open(this.#path, 'write')
     try {
-      file.truncate(this.heldBytes)
+      file.truncate(this.reservedBytes)
     } finally {
       file.close()
     }
     return true
   }
 
-  /** Like {@link draw}, off the event loop. */
-  drawLater(sizeBytes: number): Promise<boolean> {
+  /** Like {@link releaseSpace}, off the event loop. */
+  releaseSpaceAsync(sizeBytes: number): Promise<boolean> {
     return this.#serialize(async () => {
-      if (!this.#canHelp()) return this.#waitForInode()
-      this.#noteDrawn()
-      await this.#shrinkTo(Math.max(0, this.heldBytes - sizeBytes))
+      if (!this.#canReleaseSpace()) return this.#waitForInode()
+      this.#markUsed()
+      await this.#shrinkTo(Math.max(0, this.reservedBytes - sizeBytes))
       return true
     })
   }
 
-  #hasRoom(sizeBytes: number): boolean {
-    if (this.#wantedBytes === 0) return true
+  #hasFreeSpace(sizeBytes: number): boolean {
+    if (this.#targetBytes === 0) return true
     // Under a quota, the file system reports free space that it does not give. So after a draw,
     // only the regrown file proves that there is room.
-    if (this.#isDrawn) return false
-    const missingBytes = Math.max(0, this.#wantedBytes - this.heldBytes)
-    return this.#free.bytes() >= sizeBytes + missingBytes + SPARE_BYTES
+    if (this.#needsRefill) return false
+    const missingBytes = Math.max(0, this.#targetBytes - this.reservedBytes)
+    return this.#freeSpace.bytes() >= sizeBytes + missingBytes + SPARE_BYTES
   }
 
   #fileBytes(): number {
@@ -135,15 +135,15 @@ export class Reserve {
   }
 
   /** An operator who needs space may have removed the file. */
-  #refreshHeldBytes(): void {
-    this.heldBytes = Math.min(this.heldBytes, this.#fileBytes())
-    this.#adjustAfter(INTERVAL_MS)
+  #refreshReservedBytes(): void {
+    this.reservedBytes = Math.min(this.reservedBytes, this.#fileBytes())
+    this.#scheduleResize(INTERVAL_MS)
   }
 
-  #canHelp(): boolean {
+  #canReleaseSpace(): boolean {
     const { disk, path } = this.#options
-    this.#refreshHeldBytes()
-    if (this.heldBytes === 0) return false
+    this.#refreshReservedBytes()
+    if (this.reservedBytes === 0) return false
     const { freeFiles, freeBytes } = disk.space(path)
     const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
     // Removing the file frees only one inode. Keep that for startup, which must replace files.
@@ -156,70 +156,72 @@ export class Reserve {
    */
   async #waitForInode(): Promise<boolean> {
     const { disk, clock, path } = this.#options
-    const mayWait = this.#isDrawn && this.#inodeWaits < INODE_WAITS_MAX
+    const mayWait = this.#needsRefill && this.#inodeWaits < INODE_WAITS_MAX
     if (!mayWait || (disk.space(path).freeFiles ?? Infinity) > 1) return false
     this.#inodeWaits += 1
     await sleep(clock, INODE_WAIT_MS)
     return true
   }
 
-  #noteDrawn(): void {
-    if (this.#isDrawn) return
-    this.#isDrawn = true
+  #markUsed(): void {
+    if (this.#needsRefill) return
+    this.#needsRefill = true
     const { path, telemetry } = this.#options
     const message = `The disk of ${path} is full. The node refuses records, and uses its reserve so that you can delete or trim a topic, or lower its retention`
     telemetry.log('warn', 'log.reserve.drawn', message, { dir: path })
-    this.#adjustAfter(INTERVAL_MS)
+    this.#scheduleResize(INTERVAL_MS)
   }
 
-  #adjustAfter(delayMs: number): void {
+  #scheduleResize(delayMs: number): void {
     if (!this.#isStarted || this.#timer !== null) return
-    if (this.heldBytes === this.#wantedBytes && !this.#isDrawn) return
-    this.#timer = this.#options.clock.after(delayMs, () => void this.#adjust())
+    if (this.reservedBytes === this.#targetBytes && !this.#needsRefill) return
+    this.#timer = this.#options.clock.after(delayMs, () => void this.#runResize())
   }
 
   /** Takes one step towards the wanted size. */
-  async #adjust(): Promise<void> {
+  async #runResize(): Promise<void> {
     const { path, telemetry, onError } = this.#options
-    const hasChanged = await this.#serialize(() => this.#step()).catch((error: unknown) => {
-      onError(error)
-      return false
-    })
-    if (this.#isDrawn && hasChanged && this.heldBytes === this.#wantedBytes) {
-      this.#isDrawn = false
+    const hasChanged = await this.#serialize(() => this.#resizeOneStep()).catch(
+      (error: unknown) => {
+        onError(error)
+        return false
+      },
+    )
+    if (this.#needsRefill && hasChanged && this.reservedBytes === this.#targetBytes) {
+      this.#needsRefill = false
       const message = `The reserve of ${path} is whole again`
       telemetry.log('info', 'log.reserve.restored', message, { dir: path })
     }
-    if (this.heldBytes === this.#wantedBytes) this.#filler = null
+    if (this.reservedBytes === this.#targetBytes) this.#filler = null
     this.#timer = null
     // Appends are refused until a used reserve has grown back, so it grows without a pause.
-    this.#adjustAfter(this.#isDrawn && hasChanged ? 0 : INTERVAL_MS)
+    this.#scheduleResize(this.#needsRefill && hasChanged ? 0 : INTERVAL_MS)
   }
 
   /** Returns false if the disk has no room for the step. */
-  async #step(): Promise<boolean> {
+  async #resizeOneStep(): Promise<boolean> {
     const { disk, path } = this.#options
-    this.#refreshHeldBytes()
-    const position = this.heldBytes
-    if (position >= this.#wantedBytes) {
-      await this.#shrinkTo(this.#wantedBytes)
+    this.#refreshReservedBytes()
+    const position = this.reservedBytes
+    if (position >= this.#targetBytes) {
+      await this.#shrinkTo(this.#targetBytes)
       return true
     }
-    const sizeBytes = Math.min(STEP_BYTES, this.#wantedBytes - position)
+    const sizeBytes = Math.min(STEP_BYTES, this.#targetBytes - position)
     const { freeBytes, freeFiles = Infinity } = disk.space(path)
     if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
     try {
       const file = await disk.openAsync(this.#path, 'create')
       await file.writeAsync([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
       // After a draw on the event loop meanwhile, the write has left a hole.
-      if (this.heldBytes === position) {
-        this.heldBytes += sizeBytes
+      if (this.reservedBytes === position) {
+        this.reservedBytes += sizeBytes
         return true
       }
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== 'NO_SPACE') throw error
     }
-    await this.#shrinkTo(this.heldBytes)
+    await this.#shrinkTo(this.reservedBytes)
     return false
   }
 
@@ -234,20 +236,20 @@ export class Reserve {
 
   async #shrinkTo(sizeBytes: number): Promise<void> {
     const { disk } = this.#options
-    this.heldBytes = sizeBytes
+    this.reservedBytes = sizeBytes
     if (sizeBytes === 0) return disk.removeAsync(this.#path)
     const file = await disk.openAsync(this.#path, 'write')
     try {
       // A draw on the event loop may lower `heldBytes` meanwhile.
-      while (file.size() > this.heldBytes) await file.truncateAsync(this.heldBytes)
+      while (file.size() > this.reservedBytes) await file.truncateAsync(this.reservedBytes)
     } finally {
       file.close()
     }
   }
 
   #serialize<T>(change: () => Promise<T>): Promise<T> {
-    const done = this.#changes.then(change)
-    this.#changes = done.catch(() => undefined)
+    const done = this.#lastChange.then(change)
+    this.#lastChange = done.catch(() => undefined)
     return done
   }
 }
@@ -282,6 +284,6 @@ export class FreeSpace {
 }
 
 /** The error for a write that is refused before it begins. */
-export function noSpace(path: string, reason: string): DiskError {
+export function noSpaceError(path: string, reason: string): DiskError {
   return new DiskError('NO_SPACE', 'write to', path, new Error(reason))
 }

@@ -16,7 +16,7 @@ export interface ReadStep {
   readonly position: number
   readonly sizeBytes: number
   /** True when the bytes are surely in the page cache, so that reading them takes microseconds. */
-  readonly hot: boolean
+  readonly inPageCache: boolean
   /**
    * A buffer of at least `sizeBytes` to read into. Pass one if the bytes are needed only until the
    * next step.
@@ -25,7 +25,7 @@ export interface ReadStep {
   /** The pool that supplies the buffer if `into` is absent. */
   readonly buffers?: BufferPool | undefined
   /** Off the event loop, the read first waits here. */
-  readonly queue?: Semaphore | undefined
+  readonly permits?: Semaphore | undefined
 }
 
 /**
@@ -34,7 +34,7 @@ export interface ReadStep {
  * Many such generators take an argument `hot`. True says that the bytes are in the page cache, so
  * that they may be read on the event loop. False sends the reads to the thread pool.
  */
-export type Steps<T> = Generator<ReadStep, T, Buffer>
+export type ReadSteps<T> = Generator<ReadStep, T, Buffer>
 
 /**
  * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
@@ -43,11 +43,11 @@ export type Steps<T> = Generator<ReadStep, T, Buffer>
  * @param restart is called after each read off the event loop. If it returns a result, the steps
  *   are dropped, and that result is returned instead of theirs.
  */
-export function run<T>(steps: Steps<T>, restart?: Restart<T>): T | Promise<T> {
+export function runReads<T>(steps: ReadSteps<T>, restart?: Restart<T>): T | Promise<T> {
   let current = steps.next()
   while (current.done !== true) {
-    if (!current.value.hot) return continueAsync(steps, current, restart)
-    current = readNow(steps, current.value)
+    if (!current.value.inPageCache) return continueAsync(steps, current, restart)
+    current = readSync(steps, current.value)
   }
   return current.value
 }
@@ -55,44 +55,48 @@ export function run<T>(steps: Steps<T>, restart?: Restart<T>): T | Promise<T> {
 type Restart<T> = () => T | Promise<T> | null
 
 /** Does all reads on the event loop, even those that must wait for the disk. */
-export function runNow<T>(steps: Steps<T>): T {
+export function runReadsSync<T>(steps: ReadSteps<T>): T {
   let current = steps.next()
-  while (current.done !== true) current = readNow(steps, current.value)
+  while (current.done !== true) current = readSync(steps, current.value)
   return current.value
 }
 
 /** Does all reads off the event loop. */
-export function runAsync<T>(steps: Steps<T>): Promise<T> {
+export function runReadsAsync<T>(steps: ReadSteps<T>): Promise<T> {
   return continueAsync(steps, steps.next())
 }
 
 /** Uses callbacks, so that a step costs no promise besides those of its file. */
-function continueAsync<T>(steps: Steps<T>, start: StepResult<T>, restart?: Restart<T>): Promise<T> {
+function continueAsync<T>(
+  steps: ReadSteps<T>,
+  start: StepResult<T>,
+  restart?: Restart<T>,
+): Promise<T> {
   return new Promise((resolve, reject) => {
-    const take = (current: StepResult<T>): void =>
+    const advance = (current: StepResult<T>): void =>
       current.done === true ? resolve(current.value) : readAsync(current.value, onRead)
     const onRead = (outcome: ReadOutcome): void => {
       try {
         const restarted = restart?.() ?? null
-        if (restarted === null) take(resume(steps, outcome))
+        if (restarted === null) advance(resume(steps, outcome))
         else resolve(restarted)
       } catch (error) {
         reject(error)
       }
     }
-    take(start)
+    advance(start)
   })
 }
 
-/** Like {@link runAsync}, but awaits `mayRead` before each read, so the caller sets the pace. */
-export async function runPaced<T>(
-  steps: Steps<T>,
-  mayRead: (sizeBytes: number) => Promise<void>,
+/** Like {@link runReadsAsync}, but awaits `mayRead` before each read, so the caller sets the pace. */
+export async function runReadsThrottled<T>(
+  steps: ReadSteps<T>,
+  throttle: (sizeBytes: number) => Promise<void>,
 ): Promise<T> {
   let current = steps.next()
   while (current.done !== true) {
     const step = current.value
-    await mayRead(step.sizeBytes)
+    await throttle(step.sizeBytes)
     current = resume(steps, await new Promise<ReadOutcome>((resolve) => readAsync(step, resolve)))
   }
   return current.value
@@ -102,12 +106,12 @@ export async function runPaced<T>(
  * Runs the steps that `begin` makes. If the log is truncated while they wait for a read, drops them
  * and begins again: the positions and index entries that they have found may be gone.
  */
-export function* restartAtTruncation<T>(
+export function* restartOnTruncation<T>(
   { ends }: { readonly ends: { readonly truncations: number } },
-  begin: () => Steps<T>,
-): Steps<T> {
+  createSteps: () => ReadSteps<T>,
+): ReadSteps<T> {
   let { truncations } = ends
-  let steps = begin()
+  let steps = createSteps()
   let current = steps.next()
   while (current.done !== true) {
     let outcome: ReadOutcome
@@ -120,7 +124,7 @@ export function* restartAtTruncation<T>(
       current = resume(steps, outcome)
     } else {
       truncations = ends.truncations
-      steps = begin()
+      steps = createSteps()
       current = steps.next()
     }
   }
@@ -129,7 +133,7 @@ export function* restartAtTruncation<T>(
 
 type StepResult<T> = IteratorResult<ReadStep, T>
 
-function readNow<T>(steps: Steps<T>, step: ReadStep): StepResult<T> {
+function readSync<T>(steps: ReadSteps<T>, step: ReadStep): StepResult<T> {
   const target = targetOf(step)
   let count: number
   try {
@@ -148,7 +152,7 @@ type ReadOutcome = { readonly bytes: Buffer } | { readonly error: unknown }
 
 function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): void {
   const finish = (outcome: ReadOutcome): void => {
-    step.queue?.release()
+    step.permits?.release()
     callback(outcome)
   }
   const fail = (error: unknown): void => finish({ error: readError(error) })
@@ -162,7 +166,7 @@ function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): vo
       fail(error)
     }
   }
-  const waiting = step.queue?.acquire() ?? null
+  const waiting = step.permits?.acquire() ?? null
   if (waiting === null) read()
   else void waiting.then(read)
 }
@@ -176,6 +180,6 @@ function readError(error: unknown): unknown {
   return new LogError('UNREADABLE', error.message, error)
 }
 
-function resume<T>(steps: Steps<T>, outcome: ReadOutcome): StepResult<T> {
+function resume<T>(steps: ReadSteps<T>, outcome: ReadOutcome): StepResult<T> {
   return 'bytes' in outcome ? steps.next(outcome.bytes) : steps.throw(outcome.error)
 }

@@ -7,7 +7,7 @@ interface QueuedBlock {
  * The end of a file while changes to it are queued. The file's content is what the page cache has
  * before the first queued block, followed by the blocks held here.
  */
-export class Tail {
+export class QueuedTail {
   /** Where the content ends. */
   end: number
   /** Ascending. A block is valid up to the next one's position, the last one up to {@link end}. */
@@ -41,7 +41,7 @@ export class Tail {
    *
    * @returns the front of `target` that the file must fill, and the length of the whole read
    */
-  read(target: Uint8Array, position: number): { front: Uint8Array; sizeBytes: number } {
+  read(target: Uint8Array, position: number): { filePart: Uint8Array; sizeBytes: number } {
     const readEnd = Math.min(position + target.length, this.end)
     // Backwards, because most readers want the newest bytes.
     let end = readEnd
@@ -52,7 +52,7 @@ export class Tail {
       block.bytes.copy(target, from - position, from - block.position, end - block.position)
       end = from
     }
-    const front = target.subarray(0, Math.max(0, end - position))
-    return { front, sizeBytes: Math.max(0, readEnd - position) }
+    const filePart = target.subarray(0, Math.max(0, end - position))
+    return { filePart, sizeBytes: Math.max(0, readEnd - position) }
   }
 }

@@ -9,7 +9,7 @@ interface Job {
   readonly run: () => unknown
   readonly onDone: (() => void) | undefined
   /** Null until somebody waits for the job. */
-  awaited: PromiseWithResolvers<void> | null
+  completion: PromiseWithResolvers<void> | null
 }
 
 /**
@@ -18,9 +18,9 @@ interface Job {
  */
 export class WriteQueue {
   /** Number of jobs added so far. */
-  added = 0
+  addedCount = 0
   /** Number of jobs finished so far. */
-  done = 0
+  doneCount = 0
   readonly #clock: Clock
   readonly #onFailure: (error: DiskError) => void
   readonly #jobs: Job[] = []
@@ -32,7 +32,7 @@ export class WriteQueue {
   }
 
   get isEmpty(): boolean {
-    return this.done === this.added
+    return this.doneCount === this.addedCount
   }
 
   /**
@@ -41,8 +41,8 @@ export class WriteQueue {
    */
   add(run: () => unknown, onDone?: () => void): void {
     if (this.#failure !== null) throw this.#failure
-    const job = { run, onDone, awaited: null }
-    this.added += 1
+    const job = { run, onDone, completion: null }
+    this.addedCount += 1
     if (this.#jobs.push(job) === 1) this.#clock.soon(() => void this.#drain())
   }
 
@@ -51,7 +51,7 @@ export class WriteQueue {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const last = this.#jobs.at(-1)
     if (last === undefined) return Promise.resolve()
-    return (last.awaited ??= Promise.withResolvers()).promise
+    return (last.completion ??= Promise.withResolvers()).promise
   }
 
   async #drain(): Promise<void> {
@@ -63,16 +63,16 @@ export class WriteQueue {
         if (running !== null) await running
         job.onDone?.()
         this.#jobs.shift()
-        this.done += 1
-        job.awaited?.resolve()
+        this.doneCount += 1
+        job.completion?.resolve()
       }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#failure = error
-      for (const { awaited } of this.#jobs.splice(0)) {
+      for (const { completion } of this.#jobs.splice(0)) {
         // The caller may have lost interest. `onFailure` reports the error in any case.
-        awaited?.promise.catch(() => undefined)
-        awaited?.reject(error)
+        completion?.promise.catch(() => undefined)
+        completion?.reject(error)
       }
       this.#onFailure(error)
     }

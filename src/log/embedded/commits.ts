@@ -70,7 +70,8 @@ export class UnwrittenCommits {
    * with LogError.
    */
   add(batch: Buffer, records: number): Promise<number> {
-    if (this.#commits.length === 0) this.#partition.state.env.commits.beforeRound(this.write)
+    if (this.#commits.length === 0)
+      this.#partition.state.env.commitQueue.beforeNextFlush(this.write)
     return new Promise((resolve, reject) => {
       this.#commits.push(new Commit(this.#host, batch, records, resolve, reject))
     })
@@ -89,7 +90,7 @@ export class UnwrittenCommits {
         for (let count = this.#host.append(batchesFrom(commits, next)); count > 0; count--) {
           const commit = commits[next++] as Commit
           commit.offsetEnd = offsetEnd += commit.records
-          log.env.commits.add(log, commit)
+          log.env.commitQueue.add(log, commit)
         }
       }
     } catch (error) {

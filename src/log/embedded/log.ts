@@ -7,7 +7,7 @@ import type { Clock, Disk } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
-import { applyRetention, checkpoint } from '../maintenance.ts'
+import { applyRetention, checkpointRecoveryPoint } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { AppendedRecords, UnwrittenCommits } from './commits.ts'
 import type {
@@ -305,7 +305,7 @@ export class OpenedLog implements Log {
       end: of(() => partition.logEnd),
       durableEnd: of(() => partition.durableEnd),
       sizeBytes: of(() => partition.sizeBytes),
-      dirtyBytes: partition.dirtyBytes,
+      dirtyBytes: partition.unflushedBytes,
       segments: of(() => partition.segmentCount),
       appendedRecords: this.#appendedRecords,
       appendedBytes: this.#appendedBytes,
@@ -429,7 +429,7 @@ export class OpenedLog implements Log {
   async #save(offset: number, bytes: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
     // A flush is not enough: recovery would truncate at a flipped bit below the snapshot, and drop
     // it.
-    await checkpoint(this.#partition, offset)
+    await checkpointRecoveryPoint(this.#partition, offset)
     await this.#snapshots.write(offset, bytes)
     this.#unsnapshottedBytes = 0
     if (truncate === true) await this.#partition.deleteRecordsBefore(offset)

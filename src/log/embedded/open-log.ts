@@ -107,7 +107,7 @@ export async function openDespiteMove(path: string, options: OpenLogOptions): Pr
       configOf: () => config,
       retentionCheckIntervalMs: options.retentionCheckMs ?? DEFAULTS.retentionCheckMs,
       openFilesMax: 64,
-      writesNow: true,
+      synchronousWrites: true,
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
       onDirFailure: () => watchers.wake(),

@@ -2,7 +2,7 @@ import { replaceAtomically } from '../../io/index.ts'
 import type { AsyncDisk } from '../../io/index.ts'
 import { decodeEpochs, encodeEpochs } from '../dirs/checkpoint-text.ts'
 import type { EpochEntry, LeaderEpochs } from './leader-epochs.ts'
-import { LEADER_EPOCHS } from '../names.ts'
+import { LEADER_EPOCH_CHECKPOINT_FILE } from '../names.ts'
 
 /**
  * A partition's `leader-epoch-checkpoint`. The file may lag behind the log, because recovery reads
@@ -69,6 +69,6 @@ export class EpochFile {
   }
 
   get #path(): string {
-    return `${this.#dirPath}/${LEADER_EPOCHS}`
+    return `${this.#dirPath}/${LEADER_EPOCH_CHECKPOINT_FILE}`
   }
 }

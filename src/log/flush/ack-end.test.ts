@@ -16,18 +16,18 @@ async function open(config: Partial<LogConfig> = {}) {
   const path = temporaryDirectory()
   // Time stands still, so a slow test machine does not look like a throttled device.
   const clock = { ...realIo.clock, monotonicMs: () => 0 }
-  const { manager } = await openManager(path, { clock, writesNow: false })
+  const { manager } = await openManager(path, { clock, synchronousWrites: false })
   onTestFinished(async () => {
     await manager.close()
     realDisk.removeTree(path)
   })
   const log = await manager.openOrCreate('t', 0, freshUuid(), { ...SMALL, ...config })
-  const { home } = manager.get('t', 0) ?? expect.fail('The log is not listed')
+  const { parentDir } = manager.get('t', 0) ?? expect.fail('The log is not listed')
   const ackEndAfterAppend = (): number => {
     log.append(batch(), EPOCH)
     return log.ackEnd
   }
-  return { manager, log, device: home.writer.device, ackEndAfterAppend }
+  return { manager, log, device: parentDir.writer.device, ackEndAfterAppend }
 }
 
 test('by default a record may be acknowledged once it is in the page cache, but not while it is queued', async () => {

@@ -7,13 +7,15 @@ import { whenDurable } from './log-flush.ts'
  * to which the log is in the page cache.
  */
 export function ackEndOf(log: LogState): number {
-  return mustFlush(log) ? log.ends.durableEnd : log.writtenEnd.of(log.ends.logEnd)
+  return mustFlush(log) ? log.ends.durableEnd : log.pageCacheEnd.currentOffset(log.ends.logEnd)
 }
 
 /** Flushes or writes until the ack end reaches the current log end. Rejects with LogError. */
 export function advanceAckEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
-  return mustFlush(log) ? whenDurable(log, log.ends.logEnd) : health.synced(writer.written())
+  return mustFlush(log)
+    ? whenDurable(log, log.ends.logEnd)
+    : health.awaitOrFailDir(writer.whenWritten())
 }
 
 function mustFlush({ config, ends }: LogState): boolean {

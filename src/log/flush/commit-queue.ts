@@ -42,7 +42,7 @@ export class CommitQueue implements DurabilityWaiters {
     this.#makeDue(log)
   }
 
-  beforeRound(append: () => void): void {
+  beforeNextFlush(append: () => void): void {
     this.#beforeRound.push(append)
     this.#schedule(true)
   }
@@ -54,7 +54,7 @@ export class CommitQueue implements DurabilityWaiters {
   #makeDue(log: LogState): void {
     this.#due.add(log)
     // A busy journal asks for the next round itself, when it is free again.
-    this.#schedule(this.#journal?.isFree !== false || !this.#journal.wouldTake(log))
+    this.#schedule(this.#journal?.isFree !== false || !this.#journal.wouldAcceptCommit(log))
   }
 
   #schedule(isNeeded: boolean): void {
@@ -70,7 +70,7 @@ export class CommitQueue implements DurabilityWaiters {
     const draft = new JournalDraft()
     for (const log of this.#due) {
       const isUnlocked = log.lock.isFree('flush')
-      if (isUnlocked && journal?.wouldTake(log) === true) {
+      if (isUnlocked && journal?.wouldAcceptCommit(log) === true) {
         if (journal.isFree && draft.add(log)) this.#due.delete(log)
         continue
       }
@@ -105,7 +105,7 @@ export class CommitQueue implements DurabilityWaiters {
         return syncRecords(log)
       })
     } catch (error) {
-      failure = log.env.health.failedWork(error)
+      failure = log.env.health.handleBackgroundError(error)
     }
     this.#flushEnded(log, failure)
   }

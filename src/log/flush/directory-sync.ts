@@ -4,7 +4,7 @@ import { SharedTask } from '../tasks/shared-task.ts'
 
 interface ParentDir {
   readonly writer: DirWriter
-  syncEntries(): Promise<void>
+  syncLogDirectory(): Promise<void>
 }
 
 /**
@@ -50,7 +50,7 @@ export class DirectorySync {
     const changes = this.#unsyncedChanges
     if (this.#isNew) await syncPartitionMetadata(parent.writer, this.#path)
     await parent.writer.syncDirectory(this.#path)
-    if (this.#isNew) await parent.syncEntries()
+    if (this.#isNew) await parent.syncLogDirectory()
     this.#isNew = false
     this.#unsyncedChanges -= changes
   }

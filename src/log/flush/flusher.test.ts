@@ -45,7 +45,7 @@ async function busyLogDir(): Promise<Busy> {
   }
   const checkpointedEnd: Busy['checkpointedEnd'] = ({ topic, partition }) => {
     const stored = manager.get(topic, partition)
-    return stored?.home.checkpoints.offsetOf(stored.name, 'recoveryPoint')
+    return stored?.parentDir.checkpoints.offsetOf(stored.name, 'recoveryPoint')
   }
   return { logs, quiet, load, checkpointedEnd }
 }

@@ -67,7 +67,7 @@ export class Flusher {
     if (this.#closed) return
     if (!this.#dirty.has(log)) this.#dirty.set(log, this.#clock.monotonicMs())
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.backlog.recoveryBytes >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
+    if (log.flushState.recoveryBytes >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
   }
 
   /** Starts no further work. */
@@ -87,15 +87,15 @@ export class Flusher {
     const dueCounts = { aged: 0, requested: 0 }
     let largest: LogState | null = null
     for (const [log, unflushedSinceMs] of this.#dirty) {
-      if (log.phase !== 'open' || log.backlog.dirtySinceMs === null) {
+      if (log.phase !== 'open' || log.flushState.dirtySinceMs === null) {
         this.#dirty.delete(log)
         continue
       }
-      sumBytes += log.backlog.recoveryBytes
-      if (log.backlog.recoveryBytes > (largest?.backlog.recoveryBytes ?? 0)) largest = log
+      sumBytes += log.flushState.recoveryBytes
+      if (log.flushState.recoveryBytes > (largest?.flushState.recoveryBytes ?? 0)) largest = log
       const { flushMs } = log.config
-      const isRequested = log.backlog.dirtySinceMs === OVERDUE_MS || hasNewEpoch(log)
-      const isAged = nowMs - log.backlog.dirtySinceMs >= Math.min(flushMs, AGE_MS_MAX)
+      const isRequested = log.flushState.dirtySinceMs === OVERDUE_MS || hasNewEpoch(log)
+      const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, AGE_MS_MAX)
       if (!isRequested && !isAged) continue
       const rank = isRequested ? dueCounts.requested++ : dueCounts.aged++
       const commitAfterMs = rank < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, AGE_MS_MAX)
@@ -111,7 +111,7 @@ export class Flusher {
 
   #startCommits(): void {
     for (const log of this.#toCommit) {
-      const weight = log.env.journal?.wouldTake(log) === true ? 1 : OWN_SYNC_WEIGHT
+      const weight = log.env.journal?.wouldAcceptCommit(log) === true ? 1 : OWN_SYNC_WEIGHT
       if (this.#commitsWeight + weight > COMMITS_WEIGHT_MAX) return
       this.#toCommit.delete(log)
       if (log.phase === 'open' && this.#dirty.has(log)) void this.#commit(log, weight)
@@ -153,12 +153,12 @@ export class Flusher {
         if (!(error instanceof LogError)) throw error
         // A failed log dir has logged its error already. After a full disk the log still needs its
         // flush: restart its age, so that a later tick tries again.
-        log.backlog.dirtySinceMs = this.#clock.monotonicMs()
+        log.flushState.dirtySinceMs = this.#clock.monotonicMs()
       }
       this.#flushing.delete(log)
       // A log that got appends meanwhile goes to the back of the queue, or busy logs would starve
       // the others.
-      if (this.#dirty.delete(log) && log.backlog.dirtySinceMs !== null)
+      if (this.#dirty.delete(log) && log.flushState.dirtySinceMs !== null)
         this.#dirty.set(log, startedMs)
     }
     this.#workers -= 1

@@ -59,7 +59,7 @@ test('a file has one sync at a time, because the kernel reports a failed write t
   expect(slowly.held).toHaveLength(1)
   slowly.release()
   await flushed
-  await expect.poll(() => log.dirtyBytes).toBe(0)
+  await expect.poll(() => log.unflushedBytes).toBe(0)
 })
 
 test('concurrent appends share a flush, and appends during a flush share the next', async () => {
@@ -87,7 +87,7 @@ test('concurrent appends share a flush, and appends during a flush share the nex
   }
   await Promise.all([first, ...later])
   expect(syncs()).toBeLessThanOrEqual(3)
-  expect([log.durableEnd, log.dirtyBytes]).toEqual([20, 0])
+  expect([log.durableEnd, log.unflushedBytes]).toEqual([20, 0])
   await log.whenDurable(20)
   expect(syncs()).toBeLessThanOrEqual(3)
 })

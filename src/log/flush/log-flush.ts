@@ -16,7 +16,9 @@ const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 
 /** Resolves when the records below `offsetEnd` are durable. Callers share their commits. */
 export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
-  return new Promise((resolve, reject) => log.env.commits.add(log, { offsetEnd, resolve, reject }))
+  return new Promise((resolve, reject) =>
+    log.env.commitQueue.add(log, { offsetEnd, resolve, reject }),
+  )
 }
 
 /**
@@ -24,7 +26,9 @@ export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
  * the recovery point, which keeps recovery short. Commits continue meanwhile.
  */
 export function flushFully(log: LogState): Promise<void> {
-  return log.lock.run('fullFlush', () => log.env.health.guard(() => syncEverything(log)))
+  return log.lock.run('fullFlush', () =>
+    log.env.health.withErrorHandling(() => syncEverything(log)),
+  )
 }
 
 /**
@@ -33,7 +37,7 @@ export function flushFully(log: LogState): Promise<void> {
  */
 export async function checkpointUpTo(log: LogState, offset: number): Promise<void> {
   if (log.ends.recoveryPoint < offset) await flushFully(log)
-  await log.env.checkpoints.save(log.name, 'recoveryPoint')
+  await log.env.checkpoints.writeIfChanged(log.name, 'recoveryPoint')
 }
 
 /**
@@ -42,7 +46,7 @@ export async function checkpointUpTo(log: LogState, offset: number): Promise<voi
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
   return log.lock.run('end', async () => {
-    await health.guard(() => syncEverything(log))
+    await health.withErrorHandling(() => syncEverything(log))
     await journal?.release(log)
   })
 }
@@ -52,18 +56,19 @@ export function flushFullyExclusive(log: LogState): Promise<void> {
  * caller holds the log's lock in mode `end`.
  */
 export async function flushForClose(log: LogState): Promise<void> {
-  const { backlog, env } = log
-  if (!backlog.needsFlushOnClose) return
-  await env.health.guard(async () => {
+  const { flushState, env } = log
+  if (!flushState.needsFlushOnClose) return
+  await env.health.withErrorHandling(async () => {
     // Recovery may have rebuilt the indexes of older segments.
     spillIndexes(log)
-    const isFlushed = backlog.recoveryBytes === 0 && log.ends.durableEnd === log.ends.logEnd
-    if (!isFlushed || log.epochFile.isStale || !log.directory.isDurable) await syncEverything(log)
+    const isFlushed = flushState.recoveryBytes === 0 && log.ends.durableEnd === log.ends.logEnd
+    if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable)
+      await syncEverything(log)
     const active = activeSegment(log)
     // The trimmed end and the last snapshot need no sync: the next startup truncates excess bytes
     // and skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
     active.seal()
-    if (active.onDisk && !backlog.isTruncationIncomplete)
+    if (active.onDisk && !flushState.isTruncationIncomplete)
       log.snapshots.write(log.ends.logEnd, log.producers)
     await syncIndexes(log)
     log.ends.advanceRecoveryPoint(log.ends.logEnd)
@@ -78,27 +83,27 @@ export function syncSegments(log: LogState): Promise<void> {
   const syncs = segmentsToSync(log).map((one) =>
     one === active ? one.syncAppends() : one.syncSealed(),
   )
-  return log.env.health.allSynced(syncs)
+  return log.env.health.awaitAllOrFailDir(syncs)
 }
 
 /** Rewrites the epoch file if it is stale. The next sync of the directory makes that durable. */
-export async function saveEpochs({ env, epochFile, directory }: LogState): Promise<void> {
+export async function saveEpochs({ env, epochFile, directorySync }: LogState): Promise<void> {
   if (!epochFile.isStale) return
-  await env.health.guard(() => epochFile.save())
-  directory.changed()
+  await env.health.withErrorHandling(() => epochFile.save())
+  directorySync.changed()
 }
 
 /** Makes the log's entry in the cleaner checkpoint durable. */
-export async function saveCleanEnd({ env, name, backlog }: LogState): Promise<void> {
-  await env.checkpoints.save(name, 'cleanEnd')
-  backlog.hasUnsavedGap = false
+export async function saveCleanEnd({ env, name, flushState }: LogState): Promise<void> {
+  await env.checkpoints.writeIfChanged(name, 'firstDirtyOffset')
+  flushState.hasUnsavedGap = false
 }
 
 /** Durably marks the records from `offset` on as never compacted. */
 export async function lowerCleanEnd(log: LogState, offset: number): Promise<void> {
   const { compaction } = log
-  if (compaction.cleanEnd === null) return
-  compaction.cleanEnd = Math.min(compaction.cleanEnd, offset)
+  if (compaction.firstDirtyOffset === null) return
+  compaction.firstDirtyOffset = Math.min(compaction.firstDirtyOffset, offset)
   await saveCleanEnd(log)
 }
 
@@ -107,9 +112,9 @@ export async function lowerCleanEnd(log: LogState, offset: number): Promise<void
  * flushes the rest.
  */
 export function scheduleFullFlush(log: LogState): void {
-  log.backlog.dirtySinceMs = OVERDUE_MS
-  log.backlog.needsFlushOnClose = true
-  log.env.needsFullFlush(log)
+  log.flushState.dirtySinceMs = OVERDUE_MS
+  log.flushState.needsFlushOnClose = true
+  log.env.enqueueFullFlush(log)
 }
 
 /** Removes the producer snapshots that are neither the newest nor at the start of a segment. */
@@ -128,46 +133,49 @@ export function removeOldSnapshots(log: LogState): void {
  * lock. May also reject with DiskError.
  */
 export async function syncRecords(log: LogState): Promise<void> {
-  const { env, directory, ends } = log
+  const { env, directorySync, ends } = log
   const target = ends.flushTarget()
   const active = activeSegment(log)
   const { sizeBytes } = active
   // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
-  if (log.backlog.hasUnsavedGap) await saveCleanEnd(log)
+  if (log.flushState.hasUnsavedGap) await saveCleanEnd(log)
   const startedMs = env.clock.monotonicMs()
-  const hasNewNames = !directory.isDurable
+  const hasNewNames = !directorySync.isDurable
   await syncSegments(log)
-  if (hasNewNames) await env.health.synced(directory.sync())
+  if (hasNewNames) await env.health.awaitOrFailDir(directorySync.sync())
   // A roll, or the truncation after a failed append, keeps a running sync from counting its bytes.
   const { isEndSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isEndSynced && syncedBytes < sizeBytes) {
-    throw ends.bug(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
+    throw ends.failAssertion(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
   }
-  if (target.logEnd > ends.durableEnd) log.backlog.flushedAtMs = env.flushed(startedMs)
-  ends.flushed(target)
+  if (target.logEnd > ends.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
+  ends.advanceDurableEnd(target)
 }
 
 async function syncEverything(log: LogState): Promise<void> {
   checkUsable(log)
-  const { env, backlog } = log
+  const { env, flushState } = log
   const { logEnd } = log.ends
-  const { recoveryBytes } = backlog
-  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX && !backlog.isTruncationIncomplete) {
+  const { recoveryBytes } = flushState
+  if (
+    flushState.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX &&
+    !flushState.isTruncationIncomplete
+  ) {
     // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
-    log.directory.changed()
-    backlog.unsnapshottedBytes = 0
+    log.directorySync.changed()
+    flushState.unsnapshottedBytes = 0
   }
   spillIndexes(log)
   await saveEpochs(log)
   await syncRecords(log)
   await syncIndexes(log)
-  await env.health.synced(log.snapshots.sync())
+  await env.health.awaitOrFailDir(log.snapshots.sync())
 
   log.ends.advanceRecoveryPoint(logEnd)
-  backlog.recoveryBytes -= recoveryBytes
-  backlog.dirtySinceMs = backlog.recoveryBytes > 0 ? env.clock.monotonicMs() : null
-  if (log.listed) env.checkpoints.writeSoon('recoveryPoint')
+  flushState.recoveryBytes -= recoveryBytes
+  flushState.dirtySinceMs = flushState.recoveryBytes > 0 ? env.clock.monotonicMs() : null
+  if (log.isDataLog) env.checkpoints.scheduleWrite('recoveryPoint')
   removeOldSnapshots(log)
 }
 
@@ -179,10 +187,10 @@ async function syncEverything(log: LogState): Promise<void> {
 function spillIndexes(log: LogState): void {
   for (const { indexes } of segmentsToSync(log)) {
     indexes.spill()
-    if (indexes.takeIsTxnFileNew()) log.directory.changed()
+    if (indexes.takeIsTxnFileNew()) log.directorySync.changed()
   }
 }
 
 function syncIndexes(log: LogState): Promise<void> {
-  return log.env.health.allSynced(segmentsToSync(log).flatMap((one) => one.syncIndexes()))
+  return log.env.health.awaitAllOrFailDir(segmentsToSync(log).flatMap((one) => one.syncIndexes()))
 }

@@ -61,7 +61,7 @@ export class Lives {
     this.#end = { kill: () => process.kill(), stop: () => world.settle(manager.close()) }
     return world.settle(
       this.#isUnlisted
-        ? manager.openUnlisted(LOG_DIR, '__cluster_metadata', 0, TOPIC_ID, config)
+        ? manager.openMetadataLog(LOG_DIR, '__cluster_metadata', 0, TOPIC_ID, config)
         : manager.openOrCreate('t', 0, TOPIC_ID, config),
     )
   }

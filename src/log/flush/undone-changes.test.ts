@@ -7,7 +7,12 @@ import { seeds } from '../../../test/harness/depth.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, BY_COORDINATOR, EPOCH, marker, numbered } from '../logs.fixture.ts'
 import { scrub } from '../maintenance.ts'
-import { CLEAN_ENDS, LEADER_EPOCHS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
+import {
+  CLEANER_CHECKPOINT_FILE,
+  LEADER_EPOCH_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+} from '../names.ts'
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 import type { LivesOptions } from './processes.fixture.ts'
 
@@ -91,7 +96,7 @@ describe('a new log that has rolled does not keep a later segment without its fi
 })
 
 describe('the epochs of deleted records', () => {
-  const EPOCH_FILE = FIRST_SEGMENT.replace(/\d+$/, LEADER_EPOCHS)
+  const EPOCH_FILE = FIRST_SEGMENT.replace(/\d+$/, LEADER_EPOCH_CHECKPOINT_FILE)
 
   test('stay in the epoch file until the deletion is durable', async () => {
     const lives = new Lives(1)
@@ -99,7 +104,7 @@ describe('the epochs of deleted records', () => {
     const { disk } = lives.machine.process('other').io
     for (const leaderEpoch of [0, 1, 2]) log.append(batch(), { leaderEpoch })
     log.highWatermark = 3
-    const path = new RegExp(LOG_STARTS)
+    const path = new RegExp(LOG_START_CHECKPOINT_FILE)
     const mend = lives.machine.volume.inject({ path, effect: NO_SPACE, times: Infinity })
     await expect(lives.world.settle(log.deleteRecordsBefore(2))).rejects.toThrow(/full|space/i)
     await lives.rest()
@@ -150,12 +155,14 @@ describe.each([
     await lives.world.settle(first.deleteRecordsBefore(logStart))
     await lives.stop()
     // The clean end is the only note of the gap.
-    disk.removeFile(`/d/log/${CLEAN_ENDS}`)
+    disk.removeFile(`/d/log/${CLEANER_CHECKPOINT_FILE}`)
 
     const log = await lives.open()
     await lives.world.settle(log.truncateTo(10))
     expect(log.logEnd).toBe(logEnd)
-    const [, checkpointed] = /t 0 (\d+)/.exec(String(disk.readFile(`/d/log/${RECOVERY_POINTS}`)))!
+    const [, checkpointed] = /t 0 (\d+)/.exec(
+      String(disk.readFile(`/d/log/${RECOVERY_POINT_CHECKPOINT_FILE}`)),
+    )!
     expect(Number(checkpointed)).toBeLessThanOrEqual(logEnd)
 
     log.append(batch(), EPOCH)

@@ -47,7 +47,7 @@ export class JournalDraft {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
     const end = segment.sizeBytes
-    assert(log.directory.isDurable, 'a replay finds the segment file that it must write to')
+    assert(log.directorySync.isDurable, 'a replay finds the segment file that it must write to')
     assert(segment.durability.isEndSynced, 'no old bytes can follow those that a replay writes')
     // An empty frame takes any entry, so that no commit waits for ever.
     if (this.entriesBytes > 0 && this.entriesBytes + end - from > FRAME_BYTES_MAX) return false
@@ -78,7 +78,8 @@ export class JournalDraft {
  * that allows gaps. Only the active segment may have unflushed bytes, up to `bytesMax`.
  */
 export function isJournalable(log: LogState, bytesMax: number): boolean {
-  if (log.phase !== 'open' || !log.directory.isDurable || log.backlog.hasUnsavedGap) return false
+  if (log.phase !== 'open' || !log.directorySync.isDurable || log.flushState.hasUnsavedGap)
+    return false
   const active = activeSegment(log)
   return segmentsToSync(log).every((segment) => {
     const { isEndSynced, durableBytes } = segment.durability

@@ -6,7 +6,7 @@ import type { AsyncDisk, DirectFile, DiskFile } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { closedError } from '../log-state.ts'
 import type { LogEnv } from '../log-state.ts'
-import { JOURNAL } from '../names.ts'
+import { JOURNAL_FILE } from '../names.ts'
 import { encodeHeader, PAGE_BYTES, positionOf } from './format.ts'
 import type { JournalHeader } from './format.ts'
 import { JournalRing } from './ring.ts'
@@ -29,7 +29,7 @@ function fillStepBytes(ringBytes: number): number {
 }
 
 export function journalPath(dirPath: string): string {
-  return `${dirPath}/${JOURNAL}`
+  return `${dirPath}/${JOURNAL_FILE}`
 }
 
 /** The file that is about to replace a growing journal. A replay never reads it. */
@@ -90,12 +90,13 @@ export class JournalFile {
     }
     if (writing === null) return done(null)
     const { device, queue } = this.#writer
-    const { added } = queue
-    const syncEnded = device.noteSync('inPlace')
+    const { addedCount } = queue
+    const syncEnded = device.beginSync('inPlace')
     const end = (error: unknown): void => {
       syncEnded()
       // The frame's bytes must be in the segments too, for a reader that ignores the journal.
-      if (error === null && queue.done < added) queue.drained().then(() => done(null), done)
+      if (error === null && queue.doneCount < addedCount)
+        queue.drained().then(() => done(null), done)
       else done(error)
     }
     writing.then(() => end(null), end)
@@ -106,7 +107,7 @@ export class JournalFile {
    */
   async read(target: Buffer, number: number): Promise<void> {
     const position = positionOf(number, this.ring.ringBytes)
-    await this.#writer.device.reads.run(() => this.#open().file.readAsync(target, position))
+    await this.#writer.device.readPermits.run(() => this.#open().file.readAsync(target, position))
   }
 
   /** Closes the descriptors. The next use opens the file that has the path then. */
@@ -139,7 +140,7 @@ export class JournalFile {
     const sync = (): Promise<void> => file.sync().catch(throwSyncError)
     const nowMs = clock.monotonicMs()
     if (this.#writer.mustQueueBatches(nowMs)) return file.writeAsync([frame], position).then(sync)
-    device.noteWrite(nowMs, file.write([frame], position))
+    device.recordWrite(nowMs, file.write([frame], position))
     return sync()
   }
 

@@ -54,7 +54,7 @@ export class LargerJournal {
   async replaceOld(): Promise<void> {
     const old = this.#old
     await this.#copyFrames()
-    this.#host.health.check()
+    this.#host.health.throwIfFailed()
     assert(this.#copiedEnd === old.ring.head, 'the larger journal has all frames of the old one')
     // Windows cannot replace an open file.
     old.release()

@@ -139,7 +139,7 @@ describe('with a journal, a commit', () => {
     const logs = await ready(fresh(), 10)
     await Promise.all(logs.map((log) => commit(log, 1)))
     expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([1, 0])
-    for (const log of logs) expect([log.durableEnd, log.dirtyBytes]).toEqual([log.logEnd, 0])
+    for (const log of logs) expect([log.durableEnd, log.unflushedBytes]).toEqual([log.logEnd, 0])
   })
 
   test('of a large batch, or the first commit of a new file, syncs the segment instead', async () => {

@@ -108,8 +108,8 @@ export class Journal implements CommitJournal {
     return this.#permit.isFree
   }
 
-  wouldTake(log: LogState): boolean {
-    return this.isReady && log.listed && isJournalable(log, this.#entryBytesMax)
+  wouldAcceptCommit(log: LogState): boolean {
+    return this.isReady && log.isDataLog && isJournalable(log, this.#entryBytesMax)
   }
 
   /**
@@ -117,7 +117,7 @@ export class Journal implements CommitJournal {
    * commits, the journal file is created.
    */
   noteBypass(log: LogState): void {
-    if (this.#file !== null || !log.listed) return
+    if (this.#file !== null || !log.isDataLog) return
     if (++this.#bypasses >= COMMITS_BEFORE_CREATION) this.#startBackgroundTask(() => this.#create())
   }
 
@@ -135,7 +135,7 @@ export class Journal implements CommitJournal {
       if (isDurable) return done('durable')
       this.#runExclusively(() => this.#finishPendingWork()).then(
         () => done('declined'),
-        (error: unknown) => done(this.#host.health.failedWork(error)),
+        (error: unknown) => done(this.#host.health.handleBackgroundError(error)),
       )
     })
   }
@@ -193,7 +193,7 @@ export class Journal implements CommitJournal {
 
   /** Runs `work` while no frame is being written. Rejects with LogError. */
   #runExclusively(work: () => Promise<void>): Promise<void> {
-    return this.#permit.run(() => this.#host.health.guard(work)).finally(this.onFree)
+    return this.#permit.run(() => this.#host.health.withErrorHandling(work)).finally(this.onFree)
   }
 
   /**
@@ -216,7 +216,7 @@ export class Journal implements CommitJournal {
       file.ring.assertFits(place, sizeBytes)
       frame = encodeFrame(file.idBytes, place, entries, (size) => writer.buffers.take(size))
     } catch (error) {
-      health.failedWork(error)
+      health.handleBackgroundError(error)
     }
     if (frame === null) return done(false)
     for (const { log, segment, end } of members) {
@@ -229,7 +229,7 @@ export class Journal implements CommitJournal {
       if (error !== null) {
         this.#unfinished = 'removal'
         // On a copy-on-write file system, even overwriting can run out of space.
-        this.#isStopped ||= health.failedWork(error).code === 'NO_SPACE'
+        this.#isStopped ||= health.handleBackgroundError(error).code === 'NO_SPACE'
       } else if (health.failure === null) {
         // If another file has failed the log dir meanwhile, the sync cannot be trusted.
         file.ring.committed(place, sizeBytes)
@@ -245,18 +245,20 @@ export class Journal implements CommitJournal {
     this.#counts.flushes += 1
     this.#counts.commits += members.length
     this.#counts.flushMs += this.#host.clock.monotonicMs() - startedMs
-    const flushedAtMs = this.#host.flushed(startedMs)
+    const flushedAtMs = this.#host.recordFlush(startedMs)
     try {
       for (const { log, segment, end, target } of members) {
         if (!this.#segments.isSafe(segment, end, ring.oldestDurable)) {
-          throw log.ends.bug(`count ${end} bytes as durable that no needed journal frame holds`)
+          throw log.ends.failAssertion(
+            `count ${end} bytes as durable that no needed journal frame holds`,
+          )
         }
-        if (target.logEnd > log.ends.durableEnd) log.backlog.flushedAtMs = flushedAtMs
+        if (target.logEnd > log.ends.durableEnd) log.flushState.flushedAtMs = flushedAtMs
         segment.durability.journaledBytes = Math.max(segment.durability.journaledBytes, end)
-        log.ends.flushed(target)
+        log.ends.advanceDurableEnd(target)
       }
     } catch (error) {
-      this.#host.health.failedWork(error)
+      this.#host.health.handleBackgroundError(error)
     }
     this.#drainIfNeeded(file)
   }
@@ -268,12 +270,12 @@ export class Journal implements CommitJournal {
    */
   async #finishPendingWork(): Promise<void> {
     const { disk, path, health } = this.#host
-    health.check()
+    health.throwIfFailed()
     const file = this.#file
     if (file === null) return this.#voids.clear()
     // Until the name is durable, a power cut may bring back the old file, which lacks new frames.
     if (this.#unfinished === 'rename') {
-      await health.synced(disk.syncDirectory(path))
+      await health.awaitOrFailDir(disk.syncDirectory(path))
       this.#unfinished = null
     }
     const voids = [...this.#voids]
@@ -282,7 +284,7 @@ export class Journal implements CommitJournal {
       voids.length > 0 || freesRoom
         ? await new Promise((done) => this.#writeFrame(file, new JournalDraft(voids), false, done))
         : this.#unfinished === null
-    health.check()
+    health.throwIfFailed()
     if (isDone) this.#drainIfNeeded(file)
     else await this.#flushAndRemove(file)
     for (const name of voids) {
@@ -303,7 +305,7 @@ export class Journal implements CommitJournal {
     assert(this.#segments.oldest() === null, 'a journal is removed only when no segment needs it')
     file.close()
     await disk.removeAsync(file.path)
-    await health.synced(disk.syncDirectory(path))
+    await health.awaitOrFailDir(disk.syncDirectory(path))
     this.close()
     this.#unfinished = null
     this.#bypasses = 0
@@ -330,7 +332,7 @@ export class Journal implements CommitJournal {
     if (this.#isStopped || this.#backgroundTask !== null) return
     this.#backgroundTask = work()
       // A failed log dir logs its own error. After other errors a later attempt may succeed.
-      .catch((error: unknown) => void this.#host.health.syncFailed(error))
+      .catch((error: unknown) => void this.#host.health.handleSyncError(error))
       .finally(() => (this.#backgroundTask = null))
   }
 
@@ -342,7 +344,7 @@ export class Journal implements CommitJournal {
       this.#file = await JournalFile.create(this.#host, { id, ringBytes: this.#ringBytes })
     } catch (error) {
       this.#isStopped = true
-      const failure = health.failed(error)
+      const failure = health.handleError(error)
       if (failure.code === 'FAILED') return
       telemetry.log('warn', 'log.journal.none', `${failure.message}; going on without a journal`)
       await removeJournal(disk, path)
@@ -358,7 +360,7 @@ export class Journal implements CommitJournal {
     if (ringBytes > this.#ringBytesMax || this.#isStopped || this.#growth !== null) return
     const { disk, path, health } = this.#host
     // If the log dir survives an error, the old journal stays, and may grow later.
-    const onError = (error: unknown): void => void health.failed(error)
+    const onError = (error: unknown): void => void health.handleError(error)
     this.#growth = this.#grow(file, new LargerJournal(this.#host, file, ringBytes))
       .catch(onError)
       .then(() => removeLargerJournal(disk, path))

@@ -70,7 +70,7 @@ export class JournaledSegments {
         flushed += 1
       }
     }
-    await health.allSynced(Array.from({ length: FLUSHED_AT_ONCE }, worker))
+    await health.awaitAllOrFailDir(Array.from({ length: FLUSHED_AT_ONCE }, worker))
   }
 
   /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */

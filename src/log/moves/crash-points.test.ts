@@ -62,7 +62,7 @@ test.each(CRASHES)(
       await scene.run(async () => {
         const manager = await scene.start({
           dirs: [crash.alone],
-          configsKnown: new Promise(() => {}),
+          whenConfigsLoaded: new Promise(() => {}),
         })
         const found = await manager.get('t', 0)?.open()
         if (found !== undefined) expect(await contentsOf(found), `call ${nth}`).toEqual(before)
@@ -79,7 +79,7 @@ test.each(CRASHES)(
         ])
         const log = await scene.log()
         expect(await contentsOf(log), `call ${nth}`).toEqual(before)
-        await log.pause
+        await log.movePause
         scene.append(log, 1)
         await log.flush()
         return contentsOf(log)

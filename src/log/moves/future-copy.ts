@@ -17,7 +17,12 @@ import type { LogFile } from '../disk/log-file.ts'
 import { LogError } from '../errors.ts'
 import { checkUsable, offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { LEADER_EPOCHS, offsetFileName, PARTITION_METADATA, SNAPSHOT_SUFFIX } from '../names.ts'
+import {
+  LEADER_EPOCH_CHECKPOINT_FILE,
+  offsetFileName,
+  PARTITION_METADATA,
+  SNAPSHOT_SUFFIX,
+} from '../names.ts'
 import type { Segment } from '../segments/segment.ts'
 
 export const CHUNK_BYTES_MAX = 1024 * 1024
@@ -74,17 +79,17 @@ export class FutureCopy {
     return (
       sources.size === this.#copied.size &&
       [...sources].every(([name, source]) => this.#copied.get(name)?.source === source) &&
-      this.#log.segments.flatMap(filesOf).every((file) => file.copiedBytes === Infinity)
+      this.#log.segments.flatMap(filesOf).every((file) => file.bytesCopiedByMove === Infinity)
     )
   }
 
   /** Makes the directory durable, with the topic id, without which Apache Kafka would not start. */
   async create(topicId: Uuid): Promise<void> {
     const { disk, health } = this.#target
-    await health.guard(() => disk.makeDirectoryAsync(this.path))
+    await health.withErrorHandling(() => disk.makeDirectoryAsync(this.path))
     await this.#writeSmallFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
-    await health.synced(disk.syncDirectory(this.path))
-    await health.synced(this.#target.syncEntries())
+    await health.awaitOrFailDir(disk.syncDirectory(this.path))
+    await health.awaitOrFailDir(this.#target.syncLogDirectory())
   }
 
   /** One pass: copies and syncs what has changed since the last one. One at a time. */
@@ -118,8 +123,8 @@ export class FutureCopy {
    */
   async finish(): Promise<void> {
     const { disk, health } = this.#target
-    await this.#copySmallFile(LEADER_EPOCHS)
-    await health.synced(disk.syncDirectory(this.path))
+    await this.#copySmallFile(LEADER_EPOCH_CHECKPOINT_FILE)
+    await health.awaitOrFailDir(disk.syncDirectory(this.path))
   }
 
   #sources(): Map<string, object> {
@@ -132,29 +137,31 @@ export class FutureCopy {
 
   #copiedOf({ log: file, sizeBytes }: Segment): number {
     const copied = this.#copied.get(nameOf(file))
-    return copied?.source === file ? Math.min(copied.sizeBytes, file.copiedBytes, sizeBytes) : 0
+    return copied?.source === file
+      ? Math.min(copied.sizeBytes, file.bytesCopiedByMove, sizeBytes)
+      : 0
   }
 
   async #copyFile(segment: Segment, file: LogFile, throttle: CopyThrottle): Promise<void> {
     const name = nameOf(file)
     const known = this.#copied.get(name)
     const copied = known?.source === file ? known : { source: file, sizeBytes: 0 }
-    if (segment.retired || (copied === known && file.copiedBytes === Infinity)) return
+    if (segment.retired || (copied === known && file.bytesCopiedByMove === Infinity)) return
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
-    copied.sizeBytes = Math.min(copied.sizeBytes, file.copiedBytes, end ?? 0)
+    copied.sizeBytes = Math.min(copied.sizeBytes, file.bytesCopiedByMove, end ?? 0)
     // Set this before the first `await`, so that every change from now on lowers it again.
-    file.copiedBytes = Infinity
+    file.bytesCopiedByMove = Infinity
     this.#copied.set(name, copied)
     const { disk, health } = this.#target
-    await health.guard(async () => {
+    await health.withErrorHandling(async () => {
       const path = `${this.path}/${name}`
       if (end === null) return disk.removeAsync(path)
       const output = await disk.openAsync(path, 'create')
       try {
         if (output.size() > copied.sizeBytes) await output.truncateAsync(copied.sizeBytes)
         await this.#copyBytes(file, output, copied, end, throttle)
-        await health.synced(output.sync())
+        await health.awaitOrFailDir(output.sync())
       } finally {
         output.close()
       }
@@ -184,16 +191,16 @@ export class FutureCopy {
       } catch (error) {
         throw this.#readFailure(error)
       }
-      if (file.copiedBytes < position + sizeBytes) return
+      if (file.bytesCopiedByMove < position + sizeBytes) return
       if (count < sizeBytes) {
         const message = `Cannot copy ${file.path}: it ends at byte ${position + count}, but had ${end}`
         throw new LogError('UNREADABLE', message)
       }
-      writer.budget.checkRoomForData(sizeBytes, this.path)
+      writer.budget.checkSpaceForData(sizeBytes, this.path)
       await output.writeAsync([chunk], position)
       copied.sizeBytes += sizeBytes
       if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
-      await health.synced(output.sync())
+      await health.awaitOrFailDir(output.sync())
       syncedBytes = copied.sizeBytes
     }
   }
@@ -223,21 +230,21 @@ export class FutureCopy {
   async #writeSmallFile(name: string, bytes: Buffer): Promise<void> {
     const { disk, health, writer } = this.#target
     const path = `${this.path}/${name}`
-    await health.guard(async () => {
-      writer.budget.checkRoomForData(bytes.length, path)
+    await health.withErrorHandling(async () => {
+      writer.budget.checkSpaceForData(bytes.length, path)
       await writeWholeFile(disk, path, bytes, { sync: true })
     })
   }
 
   async #remove(name: string): Promise<void> {
     const { disk, health } = this.#target
-    await health.guard(() => disk.removeAsync(`${this.path}/${name}`))
+    await health.withErrorHandling(() => disk.removeAsync(`${this.path}/${name}`))
     this.#copied.delete(name)
   }
 
   async #sourceWritten(): Promise<void> {
     const { health, writer } = this.#log.env
-    await health.synced(writer.written())
+    await health.awaitOrFailDir(writer.whenWritten())
     checkUsable(this.#log)
   }
 
@@ -246,7 +253,7 @@ export class FutureCopy {
     const isIo = error instanceof DiskError && error.code === 'IO'
     return isIo
       ? new LogError('UNREADABLE', error.message, error)
-      : this.#log.env.health.failed(error)
+      : this.#log.env.health.handleError(error)
   }
 }
 
@@ -260,16 +267,16 @@ export function removeFuture(
   { keepsIntent = false } = {},
 ): Promise<void> {
   const { disk, health } = dir
-  return health.guard(async () => {
-    health.check()
+  return health.withErrorHandling(async () => {
+    health.throwIfFailed()
     // The files go first, because on a full disk the checkpoints need their room.
     for (const entry of disk.exists(path) ? disk.list(path) : []) {
       if (entry.name !== PARTITION_METADATA) await disk.removeAsync(`${path}/${entry.name}`)
     }
-    await catalog.forgetCopy(name, dir)
-    if (keepsIntent) return health.synced(disk.syncDirectory(path))
+    await catalog.removeFutureLogCheckpoints(name, dir)
+    if (keepsIntent) return health.awaitOrFailDir(disk.syncDirectory(path))
     await disk.removeAsync(path)
-    await health.synced(dir.syncEntries())
+    await health.awaitOrFailDir(dir.syncLogDirectory())
   })
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { sample } from '../../../test/harness/depth.ts'
 import { sleep, writeDurably } from '../../io/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
-import { LOST } from '../names.ts'
+import { LOST_MARKER_FILE } from '../names.ts'
 import { Scene, TOPIC_ID } from './moving.fixture.ts'
 
 /** Opens `t-0` as a replica, after a power cut. */
@@ -22,7 +22,7 @@ function afterLoss(work: (scene: Scene, stored: StoredLog) => Promise<void>): Pr
     const log = await scene.log()
     scene.append(log, 3)
     await log.flush()
-    await writeDurably(scene.io.disk, '/a/t-0', LOST, '99\n')
+    await writeDurably(scene.io.disk, '/a/t-0', LOST_MARKER_FILE, '99\n')
     await work(scene, await restart(scene))
   })
 }
@@ -30,13 +30,14 @@ function afterLoss(work: (scene: Scene, stored: StoredLog) => Promise<void>): Pr
 /** As when another program holds the file open. */
 function slowDownRemovals({ io: { clock, disk } }: Scene): void {
   const remove = disk.removeAsync.bind(disk)
-  disk.removeAsync = (path) => remove(path).then(() => sleep(clock, path.endsWith(LOST) ? 500 : 0))
+  disk.removeAsync = (path) =>
+    remove(path).then(() => sleep(clock, path.endsWith(LOST_MARKER_FILE) ? 500 : 0))
 }
 
 test('the loss of records is still known after a move and a restart', () =>
   afterLoss(async (scene) => {
     await scene.move('/b')
-    expect(await restart(scene)).toMatchObject({ logDir: '/b', lostEnd: 99 })
+    expect(await restart(scene)).toMatchObject({ logDir: '/b', endBeforeLoss: 99 })
   }))
 
 test('the loss of records can be forgotten at any moment of a move', async () => {
@@ -52,12 +53,12 @@ test('the loss of records can be forgotten at any moment of a move', async () =>
       slowDownRemovals(scene)
       const moved = scene.move('/b')
       await sleep(scene.io.clock, delayMs)
-      stored.forgetLoss()
+      stored.clearLoss()
       await moved
       await sleep(scene.io.clock, 5_000)
       const errors = scene.telemetry.lines.filter(({ event }) => event === 'log.dir.failed')
       expect(errors, `after ${delayMs} ms`).toEqual([])
-      expect(await restart(scene), `after ${delayMs} ms`).toMatchObject({ lostEnd: 0 })
+      expect(await restart(scene), `after ${delayMs} ms`).toMatchObject({ endBeforeLoss: 0 })
     })
   }
 })

@@ -10,7 +10,7 @@ import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
 import { checkUsable } from '../log-state.ts'
 import type { FutureLog } from '../manager-options.ts'
-import { movedDirName, newMoveId } from '../names.ts'
+import { suffixedDirName, newMoveId } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { CHUNK_BYTES_MAX, FutureCopy, tryToRemoveFuture } from './future-copy.ts'
 import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
@@ -56,9 +56,9 @@ export class Move {
     this.#wakeup = new Wakeup(target.clock)
     this.#host = host
     this.#log = log
-    this.#source = stored.home
+    this.#source = stored.parentDir
     this.#id = newMoveId(target.entropy.randomBytes(16))
-    const path = `${target.path}/${movedDirName(stored, this.#id, 'future')}`
+    const path = `${target.path}/${suffixedDirName(stored, this.#id, 'future')}`
     this.#copy = new FutureCopy(log.state, target, path)
   }
 
@@ -68,7 +68,7 @@ export class Move {
 
   /** Null once the copy has become the log, or is being removed. */
   get future(): FutureLog | null {
-    if (this.stored.home === this.target || this.isInterrupted) return null
+    if (this.stored.parentDir === this.target || this.isInterrupted) return null
     const { topic, partition } = this.stored
     const { sizeBytes, offsetLag } = this.#copy
     return { topic, partition, logDir: this.target.path, sizeBytes, offsetLag }
@@ -79,8 +79,8 @@ export class Move {
     const { target, stored } = this
     const { sizeBytes } = this.#log
     checkNameIsFree(target, stored.name)
-    await target.health.guard(async () =>
-      target.writer.budget.checkRoomForData(sizeBytes, target.path),
+    await target.health.withErrorHandling(async () =>
+      target.writer.budget.checkSpaceForData(sizeBytes, target.path),
     )
     await this.#syncSourceName()
     try {
@@ -131,7 +131,7 @@ export class Move {
     const { state } = this.#log
     return state.lock.run('flush', () => {
       checkUsable(state)
-      return state.env.health.synced(state.directory.sync())
+      return state.env.health.awaitOrFailDir(state.directorySync.sync())
     })
   }
 
@@ -153,7 +153,7 @@ export class Move {
       try {
         if (await this.#switch.run(pauseMsMax)) return
       } finally {
-        if (stored.home === target) this.#host.moved(stored)
+        if (stored.parentDir === target) this.#host.moved(stored)
       }
       const tookMs = target.clock.monotonicMs() - startedMs
       if (tookMs >= pauseMsMax) {
@@ -195,7 +195,7 @@ export class Move {
   }
 
   #throwIfCancelled(): void {
-    this.target.health.check()
+    this.target.health.throwIfFailed()
     checkUsable(this.#log.state)
     if (this.isInterrupted) throw new LogError('CLOSED', 'it was cancelled')
   }

@@ -89,12 +89,15 @@ test('the copy of a moving log follows a running compaction, and the log may sti
     log.highWatermark = 30
     await sleep(scene.io.clock, 6000)
     const context = { nowMs: 2, isFullyReplicated: true }
-    const { isDue, offsetEnd } = await log.planCompaction(context)
+    const { needsCompaction, offsetEnd } = await log.planCompaction(context)
     scene.bytesPerSecond = 1000
     await moves.request(T0, '/b')
     await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 15)
-    expect([isDue, (await log.planCompaction(context)).isDue]).toEqual([true, false])
-    const limits = { mapBytes: 1 << 16, mapLoadFactor: 0.9, chunkBytes: 4096 }
+    expect([needsCompaction, (await log.planCompaction(context)).needsCompaction]).toEqual([
+      true,
+      false,
+    ])
+    const limits = { dedupeBufferBytes: 1 << 16, dedupeBufferLoadFactor: 0.9, chunkBytes: 4096 }
     await runCompaction(log, { ...context, ...limits, offsetEnd, throttle: async () => {} })
     expect((await readAll(log)).length).toBeLessThan(15)
     await expectArrival(scene, log)
@@ -128,10 +131,10 @@ test('aborted and open transactions move with the log', () =>
 test('reads, searches and changes succeed during the switch to another log dir', () =>
   halfway(async (scene, log) => {
     const before = await readAll(log)
-    await scene.until(() => log.pause !== null)
+    await scene.until(() => log.movePause !== null)
     expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
     const cut = log.truncateTo(18)
-    while (log.pause !== null) {
+    while (log.movePause !== null) {
       const options = { maxBytes: 1, offsetEndMax: 18, minOneBatch: true }
       const [read, found] = await Promise.all([log.read(1, options), log.offsetForTimestamp(0)])
       expect([read, found]).toMatchObject([{ buffer: before[1] }, { offset: 0 }])
@@ -145,7 +148,7 @@ test('a leader epoch that begins in the pause of a move is known after a power c
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 700 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
-    await scene.until(() => log.pause !== null)
+    await scene.until(() => log.movePause !== null)
     await sleep(scene.io.clock, 300)
     // The source saves it after the copy has got its epoch file.
     log.assignEpoch(9)
@@ -406,9 +409,9 @@ test('a rename that stalls during a move holds requests for five seconds, and re
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 8000 } as const
     scene.machine.volume.inject({ operations: ['rename'], path: /-future$/, effect })
-    await scene.until(() => log.pause !== null)
+    await scene.until(() => log.movePause !== null)
     const startedMs = scene.io.clock.monotonicMs()
-    await log.pause
+    await log.movePause
     expect(scene.io.clock.monotonicMs() - startedMs).toBeCloseTo(5000, -1)
     expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
     expect(await scene.moveEnd()).toBe('log.move.finished')
@@ -418,7 +421,7 @@ test('a target that stalls in the pause of a move holds appends for a second', (
   halfway(async (scene, log) => {
     const effect = { kind: 'delay', delayMs: 60_000 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
-    await scene.until(() => log.pause !== null)
+    await scene.until(() => log.movePause !== null)
     await sleep(scene.io.clock, 1010)
     scene.append(log, 2)
     await log.flush()

@@ -42,7 +42,7 @@ export class Moves {
       bytesPerSecond: () => settings().bytesPerSecond / this.#runningCount,
       moved: (stored) => this.onMoved(stored),
     }
-    catalog.onUnlisted = ({ name }) => this.#interrupt(name, 'cancel')
+    catalog.onLogRemoved = ({ name }) => this.#interrupt(name, 'cancel')
   }
 
   /** The copies that are being made, or are queued. */
@@ -65,12 +65,12 @@ export class Moves {
 
   /** Chooses the log dir of a log that does not exist yet. Throws LogError NOT_FOUND. */
   prefer(which: TopicPartition, logDir: string): void {
-    this.#catalog.prefer(partitionName(which), this.#dirAt(logDir))
+    this.#catalog.setPreferredLogDir(partitionName(which), this.#dirAt(logDir))
   }
 
   /** The logs that have moved, and for which {@link confirm} was not called yet. */
   unconfirmed(): StoredLog[] {
-    return this.#catalog.traces.movedNames().flatMap((name) => this.#catalog.get(name) ?? [])
+    return this.#catalog.moveLeftovers.movedNames().flatMap((name) => this.#catalog.get(name) ?? [])
   }
 
   /**
@@ -78,7 +78,7 @@ export class Moves {
    * copies that it has left behind. Never rejects.
    */
   confirm(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
-    return this.#catalog.releaseTraces(which, directoryId)
+    return this.#catalog.removeMoveLeftovers(which, directoryId)
   }
 
   /**
@@ -86,12 +86,12 @@ export class Moves {
    * interrupted, ours or Apache Kafka's.
    */
   resume(): void {
-    for (const future of this.#catalog.traces.takeLeftOver()) {
+    for (const future of this.#catalog.moveLeftovers.takeLeftOver()) {
       void this.#requests.run(future.name, async () => {
         if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, future)
       })
     }
-    for (const future of this.#catalog.traces.takeInterrupted()) {
+    for (const future of this.#catalog.moveLeftovers.takeInterrupted()) {
       const resumed = this.#requests.run(future.name, () => this.#resume(future))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
@@ -105,7 +105,7 @@ export class Moves {
   /** Ends the moves from and to a failed log dir. */
   dropDir(dir: LogDir): void {
     for (const [name, { move }] of this.#entries) {
-      if (move.target === dir || move.stored.home === dir) this.#interrupt(name, 'cancel')
+      if (move.target === dir || move.stored.parentDir === dir) this.#interrupt(name, 'cancel')
     }
   }
 
@@ -130,13 +130,13 @@ export class Moves {
   }
 
   async #begin(name: string, target: LogDir): Promise<void> {
-    target.health.check()
+    target.health.throwIfFailed()
     const earlier = this.#entries.get(name)
     if (earlier?.move.target === target && !earlier.move.isInterrupted) return
     this.#interrupt(name, 'cancel')
     await earlier?.ended
     const stored = this.#catalog.get(name)
-    if (stored?.home === target) return
+    if (stored?.parentDir === target) return
     if (stored === null || this.#isStopped) {
       throw new LogError('CLOSED', `Cannot move ${name}: this node does not serve it`)
     }
@@ -163,7 +163,7 @@ export class Moves {
 
   #startWaiting(): void {
     for (const entry of this.#waiting) {
-      if (this.#runningCount >= this.#settings().movesAtOnce) return
+      if (this.#runningCount >= this.#settings().concurrentMovesMax) return
       this.#waiting.delete(entry)
       entry.start()
     }

@@ -55,7 +55,7 @@ export class Scene {
       nodeId: 1,
       format: true,
       configOf: () => CONFIG,
-      moveSettings: () => ({ movesAtOnce: 1, bytesPerSecond: this.bytesPerSecond }),
+      moveSettings: () => ({ concurrentMovesMax: 1, bytesPerSecond: this.bytesPerSecond }),
       ...options,
     })
     return this.manager

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '../../io/index.ts'
 import { Backlog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
-import { LogEnds, WrittenEnd } from '../log-ends.ts'
+import { LogEnds, PageCacheEnd } from '../log-ends.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
@@ -58,37 +58,38 @@ export class MovePause {
  * as it does after a deletion.
  */
 export function relocate(old: LogState, env: LogEnv): LogState {
-  const { name, backlog } = old
+  const { name, flushState } = old
   const { logStart, highWatermark, recoveryPoint, logEnd } = old.ends
-  if (recoveryPoint !== logEnd || !old.lock.isFree('end')) throw old.ends.bug('move a log in use')
+  if (recoveryPoint !== logEnd || !old.lock.isFree('end'))
+    throw old.ends.failAssertion('move a log in use')
   const path = `${env.path}/${name}`
-  const ends = new LogEnds(name, env.health, { logStart, checkpointStart: logStart || null })
-  ends.recovered({ logEnd, recoveryPoint, highWatermark })
+  const ends = new LogEnds(name, env.health, { logStart, checkpointLogStart: logStart || null })
+  ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   const log: LogState = {
     ...old,
     env,
     path,
     segments: old.segments.map((segment) => segment.continuedIn(env.writer, path)),
     ends,
-    writtenEnd: new WrittenEnd(env.writer.queue),
+    pageCacheEnd: new PageCacheEnd(env.writer.queue),
     snapshots: old.snapshots.continuedIn(env.writer, path),
     epochFile: old.epochFile.continuedIn(env.disk, path),
-    directory: new DirectorySync(env, path, false),
-    backlog: new Backlog(),
+    directorySync: new DirectorySync(env, path, false),
+    flushState: new Backlog(),
     lock: new LogLock(),
-    hot: null,
-    hints: null,
+    pageCacheRange: null,
+    readHints: null,
     tailCache: null,
   }
-  if (!old.directory.isDurable) log.directory.changed()
-  log.backlog.needsFlushOnClose = true
-  log.backlog.unsnapshottedBytes = backlog.unsnapshottedBytes
-  log.backlog.flushedAtMs = backlog.flushedAtMs
+  if (!old.directorySync.isDurable) log.directorySync.changed()
+  log.flushState.needsFlushOnClose = true
+  log.flushState.unsnapshottedBytes = flushState.unsnapshottedBytes
+  log.flushState.flushedAtMs = flushState.flushedAtMs
   env.checkpoints.track(log)
 
   old.phase = 'closed'
   // As after a swap of segments, running reads begin again.
-  old.compaction.swaps += 1
+  old.compaction.swapCount += 1
   for (const segment of old.segments) segment.close()
   return log
 }

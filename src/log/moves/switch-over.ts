@@ -14,8 +14,8 @@
 import { sleep } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
-import { writeLostMark } from '../dirs/markers.ts'
-import { moveDir } from '../dirs/move-dir.ts'
+import { writeLostMarker } from '../dirs/markers.ts'
+import { renamePartitionDir } from '../dirs/move-dir.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 import { LogError } from '../errors.ts'
 import { flushFullyExclusive, whenDurable } from '../flush/log-flush.ts'
@@ -50,14 +50,14 @@ export class SwitchOver {
 
   constructor(parts: SwitchParts) {
     this.#parts = parts
-    this.#source = parts.stored.home
+    this.#source = parts.stored.parentDir
   }
 
   /** Returns false if the log has changed or the time was too short. Rejects with LogError. */
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#parts
     const isDone = await catalog.runExclusively(stored, async () => {
-      if (!(await stored.withLostMarkLock(() => this.#whilePaused(pauseMsMax)))) return false
+      if (!(await stored.withLostMarkerLock(() => this.#whilePaused(pauseMsMax)))) return false
       // The next startup removes the entries if this fails.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
@@ -73,7 +73,7 @@ export class SwitchOver {
     checkNameIsFree(target, state.name)
     if (!isIdle(state)) return false
     const pause = new MovePause(target.clock, pauseMsMax)
-    log.pauseFor(pause)
+    log.pauseForMove(pause)
     try {
       const before = fingerprintOf(state)
       const preparing = this.#prepare(state, pause)
@@ -102,7 +102,9 @@ export class SwitchOver {
     await flushFullyExclusive(state)
     if (pause.requestWait === null) return false
     await copy.catchUp(async (sizeBytes) => sizeBytes)
-    await target.health.guard(() => writeLostMark(target.disk, copy.path, stored.lostEnd))
+    await target.health.withErrorHandling(() =>
+      writeLostMarker(target.disk, copy.path, stored.endBeforeLoss),
+    )
     await copy.finish()
     if (pause.requestWait === null) return false
     // The journal may have frames of a log that had this name earlier.
@@ -111,8 +113,8 @@ export class SwitchOver {
     const { logStart, highWatermark, logEnd } = ends
     await target.checkpoints.add({
       name,
-      ends: { checkpointStart: logStart || null, highWatermark, recoveryPoint: logEnd },
-      compaction: { cleanEnd: compaction.cleanEnd },
+      ends: { checkpointLogStart: logStart || null, highWatermark, recoveryPoint: logEnd },
+      compaction: { firstDirtyOffset: compaction.firstDirtyOffset },
     })
     return true
   }
@@ -121,17 +123,19 @@ export class SwitchOver {
   async #commit(): Promise<void> {
     const { catalog, stored, log, target, id } = this.#parts
     const source = this.#source
-    target.health.check()
+    target.health.throwIfFailed()
     // Close the files: Windows renames no directory with open ones.
-    log.continueIn(source)
-    await source.health.synced(source.writer.written())
+    log.switchToLogDir(source)
+    await source.health.awaitOrFailDir(source.writer.whenWritten())
     this.mayBeCommitted = true
-    const marker = await moveDir(source, stored, 'delete', id).catch((error: unknown) => {
-      this.mayBeCommitted = source.failure !== null
-      throw error
-    })
-    await retryOrFailDir(source, () => source.health.synced(source.syncEntries()))
-    log.continueIn(target)
+    const marker = await renamePartitionDir(source, stored, 'delete', id).catch(
+      (error: unknown) => {
+        this.mayBeCommitted = source.failure !== null
+        throw error
+      },
+    )
+    await retryOrFailDir(source, () => source.health.awaitOrFailDir(source.syncLogDirectory()))
+    log.switchToLogDir(target)
     catalog.changeLogDir(stored, target, marker)
   }
 
@@ -139,8 +143,10 @@ export class SwitchOver {
   async #takeName(): Promise<void> {
     const { stored, target, copy } = this.#parts
     const { disk, health } = target
-    await retryOrFailDir(target, () => health.guard(() => disk.renameAsync(copy.path, stored.dir)))
-    await retryOrFailDir(target, () => health.synced(target.syncEntries()))
+    await retryOrFailDir(target, () =>
+      health.withErrorHandling(() => disk.renameAsync(copy.path, stored.dir)),
+    )
+    await retryOrFailDir(target, () => health.awaitOrFailDir(target.syncLogDirectory()))
   }
 }
 
@@ -151,13 +157,13 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
 }
 
 /** False during a truncation, a deletion from the front or a compaction. */
-function isIdle({ lock, backlog, compaction }: LogState): boolean {
-  return lock.isFree('start') && !backlog.isTruncationIncomplete && !compaction.isRewriting
+function isIdle({ lock, flushState, compaction }: LogState): boolean {
+  return lock.isFree('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
 }
 
 /** What the checkpoint entries depend on. A high watermark that lags does no harm. */
 function fingerprintOf({ ends, compaction }: LogState): string {
-  return [ends.logStart, ends.logEnd, ends.truncations, compaction.cleanEnd].join()
+  return [ends.logStart, ends.logEnd, ends.truncations, compaction.firstDirtyOffset].join()
 }
 
 /**
@@ -166,13 +172,13 @@ function fingerprintOf({ ends, compaction }: LogState): string {
  */
 async function retryOrFailDir(dir: LogDir, step: () => Promise<void>): Promise<void> {
   for (let retries = 0; ; retries++) {
-    dir.health.check()
+    dir.health.throwIfFailed()
     try {
       return await step()
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       const isRetriable = error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES'
-      if (!isRetriable || retries === RETRIES) throw dir.health.fail(error)
+      if (!isRetriable || retries === RETRIES) throw dir.health.takeOffline(error)
     }
     await sleep(dir.clock, RETRY_MS)
   }

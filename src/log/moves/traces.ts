@@ -21,12 +21,12 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { LogDir } from '../dirs/log-dir.ts'
-import { renameIn } from '../dirs/move-dir.ts'
+import { renameInLogDir } from '../dirs/move-dir.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { LogError } from '../errors.ts'
 import type { MissingLog } from '../manager-options.ts'
-import { moveIdOf, movedDirName, parseMovedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
-import type { Fate } from '../names.ts'
+import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
+import type { DirSuffix } from '../names.ts'
 
 export interface MoveTrace extends TopicPartition {
   /** `topic-partition` */
@@ -41,7 +41,7 @@ export interface MoveTrace extends TopicPartition {
 
 /** What the traces need to know of a log. */
 interface Found {
-  readonly home: LogDir
+  readonly parentDir: LogDir
   belongsTo(topicId: Uuid): boolean
 }
 
@@ -57,10 +57,10 @@ export class MoveTraces {
    * Registers a directory of a log dir if it is a future or a marker. Returns false for any other.
    */
   add(dir: LogDir, entry: string): boolean {
-    const moved = parseMovedDirName(entry)
+    const moved = parseSuffixedDirName(entry)
     const moveId = moveIdOf(entry)
-    const isMarker = moved?.fate === 'delete' && moveId !== null
-    if (moved === null || !(isMarker || moved.fate === 'future')) return false
+    const isMarker = moved?.suffix === 'delete' && moveId !== null
+    if (moved === null || !(isMarker || moved.suffix === 'future')) return false
     const { topic, partition } = moved
     const [name, path] = [partitionName(moved), `${dir.path}/${entry}`]
     const trace = {
@@ -91,11 +91,11 @@ export class MoveTraces {
       if (marker === undefined || isTaken(name)) continue
       await unlessLogError(async () => {
         // A killed process may have left the commit in the page cache.
-        await marker.dir.health.synced(marker.dir.syncEntries())
-        await renameIn(dir, entry, name)
+        await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirectory())
+        await renameInLogDir(dir, entry, name)
         finished.push(future)
-        await dir.syncEntries().catch((error: unknown) => {
-          throw dir.health.fail(dir.health.failed(error))
+        await dir.syncLogDirectory().catch((error: unknown) => {
+          throw dir.health.takeOffline(dir.health.handleError(error))
         })
         const message = `${name} has moved from ${marker.dir.path} to ${dir.path}: the start has finished the switch`
         dir.telemetry.log('info', 'log.move.finished', message, { partition: name })
@@ -116,9 +116,9 @@ export class MoveTraces {
       const log = logOf(name)
       // A future without a log may be committed. Its checkpoint entries are then those of the log,
       // so keep them.
-      if (log === null) dir.checkpoints.keep(name)
+      if (log === null) dir.checkpoints.retainEntries(name)
       else if (isCopyOf(log, future)) this.#interrupted.push(future)
-      else dir.noteStray(entry)
+      else dir.addStray(entry)
     }
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
@@ -159,7 +159,7 @@ export class MoveTraces {
   async release(name: string, where: LogDir | 'deleted' | 'unknown'): Promise<void> {
     const home = typeof where === 'string' ? undefined : where
     // A killed process may have left the log's new name in the page cache.
-    if (home !== undefined) await home.health.synced(home.syncEntries())
+    if (home !== undefined) await home.health.awaitOrFailDir(home.syncLogDirectory())
     const fate = where === 'unknown' ? 'stray' : 'delete'
     for (const marker of this.#markers.get(name) ?? []) await renameTrace(marker, fate, home)
     this.#markers.delete(name)
@@ -183,13 +183,13 @@ export class MoveTraces {
  */
 function isLeftOver({ name, dir, topicId, moveId }: MoveTrace, log: Found | null): boolean {
   if (moveId === null || dir.failure !== null) return false
-  if (log !== null) return log.home === dir
-  return topicId === null && dir.checkpoints.endOf(name) === 0
+  if (log !== null) return log.parentDir === dir
+  return topicId === null && dir.checkpoints.highestOffsetOf(name) === 0
 }
 
 /** A future of ours without a topic id is one whose creation or removal was interrupted. */
 function isCopyOf(log: Found, { dir, topicId, moveId }: MoveTrace): boolean {
-  if (log.home === dir || dir.failure !== null) return false
+  if (log.parentDir === dir || dir.failure !== null) return false
   try {
     return moveId !== null || (topicId !== null && log.belongsTo(topicId))
   } catch (error) {
@@ -199,19 +199,23 @@ function isCopyOf(log: Found, { dir, topicId, moveId }: MoveTrace): boolean {
 }
 
 /** Durably renames a trace to an ordinary name with this suffix. */
-async function renameTrace(trace: MoveTrace, fate: Fate, home: LogDir | undefined): Promise<void> {
+async function renameTrace(
+  trace: MoveTrace,
+  fate: DirSuffix,
+  home: LogDir | undefined,
+): Promise<void> {
   const { dir, name, path } = trace
   const { disk, health, checkpoints, entropy } = dir
   if (dir.failure !== null) return
   // Without their directory the entries would look like a lost partition.
   if (dir !== home) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
-  const entry = disk.exists(path) ? movedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null
-  if (entry !== null) await renameIn(dir, trace.entry, entry)
-  await health.synced(dir.syncEntries())
+  const entry = disk.exists(path) ? suffixedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null
+  if (entry !== null) await renameInLogDir(dir, trace.entry, entry)
+  await health.awaitOrFailDir(dir.syncLogDirectory())
   if (entry === null) return
-  if (fate === 'delete') dir.trash.add([`${dir.path}/${entry}`], 0)
-  else dir.noteStray(entry)
+  if (fate === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${entry}`], 0)
+  else dir.addStray(entry)
 }
 
 function topicIdIn({ disk }: LogDir, path: string): Uuid | null {

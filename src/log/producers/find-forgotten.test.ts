@@ -124,8 +124,8 @@ test('compaction keeps the headers of forgotten producers', async () => {
     offsetEnd: log.logEnd,
     nowMs: lives.machine.wallMs,
     isFullyReplicated: true,
-    mapBytes: 10_000,
-    mapLoadFactor: 0.9,
+    dedupeBufferBytes: 10_000,
+    dedupeBufferLoadFactor: 0.9,
     chunkBytes: 65_536,
     throttle: () => Promise.resolve(),
   })

@@ -8,8 +8,8 @@
  */
 import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import { restartAtTruncation, runAsync } from '../disk/steps.ts'
-import type { Steps } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { VisitAll } from '../segments/scan.ts'
@@ -47,7 +47,7 @@ async function searchAll(
         continue
       }
       const ids = new Set([...wanted].filter((id) => forgotten.unsearchedRangeOf(id) === range))
-      const found = await runAsync(restartAtTruncation(log, () => search(log, range, ids)))
+      const found = await runReadsAsync(restartOnTruncation(log, () => search(log, range, ids)))
       if (found === null || !isUnchanged()) return
       for (const id of ids) {
         log.producers.restoreForgotten(id, range, found.find(id))
@@ -56,7 +56,7 @@ async function searchAll(
     }
   } catch (error) {
     // A failed log dir logs its own error.
-    if (isUnchanged()) log.env.health.failed(error)
+    if (isUnchanged()) log.env.health.handleError(error)
   } finally {
     forgotten.wanted = null
   }
@@ -70,7 +70,7 @@ function* search(
   log: LogState,
   range: ForgottenRange,
   ids: ReadonlySet<number>,
-): Steps<Producers | null> {
+): ReadSteps<Producers | null> {
   const found = new Producers()
   const apply: VisitAll = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
@@ -94,7 +94,7 @@ function* searchSegment(
   segment: Segment,
   range: ForgottenRange,
   visit: VisitAll,
-): Steps<boolean> {
+): ReadSteps<boolean> {
   const { producers } = log
   const { repairWrites } = segment
   const isUnchanged = watchChanges(log)

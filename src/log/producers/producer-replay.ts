@@ -11,7 +11,7 @@ import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import type { Damage } from '../results.ts'
 import type { OffsetRange, Producers } from './producers.ts'
 
@@ -41,7 +41,7 @@ export function replayInto(log: LogState, highWatermark: number): ReplayBatch {
 }
 
 /** Replaces the producer state by what it was at `offsetEnd`. */
-export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> {
+export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
   const replay = replayInto(log, log.ends.highWatermark)
   for (const segment of log.segments) {
@@ -60,7 +60,7 @@ export function* readBetween(
   segment: Segment,
   { offset, offsetEnd }: OffsetRange,
   visit: VisitAll,
-): Steps<Damage[]> {
+): ReadSteps<Damage[]> {
   const range = {
     file: segment.log,
     from: yield* positionIn(log, segment, offset),
@@ -85,7 +85,7 @@ export function* loadSnapshot(
   log: LogState,
   offsetMax: number,
   producers: Producers = log.producers,
-): Steps<number> {
+): ReadSteps<number> {
   const now = producerTimeOf(log)
   const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
   producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
@@ -109,7 +109,7 @@ export function* loadEarlierBatches(
   log: LogState,
   producers: Producers,
   offset: number,
-): Steps<void> {
+): ReadSteps<void> {
   let segment = segmentAt(log, offset)
   let bytesLeft = LOOKBACK_BYTES
   try {
@@ -134,7 +134,7 @@ function* loadEarlierBatchesFrom(
   segment: Segment,
   wanted: number,
   end: number,
-): Steps<void> {
+): ReadSteps<void> {
   const from = wanted <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(wanted, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
@@ -148,7 +148,7 @@ function* loadEarlierBatchesFrom(
  * The position of the batch with `offset`. Returns the segment's size if all its offsets are lower,
  * and 0 if all are higher or the search fails.
  */
-export function* positionIn(log: LogState, segment: Segment, offset: number): Steps<number> {
+export function* positionIn(log: LogState, segment: Segment, offset: number): ReadSteps<number> {
   if (offset <= segment.baseOffset) return 0
   try {
     const found = yield* locate(log, segment, offset, false)

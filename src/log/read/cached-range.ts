@@ -63,7 +63,7 @@ export class CachedRange {
     this.sizeBytes = extent.sizeBytes
     this.offsetEnd = extent.offsetEnd
     this.#truncations = log.ends.truncations
-    this.#swaps = log.compaction.swaps
+    this.#swaps = log.compaction.swapCount
     this.#damage = extent.segment.damage
   }
 
@@ -77,7 +77,7 @@ export class CachedRange {
     return (
       log.phase === 'open' &&
       log.ends.truncations === this.#truncations &&
-      log.compaction.swaps === this.#swaps &&
+      log.compaction.swapCount === this.#swaps &&
       !segment.retired &&
       segment.damage === this.#damage
     )
@@ -124,9 +124,9 @@ export class CachedRange {
     const offsetEnd = isCut ? this.#offsetEndBefore(end) : this.offsetEnd
     noteHint(this.log, offsetEnd, extent.segment, extent.position + end)
     // No aborted transaction concerns batches without one.
-    const isPlain = options.abortedTransactions === true && this.#isPlain()
-    const abortedTransactions = isPlain ? NO_ITEMS : null
-    return { kind: 'batches', buffer, offsetEnd, isPlain, abortedTransactions }
+    const isNonTransactional = options.abortedTransactions === true && this.#isPlain()
+    const abortedTransactions = isNonTransactional ? NO_ITEMS : null
+    return { kind: 'batches', buffer, offsetEnd, isNonTransactional, abortedTransactions }
   }
 
   #isPlain(): boolean {

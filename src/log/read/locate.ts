@@ -11,10 +11,10 @@ import { DamagedLog } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import type { LogState } from '../log-state.ts'
-import { noteRewrite } from '../sealed-segments.ts'
+import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 
 /** Batches between two index entries are mostly found in one read of this size. */
@@ -41,7 +41,7 @@ export function* locate(
   segment: Segment,
   offset: number,
   hot: boolean,
-): Steps<Located | null> {
+): ReadSteps<Located | null> {
   let walk = yield* walkFromIndex(segment, offset, hot)
   if (walk.problem !== null && !segment.indexes.offsetsTrusted) {
     yield* rebuildIndexes(log, segment, hot)
@@ -61,14 +61,14 @@ export function* locate(
   throw new DamagedLog(offset, walk.position, walk.problem)
 }
 
-function* walkFromIndex(segment: Segment, offset: number, hot: boolean): Steps<Walk> {
+function* walkFromIndex(segment: Segment, offset: number, hot: boolean): ReadSteps<Walk> {
   const damage = damageAt(segment, offset)
   if (damage !== null) throw new DamagedLog(offset, damage.position, damage.problem)
   return yield* walkTo(segment, yield* startFor(segment, offset, hot), offset, hot)
 }
 
 /** Where the index says to begin; 0 without an entry that could be right. */
-function* startFor(segment: Segment, offset: number, hot: boolean): Steps<number> {
+function* startFor(segment: Segment, offset: number, hot: boolean): ReadSteps<number> {
   const entry = yield* segment.indexes.offsets.floor(offset, hot)
   const position = entry?.position ?? 0
   return position > 0 && position + BATCH_HEADER_SIZE <= segment.sizeBytes ? position : 0
@@ -82,7 +82,7 @@ interface Walk {
 }
 
 /** Skips known damage. */
-function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): Steps<Walk> {
+function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): ReadSteps<Walk> {
   let found: Located | null = null
   let problem: string | null = null
   let start = from
@@ -118,7 +118,7 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
 }
 
 /** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
-export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): Steps<void> {
+export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): ReadSteps<void> {
   const { baseOffset, log: file } = segment
   const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
   const addBatch = (header: BatchHeader, position: number): boolean => {
@@ -136,6 +136,6 @@ export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): 
     if (end.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
-  noteRewrite(log)
+  invalidateSealedSegmentCache(log)
   segment.indexes.replace(builder.contents())
 }

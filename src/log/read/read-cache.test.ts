@@ -18,8 +18,8 @@ function append(log: PartitionLog, count: number, valueBytes: number, mark = 1):
 
 function textOf(result: ReadResult): unknown {
   if (result.kind !== 'batches') return result
-  const { buffer, offsetEnd, neededBytes } = result
-  return { bytes: buffer.toString('latin1'), offsetEnd, neededBytes }
+  const { buffer, offsetEnd, oversizedBatchBytes } = result
+  return { bytes: buffer.toString('latin1'), offsetEnd, oversizedBatchBytes }
 }
 
 /** Readers of a log whose records have long left the range that is read without a check. */
@@ -235,9 +235,9 @@ test('only a cached range without transactions skips the search for aborted ones
     await readTwice(offset)
     return read(offset, { abortedTransactions: true })
   }
-  expect(await readCommitted(2)).toMatchObject({ isPlain: true })
+  expect(await readCommitted(2)).toMatchObject({ isNonTransactional: true })
   const abortedTransactions = [{ producerId: 7, firstOffset: 0 }]
-  expect(await readCommitted(0)).toMatchObject({ isPlain: false, abortedTransactions })
+  expect(await readCommitted(0)).toMatchObject({ isNonTransactional: false, abortedTransactions })
 })
 
 test('a cached buffer returns to the pool after its last user, and an idle node holds none', async () => {

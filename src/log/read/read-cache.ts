@@ -117,7 +117,7 @@ export class ReadCache {
    * Keeps a copy of batches that were just appended. Successive appends share one range, so that a
    * reader gets them together. The log stops calling this once a range was evicted unread.
    */
-  appended(log: LogState, buffer: Buffer, offset: number): void {
+  onAppend(log: LogState, buffer: Buffer, offset: number): void {
     const segment = activeSegment(log)
     const sizeBytes = buffer.length
     const position = segment.sizeBytes - sizeBytes

@@ -59,7 +59,7 @@ export function noteHint(
   segment: Segment,
   position: number,
 ): boolean {
-  return position > 0 && (log.hints ??= new ReadHints()).note(offset, segment, position)
+  return position > 0 && (log.readHints ??= new ReadHints()).note(offset, segment, position)
 }
 
-type HasHints = { hints: ReadHints | null }
+type HasHints = { readHints: ReadHints | null }

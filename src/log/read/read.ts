@@ -25,8 +25,8 @@ import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
 import { noteHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { run } from '../disk/steps.ts'
-import type { ReadStep, Steps } from '../disk/steps.ts'
+import { runReads } from '../disk/steps.ts'
+import type { ReadStep, ReadSteps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 /** A consumer that reads no more than this does not queue behind those with a backlog. */
@@ -56,13 +56,15 @@ export function readBatches(source: ReadableLog, offset: number, asked: CachedRe
   }
   const options = asked.offsetEndMax <= logEnd ? asked : { ...asked, offsetEndMax: logEnd }
   const cached = cache?.find(source, offset, options) ?? null
-  if (cached !== null && (options.abortedTransactions !== true || cached.isPlain)) return cached
+  if (cached !== null && (options.abortedTransactions !== true || cached.isNonTransactional))
+    return cached
   const { truncations } = log.ends
-  const { swaps } = log.compaction
+  const { swapCount } = log.compaction
   // After a truncation, a compaction or a move, the positions that the steps have found are wrong.
-  const isOutdated = () => log.ends.truncations !== truncations || log.compaction.swaps !== swaps
+  const isOutdated = () =>
+    log.ends.truncations !== truncations || log.compaction.swapCount !== swapCount
   const restart = () => (isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null)
-  const read = () => run(readSteps(log, offset, options, cached), restart)
+  const read = () => runReads(readSteps(log, offset, options, cached), restart)
   if (cache === undefined || cached !== null) return read()
   return cache.readOrJoin(source, offset, options, isBulk(options, options.maxBytes), read)
 }
@@ -78,7 +80,7 @@ function* readSteps(
   offset: number,
   options: CachedReadOptions,
   cached: Run | null,
-): Steps<ReadResult> {
+): ReadSteps<ReadResult> {
   const hot = isHot(log, offset)
   try {
     let found = cached ?? (yield* readRun(log, offset, options, hot))
@@ -93,7 +95,7 @@ function* readSteps(
     if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
     const isDamage =
       error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
-    if (!isDamage) throw log.env.health.failed(error)
+    if (!isDamage) throw log.env.health.handleError(error)
     return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
   }
 }
@@ -103,7 +105,9 @@ function isHot(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
   // The kernel may have dropped a page after all. On a stalled device that would block the event
   // loop.
-  return log.hot?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
+  return (
+    log.pageCacheRange?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
+  )
 }
 
 /**
@@ -117,7 +121,7 @@ function* readPastEmpty(
   first: Run,
   options: CachedReadOptions,
   hot: boolean,
-): Steps<Run> {
+): ReadSteps<Run> {
   let found = first
   while (hasOnlyEmptyBatches(found.buffer) && found.offsetEnd < options.offsetEndMax) {
     const { buffer, offsetEnd } = found
@@ -125,8 +129,12 @@ function* readPastEmpty(
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
     if (maxBytes < 0 || isDamaged) break
     const next = yield* readRun(log, offsetEnd, { ...options, maxBytes }, hot)
-    if (next?.neededBytes !== undefined) {
-      return { ...next, offsetEnd: offset, neededBytes: buffer.length + next.neededBytes }
+    if (next?.oversizedBatchBytes !== undefined) {
+      return {
+        ...next,
+        offsetEnd: offset,
+        oversizedBatchBytes: buffer.length + next.oversizedBatchBytes,
+      }
     }
     if (next === null || next.buffer.length === 0) break
     found = batchesOf(Buffer.concat([buffer, next.buffer]), next.offsetEnd)
@@ -147,7 +155,7 @@ function* readRun(
   offset: number,
   options: CachedReadOptions,
   hot: boolean,
-): Steps<Run | null> {
+): ReadSteps<Run | null> {
   for (let isSecond = false; ; isSecond = true) {
     const place = hintedPlace(log, offset, hot) ?? (yield* searchPlace(log, offset, hot))
     if (place === null) return batchesOf(NO_BYTES, offset)
@@ -173,8 +181,8 @@ interface Place {
 
 /** Where an earlier read has ended at `offset`; null if none has, or no valid batch is there. */
 function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null {
-  const hint = log.hints?.find(offset) ?? null
-  if (hint === null && !hot) log.hints?.widen()
+  const hint = log.readHints?.find(offset) ?? null
+  if (hint === null && !hot) log.readHints?.widen()
   if (hint === null || hint.position >= hint.segment.sizeBytes) return null
   const { segment, position } = hint
   const damage = damageFrom(segment, position)
@@ -183,7 +191,7 @@ function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null 
 }
 
 /** Finds `offset` with the index; null when there is nothing from it on. */
-function* searchPlace(log: LogState, offset: number, hot: boolean): Steps<Place | null> {
+function* searchPlace(log: LogState, offset: number, hot: boolean): ReadSteps<Place | null> {
   for (;;) {
     const first = segmentAt(log, offset)
     let segment = first
@@ -212,21 +220,21 @@ function* readAt(
   offset: number,
   options: CachedReadOptions,
   hot: boolean,
-): Steps<Run> {
+): ReadSteps<Run> {
   const { segment, position } = place
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const available = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
   const nothing = batchesOf(NO_BYTES, offset)
   if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
-    return { ...nothing, neededBytes: place.sizeBytes }
+    return { ...nothing, oversizedBatchBytes: place.sizeBytes }
   }
   const wanted = minOneBatch ? Math.max(maxBytes, place.sizeBytes, BATCH_HEADER_SIZE) : maxBytes
   if (wanted < BATCH_HEADER_SIZE) return nothing
 
   const stepOf = (sizeBytes: number): ReadStep => {
-    const queue = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReads : undefined
-    return { file, position, sizeBytes, hot, buffers, queue }
+    const permits = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReadPermits : undefined
+    return { file, position, sizeBytes, inPageCache: hot, buffers, permits }
   }
   let bytes = yield stepOf(Math.min(wanted, available))
   const firstBytes = sizeOfFirst(bytes)
@@ -236,7 +244,7 @@ function* readAt(
   }
   if (firstBytes > bytes.length) {
     if (!minOneBatch) return nothing
-    if (firstBytes > firstBatchBytesMax) return { ...nothing, neededBytes: firstBytes }
+    if (firstBytes > firstBatchBytesMax) return { ...nothing, oversizedBatchBytes: firstBytes }
     bytes = yield stepOf(firstBytes)
   }
   const { sizeBytes, offsetEnd, isAtBound, problem } = trim(bytes, segment, offset, offsetEndMax)
@@ -244,7 +252,12 @@ function* readAt(
   if (!hot && (sizeBytes > 0 || problem === null)) {
     // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
     const checked = sizeBytes > 0 ? sizeBytes : firstBytes
-    const header = { file, position: position + checked, sizeBytes: BATCH_HEADER_SIZE, hot }
+    const header = {
+      file,
+      position: position + checked,
+      sizeBytes: BATCH_HEADER_SIZE,
+      inPageCache: hot,
+    }
     const nextOffset = nextOffsetOf(log, place, bytes, checked) ?? baseOffsetAt(yield header, 0)
     const failure = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
     if (failure !== null) return { ...nothing, problem: failure }
@@ -351,7 +364,7 @@ function* readAborted(
   offset: number,
   offsetEnd: number,
   hot: boolean,
-): Steps<AbortedTransaction[]> {
+): ReadSteps<AbortedTransaction[]> {
   const found: AbortedTransaction[] = []
   let segment = offsetEnd > offset ? segmentAt(log, offset) : null
   while (segment !== null) {
@@ -365,7 +378,13 @@ function* readAborted(
 }
 
 function batchesOf(buffer: Buffer, offsetEnd: number, aborted: Aborted = null): ReadBatches {
-  return { kind: 'batches', buffer, offsetEnd, isPlain: false, abortedTransactions: aborted }
+  return {
+    kind: 'batches',
+    buffer,
+    offsetEnd,
+    isNonTransactional: false,
+    abortedTransactions: aborted,
+  }
 }
 
 type Aborted = ReadBatches['abortedTransactions']

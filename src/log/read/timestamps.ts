@@ -12,7 +12,7 @@ import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import type { TimestampedOffset } from '../results.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
@@ -23,7 +23,7 @@ const COLD = false
 export function* findTimestamp(
   log: LogState,
   timestampMs: number,
-): Steps<TimestampedOffset | null> {
+): ReadSteps<TimestampedOffset | null> {
   const { segments } = log
   const olderCount = sealedSegmentsOf(log).countOlderThan(timestampMs)
   for (let index = olderCount; index < segments.length; index++) {
@@ -41,7 +41,7 @@ export function* findTimestamp(
  * The record with the largest timestamp, the first one if several have it; null when no record has
  * a timestamp.
  */
-export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null> {
+export function* findMaxTimestamp(log: LogState): ReadSteps<TimestampedOffset | null> {
   // The indexed maximum may belong to a batch that compaction has emptied. If no record has it,
   // read all headers.
   const found = yield* findLargest(log, log.ends.logStart)
@@ -49,7 +49,7 @@ export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null
 }
 
 /** Reads all headers of the segments that begin below `scanEnd`, and the index of the others. */
-function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset | null> {
+function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
   for (const segment of candidatesForLargest(log, scanEnd)) {
     yield* checkTimeIndex(log, segment)
@@ -67,7 +67,7 @@ function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset |
  * whose index can be used.
  */
 function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[] {
-  const newest = sealedSegmentsOf(log).newest()
+  const newest = sealedSegmentsOf(log).findMaxTimestampSegment()
   if (newest === null || newest.segment.baseOffset < scanEnd) return log.segments
   return [newest.segment, ...log.segments.slice(newest.count)]
 }
@@ -76,7 +76,7 @@ function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[
  * The segment's largest timestamp from the log start on, or -1. Its indexed maximum may belong to a
  * deleted record.
  */
-function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
+function* largestFromStart(log: LogState, segment: Segment): ReadSteps<number> {
   const { logStart } = log.ends
   const first = yield* locate(log, segment, logStart, COLD)
   if (first === null) return -1
@@ -90,7 +90,7 @@ function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
   })
   if (first.baseOffset >= logStart) return largestMs
   const { position, sizeBytes } = first
-  const batch = yield { file, position, sizeBytes, hot: COLD }
+  const batch = yield { file, position, sizeBytes, inPageCache: COLD }
   for (const { offset, timestampMs } of readRecords(batch)) {
     if (offset >= logStart) largestMs = Math.max(largestMs, timestampMs)
   }
@@ -98,7 +98,7 @@ function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
 }
 
 /** Largest timestamp of a segment, for retention; null when it has none. */
-export function* segmentTimestamp(log: LogState, segment: Segment): Steps<number | null> {
+export function* segmentTimestamp(log: LogState, segment: Segment): ReadSteps<number | null> {
   yield* checkTimeIndex(log, segment)
   const largest = yield* segment.indexes.readLargest(COLD)
   return largest === null || largest.timestampMs < 0 ? null : largest.timestampMs
@@ -108,7 +108,7 @@ function* searchSegment(
   log: LogState,
   segment: Segment,
   timestampMs: number,
-): Steps<TimestampedOffset | null> {
+): ReadSteps<TimestampedOffset | null> {
   const from = yield* startFor(log, segment, timestampMs)
   if (from === null) return null
   // Also search the batches that are appended during the reads.
@@ -128,7 +128,7 @@ function* searchSegment(
     position = scan.position
     if (candidate === null) continue
     const { sizeBytes } = candidate as BatchHeader
-    const batch = yield { file, position, sizeBytes, hot: COLD }
+    const batch = yield { file, position, sizeBytes, inPageCache: COLD }
     const found = searchBatch(batch, timestampMs, log.ends.logStart)
     if (found !== null) return found
     // Its header claims a larger time than any of its records has, or those lie below the log
@@ -152,7 +152,7 @@ function searchBatch(
  * Position of the batch where the search begins, as the time index tells; null when the segment has
  * nothing from there on.
  */
-function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
+function* startFor(log: LogState, segment: Segment, timestampMs: number): ReadSteps<number | null> {
   // The index may have lost its first entry for timestamp 0, which looks like preallocation.
   let entry = timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, COLD) : null
   if (entry !== null && !(yield* matchesLog(log, segment, entry))) {
@@ -164,7 +164,7 @@ function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<
 }
 
 /** True when the batch that ends at the entry's offset has its timestamp. */
-function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): Steps<boolean> {
+function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): ReadSteps<boolean> {
   return (yield* batchOf(log, segment, entry)) !== null
 }
 
@@ -173,7 +173,7 @@ function* batchOf(
   log: LogState,
   segment: Segment,
   { timestampMs, offset }: TimestampOffset,
-): Steps<Located | null> {
+): ReadSteps<Located | null> {
   if (offset < segment.baseOffset || offset >= offsetEndOfSegment(log, segment)) return null
   const batch = yield* locate(log, segment, offset, COLD)
   const matches =
@@ -186,7 +186,7 @@ function* batchOf(
  * timestamp, and rebuilds it if not. A wrong entry would make lookups skip the segment and
  * retention delete it too early.
  */
-function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
+function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
   if (segment.indexes.timesTrusted || segment.sizeBytes === 0) return
   const last = yield* segment.indexes.times.last(COLD)
   // The active segment keeps its largest timestamp in memory, and its index may be behind.
@@ -202,7 +202,7 @@ function* isLargest(
   segment: Segment,
   entry: TimestampOffset,
   isActive: boolean,
-): Steps<boolean> {
+): ReadSteps<boolean> {
   const batch = yield* batchOf(log, segment, entry)
   if (batch === null || isActive) return batch !== null
   const { baseOffset, log: file, sizeBytes: end } = segment

@@ -1,9 +1,9 @@
 import { BATCH_HEADER_SIZE, baseOffsetAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
-import { LOG_SUFFIX, movedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
+import { LOG_SUFFIX, suffixedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
 import { findNextBatch } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/steps.ts'
 
 const COPY_BYTES = 1024 * 1024
 
@@ -32,18 +32,18 @@ export class StrayDir {
    * DiskError.
    */
   async keepTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
-    const position = await runAsync(findNextBatch({ file, from, end, baseOffset }))
+    const position = await runReadsAsync(findNextBatch({ file, from, end, baseOffset }))
     if (position === null) return
     const { disk, writer, path: logDir } = this.#log.env
     const buffer = Buffer.allocUnsafe(COPY_BYTES)
     await file.readAsync(buffer.subarray(0, BATCH_HEADER_SIZE), position)
     const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
     let directory = (this.#path ??= this.#createDirectory())
-    await writer.written()
+    await writer.whenWritten()
     // A segment that was moved here may have the same name.
     if (disk.exists(`${directory}/${name}`)) {
       directory = this.#createDirectory()
-      await writer.written()
+      await writer.whenWritten()
     }
     const copy = await disk.openAsync(`${directory}/${name}`, 'exclusive')
     try {
@@ -63,14 +63,14 @@ export class StrayDir {
   async keepBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
     const { disk, writer, path: logDir } = this.#log.env
     const directory = (this.#path ??= this.#createDirectory())
-    await writer.written()
+    await writer.whenWritten()
     const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     const copy = await disk.openAsync(path, 'exclusive')
     let isWhole = false
     try {
       let position = 0
       for await (const chunk of chunks) {
-        writer.budget.checkRoomForData(chunk.length, path)
+        writer.budget.checkSpaceForData(chunk.length, path)
         await copy.writeAsync([chunk], position)
         position += chunk.length
       }
@@ -89,11 +89,11 @@ export class StrayDir {
   #createDirectory(): string {
     const { env, name } = this.#log
     const which = parsePartitionDirName(name) ?? { topic: name, partition: 0 }
-    const stray = movedDirName(which, env.entropy.randomBytes(16).toString('hex'), 'stray')
+    const stray = suffixedDirName(which, env.entropy.randomBytes(16).toString('hex'), 'stray')
     const path = `${env.path}/${stray}`
     env.writer.makeDirectory(path)
     const message = `${name}: kept in ${path} what its log cannot hold: records that nobody has deleted`
-    env.noteStray(stray, message)
+    env.addStray(stray, message)
     return path
   }
 }

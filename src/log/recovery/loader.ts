@@ -3,16 +3,16 @@ import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import { hasContiguousMark } from '../dirs/markers.ts'
-import { runAsync, runPaced } from '../disk/steps.ts'
-import type { Steps } from '../disk/steps.ts'
+import { hasContiguousMarker } from '../dirs/markers.ts'
+import { runReadsAsync, runReadsThrottled } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
 import { Backlog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
 import { lowerCleanEnd, removeOldSnapshots, scheduleFullFlush } from '../flush/log-flush.ts'
-import { LogEnds, WrittenEnd } from '../log-ends.ts'
+import { LogEnds, PageCacheEnd } from '../log-ends.ts'
 import {
   activeSegment,
   CompactionState,
@@ -22,12 +22,12 @@ import {
 } from '../log-state.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
-import { CLEAN_SHUTDOWN, INDEX_SUFFIX, offsetFileName } from '../names.ts'
+import { CLEAN_SHUTDOWN_FILE, INDEX_SUFFIX, offsetFileName } from '../names.ts'
 import { loadSnapshot, reloadProducers } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import { Snapshots } from '../producers/snapshots.ts'
 import type { RecoveryOutcome } from '../results.ts'
-import { noteRewrite } from '../sealed-segments.ts'
+import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import { Segment } from '../segments/segment.ts'
 import { LogLock } from '../write/log-lock.ts'
@@ -52,7 +52,7 @@ const NOTHING_RECOVERED: Omit<Recovered, 'logEnd'> = {
   endsInDamage: false,
 }
 
-export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> {
+export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog'> {
   readonly env: LogEnv
   readonly config: LogConfig
   /**
@@ -85,7 +85,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const log = initialState(request, await readPartitionDir(env, path))
   try {
     const { outcome, damaged, endsInDamage } = await recoverRecords(log, request)
-    noteRewrite(log)
+    invalidateSealedSegmentCache(log)
     await deriveState(log, request, outcome)
     assertRecovered(log)
     log.phase = 'open'
@@ -95,20 +95,20 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     // Scan the damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
     for (const segment of damaged)
-      if (!segment.retired) await runAsync(checkAndReindex(log, segment))
+      if (!segment.retired) await runReadsAsync(checkAndReindex(log, segment))
     reportRecovery(log, outcome)
     await registerWithLogDir(log)
     return { log, outcome }
   } catch (error) {
     for (const segment of log.segments) segment.close()
     // Wait for the queued file changes, so that the next attempt to open the log sees them.
-    await env.writer.written()
+    await env.writer.whenWritten()
     throw error
   }
 }
 
 function initialState(request: LoadRequest, files: PartitionFiles): LogState {
-  const { env, path, name, config, listed } = request
+  const { env, path, name, config, isDataLog } = request
   const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
   const logStart = Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0)
   const recoveryPoint = env.checkpoints.offsetOf(name, 'recoveryPoint') ?? 0
@@ -117,7 +117,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     env,
     path,
     name,
-    listed,
+    isDataLog,
     config,
     phase: 'recovering',
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
@@ -125,24 +125,24 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
       logStart,
       // Use `logStart`, which may be higher than the checkpoint: on a full disk, segments are
       // deleted before the checkpoint is written.
-      checkpointStart: checkpointStart === null ? null : logStart,
+      checkpointLogStart: checkpointStart === null ? null : logStart,
     }),
-    onStartMoved: null,
-    retainedFrom: 0,
-    trimmed: null,
-    writtenEnd: new WrittenEnd(env.writer.queue),
+    onLogStartChange: null,
+    logStartAfterRetention: 0,
+    deleteRecordsRange: null,
+    pageCacheEnd: new PageCacheEnd(env.writer.queue),
     producers: new Producers(),
     snapshots: new Snapshots(env.writer, path, files.snapshots, recoveryPoint),
     epochs,
     epochFile: new EpochFile(env.disk, path, epochs),
-    directory: new DirectorySync(env, path, request.isNewDirectory),
-    backlog: new Backlog(),
+    directorySync: new DirectorySync(env, path, request.isNewDirectory),
+    flushState: new Backlog(),
     lock: new LogLock(),
-    hot: null,
-    hints: null,
+    pageCacheRange: null,
+    readHints: null,
     tailCache: null,
     compaction: new CompactionState(
-      env.checkpoints.offsetOf(name, 'cleanEnd'),
+      env.checkpoints.offsetOf(name, 'firstDirtyOffset'),
       env.clock.wallMs() + config.deleteRetentionMs,
     ),
   }
@@ -157,30 +157,30 @@ function existingSegment({ env, path }: LoadRequest, baseOffset: number): Segmen
 
 /** Finds the log's segments, ends, epochs and producers. */
 async function recoverRecords(log: LogState, request: LoadRequest): Promise<Recovered> {
-  const { env, listed, name, isClean } = request
+  const { env, isDataLog, name, isClean } = request
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
   const isEmpty = fileSizes.size === 0
   if (isEmpty) startEmpty(log)
-  const hasEpochs = await runAsync(loadEpochs(log, isClean))
+  const hasEpochs = await runReadsAsync(loadEpochs(log, isClean))
   if (!hasEpochs && !isEmpty) log.epochFile.markStale()
 
-  const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
+  const checkpointed = isDataLog ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
   const recoveryPoint = checkpointed ?? (isClean ? Infinity : 0)
   // Load only a flushed snapshot, with one exception: the snapshot at the start of the first
   // segment, which is the only record of the producers in the deleted segments.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
-  const producersFrom = await runAsync(loadSnapshot(log, snapshotMax))
+  const producersFrom = await runReadsAsync(loadSnapshot(log, snapshotMax))
   // An operator may have copied the log in if it has no recovery point after a crash, or if it has
   // records and the point 0 after a clean shutdown. Then keep what recovery truncates in a stray
   // directory.
-  const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
+  const mayBeCopied = isDataLog && checkpointed === (isClean ? 0 : null)
   const strayDir = mayBeCopied ? new StrayDir(log) : null
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   const input: RecoveryInput = {
     fileSizes,
     recoveryPoint,
     // The metadata log needs no checkpoint: its recovery point is always 0, which is no guess.
-    hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
+    hasCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && isContiguous(log),
     strayDir,
     beforeCut: (offset, reason) => checkMayCut(request, offset, reason),
@@ -194,7 +194,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // that the write queue stays short.
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.ends.logStart }
-    : await runPaced(recover(log, input), () => env.writer.written())
+    : await runReadsThrottled(recover(log, input), () => env.writer.whenWritten())
   const { torn } = recovered
   if (torn !== null) {
     await strayDir?.keepTail(torn, fileSizes.get(torn) ?? 0)
@@ -203,9 +203,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const foundEnd = finishFrontDeletion(log, recovered.logEnd)
   const isShort = checkpointed !== null && foundEnd < checkpointed
   const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
-  log.ends.recovered({ logEnd, recoveryPoint, highWatermark })
+  log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
-  if (producersFrom > logEnd) await runAsync(reloadProducers(log, logEnd))
+  if (producersFrom > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
   // Sync the truncation. Otherwise a power cut could bring the removed records back, after new
   // records or in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
@@ -217,7 +217,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
 
 function checkMayCut(request: LoadRequest, offset: number, reason: string): void {
   if (request.mustNotTruncate?.() !== true) return
-  const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN}`
+  const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN_FILE}`
   throw new LogError('UNREADABLE', message)
 }
 
@@ -228,7 +228,7 @@ function checkMayCut(request: LoadRequest, offset: number, reason: string): void
  */
 function isContiguous(log: LogState): boolean {
   const { env, path, config } = log
-  if (!mayHaveGapsIn(log) || !hasContiguousMark(env.disk, env.path)) return false
+  if (!mayHaveGapsIn(log) || !hasContiguousMarker(env.disk, env.path)) return false
   const index = env.disk.stat(
     `${path}/${offsetFileName(activeSegment(log).baseOffset, INDEX_SUFFIX)}`,
   )
@@ -268,15 +268,15 @@ async function deriveState(
   request: LoadRequest,
   outcome: RecoveryOutcome,
 ): Promise<void> {
-  const { backlog } = log
+  const { flushState } = log
   const { logStart, highWatermark, logEnd } = log.ends
   const active = activeSegment(log)
-  if (active.onDisk) await runAsync(active.prepare(false))
+  if (active.onDisk) await runReadsAsync(active.prepare(false))
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
     // The last process may have created or removed files without syncing the directory.
-    log.directory.changed()
+    log.directorySync.changed()
     // Write the epoch file again. If the last process failed to sync it, another sync of the same
     // file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
@@ -286,12 +286,12 @@ async function deriveState(
 
   log.producers.onHighWatermark(highWatermark)
 
-  backlog.recoveryBytes = unsyncedBytesOf(log)
-  backlog.unsnapshottedBytes =
-    log.snapshots.latest >= active.baseOffset ? backlog.recoveryBytes : active.sizeBytes
+  flushState.recoveryBytes = unsyncedBytesOf(log)
+  flushState.unsnapshottedBytes =
+    log.snapshots.latest >= active.baseOffset ? flushState.recoveryBytes : active.sizeBytes
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
   // Every startup rebuilds the metadata log's indexes, so every close must write them again.
-  backlog.needsFlushOnClose = isRepaired || !request.isClean || !log.listed
+  flushState.needsFlushOnClose = isRepaired || !request.isClean || !log.isDataLog
 }
 
 /** Asserts what the first append and the first flush rely on, whatever the files held. */
@@ -310,17 +310,17 @@ function assertRecovered(log: LogState): void {
 
 /** Hands the log to the checkpoints and the background flusher of its log dir. */
 async function registerWithLogDir(log: LogState): Promise<void> {
-  const { env, backlog } = log
+  const { env, flushState } = log
   // Read the file's offset before `track`, which replaces it by the log's own.
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
-  const untrack = log.listed ? env.checkpoints.track(log) : null
+  const untrack = log.isDataLog ? env.checkpoints.track(log) : null
   try {
     // The log ends below its checkpointed recovery point, perhaps because an older copy was
     // restored. Lower the checkpoint now, or recovery would trust new, unflushed records there.
     if (checkpointed > log.ends.recoveryPoint) await env.checkpoints.write('recoveryPoint')
     // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it
     // to 0, because it is unknown how far an older copy was compacted.
-    if ((log.compaction.cleanEnd ?? 0) > log.ends.logEnd) await lowerCleanEnd(log, 0)
+    if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd) await lowerCleanEnd(log, 0)
   } catch (error) {
     // The next attempt must compare the log with the checkpoints as they were before this one.
     untrack?.()
@@ -328,7 +328,7 @@ async function registerWithLogDir(log: LogState): Promise<void> {
   }
   if (
     log.ends.recoveryPoint === log.ends.logEnd &&
-    backlog.recoveryBytes === 0 &&
+    flushState.recoveryBytes === 0 &&
     !log.epochFile.isStale
   )
     return
@@ -343,10 +343,10 @@ async function registerWithLogDir(log: LogState): Promise<void> {
  * records. Apache Kafka may shorten the file before a deletion from the front is durable, so a
  * crash can bring back records whose epochs it has lost.
  */
-function* loadEpochs(log: LogState, isClean: boolean): Steps<boolean> {
+function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   if (!log.epochFile.load()) return false
   // The metadata log's deleted records come back at every startup, but a snapshot covers them.
-  if (isClean || !log.listed) return true
+  if (isClean || !log.isDataLog) return true
   const listedFrom = log.epochs.entries[0]?.startOffset ?? 0
   // After a gap, the first epoch may rightly begin above the log start.
   if (listedFrom <= log.ends.logStart || !(yield* mayHaveRecordsBelow(log, listedFrom))) return true
@@ -355,7 +355,7 @@ function* loadEpochs(log: LogState, isClean: boolean): Steps<boolean> {
 }
 
 /** Looks at the first batch that reaches the log start. True also if damage hides that batch. */
-function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): Steps<boolean> {
+function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): ReadSteps<boolean> {
   for (const { log: file, baseOffset, sizeBytes: end } of segments) {
     let first: number | null = null
     const range = { file, from: 0, end, baseOffset }

@@ -9,21 +9,23 @@ import type { LogEnv } from '../log-state.ts'
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
-  LEADER_EPOCHS,
+  LEADER_EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   offsetFileName,
-  offsetsOf,
+  offsetsOfFileNames,
   PARTITION_METADATA,
   SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
 } from '../names.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import { runAsync } from '../disk/steps.ts'
+import { runReadsAsync } from '../disk/steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */
-const TEMPORARY = new Set([LEADER_EPOCHS, PARTITION_METADATA].map((name) => `${name}.tmp`))
+const TEMPORARY = new Set(
+  [LEADER_EPOCH_CHECKPOINT_FILE, PARTITION_METADATA].map((name) => `${name}.tmp`),
+)
 
 export interface PartitionFiles {
   /** Base offsets of the segments, ascending. */
@@ -43,7 +45,7 @@ export function contentOf(disk: AsyncDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
   const isOfLog = (name: string): boolean =>
-    name === PARTITION_METADATA || name === LEADER_EPOCHS || /^\d{20}\./.test(name)
+    name === PARTITION_METADATA || name === LEADER_EPOCH_CHECKPOINT_FILE || /^\d{20}\./.test(name)
   return entries.some(({ name }) => isOfLog(name)) ? 'log' : 'other'
 }
 
@@ -55,14 +57,14 @@ export async function readPartitionDir(env: LogEnv, path: string): Promise<Parti
     await clearLeftovers(env, path, names)
     names = namesIn(disk, path)
   }
-  const baseOffsets = offsetsOf(names, LOG_SUFFIX)
+  const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
   const known = new Set(baseOffsets)
   for (const suffix of SEGMENT_SUFFIXES.slice(1)) {
-    for (const offset of offsetsOf(names, suffix)) {
+    for (const offset of offsetsOfFileNames(names, suffix)) {
       if (!known.has(offset)) await disk.removeAsync(`${path}/${offsetFileName(offset, suffix)}`)
     }
   }
-  return { baseOffsets, snapshots: offsetsOf(names, SNAPSHOT_SUFFIX) }
+  return { baseOffsets, snapshots: offsetsOfFileNames(names, SNAPSHOT_SUFFIX) }
 }
 
 function namesIn(disk: AsyncDisk, path: string): string[] {
@@ -114,7 +116,7 @@ async function replacedBy(
   names: readonly string[],
   finished: readonly string[],
 ): Promise<number[]> {
-  const baseOffsets = offsetsOf(finished, LOG_SUFFIX)
+  const baseOffsets = offsetsOfFileNames(finished, LOG_SUFFIX)
   const [first, last] = [baseOffsets[0], baseOffsets.at(-1)]
   if (first === undefined || last === undefined) return []
   const end = await offsetEndOf(
@@ -122,13 +124,13 @@ async function replacedBy(
     `${path}/${offsetFileName(last, LOG_SUFFIX)}${SWAP_SUFFIX}`,
     last,
   )
-  const offsets = new Set(SEGMENT_SUFFIXES.flatMap((suffix) => offsetsOf(names, suffix)))
+  const offsets = new Set(SEGMENT_SUFFIXES.flatMap((suffix) => offsetsOfFileNames(names, suffix)))
   return [...offsets].filter((offset) => offset >= first && (offset <= last || offset < end))
 }
 
 async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
   const file = new LogFile(writer, path)
   const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
-  const scan = runAsync(scanBatches(range, COLD_HEADERS, () => true))
+  const scan = runReadsAsync(scanBatches(range, COLD_HEADERS, () => true))
   return (await scan.finally(() => file.close())).offsetEnd
 }

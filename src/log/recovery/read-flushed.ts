@@ -11,7 +11,7 @@ import { offsetEndOf, verifyBatch } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { COLD_HEADERS, findNextBatch, scanBatches } from '../segments/scan.ts'
 import type { Visit, VisitAll } from '../segments/scan.ts'
-import type { ReadableFile, Steps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 
 /**
@@ -50,7 +50,7 @@ interface BatchPlace {
 }
 
 /** Visits each valid batch in order. */
-export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
+export function* readFlushed(range: FlushedRange, visit: VisitAll): ReadSteps<FlushedEnd> {
   const { from, baseOffset } = range
   if (range.offsetEnd <= baseOffset) {
     return { position: from, offsetEnd: baseOffset, damage: [], isLost: false }
@@ -64,7 +64,7 @@ export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<Flushe
   return { position, offsetEnd, damage: [], isLost: false }
 }
 
-function* isRangeValid(range: FlushedRange): Steps<boolean> {
+function* isRangeValid(range: FlushedRange): ReadSteps<boolean> {
   const lastBatches = new Map<number, BatchPlace>()
   if (!(yield* isInOrder(range, lastBatches))) return false
   if (lastBatches.size > PRODUCERS_MAX) return yield* areAllValid(range)
@@ -75,15 +75,21 @@ function* isRangeValid(range: FlushedRange): Steps<boolean> {
 }
 
 /** For a range whose flushed batches are known to be in order. */
-function* areAllValid({ file, from, end, baseOffset, offsetEnd }: FlushedRange): Steps<boolean> {
+function* areAllValid({
+  file,
+  from,
+  end,
+  baseOffset,
+  offsetEnd,
+}: FlushedRange): ReadSteps<boolean> {
   const range = { file, from, end, baseOffset, mayHaveGaps: true }
   const isFlushed: Visit = (header) => header.baseOffset < offsetEnd
   const scan = yield* scanBatches(range, { verify: true, hot: false }, isFlushed)
   return scan.problem === null || scan.offsetEnd === offsetEnd
 }
 
-function* isBatchValid(file: ReadableFile, place: BatchPlace): Steps<boolean> {
-  const bytes = yield { file, ...place, hot: false }
+function* isBatchValid(file: ReadableFile, place: BatchPlace): ReadSteps<boolean> {
+  const bytes = yield { file, ...place, inPageCache: false }
   return verifyBatch(bytes, 0, bytes.length) === null
 }
 
@@ -91,7 +97,7 @@ function* isBatchValid(file: ReadableFile, place: BatchPlace): Steps<boolean> {
  * Records in `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
  * so beyond {@link PRODUCERS_MAX}.
  */
-function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): Steps<boolean> {
+function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): ReadSteps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
   /** The offset where the next batch must begin; -1 allows any below the end. */
   let expected = range.from === 0 ? baseOffset : -1
@@ -126,7 +132,7 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
 /**
  * Scans the whole segment for damage, and visits its valid flushed batches from `range.from` on.
  */
-function* readAround(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
+function* readAround(range: FlushedRange, visit: VisitAll): ReadSteps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
   let lastEnd = baseOffset
@@ -160,11 +166,11 @@ function* findFrom(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,
   offset: number,
   isGap: boolean,
-): Steps<number | null> {
+): ReadSteps<number | null> {
   for (let { from } = range; ;) {
     const position = yield* findNextBatch({ ...range, from, offsetMin: offset })
     if (position === null || isGap) return position
-    const header = yield { file: range.file, position, sizeBytes: 8, hot: false }
+    const header = yield { file: range.file, position, sizeBytes: 8, inPageCache: false }
     // A match right at the start is the damaged batch itself, with a flipped bit in its offset.
     if (position > range.from && readInt64(header, 0) === offset) return position
     from = position + 1

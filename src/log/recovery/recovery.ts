@@ -37,7 +37,7 @@ import { findNextBatch, scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan
 import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 
 /** Recovery always reads off the event loop. */
 const COLD = false
@@ -92,7 +92,7 @@ export interface Recovered {
 }
 
 /** Makes the segments, indexes, epochs and producers of `log` match the valid batches on disk. */
-export function* recover(log: LogState, input: RecoveryInput): Steps<Recovered> {
+export function* recover(log: LogState, input: RecoveryInput): ReadSteps<Recovered> {
   const recovery = new Recovery(log, input)
   const outcome = yield* recovery.run()
   const { logEnd, damaged, torn, endsInDamage } = recovery
@@ -126,7 +126,7 @@ class Recovery {
     this.#replay = replayInto(log, input.highWatermark)
   }
 
-  *run(): Steps<RecoveryOutcome> {
+  *run(): ReadSteps<RecoveryOutcome> {
     const log = this.#log
     let first = this.#firstToVerify()
     yield* this.#replayOlderSegments(first)
@@ -186,7 +186,7 @@ class Recovery {
     const gap = segment.baseOffset - offsetEnd
     if (gap <= 0 || !hasCheckpoint) return gap >= 0
     if (!mayHaveGapsIn(this.#log)) return false
-    const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.cleanEnd ?? 0)
+    const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.firstDirtyOffset ?? 0)
     return !isContiguous || segment.baseOffset <= flushedEnd || gap >= WIDE_GAP
   }
 
@@ -215,7 +215,7 @@ class Recovery {
   }
 
   /** Deletes segments that retention had removed and a power cut brought back. */
-  *#dropBefore(index: number): Steps<void> {
+  *#dropBefore(index: number): ReadSteps<void> {
     const log = this.#log
     this.#cut = null
     this.torn = null
@@ -226,7 +226,7 @@ class Recovery {
   }
 
   /** Replays producers and epochs from flushed segments, as far as no snapshot covers them. */
-  *#replayOlderSegments(first: number): Steps<void> {
+  *#replayOlderSegments(first: number): ReadSteps<void> {
     const { fileSizes, replayFrom } = this.#input
     const log = this.#log
     for (let index = 0; index < first; index++) {
@@ -252,7 +252,7 @@ class Recovery {
    * stays, and each indexed batch raises it. If it ends below the file's size, the rest must be
    * truncated.
    */
-  *#recoverSegment(segment: Segment): Steps<number> {
+  *#recoverSegment(segment: Segment): ReadSteps<number> {
     const { fileSizes, recoveryPoint, replayFrom } = this.#input
     const end = fileSizes.get(segment) ?? 0
     segment.sizeBytes = end
@@ -284,13 +284,18 @@ class Recovery {
    * Truncates the indexes to the recovery point. If they do not match the log, empties them for a
    * rebuild. Returns the position from which the batches must be indexed again.
    */
-  *#rewind(segment: Segment, end: number): Steps<number> {
+  *#rewind(segment: Segment, end: number): ReadSteps<number> {
     const offset = Math.min(this.#input.recoveryPoint, Number.MAX_SAFE_INTEGER)
     const position = yield* segment.rewind(offset, COLD)
     const ascends = yield* this.#indexesAscend(segment)
     if (ascends && position === 0) return 0
     if (ascends && position > 0 && position + BATCH_HEADER_SIZE <= end) {
-      const bytes = yield { file: segment.log, position, sizeBytes: BATCH_HEADER_SIZE, hot: COLD }
+      const bytes = yield {
+        file: segment.log,
+        position,
+        sizeBytes: BATCH_HEADER_SIZE,
+        inPageCache: COLD,
+      }
       const walker = new BatchWalker({ offsetMin: segment.baseOffset })
       const problem = walker.peek(bytes, 0, end - position)
       if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
@@ -302,7 +307,7 @@ class Recovery {
   }
 
   /** A power cut may leave zeros or garbage in the unflushed part of an index. */
-  *#indexesAscend({ indexes }: Segment): Steps<boolean> {
+  *#indexesAscend({ indexes }: Segment): ReadSteps<boolean> {
     const { offsets: offsetIndex, times: timeIndex } = indexes
     const offsets = yield* offsetIndex.entries(COLD)
     const times = yield* timeIndex.entries(COLD)
@@ -317,7 +322,7 @@ class Recovery {
   }
 
   /** Reads headers up to the recovery point. Skips damage. */
-  *#readFlushed(segment: Segment, from: number, end: number): Steps<ScanEnd> {
+  *#readFlushed(segment: Segment, from: number, end: number): ReadSteps<ScanEnd> {
     const { recoveryPoint } = this.#input
     const indexedFrom = segment.sizeBytes
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
@@ -358,7 +363,7 @@ class Recovery {
     }
   }
 
-  *#verify(segment: Segment, from: number, end: number, offsetMin: number): Steps<ScanEnd> {
+  *#verify(segment: Segment, from: number, end: number, offsetMin: number): ReadSteps<ScanEnd> {
     const { log: file, baseOffset } = segment
     const nextOffset = segmentAfter(this.#log, segment)?.baseOffset ?? -1
     const mayHaveGaps = mayHaveGapsIn(this.#log) || this.#hasGaps

@@ -24,11 +24,11 @@ import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
 import {
   INDEX_SUFFIX,
-  LEADER_EPOCHS,
+  LEADER_EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   offsetFileName,
   offsetOfFileName,
-  offsetsOf,
+  offsetsOfFileNames,
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
   TIME_INDEX_SUFFIX,
@@ -105,7 +105,7 @@ export class LogBuilder {
       if (offsetOfFileName(name, LOG_SUFFIX) === null) disk.removeFile(`${this.#path}/${name}`)
     }
     let isUnbroken = true
-    for (const baseOffset of offsetsOf(names, LOG_SUFFIX)) {
+    for (const baseOffset of offsetsOfFileNames(names, LOG_SUFFIX)) {
       const path = `${this.#path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
       const file = disk.open(path, 'write')
       let keptBytes = 0
@@ -167,7 +167,7 @@ export class LogBuilder {
     this.#segment = null
     this.#producers.clear()
     this.#epochs.truncateFromStart(start)
-    this.#add(LEADER_EPOCHS, Buffer.from(encodeEpochs(this.#epochs.entries)))
+    this.#add(LEADER_EPOCH_CHECKPOINT_FILE, Buffer.from(encodeEpochs(this.#epochs.entries)))
     if (topicId !== null) this.#add(PARTITION_METADATA, encodePartitionMetadata(topicId))
   }
 

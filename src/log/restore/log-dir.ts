@@ -5,23 +5,23 @@ import { encodeCheckpoint } from '../dirs/checkpoint-text.ts'
 import { writeCleanShutdown } from '../dirs/markers.ts'
 import { LogError } from '../errors.ts'
 import {
-  CLEAN_ENDS,
-  CLEAN_SHUTDOWN,
-  HIGH_WATERMARKS,
-  LOG_STARTS,
-  RECOVERY_POINTS,
-  RESTORED,
-  RESTORING,
+  CLEANER_CHECKPOINT_FILE,
+  CLEAN_SHUTDOWN_FILE,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+  RESTORED_MARKER_FILE,
+  RESTORING_MARKER_FILE,
 } from '../names.ts'
 import type { LogBuilder } from './log-builder.ts'
 
 /** What {@link finishLogDir} may leave beside the partitions, also if it is interrupted. */
 export const BUILT_FILES: readonly string[] = [
-  RECOVERY_POINTS,
-  HIGH_WATERMARKS,
-  LOG_STARTS,
-  CLEAN_ENDS,
-  CLEAN_SHUTDOWN,
+  RECOVERY_POINT_CHECKPOINT_FILE,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
+  CLEANER_CHECKPOINT_FILE,
+  CLEAN_SHUTDOWN_FILE,
 ].flatMap((name) => [name, `${name}.tmp`])
 
 const SYNCS_AT_ONCE = 16
@@ -50,22 +50,22 @@ export async function finishLogDir(
     )
     return writeDurably(disk, path, file, encodeCheckpoint(lines))
   }
-  await write(LOG_STARTS, logs, 'start')
-  await write(RECOVERY_POINTS, logs, 'end')
-  await write(HIGH_WATERMARKS, logs, 'end')
+  await write(LOG_START_CHECKPOINT_FILE, logs, 'start')
+  await write(RECOVERY_POINT_CHECKPOINT_FILE, logs, 'end')
+  await write(HIGH_WATERMARK_CHECKPOINT_FILE, logs, 'end')
   // An entry in the cleaner checkpoint makes recovery accept offset gaps, whatever the cleanup
   // policy is. It is at the log start, so nothing counts as compacted.
   const withHoles = logs.filter(({ hasHoles }) => hasHoles)
-  if (withHoles.length > 0) await write(CLEAN_ENDS, withHoles, 'start')
+  if (withHoles.length > 0) await write(CLEANER_CHECKPOINT_FILE, withHoles, 'start')
   await writeCleanShutdown(disk, path, -1)
 }
 
 /** @throws LogError UNREADABLE */
 export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string): void {
-  if (!disk.exists(`${path}/${RESTORING}`)) return
+  if (!disk.exists(`${path}/${RESTORING_MARKER_FILE}`)) return
   throw new LogError(
     'UNREADABLE',
-    `Cannot use ${path}: a restore from a backup has begun here and is not complete (${RESTORING}). Run the same restore again, or empty the directory`,
+    `Cannot use ${path}: a restore from a backup has begun here and is not complete (${RESTORING_MARKER_FILE}). Run the same restore again, or empty the directory`,
   )
 }
 
@@ -78,10 +78,10 @@ export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string
  * @throws LogError UNREADABLE, DiskError
  */
 export function refusePartOfRestore(disk: Disk, paths: readonly string[]): void {
-  const restored = paths.filter((path) => disk.exists(`${path}/${RESTORED}`))
+  const restored = paths.filter((path) => disk.exists(`${path}/${RESTORED_MARKER_FILE}`))
   const [first] = restored
   if (first === undefined) return
-  const marker = disk.readFile(`${first}/${RESTORED}`).toString('utf8')
+  const marker = disk.readFile(`${first}/${RESTORED_MARKER_FILE}`).toString('utf8')
   const count = Number(/"directoryCount":(\d+)/.exec(marker)?.[1] ?? 0)
   if (restored.length >= count) return
   throw new LogError(

@@ -3,7 +3,7 @@ import { World } from '../../../sim/index.ts'
 import { EntryFile } from './entry-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { encodeTimeEntries } from './time-index.ts'
-import { runNow, runPaced } from '../disk/steps.ts'
+import { runReadsSync, runReadsThrottled } from '../disk/steps.ts'
 import { writerOn } from '../logs.fixture.ts'
 
 const PATH = '/d/index'
@@ -18,7 +18,7 @@ function machineWithIndex() {
   const open = (): EntryFile => {
     const { disk, clock } = machine.process(`life ${lives++}`).io
     const file = new EntryFile(writerOn(disk, { clock }), PATH, ENTRY_BYTES)
-    runNow(file.open(true))
+    runReadsSync(file.open(true))
     return file
   }
   const first = open()
@@ -76,10 +76,10 @@ it('a read of the largest timestamp keeps the one that an index rebuild has foun
     encodeTimeEntries([{ timestampMs: 1000, offset: 4 }, largest], 0),
   )
   const indexes = new SegmentIndexes(writerOn(disk, { clock }), '/d/0', 0)
-  runNow(indexes.times.open(true))
+  runReadsSync(indexes.times.open(true))
 
   // The rebuilt index is shorter, so the waiting read of its second entry finds nothing.
   const rebuild = async () => indexes.replace({ offsets: [], times: [largest], indexedPosition: 0 })
-  const found = await world.settle(runPaced(indexes.readLargest(false), rebuild))
+  const found = await world.settle(runReadsThrottled(indexes.readLargest(false), rebuild))
   expect([found, indexes.largest]).toEqual([largest, largest])
 })

@@ -7,7 +7,7 @@
  */
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
-import type { ReadStep, Steps } from '../disk/steps.ts'
+import type { ReadStep, ReadSteps } from '../disk/steps.ts'
 
 /**
  * Entries are searched in the file one by one until the rest fits into one read of about a page.
@@ -74,7 +74,7 @@ export class EntryFile {
    * segment: after an unclean shutdown a tail of zeros follows the last entry. The only true entry
    * of all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
    */
-  *open(hot: boolean): Steps<void> {
+  *open(hot: boolean): ReadSteps<void> {
     if (this.isOpen) return
     const sizeBytes = this.#file.size()
     const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
@@ -198,7 +198,7 @@ export class EntryFile {
   }
 
   /** The bytes of all entries in the file; those that wait in memory are not among them. */
-  *all(hot: boolean): Steps<Buffer> {
+  *all(hot: boolean): ReadSteps<Buffer> {
     yield* this.open(hot)
     if (this.#stored === 0) return Buffer.alloc(0)
     const bytes = yield this.#read(0, this.#stored, hot)
@@ -206,7 +206,7 @@ export class EntryFile {
   }
 
   /** The bytes of one entry. Zeros if a rebuild has shortened the index since it was searched. */
-  *entry(index: number, hot: boolean): Steps<Buffer> {
+  *entry(index: number, hot: boolean): ReadSteps<Buffer> {
     if (index >= this.count) return Buffer.alloc(this.#entryBytes)
     if (index < this.#stored) return yield* this.#readStored(index, hot)
     const start = (index - this.#stored) * this.#entryBytes
@@ -222,7 +222,7 @@ export class EntryFile {
     target: number,
     keyAt: (buffer: Buffer, position: number) => number,
     hot: boolean,
-  ): Steps<number> {
+  ): ReadSteps<number> {
     yield* this.open(hot)
     const size = this.#entryBytes
     if (this.#pending !== null && this.#pendingCount > 0 && keyAt(this.#pending, 0) <= target) {
@@ -271,7 +271,7 @@ export class EntryFile {
     this.#isNew = true
   }
 
-  *#readStored(index: number, hot: boolean): Steps<Buffer> {
+  *#readStored(index: number, hot: boolean): ReadSteps<Buffer> {
     const bytes = yield this.#read(index, 1, hot)
     // If another program has shortened the file, return zeros. The caller's check rejects them.
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
@@ -279,7 +279,7 @@ export class EntryFile {
 
   #read(index: number, count: number, hot: boolean): ReadStep {
     const position = index * this.#entryBytes
-    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, hot }
+    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, inPageCache: hot }
   }
 }
 

@@ -6,7 +6,7 @@
  */
 import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 8
 /**
@@ -38,12 +38,12 @@ export class OffsetIndex {
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): Steps<OffsetPosition[]> {
+  *entries(hot: boolean): ReadSteps<OffsetPosition[]> {
     return offsetEntries(yield* this.file.all(hot), this.#baseOffset)
   }
 
   /** The entry with the largest offset at or below `offset`; null when there is none. */
-  *floor(offset: number, hot: boolean): Steps<OffsetPosition | null> {
+  *floor(offset: number, hot: boolean): ReadSteps<OffsetPosition | null> {
     const count = yield* this.file.countUpTo(offset - this.#baseOffset, relativeOffsetAt, hot)
     if (count === 0) return null
     const entry = yield* this.file.entry(count - 1, hot)
@@ -51,12 +51,12 @@ export class OffsetIndex {
   }
 
   /** How many entries lie below `offset`. */
-  countBelow(offset: number, hot: boolean): Steps<number> {
+  countBelow(offset: number, hot: boolean): ReadSteps<number> {
     return this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
   }
 
   /** The largest indexed position at or below `position`; 0 when there is none. */
-  *positionBelow(position: number, hot: boolean): Steps<number> {
+  *positionBelow(position: number, hot: boolean): ReadSteps<number> {
     const count = yield* this.file.countUpTo(position, positionAt, hot)
     return count === 0 ? 0 : positionAt(yield* this.file.entry(count - 1, hot), 0)
   }

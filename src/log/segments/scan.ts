@@ -9,7 +9,7 @@ import {
 } from '../../records/index.ts'
 import type { BatchHeader, WalkContext } from '../../records/index.ts'
 import { FileWindow } from '../disk/file-window.ts'
-import type { ReadableFile, Steps } from '../disk/steps.ts'
+import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 
 export const VERIFY_CHUNK_BYTES = 1024 * 1024
 /** Large enough for dozens of typical batches, and small enough to skip most of a large one. */
@@ -63,7 +63,7 @@ export function* scanBatches(
   options: ScanOptions,
   visit: Visit,
   window = windowOn(range, options),
-): Steps<ScanEnd> {
+): ReadSteps<ScanEnd> {
   const { verify } = options
   const walker = new BatchWalker({ ...range, offsetMin: range.offsetMin ?? range.baseOffset })
   for (;;) {
@@ -110,13 +110,13 @@ const CHUNK_BYTES = 1024 * 1024
  *
  * @returns the position of that batch; null if the range has none
  */
-export function* findNextBatch(range: ScanRange): Steps<number | null> {
+export function* findNextBatch(range: ScanRange): ReadSteps<number | null> {
   const { file, end, baseOffset } = range
   const walker = new BatchWalker({ baseOffset, offsetMin: range.offsetMin ?? baseOffset })
   let chunkStart = range.from
   while (chunkStart + BATCH_HEADER_SIZE <= end) {
     const sizeBytes = Math.min(CHUNK_BYTES, end - chunkStart)
-    const chunk = yield { file, position: chunkStart, sizeBytes, hot: false }
+    const chunk = yield { file, position: chunkStart, sizeBytes, inPageCache: false }
     const last = chunk.length - BATCH_HEADER_SIZE
     if (last < 0) return null
     for (let at = 0; at <= last; at++) {
@@ -124,7 +124,7 @@ export function* findNextBatch(range: ScanRange): Steps<number | null> {
       const position = chunkStart + at
       if (walker.peek(chunk, at, end - position) !== null) continue
       const header = readBatchHeader(chunk, at)
-      const batch = yield { file, position, sizeBytes: header.sizeBytes, hot: false }
+      const batch = yield { file, position, sizeBytes: header.sizeBytes, inPageCache: false }
       if (verifyBatch(batch, 0, batch.length) === null) return position
     }
     chunkStart += last + 1

@@ -4,7 +4,7 @@ import type { EntryFile } from './entry-file.ts'
 import type { IndexContents } from './index-builder.ts'
 import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
 import { OffsetIndex } from './offset-index.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { TimeIndex } from './time-index.ts'
 import type { TimesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
@@ -110,14 +110,14 @@ export class SegmentIndexes {
    * Reads what {@link indexBatch} needs to continue existing indexes. {@link cut} must also have run
    * once: it sets the last indexed position.
    */
-  *open(hot: boolean): Steps<void> {
+  *open(hot: boolean): ReadSteps<void> {
     yield* this.offsets.file.open(hot)
     yield* this.times.open(hot)
     yield* this.readLargest(hot)
   }
 
   /** Returns {@link largest}, from the time index if necessary. */
-  *readLargest(hot: boolean): Steps<TimestampOffset | null> {
+  *readLargest(hot: boolean): ReadSteps<TimestampOffset | null> {
     if (this.largest !== null) return this.largest
     const last = yield* this.times.last(hot)
     // A rebuild may have set it during the read.
@@ -156,7 +156,7 @@ export class SegmentIndexes {
   }
 
   /** Finds the entries below `offset`. Only reads, so a failure leaves the indexes as they are. */
-  *planCut(offset: number, hot: boolean): Steps<IndexCut> {
+  *planCut(offset: number, hot: boolean): ReadSteps<IndexCut> {
     const offsetCount = yield* this.offsets.countBelow(offset, hot)
     const position = (yield* this.offsets.floor(offset - 1, hot))?.position ?? 0
     const times = yield* this.times.below(offset, hot)

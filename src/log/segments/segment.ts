@@ -9,7 +9,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
 import { DELETED_SUFFIX, LOG_SUFFIX, offsetFileName, SEGMENT_SUFFIXES } from '../names.ts'
 import type { Damage } from '../results.ts'
@@ -107,10 +107,15 @@ export class Segment {
    * Reads what {@link indexBatch} and {@link mustRoll} need to continue an existing segment. Its indexes
    * must also have been cut once, as {@link rewind} does: that finds the last indexed position.
    */
-  *prepare(hot: boolean): Steps<void> {
+  *prepare(hot: boolean): ReadSteps<void> {
     yield* this.indexes.open(hot)
     if (this.#firstTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
-    const first = yield { file: this.log, position: 0, sizeBytes: BATCH_HEADER_SIZE, hot }
+    const first = yield {
+      file: this.log,
+      position: 0,
+      sizeBytes: BATCH_HEADER_SIZE,
+      inPageCache: hot,
+    }
     if (first.length === BATCH_HEADER_SIZE) {
       this.#firstTimestamp = readBatchHeader(first, 0).maxTimestamp
     }
@@ -182,7 +187,7 @@ export class Segment {
    * offset entry that stays. Returns that position, from which the caller must {@link indexBatch} the
    * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
-  *rewind(offset: number, hot: boolean): Steps<number> {
+  *rewind(offset: number, hot: boolean): ReadSteps<number> {
     const plan = yield* this.indexes.planCut(offset, hot)
     this.indexes.cut(plan)
     this.sizeBytes = plan.position

@@ -6,7 +6,7 @@
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 12
 
@@ -35,7 +35,7 @@ export class TimeIndex {
   }
 
   /** Must have run before {@link add}. */
-  *open(hot: boolean): Steps<void> {
+  *open(hot: boolean): ReadSteps<void> {
     if (this.#lastTimestamp !== null) return
     const last = yield* this.last(hot)
     this.#lastTimestamp ??= last?.timestampMs ?? -1
@@ -66,24 +66,24 @@ export class TimeIndex {
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): Steps<TimestampOffset[]> {
+  *entries(hot: boolean): ReadSteps<TimestampOffset[]> {
     return timeEntries(yield* this.file.all(hot), this.#baseOffset)
   }
 
-  *last(hot: boolean): Steps<TimestampOffset | null> {
+  *last(hot: boolean): ReadSteps<TimestampOffset | null> {
     yield* this.file.open(hot)
     const { count } = this.file
     return count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot))
   }
 
   /** The entry with the largest timestamp at or below `timestampMs`; null when there is none. */
-  *floor(timestampMs: number, hot: boolean): Steps<TimestampOffset | null> {
+  *floor(timestampMs: number, hot: boolean): ReadSteps<TimestampOffset | null> {
     const count = yield* this.file.countUpTo(timestampMs, readInt64, hot)
     return count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot))
   }
 
   /** How many entries lie below `offset`, and the last of them. */
-  *below(offset: number, hot: boolean): Steps<TimesBelow> {
+  *below(offset: number, hot: boolean): ReadSteps<TimesBelow> {
     const count = yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
     return { count, last: count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot)) }
   }

@@ -6,7 +6,7 @@
 import { readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 34
 const VERSION = 0
@@ -47,7 +47,7 @@ export class TxnIndex {
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): Steps<AbortedTxn[]> {
+  *entries(hot: boolean): ReadSteps<AbortedTxn[]> {
     return abortedTxns(yield* this.file.all(hot))
   }
 
@@ -60,7 +60,7 @@ export class TxnIndex {
     offsetEnd: number,
     found: { producerId: number; firstOffset: number }[],
     hot: boolean,
-  ): Steps<boolean> {
+  ): ReadSteps<boolean> {
     const first = yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot)
     for (let index = first; index < this.file.count; index++) {
       const txn = parse(yield* this.file.entry(index, hot))
@@ -73,7 +73,7 @@ export class TxnIndex {
   }
 
   /** How many transactions have their marker below `offset`. */
-  *countBelow(offset: number, hot: boolean): Steps<number> {
+  *countBelow(offset: number, hot: boolean): ReadSteps<number> {
     const stored = yield* this.entries(hot)
     // Only a segment that is new or recovered has pending entries, so its file has no garbage.
     const hasPending = this.file.count > stored.length

@@ -6,20 +6,20 @@
 import { basename } from 'node:path'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeOffsets, isUnwritten } from '../dirs/checkpoint-text.ts'
+import { decodeOffsets, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
 import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
-  CLEAN_ENDS,
-  CLEAN_SHUTDOWN,
-  HIGH_WATERMARKS,
-  LOG_STARTS,
+  CLEANER_CHECKPOINT_FILE,
+  CLEAN_SHUTDOWN_FILE,
+  HIGH_WATERMARK_CHECKPOINT_FILE,
+  LOG_START_CHECKPOINT_FILE,
   LOG_SUFFIX,
   META_PROPERTIES,
   offsetOfFileName,
-  parseMovedDirName,
+  parseSuffixedDirName,
   parsePartitionDirName,
-  RECOVERY_POINTS,
+  RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../names.ts'
 import type { Finding, VerifyTotals } from './verify-segment.ts'
 import { verifyPartition } from './verify-partition.ts'
@@ -32,7 +32,7 @@ export async function* verifyLogDir(
 ): AsyncGenerator<Finding> {
   const entries = disk.list(dir)
   const hasSegments = entries.some(({ name }) => offsetOfFileName(name, LOG_SUFFIX) !== null)
-  if (hasSegments || parseMovedDirName(basename(dir)) !== null) {
+  if (hasSegments || parseSuffixedDirName(basename(dir)) !== null) {
     const unknown = {
       recoveryPoint: null,
       logStart: null,
@@ -44,14 +44,19 @@ export async function* verifyLogDir(
     return
   }
   yield* identity(disk, dir)
-  const clean = disk.exists(`${dir}/${CLEAN_SHUTDOWN}`)
+  const clean = disk.exists(`${dir}/${CLEAN_SHUTDOWN_FILE}`)
   const maps = new Map<string, Map<string, number>>()
-  for (const name of [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEAN_ENDS]) {
+  for (const name of [
+    RECOVERY_POINT_CHECKPOINT_FILE,
+    LOG_START_CHECKPOINT_FILE,
+    HIGH_WATERMARK_CHECKPOINT_FILE,
+    CLEANER_CHECKPOINT_FILE,
+  ]) {
     const file = `${dir}/${name}`
     const text = disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
     const offsets = decodeOffsets(text)
     if (offsets !== null) maps.set(name, offsets)
-    else if (!isUnwritten(text)) {
+    else if (!isEmptyCheckpoint(text)) {
       yield { severity: 'derived', file, message: 'it is no checkpoint of offsets' }
     }
   }
@@ -61,17 +66,17 @@ export async function* verifyLogDir(
   for (const { name } of partitions.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const offsetIn = (map: string): number | null => maps.get(map)?.get(name) ?? null
     const offsets = {
-      recoveryPoint: offsetIn(RECOVERY_POINTS),
-      logStart: offsetIn(LOG_STARTS),
-      highWatermark: offsetIn(HIGH_WATERMARKS),
-      cleanEnd: offsetIn(CLEAN_ENDS),
+      recoveryPoint: offsetIn(RECOVERY_POINT_CHECKPOINT_FILE),
+      logStart: offsetIn(LOG_START_CHECKPOINT_FILE),
+      highWatermark: offsetIn(HIGH_WATERMARK_CHECKPOINT_FILE),
+      cleanEnd: offsetIn(CLEANER_CHECKPOINT_FILE),
       clean,
     }
     const path = `${dir}/${name}`
     yield* whileItExists(disk, path, verifyPartition(disk, path, offsets, totals))
   }
   for (const { name } of entries) {
-    const fate = parseMovedDirName(name)?.fate
+    const fate = parseSuffixedDirName(name)?.suffix
     if (fate === undefined || fate === 'delete') continue
     const message = 'it is no replica of this node, and is not verified with the others'
     yield { severity: 'note', file: `${dir}/${name}`, message }

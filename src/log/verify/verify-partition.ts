@@ -1,14 +1,14 @@
 /** Verifies one partition's directory without changing it. */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeEpochs, isUnwritten } from '../dirs/checkpoint-text.ts'
+import { decodeEpochs, isEmptyCheckpoint } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   CLEANED_SUFFIX,
-  LEADER_EPOCHS,
+  LEADER_EPOCH_CHECKPOINT_FILE,
   LOG_SUFFIX,
   offsetFileName,
-  offsetsOf,
+  offsetsOfFileNames,
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
@@ -48,11 +48,11 @@ export async function* verifyPartition(
   }
   const epochs = readEpochs(disk, dir)
   if (epochs === null) {
-    const file = `${dir}/${LEADER_EPOCHS}`
+    const file = `${dir}/${LEADER_EPOCH_CHECKPOINT_FILE}`
     yield { severity: 'derived', file, message: 'it is no checkpoint of epochs' }
   }
   const snapshots = new Map<number, readonly ProducerEntry[]>()
-  for (const offset of offsetsOf(names, SNAPSHOT_SUFFIX)) {
+  for (const offset of offsetsOfFileNames(names, SNAPSHOT_SUFFIX)) {
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
     const bytes = await unlessRemoved(() => disk.readFile(file))
     if (bytes === null) continue
@@ -61,7 +61,7 @@ export async function* verifyPartition(
     else snapshots.set(offset, entries)
   }
   yield* leftovers(dir, names)
-  const baseOffsets = offsetsOf(names, LOG_SUFFIX)
+  const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
   const exists = (offset: number): boolean =>
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
@@ -131,9 +131,9 @@ function* bounds(
 
 /** Returns null for a malformed file, and empty epochs for a missing or empty one. */
 function readEpochs(disk: Disk, dir: string): LeaderEpochs | null {
-  const path = `${dir}/${LEADER_EPOCHS}`
+  const path = `${dir}/${LEADER_EPOCH_CHECKPOINT_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('utf8') : ''
-  if (isUnwritten(text)) return new LeaderEpochs()
+  if (isEmptyCheckpoint(text)) return new LeaderEpochs()
   const entries = decodeEpochs(text)
   return entries === null ? null : new LeaderEpochs(entries)
 }

@@ -3,8 +3,8 @@ import type { Disk, DiskFile } from '../../io/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
-import { TxnCheck } from '../damage/txn-check.ts'
-import { runAsync } from '../disk/steps.ts'
+import { TxnIndexCheck } from '../damage/txn-check.ts'
+import { runReadsAsync } from '../disk/steps.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   INDEX_SUFFIX,
@@ -82,7 +82,7 @@ export async function verifySegment(
     offsetEntries(index ?? NO_BYTES, baseOffset),
     timeEntries(times ?? NO_BYTES, baseOffset),
   )
-  const txnCheck = TxnCheck.of(segment.producers, segment.isCompacted)
+  const txnCheck = TxnIndexCheck.of(segment.producers, segment.isCompacted)
   const file = disk.open(path(LOG_SUFFIX), 'read')
   let offsetEnd = baseOffset
   let positionEnd = 0
@@ -97,7 +97,7 @@ export async function verifySegment(
       mayHaveGaps: true,
       epochs,
     }
-    const damage = await runAsync(
+    const damage = await runReadsAsync(
       scanForDamage(range, (header, position, buffer) => {
         check.addBatch(header, position)
         txnCheck?.addBatch(header, buffer)
@@ -135,7 +135,7 @@ export async function verifySegment(
       if (bytes === null && nextOffset !== null) derived(suffix, 'it is missing')
       else if (problem !== null) derived(suffix, problem)
     }
-    const aborted = txnCheck?.problem(abortedTxns(txns ?? NO_BYTES)) ?? null
+    const aborted = txnCheck?.findMismatch(abortedTxns(txns ?? NO_BYTES)) ?? null
     if (aborted !== null && nextOffset !== null) derived(TXN_INDEX_SUFFIX, aborted)
     return { findings, offsetEnd }
   } finally {

@@ -122,7 +122,7 @@ function assertInSequence(
   const hasSequence = origin === 'client' && !isControl(header)
   const isFree = isNext || !hasSequence || !log.producers.knowsNextSequence(producerId)
   if (producerEpoch === entry.epoch && isFree) return
-  throw log.ends.bug(
+  throw log.ends.failAssertion(
     `append sequence ${baseSequence} in epoch ${producerEpoch} of producer ${producerId} after ${lastSequence(entry)} in epoch ${entry.epoch}`,
   )
 }
@@ -175,7 +175,7 @@ export function appendFollower(
   buffer: Buffer,
   pastEnd: number,
 ): FollowerAppendResult {
-  const headers = checkFetched(buffer, log.ends.logEnd, log.listed)
+  const headers = checkFetched(buffer, log.ends.logEnd, log.isDataLog)
   if (!Array.isArray(headers)) return headers
   const baseOffset = headers[0]?.baseOffset ?? log.ends.logEnd
   for (let index = 0; index < headers.length;) {
@@ -232,11 +232,11 @@ function appendRun(
 }
 
 /** Only the metadata log may use the reserve, because every deletion begins with a record there. */
-function checkRoom({ env, listed, path }: LogState, sizeBytes: number): void {
+function checkRoom({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
-    if (listed) env.writer.budget.checkRoomForData(sizeBytes, path)
+    if (isDataLog) env.writer.budget.checkSpaceForData(sizeBytes, path)
   } catch (error) {
-    throw env.health.failed(error)
+    throw env.health.handleError(error)
   }
 }
 
@@ -267,7 +267,9 @@ function prepare(log: LogState, incoming: Incoming): Segment {
       if (isTooWide) moveEnd(log, incoming.baseOffset, incoming.baseOffset)
     }
     if (incoming.baseOffset < Math.max(log.ends.logEnd, segment.baseOffset)) {
-      throw log.ends.bug(`write offset ${incoming.baseOffset} to segment ${segment.baseOffset}`)
+      throw log.ends.failAssertion(
+        `write offset ${incoming.baseOffset} to segment ${segment.baseOffset}`,
+      )
     }
     if (!segment.onDisk) createSegment(log, segment)
     // Write out the index entries before the batch. If the disk is full, the append then fails
@@ -277,7 +279,7 @@ function prepare(log: LogState, incoming: Incoming): Segment {
     if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)
     return segment
   } catch (error) {
-    throw env.health.failed(error)
+    throw env.health.handleError(error)
   }
 }
 
@@ -296,12 +298,12 @@ function writeBatches(
     const isForJournal = log.config.flushBeforeAck && env.journal?.isReady === true
     segment.append(bytes, nowMs, isForJournal, mayGather)
   } catch (error) {
-    const failure = env.health.failed(error)
+    const failure = env.health.handleError(error)
     if (failure.code === 'NO_SPACE') {
       try {
         segment.cut()
       } catch (second) {
-        throw env.health.failed(second)
+        throw env.health.handleError(second)
       }
     }
     throw failure
@@ -337,28 +339,28 @@ function applyBatch(
 function moveEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
   // This is the first gap that the log copies from a compacted leader. A clean end of 0 allows
   // gaps.
-  if (baseOffset > log.ends.logEnd && log.listed && log.compaction.cleanEnd === null) {
-    log.compaction.cleanEnd = 0
-    log.backlog.hasUnsavedGap = true
+  if (baseOffset > log.ends.logEnd && log.isDataLog && log.compaction.firstDirtyOffset === null) {
+    log.compaction.firstDirtyOffset = 0
+    log.flushState.hasUnsavedGap = true
   }
-  if (activeSegment(log).log.hasQueuedChanges) log.writtenEnd.appended(log.ends.logEnd)
-  log.ends.appended(offsetEnd)
+  if (activeSegment(log).log.hasQueuedChanges) log.pageCacheEnd.recordAppend(log.ends.logEnd)
+  log.ends.advanceLogEnd(offsetEnd)
 }
 
 /** Records that these batches were appended from `baseOffset` on: readers may want them, and they need a flush. */
 function noteAppended(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
-  const { env, backlog } = log
+  const { env, flushState } = log
   const sizeBytes = bytes.length
-  log.tailCache?.appended(log, bytes, baseOffset)
+  log.tailCache?.onAppend(log, bytes, baseOffset)
   activeSegment(log).appendedMs = Math.ceil(nowMs)
-  log.hot ??= new HotRange(baseOffset)
-  log.hot.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
-  backlog.needsFlushOnClose = true
-  backlog.recoveryBytes += sizeBytes
-  backlog.unsnapshottedBytes += sizeBytes
-  const wasFullyFlushed = backlog.dirtySinceMs === null
-  backlog.dirtySinceMs ??= nowMs
-  if (wasFullyFlushed || backlog.recoveryBytes >= RECOVERY_BYTES_MAX) env.needsFullFlush(log)
+  log.pageCacheRange ??= new HotRange(baseOffset)
+  log.pageCacheRange.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
+  flushState.needsFlushOnClose = true
+  flushState.recoveryBytes += sizeBytes
+  flushState.unsnapshottedBytes += sizeBytes
+  const wasFullyFlushed = flushState.dirtySinceMs === null
+  flushState.dirtySinceMs ??= nowMs
+  if (wasFullyFlushed || flushState.recoveryBytes >= RECOVERY_BYTES_MAX) env.enqueueFullFlush(log)
 }
 
 /** The headers of the whole batches that were fetched, or why they may not be appended. */

@@ -5,7 +5,7 @@
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import type { Steps } from '../disk/steps.ts'
+import type { ReadSteps } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
 import { mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -30,7 +30,7 @@ export interface SegmentCut {
  * the indexes and the batches around the cut into the page cache, because {@link planSegmentCut}
  * reads them on the event loop.
  */
-export function* findEnd(log: LogState, offset: number): Steps<number> {
+export function* findEnd(log: LogState, offset: number): ReadSteps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
@@ -57,7 +57,7 @@ export function* planSegmentCut(
   log: LogState,
   segment: Segment,
   offset: number,
-): Steps<SegmentCut> {
+): ReadSteps<SegmentCut> {
   const { log: file, baseOffset, indexes } = segment
   if (!segment.onDisk) return { offsetEnd: baseOffset, apply: () => {} }
   const end = (yield* locateCut(log, segment, offset, true))?.position ?? segment.sizeBytes
@@ -100,7 +100,7 @@ function* locateCut(
   segment: Segment,
   offset: number,
   hot: boolean,
-): Steps<Pick<Located, 'position' | 'baseOffset'> | null> {
+): ReadSteps<Pick<Located, 'position' | 'baseOffset'> | null> {
   try {
     return yield* locate(log, segment, offset, hot)
   } catch (error) {

@@ -27,7 +27,7 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
 /** Like {@link deleteBefore}, at a client's request. {@link expiredEndOf} remembers that. */
 export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
-  if (offsetEnd > logStart) log.trimmed = { offset: trimmedFrom(log), offsetEnd }
+  if (offsetEnd > logStart) log.deleteRecordsRange = { offset: trimmedFrom(log), offsetEnd }
   return deleteBefore(log, offsetEnd)
 }
 
@@ -40,11 +40,11 @@ export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
 export function expiredEndOf(log: LogState): number {
   const { cleanupDelete, retentionMs, retentionBytes } = log.config
   const hasRetention = cleanupDelete && (retentionMs >= 0 || retentionBytes >= 0)
-  return hasRetention ? trimmedFrom(log) : Math.min(log.retainedFrom, log.ends.logStart)
+  return hasRetention ? trimmedFrom(log) : Math.min(log.logStartAfterRetention, log.ends.logStart)
 }
 
-function trimmedFrom({ trimmed, ends: { logStart } }: LogState): number {
-  return trimmed?.offsetEnd === logStart ? trimmed.offset : logStart
+function trimmedFrom({ deleteRecordsRange, ends: { logStart } }: LogState): number {
+  return deleteRecordsRange?.offsetEnd === logStart ? deleteRecordsRange.offset : logStart
 }
 
 /**
@@ -53,19 +53,19 @@ function trimmedFrom({ trimmed, ends: { logStart } }: LogState): number {
  */
 export async function dropSegments(log: LogState, count: number): Promise<number> {
   // A roll writes a producer snapshot, but a truncation may have reloaded only part of that state.
-  if (log.backlog.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
+  if (log.flushState.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
   if (count === 0) return 0
   try {
     if (count === log.segments.length) rollTo(log, log.ends.logEnd)
   } catch (error) {
     // A full disk has no room for a new segment. So keep the last segment and delete the others,
     // which makes room for the next attempt.
-    const failure = log.env.health.failed(error)
+    const failure = log.env.health.handleError(error)
     if (failure.code !== 'NO_SPACE' || count === 1) throw failure
     count -= 1
   }
   const offset = log.segments[count]?.baseOffset ?? 0
-  if (offset > log.ends.logStart) log.retainedFrom = offset
+  if (offset > log.ends.logStart) log.logStartAfterRetention = offset
   moveStart(log, offset)
   await commitStart(log)
   return count
@@ -73,8 +73,8 @@ export async function dropSegments(log: LogState, count: number): Promise<number
 
 /** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
 export function checkpointStart(log: LogState, offset: number): Promise<void> {
-  log.ends.startSynced(offset)
-  return log.env.checkpoints.save(log.name, 'logStart')
+  log.ends.setCheckpointLogStart(offset)
+  return log.env.checkpoints.writeIfChanged(log.name, 'logStart')
 }
 
 /**
@@ -82,23 +82,24 @@ export function checkpointStart(log: LogState, offset: number): Promise<void> {
  * all its records are deleted, a new one takes its place. Throws LogError.
  */
 function rollIfAllDeleted(log: LogState): void {
-  const { env, listed, backlog } = log
+  const { env, isDataLog, flushState } = log
   const { logStart, logEnd } = log.ends
-  if (!listed || log.phase !== 'open' || logStart < logEnd || backlog.isTruncationIncomplete) return
+  if (!isDataLog || log.phase !== 'open' || logStart < logEnd || flushState.isTruncationIncomplete)
+    return
   try {
     if (activeSegment(log).sizeBytes > 0 && env.reserve?.isDiskNearlyFull) rollTo(log, logEnd)
   } catch (error) {
     // The older segments can go even without a new one.
-    const failure = env.health.failed(error)
+    const failure = env.health.handleError(error)
     if (failure.code !== 'NO_SPACE') throw failure
   }
 }
 
 function moveStart(log: LogState, offset: number): void {
   if (offset <= log.ends.logStart) return
-  log.ends.deletedBefore(offset)
-  log.onStartMoved?.()
-  log.backlog.needsFlushOnClose = true
+  log.ends.advanceLogStart(offset)
+  log.onLogStartChange?.()
+  log.flushState.needsFlushOnClose = true
 }
 
 /**
@@ -111,20 +112,20 @@ function commitStart(log: LogState): Promise<boolean> {
     checkUsable(log)
     const { logStart } = log.ends
     const expired = segmentsBelow(log, logStart)
-    await writer.written()
+    await writer.whenWritten()
     await syncStart(log, logStart)
     if (expired.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
-      await health.synced(log.snapshots.sync())
-      await health.synced(log.directory.sync())
+      await health.awaitOrFailDir(log.snapshots.sync())
+      await health.awaitOrFailDir(log.directorySync.sync())
     }
     let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
     // The checkpoint may not fit on a full disk, and never lists the metadata log. Without it, sync
     // each deletion before the next, so that a power cut leaves no gap between segments.
-    while (!(isCommitted && log.listed) && expired.length > 0) {
+    while (!(isCommitted && log.isDataLog) && expired.length > 0) {
       expired.shift()?.discard()
       log.segments = log.segments.slice(1)
-      await health.synced(writer.syncDirectory(log.path))
+      await health.awaitOrFailDir(writer.syncDirectory(log.path))
       isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
     }
     deleteSegments(log, expired)
@@ -134,10 +135,10 @@ function commitStart(log: LogState): Promise<boolean> {
     // records back. The file need not be saved now: opening the log drops the epochs below the log
     // start.
     log.epochs.truncateFromStart(isCommitted ? logStart : firstOffset)
-    log.backlog.needsFlushOnClose ||= log.epochFile.isStale
+    log.flushState.needsFlushOnClose ||= log.epochFile.isStale
     return isCommitted
   }
-  return log.lock.run('start', () => health.guard(work))
+  return log.lock.run('start', () => health.withErrorHandling(work))
 }
 
 /**
@@ -146,12 +147,12 @@ function commitStart(log: LogState): Promise<boolean> {
  */
 async function syncStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)
-  if (!log.listed || logStart <= log.ends.durableEnd) return
+  if (!log.isDataLog || logStart <= log.ends.durableEnd) return
   if (segment === null || segment.baseOffset === logStart) return
   // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
-  if (log.backlog.hasUnsavedGap) await unlessDiskFull(saveCleanEnd(log))
-  await log.env.health.synced(segment.syncAppends())
-  await log.env.health.synced(log.directory.sync())
+  if (log.flushState.hasUnsavedGap) await unlessDiskFull(saveCleanEnd(log))
+  await log.env.health.awaitOrFailDir(segment.syncAppends())
+  await log.env.health.awaitOrFailDir(log.directorySync.sync())
 }
 
 async function unlessDiskFull(write: Promise<void>): Promise<boolean> {

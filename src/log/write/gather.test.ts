@@ -20,7 +20,7 @@ async function start(reserveBytes = 256 * KIB) {
   const other = await world.settle(logs.openOrCreate('u', 0, TOPIC_IDS[1], CONFIG))
   for (const one of [log, other]) one.append(batch(), GATHER)
   await world.run({ forMs: 3_000 })
-  const writes = vi.spyOn(log.state.env.writer.device, 'noteWrite')
+  const writes = vi.spyOn(log.state.env.writer.device, 'recordWrite')
   return {
     world,
     volume: machine.volume,
@@ -45,9 +45,9 @@ test('the appends of a turn share a write, and the ack end waits for it', async 
   const { world, log, fileBytes, endTurn } = await start()
   appendMany(log, 40)
   expect([log.ackEnd, log.logEnd]).toEqual([2, 41])
-  expect(log.gathering).not.toBeNull()
+  expect(log.coalescedWrite).not.toBeNull()
   expect(await endTurn()).toBe(2)
-  expect([log.ackEnd, fileBytes(), log.gathering]).toEqual([41, log.sizeBytes, null])
+  expect([log.ackEnd, fileBytes(), log.coalescedWrite]).toEqual([41, log.sizeBytes, null])
 
   // After such a turn, even the first append expects more.
   appendMany(log, 40)
@@ -64,7 +64,7 @@ test('a lone append is written at once, even while another log gathers', async (
   for (let turn = 0; turn < 3; turn++) {
     appendMany(log, 5)
     appendMany(other, 1)
-    expect([other.ackEnd, other.gathering]).toEqual([other.logEnd, null])
+    expect([other.ackEnd, other.coalescedWrite]).toEqual([other.logEnd, null])
     await endTurn()
   }
 })

@@ -1,9 +1,9 @@
 /** Retention: decides which segments have expired, and deletes them. */
 import { isSameList } from '../../base/index.ts'
 import type { LogConfig } from '../config.ts'
-import { restartAtTruncation, runAsync } from '../disk/steps.ts'
+import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
 import { DamagedLog, LogError } from '../errors.ts'
-import { offsetEndOfSegment, sizeOf } from '../log-state.ts'
+import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 import { ageOf } from '../retention-clock.ts'
@@ -15,17 +15,17 @@ import { dropSegments } from './drop-front.ts'
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function retain(log: LogState, now: WallTime): Promise<number> {
   // An empty last segment stays in any case. Looking at it would set up its files in memory.
-  if (log.segments.length === 1 && sizeOf(log) === 0) return 0
+  if (log.segments.length === 1 && sizeOfSegments(log) === 0) return 0
   // Only the first segment that stays matters, so look at twice as many each time until one does.
   for (let wanted = 4; ; wanted *= 2) {
     const front = log.segments.slice(0, wanted)
     for (const segment of front) await loadLargestTimestamp(log, segment)
     // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
-    if (log.phase !== 'open' || log.compaction.swap !== null) return 0
+    if (log.phase !== 'open' || log.compaction.runningSwap !== null) return 0
     if (!isSameList(front, log.segments.slice(0, front.length))) continue
     const { logStart, highWatermark } = log.ends
     const hasMore = front.length < log.segments.length
-    const restBytes = hasMore ? sizeOfLog(log) - sizeOf({ segments: front }) : undefined
+    const restBytes = hasMore ? sizeOfLog(log) - sizeOfSegments({ segments: front }) : undefined
     const facts = front.map((segment) => factsOf(log, segment))
     const count = countExpired(facts, { ...now, logStart, highWatermark, restBytes }, log.config)
     const next = front[count]
@@ -61,11 +61,11 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
  */
 async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
-    await runAsync(restartAtTruncation(log, () => segmentTimestamp(log, segment)))
+    await runReadsAsync(restartOnTruncation(log, () => segmentTimestamp(log, segment)))
   } catch (error) {
     // The segment was removed meanwhile.
     if (segment.retired) return
-    const failure = error instanceof DamagedLog ? error : log.env.health.failed(error)
+    const failure = error instanceof DamagedLog ? error : log.env.health.handleError(error)
     if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure
   }
 }
@@ -78,7 +78,7 @@ function factsOf(log: LogState, segment: Segment): SegmentFacts {
     const timestampMs = known >= 0 ? known : segment.modifiedMs()
     return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs, quietMs }
   } catch (error) {
-    throw log.env.health.failed(error)
+    throw log.env.health.handleError(error)
   }
 }
 

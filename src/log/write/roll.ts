@@ -1,6 +1,6 @@
 /** Adds segments to a log and takes them out. All functions throw DiskError or LogError. */
 import { shrinkToFit } from '../../base/index.ts'
-import { activeSegment, countUpTo } from '../log-state.ts'
+import { activeSegment, countSegmentsUpTo } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { Segment } from '../segments/segment.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
@@ -11,15 +11,17 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
  * not read the older segments.
  */
 export function rollTo(log: LogState, baseOffset: number): Segment {
-  const { backlog } = log
+  const { flushState } = log
   const active = activeSegment(log)
   if (baseOffset <= active.baseOffset || baseOffset < log.ends.logEnd) {
-    throw log.ends.bug(`begin a segment at ${baseOffset} after the one at ${active.baseOffset}`)
+    throw log.ends.failAssertion(
+      `begin a segment at ${baseOffset} after the one at ${active.baseOffset}`,
+    )
   }
   active.seal()
   // Otherwise a power cut could keep only the new segment, which would be mistaken for the log's
   // start.
-  if (!isStartDurable(log)) log.env.writer.syncDirectoryFirst(log.path)
+  if (!isStartDurable(log)) log.env.writer.enqueueDirectorySyncBarrier(log.path)
   const segment = newSegment(log, baseOffset)
   try {
     createSegment(log, segment)
@@ -31,20 +33,20 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
     throw error
   }
   log.segments = log.segments.concat(segment)
-  backlog.unsnapshottedBytes = 0
+  flushState.unsnapshottedBytes = 0
   // The cleaner compacts only below the recovery point, so schedule a full flush for a compacted
   // log.
   if (log.config.cleanupCompact) scheduleFullFlush(log)
-  else if (backlog.recoveryBytes > 0) log.env.needsFullFlush(log)
+  else if (flushState.recoveryBytes > 0) log.env.enqueueFullFlush(log)
   return segment
 }
 
 /** True if the name of the first segment survives a power cut, or will before any later one. */
 function isStartDurable(log: LogState): boolean {
-  const { segments, directory, ends } = log
+  const { segments, directorySync, ends } = log
   const isFlushed = ends.durableEnd > activeSegment(log).baseOffset
   const hasRolled = segments.at(-2)?.onDisk === true
-  return hasRolled || isFlushed || directory.isDurable
+  return hasRolled || isFlushed || directorySync.isDurable
 }
 
 /** An empty segment that has no files yet. */
@@ -54,8 +56,8 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 
 export function createSegment(log: LogState, segment: Segment): void {
   // Even a creation that fails may have made a file, whose removal a flush or a shutdown must sync.
-  log.directory.changed()
-  log.backlog.needsFlushOnClose = true
+  log.directorySync.changed()
+  log.flushState.needsFlushOnClose = true
   segment.create(log.config, log.env.entropy.random())
 }
 
@@ -67,18 +69,19 @@ export function createSegment(log: LogState, segment: Segment): void {
 export function deleteSegments(log: LogState, segments: readonly Segment[]): void {
   const { trash, health } = log.env
   try {
-    for (const segment of segments) trash.add(segment.markDeleted(), log.config.fileDeleteDelayMs)
+    for (const segment of segments)
+      trash.scheduleRemoval(segment.markDeleted(), log.config.fileDeleteDelayMs)
   } catch (error) {
     // Fail the log dir: a file that can be neither renamed nor removed would become part of the log
     // again at the next startup.
-    throw health.syncFailed(error)
+    throw health.handleSyncError(error)
   }
   log.segments = shrinkToFit(log.segments.filter(({ retired }) => !retired))
 }
 
 /** The segments that hold only records below `offset`, oldest first. Never the active one. */
 export function segmentsBelow(log: LogState, offset: number): Segment[] {
-  return log.segments.slice(0, Math.max(countUpTo(log, offset) - 1, 0))
+  return log.segments.slice(0, Math.max(countSegmentsUpTo(log, offset) - 1, 0))
 }
 
 /** Starts a new segment at the log end. Throws LogError. */
@@ -87,6 +90,6 @@ export function rollUnlessEmpty(log: LogState): void {
   try {
     rollTo(log, log.ends.logEnd)
   } catch (error) {
-    throw log.env.health.failed(error)
+    throw log.env.health.handleError(error)
   }
 }

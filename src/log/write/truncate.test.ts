@@ -25,7 +25,7 @@ import {
   SMALL,
   temporaryDirectory,
 } from '../logs.fixture.ts'
-import { WrittenEnd } from '../log-ends.ts'
+import { PageCacheEnd } from '../log-ends.ts'
 import { applyRetention, scrub } from '../maintenance.ts'
 
 const LOG = 't-0/00000000000000000000.log'
@@ -248,17 +248,17 @@ test('a full flush and a truncation that begin at the same moment run one after 
 })
 
 test('a queued append after a truncation does not count as written because the truncated one was', () => {
-  const queue = { added: 5, done: 0 }
-  const end = new WrittenEnd(queue)
-  end.appended(90)
-  end.truncated(50)
-  expect(end.of(50)).toBe(50)
-  queue.done = 5
-  queue.added = 9
-  end.appended(50)
-  expect(end.of(60)).toBe(50)
-  queue.done = 9
-  expect(end.of(60)).toBe(60)
+  const queue = { addedCount: 5, doneCount: 0 }
+  const end = new PageCacheEnd(queue)
+  end.recordAppend(90)
+  end.recordTruncation(50)
+  expect(end.currentOffset(50)).toBe(50)
+  queue.doneCount = 5
+  queue.addedCount = 9
+  end.recordAppend(50)
+  expect(end.currentOffset(60)).toBe(50)
+  queue.doneCount = 9
+  expect(end.currentOffset(60)).toBe(60)
 })
 
 test('whichever read fails during a truncation, the next attempt restores the producer state', async () => {

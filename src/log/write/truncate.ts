@@ -17,7 +17,7 @@ import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runAsync, runNow } from '../disk/steps.ts'
+import { runReadsAsync, runReadsSync } from '../disk/steps.ts'
 
 interface EndChange {
   /** The recovery point must come down to here first. It is at most the new log end. */
@@ -31,19 +31,19 @@ interface EndChange {
 
 /** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
-  if (offset >= log.ends.logEnd && !log.backlog.isTruncationIncomplete) {
+  if (offset >= log.ends.logEnd && !log.flushState.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
     log.epochs.truncateFromEnd(log.ends.logEnd)
     if (!log.epochFile.isAhead) return
     return exclusively(log, async () => {
-      log.backlog.isTruncationIncomplete = true
+      log.flushState.isTruncationIncomplete = true
       await syncEpochs(log)
-      log.backlog.isTruncationIncomplete = false
+      log.flushState.isTruncationIncomplete = false
     })
   }
   await exclusively(log, async () => {
-    const end = await runAsync(findEnd(log, offset))
+    const end = await runReadsAsync(findEnd(log, offset))
     await changeEnd(log, () => planTruncation(log, offset, end))
   })
 }
@@ -52,7 +52,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
 export async function restartAt(log: LogState, offset: number): Promise<void> {
   // No checkpoint says where the metadata log starts, so a later segment that survives a power cut
   // alone would be mistaken for its start. Remove those durably while the first one still exists.
-  if (!log.listed) await truncateEnd(log, log.ends.logStart)
+  if (!log.isDataLog) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
   const change = { trustedEnd: 0, apply: () => emptyAt(log, offset) }
@@ -63,8 +63,8 @@ export async function restartAt(log: LogState, offset: number): Promise<void> {
 export async function syncEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const active = activeSegment(log)
-  if (active.onDisk) await health.synced(active.sync())
-  await health.synced(writer.syncDirectory(log.path))
+  if (active.onDisk) await health.awaitOrFailDir(active.sync())
+  await health.awaitOrFailDir(writer.syncDirectory(log.path))
 }
 
 /** Runs `work` while nothing flushes, then rejects the callers that wait for removed records. */
@@ -72,10 +72,10 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
   return log.lock.run('end', async () => {
     checkUsable(log)
     try {
-      await log.env.health.guard(work)
+      await log.env.health.withErrorHandling(work)
     } finally {
       const message = `Cannot wait for records of ${log.name}: they were truncated`
-      log.env.commits.rejectFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
+      log.env.commitQueue.rejectFrom(log, log.ends.logEnd, new LogError('TRUNCATED', message))
     }
     checkUsable(log)
   })
@@ -83,8 +83,8 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
 
 /** The steps of every truncation. */
 async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
-  const { backlog, env } = log
-  backlog.needsFlushOnClose = true
+  const { flushState, env } = log
+  flushState.needsFlushOnClose = true
   let change = plan()
   // Plan again after waiting, because retention may have moved the log start meanwhile.
   for (let loweredTo = Infinity; change.trustedEnd < loweredTo; change = plan()) {
@@ -96,14 +96,15 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   }
 
   const { recoveryPoint } = log.ends
-  backlog.isTruncationIncomplete = true
+  flushState.isTruncationIncomplete = true
   change.apply()
   const { logStart, logEnd } = log.ends
   // Recovery would trust the unflushed records that get these offsets next.
-  if (recoveryPoint > logEnd) throw log.ends.bug(`cut below the recovery point ${recoveryPoint}`)
+  if (recoveryPoint > logEnd)
+    throw log.ends.failAssertion(`cut below the recovery point ${recoveryPoint}`)
   const target = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
-  await runAsync(reloadProducers(log, logEnd))
+  await runReadsAsync(reloadProducers(log, logEnd))
   log.producers.onHighWatermark(log.ends.highWatermark)
 
   await syncEnd(log)
@@ -114,16 +115,16 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   if (isEmpty) {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
     // a power cut could bring them back, and recovery would trust their unflushed records.
-    log.ends.flushed(target)
+    log.ends.advanceDurableEnd(target)
     log.ends.advanceRecoveryPoint(logEnd)
     await checkpointStart(log, logStart)
   }
-  backlog.isTruncationIncomplete = false
+  flushState.isTruncationIncomplete = false
 }
 
 async function syncEpochs(log: LogState): Promise<void> {
   await saveEpochs(log)
-  await log.env.health.synced(log.directory.sync())
+  await log.env.health.awaitOrFailDir(log.directorySync.sync())
 }
 
 async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
@@ -142,8 +143,8 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
 function emptyAt(log: LogState, offset: number): void {
   deleteSegments(log, log.segments.toReversed())
   log.segments = [newSegment(log, offset)]
-  log.ends.emptied(offset)
-  log.onStartMoved?.()
+  log.ends.resetTo(offset)
+  log.onLogStartChange?.()
   log.producers.clear()
   log.epochs.truncateFromEnd(0)
   forgetFrom(log, offset)
@@ -162,7 +163,7 @@ function planTruncation(log: LogState, offset: number, foundEnd: number): EndCha
     ({ baseOffset }) => baseOffset >= offset && baseOffset > logStart,
   )
   const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
-  const plan = runNow(planSegmentCut(log, last, offset))
+  const plan = runReadsSync(planSegmentCut(log, last, offset))
   // Damage or an unknown gap before the cut may end the log earlier, even below its start.
   return {
     trustedEnd: Math.min(foundEnd, plan.offsetEnd),
@@ -172,25 +173,25 @@ function planTruncation(log: LogState, offset: number, foundEnd: number): EndCha
 
 function cut(log: LogState, removed: readonly Segment[], plan: SegmentCut): void {
   deleteSegments(log, removed.toReversed())
-  if (removed.length > 0) log.directory.changed()
+  if (removed.length > 0) log.directorySync.changed()
   try {
     plan.apply()
   } catch (error) {
     // Segments and index entries are gone, but the log still claims their records. Only recovery
     // can make the two agree again.
     const { health } = log.env
-    throw health.fail(health.failed(error))
+    throw health.takeOffline(health.handleError(error))
   }
-  log.ends.truncated(plan.offsetEnd)
+  log.ends.truncateTo(plan.offsetEnd)
   forgetFrom(log, plan.offsetEnd)
 }
 
 /** Drops what derives from the removed records, except for the producers. */
 function forgetFrom(log: LogState, offset: number): void {
-  log.backlog.recoveryBytes = unsyncedBytesOf(log)
-  log.hot = null
-  log.hints = null
-  log.writtenEnd.truncated(offset)
+  log.flushState.recoveryBytes = unsyncedBytesOf(log)
+  log.pageCacheRange = null
+  log.readHints = null
+  log.pageCacheEnd.recordTruncation(offset)
   log.epochs.truncateFromEnd(offset)
   log.snapshots.remove((snapshot) => snapshot > offset)
 }
@@ -201,7 +202,7 @@ export function syncStartAndEnd(log: LogState): Promise<void> {
   const confirm = (): Promise<void> => {
     if (activeSegment(log).onDisk) return syncEnd(log)
     createSegment(log, activeSegment(log))
-    return health.synced(writer.syncDirectory(log.path))
+    return health.awaitOrFailDir(writer.syncDirectory(log.path))
   }
-  return log.lock.run('flush', () => health.guard(confirm))
+  return log.lock.run('flush', () => health.withErrorHandling(confirm))
 }

@@ -11,7 +11,7 @@ import type { Disk, Io } from '../../io/index.ts'
 import {
   refusePartOfRestore,
   refuseUnfinishedRestore,
-  RESTORED,
+  RESTORED_MARKER_FILE,
   inspectLogDir,
 } from '../../log/index.ts'
 import type { LogDirContents } from '../../log/index.ts'
@@ -88,9 +88,9 @@ export function checkMetadataEnd(
  */
 export async function forgetRestore(disk: Disk, config: NodeConfig): Promise<void> {
   for (const dir of allDirectories(config)) {
-    if (!disk.exists(`${dir}/${RESTORED}`)) continue
+    if (!disk.exists(`${dir}/${RESTORED_MARKER_FILE}`)) continue
     try {
-      await disk.removeAsync(`${dir}/${RESTORED}`)
+      await disk.removeAsync(`${dir}/${RESTORED_MARKER_FILE}`)
       await disk.syncDirectory(dir)
     } catch (error) {
       // The next start tries again.
@@ -157,7 +157,7 @@ function checkIsNew(
   dirs: readonly Directory[],
 ): void {
   // A restore leaves partitions and checkpoints, and the metadata as the records to begin with.
-  const used = dirs.filter(({ path }) => !disk.exists(`${path}/${RESTORED}`))
+  const used = dirs.filter(({ path }) => !disk.exists(`${path}/${RESTORED_MARKER_FILE}`))
   const signs = used.flatMap((dir) =>
     unlessUnreadable(() => signOfUse(inspectLogDir(disk, dir.path), home)).flatMap((sign) =>
       sign === null ? [] : [{ dir, text: `${dir.path} ${sign}` }],
@@ -184,13 +184,14 @@ function checkIsNew(
 
 /** What shows that a node with a metadata log has used a log dir; null if nothing does. */
 function signOfUse(contents: LogDirContents, home: Directory): string | null {
-  const { partitions, checkpointed, wasOpened, lastStop } = contents
+  const { partitions, checkpointed, wasOpened, lastShutdown } = contents
   if (checkpointed.length > 0) return `has checkpoints of ${someOf(checkpointed)}`
-  if (lastStop.brokerEpoch !== null) return `was left by a broker in epoch ${lastStop.brokerEpoch}`
+  if (lastShutdown.brokerEpoch !== null)
+    return `was left by a broker in epoch ${lastShutdown.brokerEpoch}`
   // A start that never reached the quorum leaves the rest too, but also the metadata log's folder.
   if (home.metadata.exists) return null
   if (wasOpened && partitions.length > 0) return `has the partitions ${someOf(partitions)}`
-  return lastStop.clean ? 'has the marker of a clean stop' : null
+  return lastShutdown.clean ? 'has the marker of a clean stop' : null
 }
 
 function isUsed({ metadata }: Directory): boolean {

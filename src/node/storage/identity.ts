@@ -4,7 +4,11 @@
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { OF_ZOOKEEPER, refuseUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
+import {
+  ZOOKEEPER_LOG_DIR_MESSAGE,
+  refuseUnfinishedRestore,
+  withLockedDirs,
+} from '../../log/index.ts'
 import { formatDirectories, METADATA_LOG_DIRECTORY, readIdentity } from '../../quorum/index.ts'
 import type { DirectoryIdentity } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -101,7 +105,7 @@ function checkHasMetadata(disk: Disk, dir: string, metadataLogDir: string): void
   if (readIdentity(disk, dir)?.version !== 0) return
   if (disk.exists(`${metadataLogDir}/${METADATA_LOG_DIRECTORY}`)) return
   throw new ConfigError(
-    `Cannot start with ${dir}: its meta.properties has version=0, and there is no metadata log: ${OF_ZOOKEEPER}`,
+    `Cannot start with ${dir}: its meta.properties has version=0, and there is no metadata log: ${ZOOKEEPER_LOG_DIR_MESSAGE}`,
   )
 }
 

@@ -79,7 +79,7 @@ export class LastRun implements MetadataListener {
     if (topics.byId(topicId) !== undefined) return false
     if (this.#wasReplica(log, topicId)) return true
     // Checkpoint lines have no topic id, so they may belong to a later topic with this name.
-    return log.wasServed && topics.byName(log.topic) === undefined
+    return log.hasCheckpointedRecords && topics.byName(log.topic) === undefined
   }
 
   /** False if this node is known to have got the replica only since its last run. */

@@ -53,7 +53,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
         : null
     },
     // Until the metadata is current, retention could delete records that a topic must keep.
-    configsKnown: metadata.following,
+    whenConfigsLoaded: metadata.following,
     retentionCheckIntervalMs: config.settings.get('log.retention.check.interval.ms'),
     producerExpirationMs: () => metadata.settings.get('producer.id.expiration.ms'),
     highWatermarkIntervalMs: config.settings.get('replica.high.watermark.checkpoint.interval.ms'),
@@ -62,7 +62,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     scrubIntervalMs: config.settings.get('log.scrub.interval.ms'),
     scrubBytesPerSecond: config.settings.get('log.scrub.bytes.per.second'),
     moveSettings: () => ({
-      movesAtOnce: Math.max(
+      concurrentMovesMax: Math.max(
         1,
         config.settings.get('num.replica.alter.log.dirs.threads') ?? config.logDirs.length,
       ),
@@ -100,8 +100,8 @@ function cleanerSettings(settings: BrokerSettings): CleanerSettings {
     threads: settings.get('log.cleaner.enable') ? settings.get('log.cleaner.threads') : 0,
     backoffMs: settings.get('log.cleaner.backoff.ms'),
     bytesPerSecond: bytesPerSecond > 0 ? bytesPerSecond : Infinity,
-    ioBytes: settings.get('log.cleaner.io.buffer.size'),
-    mapBytes: settings.get('log.cleaner.dedupe.buffer.size'),
-    mapLoadFactor: settings.get('log.cleaner.io.buffer.load.factor'),
+    ioBufferBytes: settings.get('log.cleaner.io.buffer.size'),
+    dedupeBufferBytes: settings.get('log.cleaner.dedupe.buffer.size'),
+    dedupeBufferLoadFactor: settings.get('log.cleaner.io.buffer.load.factor'),
   }
 }

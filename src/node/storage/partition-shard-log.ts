@@ -50,7 +50,7 @@ export class PartitionShardLog implements ShardLog {
   }
 
   get pause(): Promise<void> | null {
-    return this.#opened?.log.pause ?? null
+    return this.#opened?.log.movePause ?? null
   }
 
   confirm(waitMsMax: number): boolean | Promise<boolean> {

@@ -4,7 +4,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { BEFORE_RESTORE, RESTORED } from '../../log/index.ts'
+import { BEFORE_RESTORE_PREFIX, RESTORED_MARKER_FILE } from '../../log/index.ts'
 import { directoryIds } from '../../metadata/index.ts'
 import { isRestoredClusterId, readIdentity } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -45,7 +45,7 @@ export function checkRestoredCluster(disk: Disk, config: NodeConfig): void {
 /** Between moving the old data away and its first write, a restore leaves a directory that looks new. */
 function refuseClearedDirectory(disk: Disk, dir: string): void {
   if (disk.stat(dir)?.kind !== 'directory' || readIdentity(disk, dir) !== null) return
-  const old = disk.list(dir).find(({ name }) => name.startsWith(BEFORE_RESTORE))
+  const old = disk.list(dir).find(({ name }) => name.startsWith(BEFORE_RESTORE_PREFIX))
   if (old === undefined) return
   throw new ConfigError(
     `Cannot start with ${dir}: a restore has moved the data to ${old.name}, and is not complete. Run the same restore again, or empty the directory`,
@@ -63,7 +63,7 @@ export function refuseUnrestoredBroker({ io, config, identity, logs, metadata }:
   const { clusterId, nodeId } = identity
   const { cluster, topics } = metadata.image
   if (!isRestoredClusterId(clusterId) || cluster.broker(nodeId) !== undefined) return
-  if (config.logDirs.some((dir) => io.disk.exists(`${dir}/${RESTORED}`))) return
+  if (config.logDirs.some((dir) => io.disk.exists(`${dir}/${RESTORED_MARKER_FILE}`))) return
   for (const { name, partitions } of topics) {
     for (const { index, isr, elr, replicas, directories } of partitions) {
       const isUnplaced = directories[replicas.indexOf(nodeId)] === directoryIds.UNASSIGNED

@@ -6,7 +6,7 @@
 import { manualPage, partitionName } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { listPartitionDirs, LOCK, removePartitionDir, inspectLogDir } from '../../log/index.ts'
+import { listPartitionDirs, LOCK_FILE, removePartitionDir, inspectLogDir } from '../../log/index.ts'
 import type { PartitionDir } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {
@@ -95,12 +95,12 @@ function examine(
     return reason === null ? [] : { ...dir, reason }
   })
   const isReplica = (dir: PartitionDir): boolean =>
-    reasonOf({ ...dir, fate: null }, image, nodeId) === null
+    reasonOf({ ...dir, suffix: null }, image, nodeId) === null
   const served = new Set(
-    dirs.filter((dir) => dir.fate === null && isReplica(dir)).map((dir) => partitionName(dir)),
+    dirs.filter((dir) => dir.suffix === null && isReplica(dir)).map((dir) => partitionName(dir)),
   )
   const last = dirs.filter(
-    (dir) => dir.fate === 'future' && isReplica(dir) && !served.has(partitionName(dir)),
+    (dir) => dir.suffix === 'future' && isReplica(dir) && !served.has(partitionName(dir)),
   )
   return {
     strays,
@@ -120,7 +120,7 @@ function reasonOf(
   nodeId: number,
 ): StrayReason | null {
   if (dir.content === 'other') return 'not-a-log'
-  if (dir.fate !== null) return dir.fate === 'stray' ? 'set-aside' : 'unfinished-move'
+  if (dir.suffix !== null) return dir.suffix === 'stray' ? 'set-aside' : 'unfinished-move'
   const topic = topics.byName(dir.topic)
   if (topic === undefined) return 'unknown-topic'
   if (dir.topicId !== null && dir.topicId !== topic.id) return 'other-topic-id'
@@ -142,7 +142,7 @@ function whyMetadataMayLag(
     return "the metadata log cannot be read to its end: see 'highwater log verify'"
   }
   const isCurrent = logDirs.every((dir) => {
-    const { brokerEpoch } = inspectLogDir(disk, dir).lastStop
+    const { brokerEpoch } = inspectLogDir(disk, dir).lastShutdown
     return brokerEpoch !== null && brokerEpoch <= registeredEpoch
   })
   return isCurrent
@@ -176,7 +176,7 @@ function metadataLogDirOf(disk: Disk, logDirs: readonly string[]): string {
 /** Null if another process has the lock. */
 function tryLock(disk: Disk, logDir: string): (() => void) | null {
   try {
-    return disk.lock(`${logDir}/${LOCK}`)
+    return disk.lock(`${logDir}/${LOCK_FILE}`)
   } catch (error) {
     if (error instanceof DiskError && error.code === 'LOCKED') return null
     throw error

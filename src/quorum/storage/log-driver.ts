@@ -67,7 +67,7 @@ export function openMetadataLog(
     retentionMs: -1,
   }
   const { topic, partition } = METADATA_LOG
-  return logs.openUnlisted(metadataLogDir, topic, partition, METADATA_TOPIC_ID, config)
+  return logs.openMetadataLog(metadataLogDir, topic, partition, METADATA_TOPIC_ID, config)
 }
 
 const CHUNK_SIZE = 1024 * 1024

@@ -206,7 +206,7 @@ test.each([
     const { log } = follower.replica
     log.configure({ ...log.config, cleanupCompact: true })
     // As if its own cleaner had compacted a closed segment that ends at 3.
-    vi.spyOn(log, 'replacingEnd', 'get').mockReturnValue(3)
+    vi.spyOn(log, 'compactionUpperBound', 'get').mockReturnValue(3)
     for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
     const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
     follower.applyResponse({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)

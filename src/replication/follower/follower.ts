@@ -183,10 +183,10 @@ export class Follower {
         if (committed.logStart >= 0 && startsTooLate(this.replica.log, committed))
           return this.handleOutOfRange(committed)
       }
-      const { pause } = this.replica.log
-      if (pause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
+      const { movePause } = this.replica.log
+      if (movePause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
       // The log is about to change its log dir. Fetch these records again afterwards.
-      this.#pauseUntil(pause)
+      this.#pauseUntil(movePause)
       return 'busy'
     } catch (error) {
       // Nothing was appended. Later the full disk may have space again, or the pause may be over.
@@ -328,7 +328,7 @@ export class Follower {
     const { logStart, logEnd } = this.replica.log
     if (logStart !== logEnd || verifyBatch(records, 0, records.length) !== null) return false
     const offset = readInt64(records, 0)
-    return offset >= 0 && offset < logEnd && this.replica.log.wouldAppendAt(offset, records)
+    return offset >= 0 && offset < logEnd && this.replica.log.canAppendFollowerAt(offset, records)
   }
 
   /**
@@ -401,7 +401,7 @@ export class Follower {
    */
   #dropFrom(offset: number): Promise<void> {
     const { log, copiedReplacingEnd } = this.replica
-    const end = Math.max(log.replacingEnd, Math.min(copiedReplacingEnd, log.highWatermark))
+    const end = Math.max(log.compactionUpperBound, Math.min(copiedReplacingEnd, log.highWatermark))
     if (offset >= end) return log.truncateTo(offset)
     return log.truncateFully(Math.min(offset, log.logStart)).then(() => {
       this.replica.copiedReplacingEnd = 0

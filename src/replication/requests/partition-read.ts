@@ -139,9 +139,9 @@ function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number
     case 'batches': {
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
       const listed = result.abortedTransactions
-      const isAsListed = listed === null || result.isPlain === true
+      const isAsListed = listed === null || result.isNonTransactional === true
       const aborted = isAsListed ? listed : arrangeAborted(listed, result.buffer)
-      return outcomeOf(replica, result.buffer, aborted, null, hasMore, result.neededBytes)
+      return outcomeOf(replica, result.buffer, aborted, null, hasMore, result.oversizedBatchBytes)
     }
     case 'outOfRange':
       return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)

@@ -111,7 +111,7 @@ export class Vetting {
         suspect.mayHaveSilentLoss = true
         const isShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
         if (!isShort && (isHere || isDirectoryOnline(cluster, image, nodeId))) continue
-        suspect.knownEnd = logs.get(topic.name, index)?.markedLostEnd || Infinity
+        suspect.knownEnd = logs.get(topic.name, index)?.persistedEndBeforeLoss || Infinity
         suspect.withdraw(suspect.unanswered(image, cluster), null, clock.monotonicMs())
       }
     }
@@ -148,7 +148,7 @@ export class Vetting {
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
     if (leader !== null || partition.vettedEpoch === image.leaderEpoch) return true
-    const lostEnd = this.#env.logs.get(topic, index)?.lostEnd ?? 0
+    const lostEnd = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
     const isSuspect =
       log.logEnd < lostEnd ||
       image.leaderRecovering ||

@@ -5,7 +5,7 @@
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { Yielder } from '../../io/index.ts'
-import { canMove, LogError } from '../../log/index.ts'
+import { canMoveBetweenLogDirs, LogError } from '../../log/index.ts'
 import { AlterReplicaLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
 import { requireClusterAcl } from '../authorization.ts'
@@ -57,7 +57,7 @@ export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
 async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const { logs, nodeId } = broker
   const { topic: name, partition: index, path } = move
-  if (!canMove(move)) return errorCodes.INVALID_TOPIC_EXCEPTION
+  if (!canMoveBetweenLogDirs(move)) return errorCodes.INVALID_TOPIC_EXCEPTION
   const dir = logs.dirs.find((candidate) => candidate.path === path && candidate.holdsPartitions)
   if (dir === undefined) return errorCodes.LOG_DIR_NOT_FOUND
   if (dir.failure !== null) return errorCodes.KAFKA_STORAGE_ERROR

@@ -128,5 +128,5 @@ async function deleteUpTo(
 
 /** A closed log throws synchronously; `async` turns that into a rejection. */
 async function advanceLogStart(partition: Partition, offset: number): Promise<number> {
-  return partition.log.trimBefore(offset)
+  return partition.log.deleteRecordsForClient(offset)
 }

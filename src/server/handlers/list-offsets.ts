@@ -175,7 +175,7 @@ function specialOffset(
     case EARLIEST_LOCAL:
       return { offset: log.logStart, timestamp: -1, leaderEpoch: log.epochAt(log.logStart) }
     case EXPIRED_END:
-      return { ...NOT_FOUND, offset: log.expiredEnd }
+      return { ...NOT_FOUND, offset: log.retentionDeletedEnd }
     case LATEST_TIERED:
     case EARLIEST_PENDING_UPLOAD:
       return NOT_FOUND

@@ -3,7 +3,7 @@
  * increment plain counters, and everything here runs only during a scrape.
  */
 import type { Samples } from '../../io/index.ts'
-import type { LogExtent } from '../../log/index.ts'
+import type { LogOffsetsAndSize } from '../../log/index.ts'
 import type { TopicTraffic } from '../../replication/index.ts'
 import { byReplica } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
@@ -129,11 +129,11 @@ function* byTopic(broker: Broker, counter: keyof TopicTraffic): Samples {
   }
 }
 
-function byLogExtent(broker: Broker, field: keyof LogExtent): Samples {
+function byLogExtent(broker: Broker, field: keyof LogOffsetsAndSize): Samples {
   const { logs } = broker
   return byReplica(broker, ({ index }, { name }) => {
     const stored = logs.get(name, index)
-    if (stored !== null) return stored.extent?.[field] ?? null
+    if (stored !== null) return stored.offsetsAndSize?.[field] ?? null
     // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
     // dir.
     return logs.dirs.every(({ failure }) => failure === null) ? 0 : null

@@ -23,19 +23,19 @@ function registerBacklog(io: Broker['io'], stats: CleanerStats): void {
     name: 'kafka_log_logcleanermanager_max_dirty_percent',
     help: 'Dirty share of the dirtiest log',
     kind: 'gauge',
-    collect: () => [{ value: 100 * stats.lastSearch.dirtyRatio }],
+    collect: () => [{ value: 100 * stats.lastScan.dirtyRatio }],
   })
   metrics.register({
     name: 'kafka_log_logcleanermanager_time_since_last_run_ms',
     help: 'Time since the cleaner last looked for work',
     kind: 'gauge',
-    collect: () => [{ value: io.clock.monotonicMs() - stats.lastSearch.atMs }],
+    collect: () => [{ value: io.clock.monotonicMs() - stats.lastScan.atMs }],
   })
   metrics.register({
     name: 'kafka_log_logcleaner_max_compaction_delay_secs',
     help: 'By how much a log has exceeded max.compaction.lag.ms',
     kind: 'gauge',
-    collect: () => [{ value: stats.lastSearch.overdueMs / 1000 }],
+    collect: () => [{ value: stats.lastScan.compactionDelayMs / 1000 }],
   })
 }
 

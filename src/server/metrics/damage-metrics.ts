@@ -71,19 +71,19 @@ function registerScrub(broker: Broker): void {
     name: 'highwater_log_scrub_bytes_total',
     help: 'Bytes that the scrub has read',
     kind: 'counter',
-    collect: () => [{ value: broker.logs.scrub.bytes }],
+    collect: () => [{ value: broker.logs.scrubStatus.bytes }],
   })
   metrics.register({
     name: 'highwater_log_scrub_passes_total',
     help: 'Times that the scrub has read all logs',
     kind: 'counter',
-    collect: () => [{ value: broker.logs.scrub.passes }],
+    collect: () => [{ value: broker.logs.scrubStatus.passes }],
   })
   metrics.register({
     name: 'highwater_log_scrub_indexes_rebuilt_total',
     help: 'Indexes that the scrub found wrong and rebuilt',
     kind: 'counter',
-    collect: () => [{ value: broker.logs.scrub.indexesRebuilt }],
+    collect: () => [{ value: broker.logs.scrubStatus.indexesRebuilt }],
   })
 }
 

@@ -17,7 +17,7 @@ export function registerDurabilityMetrics(broker: Broker): void {
     help: 'Bytes in the page cache that no flush has covered',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.dirtyBytes),
+    collect: () => byPartition(broker, (p) => p.log.unflushedBytes),
   })
   metrics.register({
     name: 'highwater_durability_last_flush_timestamp_seconds',

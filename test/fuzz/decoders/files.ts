@@ -12,7 +12,7 @@ import { SnapshotStore } from '../../../src/log/embedded/snapshot-store.ts'
 import { encodeMetaProperties, LogError } from '../../../src/log/index.ts'
 import { readMetaProperties } from '../../../src/log/dirs/meta-properties.ts'
 import {
-  CLEAN_SHUTDOWN,
+  CLEAN_SHUTDOWN_FILE,
   META_PROPERTIES,
   offsetFileName,
   offsetOfFileName,
@@ -93,7 +93,7 @@ const cleanShutdown: Target = {
   isText: true,
   seeds: () => text('{"version":0,"brokerEpoch":12}'),
   read(input) {
-    const { clean, brokerEpoch } = readCleanShutdown(diskWith(CLEAN_SHUTDOWN, input), DIR)
+    const { clean, brokerEpoch } = readCleanShutdown(diskWith(CLEAN_SHUTDOWN_FILE, input), DIR)
     must(clean, 'the file is there')
     if (brokerEpoch === null) return 'refused'
     must(Number.isSafeInteger(brokerEpoch) && brokerEpoch >= 0, `broker epoch ${brokerEpoch}`)

@@ -7,7 +7,7 @@ import { LogFile } from '../../../src/log/disk/log-file.ts'
 import type { EntryFile } from '../../../src/log/segments/entry-file.ts'
 import { OffsetIndex } from '../../../src/log/segments/offset-index.ts'
 import { findNextBatch, scanBatches } from '../../../src/log/segments/scan.ts'
-import { runNow } from '../../../src/log/disk/steps.ts'
+import { runReadsSync } from '../../../src/log/disk/steps.ts'
 import { TimeIndex } from '../../../src/log/segments/time-index.ts'
 import { TxnIndex } from '../../../src/log/segments/txn-index.ts'
 import { buildBatch, verifyBatch } from '../../../src/records/index.ts'
@@ -28,19 +28,19 @@ function filesWith(bytes: Buffer): DirWriter {
     clock: nodeClock,
     path: '/',
     openFilesMax: 4,
-    writesNow: true,
+    synchronousWrites: true,
     onFailure: () => {},
   })
 }
 
 /** Every question has an answer, and cutting makes it no longer. */
 function checkEntries(file: EntryFile, entryBytes: number, sizeBytes: number): void {
-  runNow(file.open(HOT))
+  runReadsSync(file.open(HOT))
   must(file.count >= 0 && file.count * entryBytes <= sizeBytes, `${file.count} entries`)
   for (const key of [0, 8, entryBytes - 8]) {
     const at = (buffer: Buffer, position: number): number =>
       buffer.readInt32BE(position + Math.max(Math.min(key, entryBytes - 4), 0))
-    const count = runNow(file.countUpTo(5, at, HOT))
+    const count = runReadsSync(file.countUpTo(5, at, HOT))
     must(count >= 0 && count <= file.count, `${count} of ${file.count} entries`)
   }
 }
@@ -71,19 +71,19 @@ const offsetIndex: Target = {
     const copy = new OffsetIndex(filesWith(Buffer.alloc(0)), PATH, BASE_OFFSET)
     copy.file.reset()
     for (let i = 0; i < count; i++) {
-      const entry = runNow(index.file.entry(i, HOT))
+      const entry = runReadsSync(index.file.entry(i, HOT))
       copy.add(BASE_OFFSET + entry.readInt32BE(0), entry.readInt32BE(4))
     }
     copy.file.seal()
     same('the copy', copied(copy.file), input.subarray(0, count * 8))
     for (const question of QUESTIONS) {
-      const floor = runNow(index.floor(question, HOT))
+      const floor = runReadsSync(index.floor(question, HOT))
       must(floor === null || Number.isInteger(floor.position), 'a floor that is none')
-      runNow(index.positionBelow(question, HOT))
+      runReadsSync(index.positionBelow(question, HOT))
     }
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      index.file.cut(runNow(index.countBelow(question, HOT)))
+      index.file.cut(runReadsSync(index.countBelow(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 8, input)
@@ -96,7 +96,7 @@ function fateOf(readBytes: number, input: Buffer): Fate {
 }
 
 function copied(file: EntryFile): Buffer {
-  return runNow(
+  return runReadsSync(
     (function* () {
       const parts: Buffer[] = []
       for (let i = 0; i < file.count; i++) parts.push(Buffer.from(yield* file.entry(i, HOT)))
@@ -120,17 +120,17 @@ const timeIndex: Target = {
     }),
   read(input) {
     const index = new TimeIndex(filesWith(input), PATH, BASE_OFFSET)
-    runNow(index.open(HOT))
+    runReadsSync(index.open(HOT))
     checkEntries(index.file, 12, input.length)
     const { count } = index.file
     for (const question of [...QUESTIONS, 1_700_000_005_000]) {
-      const floor = runNow(index.floor(question, HOT))
+      const floor = runReadsSync(index.floor(question, HOT))
       must(floor === null || Number.isInteger(floor.offset), 'a floor that is none')
     }
-    must((runNow(index.last(HOT)) === null) === (count === 0), 'the last of none')
+    must((runReadsSync(index.last(HOT)) === null) === (count === 0), 'the last of none')
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      index.cut(runNow(index.below(question, HOT)))
+      index.cut(runReadsSync(index.below(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 12, input)
@@ -163,11 +163,11 @@ const txnIndex: Target = {
     const { count } = index.file
     for (const from of QUESTIONS) {
       const found: { producerId: number; firstOffset: number }[] = []
-      runNow(index.collect(from, from + 1000, found, HOT))
+      runReadsSync(index.collect(from, from + 1000, found, HOT))
       must(found.length <= count, `${found.length} of ${count} transactions`)
     }
     for (const question of QUESTIONS.toReversed())
-      index.file.cut(runNow(index.countBelow(question, HOT)))
+      index.file.cut(runReadsSync(index.countBelow(question, HOT)))
     must(index.file.count <= count, 'longer after a cut')
     return fateOf(count * TXN_BYTES, input)
   },
@@ -199,7 +199,7 @@ const segment: Target = {
     for (const verify of [false, true]) {
       let next = BASE_OFFSET
       let endOfLast = 0
-      const end = runNow(
+      const end = runReadsSync(
         scanBatches(range, { verify, hot: HOT }, (header, position) => {
           must(position === endOfLast, `a batch at ${position} behind ${endOfLast}`)
           must(header.baseOffset >= next, `offset ${header.baseOffset} after ${next}`)
@@ -212,7 +212,7 @@ const segment: Target = {
       must(end.position === endOfLast && end.offsetEnd === next, 'the end is not that of the last')
       must((end.problem === null) === (end.position === input.length), 'an end without a reason')
     }
-    const found = runNow(findNextBatch({ ...range, from: 1 }))
+    const found = runReadsSync(findNextBatch({ ...range, from: 1 }))
     if (found !== null) same('what is wrong', verifyBatch(input, found, input.length), null)
     return input.length > 0 && verifyBatch(input, 0, input.length) === null ? 'read' : 'refused'
   },

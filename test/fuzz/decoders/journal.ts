@@ -21,7 +21,7 @@ import type {
 } from '../../../src/log/journal/format.ts'
 import { replayJournal } from '../../../src/log/journal/replay.ts'
 import { JournalRing } from '../../../src/log/journal/ring.ts'
-import { JOURNAL, LOG_SUFFIX, offsetFileName } from '../../../src/log/names.ts'
+import { JOURNAL_FILE, LOG_SUFFIX, offsetFileName } from '../../../src/log/names.ts'
 import { encodePartitionMetadata } from '../../../src/log/dirs/partition-metadata.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import { MemoryDisk } from './memory-disk.ts'
@@ -133,7 +133,7 @@ function copied(files: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
 const QUIET: Telemetry = { log: () => undefined, metrics: new MetricRegistry() }
 
 function crashed(file: Buffer): MemoryDisk {
-  const disk = new MemoryDisk({ [`${DIR}/${JOURNAL}`]: file })
+  const disk = new MemoryDisk({ [`${DIR}/${JOURNAL_FILE}`]: file })
   for (const name of PARTITIONS) {
     disk.writeFile(`${DIR}/${name}/partition.metadata`, encodePartitionMetadata(TOPIC_ID))
     disk.writeFile(`${DIR}/${name}/${offsetFileName(0, LOG_SUFFIX)}`, SEGMENT)
@@ -172,7 +172,7 @@ const replay: Target = {
       if (error instanceof LogError && error.code === 'UNREADABLE') return 'refused'
       throw error
     }
-    must(!disk.files.has(`${DIR}/${JOURNAL}`), 'the journal is still there')
+    must(!disk.files.has(`${DIR}/${JOURNAL_FILE}`), 'the journal is still there')
     must(disk.files.size === before.size - 1, 'a file came or went')
     const after = copied(disk.files)
     let isChanged = false
@@ -184,7 +184,7 @@ const replay: Target = {
       must(bytes.length >= had.length, `${path} was cut`)
     }
     if (!isInOrder(input)) return isChanged ? 'read' : 'refused'
-    disk.writeFile(`${DIR}/${JOURNAL}`, input)
+    disk.writeFile(`${DIR}/${JOURNAL_FILE}`, input)
     await replayJournal(disk, DIR, QUIET)
     same('what a second replay leaves', disk.files, after)
     return isChanged ? 'read' : 'refused'

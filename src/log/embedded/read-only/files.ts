@@ -18,11 +18,11 @@ import { LogError } from '../../errors.ts'
 import { journalPath } from '../../journal/file.ts'
 import { decodeHeader, planReplay, readFrames } from '../../journal/format.ts'
 import {
-  LOG_STARTS,
+  LOG_START_CHECKPOINT_FILE,
   LOG_SUFFIX,
   offsetFileName,
   offsetOfFileName,
-  RECOVERY_POINTS,
+  RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../../names.ts'
 import { EMBEDDED_TOPIC } from '../inside.ts'
 import type { StateAt } from '../options.ts'
@@ -57,12 +57,12 @@ export class LogFiles {
   }
 
   start(): number {
-    return Math.max(this.#checkpoint(LOG_STARTS), this.#segments()[0] ?? 0)
+    return Math.max(this.#checkpoint(LOG_START_CHECKPOINT_FILE), this.#segments()[0] ?? 0)
   }
 
   /** The records below it were flushed, so a batch that cannot be read there is damaged. */
   recoveryPoint(): number {
-    return this.#checkpoint(RECOVERY_POINTS)
+    return this.#checkpoint(RECOVERY_POINT_CHECKPOINT_FILE)
   }
 
   /** The beginning of the segment that has this offset. */

@@ -36,6 +36,8 @@ export function leaderOffsets(
   // Logs are created on first use, so a missing log is empty, unless it may be in an offline log
   // dir.
   if (stored === null) return logs.dirs.every(({ failure }) => failure === null) ? EMPTY : null
-  const { extent } = stored
-  return extent && { logStart: extent.logStart, highWatermark: extent.logEnd }
+  const { offsetsAndSize } = stored
+  return (
+    offsetsAndSize && { logStart: offsetsAndSize.logStart, highWatermark: offsetsAndSize.logEnd }
+  )
 }
