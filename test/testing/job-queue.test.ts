@@ -120,10 +120,15 @@ test(
 
 test('with only the addresses, delays pass in real time', { tags: 'ci' }, async () => {
   const kafka = await cluster({ brokers: 1 })
-  const { queue, next } = await work({ brokers: kafka.addresses })
+  const adder = await openQueue('mails', { brokers: kafka.addresses })
+  onTestFinished(() => adder.close())
+  await adder.add('before the skip', { delayMs: HOUR_MS })
   // From now on the brokers' clock is far ahead of the queue's.
   await kafka.time.skip('8 days')
-  await queue.add('hour', { delayMs: HOUR_MS })
-  await queue.add('soon', { delayMs: 200 })
-  expect(await next()).toBe('soon 1')
+  const { queue, next } = await work({ brokers: kafka.addresses })
+  await queue.add('after the skip', { delayMs: HOUR_MS })
+  for (const value of ['soon', 'next']) {
+    await queue.add(value, { delayMs: 200 })
+    expect(await next()).toBe(`${value} 1`)
+  }
 })

@@ -1,4 +1,5 @@
 /** One request and its response: records them, and applies `answer()` and skipped time. */
+import { JOB_QUEUE_CLIENT_ID } from '../../client/index.ts'
 import {
   decodeRequest,
   decodeResponse,
@@ -109,7 +110,11 @@ export class Exchange {
     const { api, version } = this.#frame
     const response = decodeResponse(api.response, version, openResponse(bytes))
     if (this.#errorCode !== 0) this.#insertError(response)
-    const isAmended = this.#context.survivors.amend(this.request, this.#connection, response)
+    const hidesTime =
+      this.request.api === 'Produce' && this.request.clientId === JOB_QUEUE_CLIENT_ID
+    if (hidesTime) hideAppendTimes(response as Decoded<typeof ProduceResponse>)
+    const isAmended =
+      this.#context.survivors.amend(this.request, this.#connection, response) || hidesTime
     forEachField(response, (name, value) => {
       if (value !== 0 && /errorCode$/i.test(name)) this.#errors.add(errorName(value as number))
     })
@@ -176,6 +181,16 @@ export class Exchange {
   #encode(response: unknown): Buffer {
     const { api, version, header } = this.#frame
     return Buffer.concat(encodeResponse(api.response, version, header.correlationId, response))
+  }
+}
+
+/**
+ * A job queue that cannot read the brokers' clock goes by its own. So a skip moves the delays only
+ * of a queue that has been given the cluster's clock, as `settingsFor` does.
+ */
+function hideAppendTimes({ responses }: Decoded<typeof ProduceResponse>): void {
+  for (const topic of responses) {
+    for (const partition of topic.partitionResponses) partition.logAppendTimeMs = -1
   }
 }
 
