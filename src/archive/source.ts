@@ -23,8 +23,13 @@ export interface Source {
    * For logs of the last reading that have removed records before they were copied: where the
    * records end that may have expired. Their owner has deleted those from there to the log's start,
    * so they are no gap. Of a log that the result leaves out, all count as expired.
+   *
+   * @param lastExact the records were removed since this point
    */
-  expiredEnds?(logs: readonly string[]): Promise<ReadonlyMap<string, number>>
+  expiredEnds?(
+    logs: readonly string[],
+    lastExact: Point | null,
+  ): Promise<ReadonlyMap<string, number>>
   /** The int32 by which {@link fetch} later recognizes this batch. */
   markOf(header: BatchHeader): number
 }

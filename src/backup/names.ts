@@ -4,6 +4,11 @@ import type { TopicPartition } from '../base/index.ts'
 /** The file that holds the metadata. */
 export const METADATA_FILE = 'metadata'
 
+/** An empty file, which says that the topic had no retention when the point was made. */
+export function noRetentionFileOf(topicId: string): string {
+  return `no-retention/${topicId}`
+}
+
 export interface ArchivedPartition extends TopicPartition {
   readonly topicId: string
 }

@@ -36,7 +36,8 @@ export class Connections {
       },
       read: () => this.#whileOpen(() => source.read()),
       fetch: (wants, bytesMax) => this.#whileOpen(() => source.fetch(wants, bytesMax)),
-      expiredEnds: (logs) => this.#whileOpen(async () => source.expiredEnds?.(logs) ?? new Map()),
+      expiredEnds: (logs, lastExact) =>
+        this.#whileOpen(async () => source.expiredEnds?.(logs, lastExact) ?? new Map()),
       markOf: (header) => source.markOf(header),
     }
   }

@@ -205,7 +205,8 @@ export class Mirror {
   async commit(timeMs: number, doubts: readonly string[]): Promise<{ point: Point; gaps: Gap[] }> {
     const { writer } = this
     const missed = [...this.#touched].filter((it) => it.hasMissedRecords).map(({ log }) => log)
-    const expiredEnds = missed.length > 0 ? await this.#source.expiredEnds?.(missed) : undefined
+    const expiredEnds =
+      missed.length > 0 ? await this.#source.expiredEnds?.(missed, writer.lastExact) : undefined
     const nowMs = this.#clock.wallMs()
     const { retentionMs } = this.#options
     const found = [...this.#touched].flatMap((log) =>

@@ -156,6 +156,23 @@ test('what a client deletes from a topic without retention is no gap after a res
   expect((await reportOf(node)).gaps).toEqual([])
 })
 
+test.each(['topic', 'node'])(
+  'expired records are a gap although the %s then loses its retention, and the leader restarts',
+  async (where) => {
+    const { node, store } = await single({ ...PROMPT_RETENTION, 'log.retention.ms': '1000' })
+    await node.pass(1_500)
+    store.condition = 'denied'
+    expect(await node.produce('t')).toBe(0)
+    await node.pass(3_000)
+    if (where === 'topic') await setRetention(node, '-1')
+    await node.stop()
+    store.condition = 'up'
+    await node.start(where === 'node' ? { 'log.retention.ms': '-1' } : {})
+    await node.pass(5_000)
+    expect((await reportOf(node)).gaps).toMatchObject([{ offset: 0, offsetEnd: 1 }])
+  },
+)
+
 test('topics that come and go raise no alarm, but a partition that stays offline does', async () => {
   const nodes = await cluster([BOTH, 'broker'], { ...BACKUP, 'backup.interval.ms': '100' })
   const [node, other] = nodes as [TestNode, TestNode]

@@ -1,12 +1,20 @@
 /** A cluster as the archiver's source. It asks the brokers as a client does. */
-import type { Ancestry, Fetched, Reading, Source, FetchRange } from '../../archive/index.ts'
+import type {
+  Ancestry,
+  Fetched,
+  FetchRange,
+  Point,
+  Reading,
+  Source,
+  SourceFile,
+} from '../../archive/index.ts'
 import { present } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../protocol/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { CLIENT_SOFTWARE } from '../../rpc/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
-import { METADATA_FILE } from '../names.ts'
+import { METADATA_FILE, noRetentionFileOf } from '../names.ts'
 import { readBounds } from './bounds.ts'
 import { Brokers, refusalBy } from './brokers.ts'
 import type { Reason } from './brokers.ts'
@@ -20,6 +28,8 @@ import type { ClusterView, LedPartition } from './view.ts'
 
 /** With its headers, a response still fits the largest buffer that either side reuses. */
 const RESPONSE_BYTES_MAX = 3.75 * 1024 * 1024
+
+const EMPTY_FILE: SourceFile = { version: '', read: () => Promise.resolve(Buffer.alloc(0)) }
 
 interface Layout {
   readonly view: ClusterView
@@ -63,8 +73,12 @@ export class ClusterSource implements Source {
     // The later metadata has all that the records rely on, such as the blocks of producer ids.
     const { version } = typeof confirmed === 'string' ? view : confirmed
     const file = { version: String(version), read: () => this.#metadataFile(version) }
+    const files = new Map<string, SourceFile>([[METADATA_FILE, file]])
+    for (const [topicId, { hasRetention }] of view.topics) {
+      if (!hasRetention) files.set(noRetentionFileOf(topicId), EMPTY_FILE)
+    }
     // While the metadata stays the same, leader epochs tell whether a log has gone back.
-    return { version: file.version, doubts, logs, files: new Map([[METADATA_FILE, file]]) }
+    return { version: file.version, doubts, logs, files }
   }
 
   async fetch(wants: readonly FetchRange[], bytesMax: number): Promise<readonly Fetched[]> {
@@ -89,10 +103,23 @@ export class ClusterSource implements Source {
     return (this.#answers = gone.concat(...(await Promise.all(asked))))
   }
 
-  /** Where the leader does not tell, as one of Apache Kafka, a topic without retention has had none. */
-  async expiredEnds(logs: readonly string[]): Promise<Map<string, number>> {
+  /**
+   * Where the leader does not tell, as one of Apache Kafka, a topic without retention has had none.
+   * A leader that has restarted or is new says the same, so it is not asked about a topic whose
+   * retention has been turned off since the last exact point.
+   */
+  async expiredEnds(
+    logs: readonly string[],
+    lastExact: Point | null,
+  ): Promise<Map<string, number>> {
     const { view, partitions } = present(this.#layout, 'A reading comes before a point')
-    const known = logs.flatMap((log) => partitions.get(log) ?? [])
+    const hasLostRetention = ({ log, topicId }: LedPartition): boolean =>
+      view.topics.get(topicId)?.hasRetention === false &&
+      lastExact?.logs.has(log) === true &&
+      !lastExact.files.has(noRetentionFileOf(topicId))
+    const known = logs
+      .flatMap((log) => partitions.get(log) ?? [])
+      .filter((it) => !hasLostRetention(it))
     const answers = await new OffsetReader(this.#brokers, view).list(known, 'expiredEnd')
     const ends = new Map<string, number>()
     for (const [{ log, topicId }, answer] of answers) {
