@@ -39,6 +39,7 @@ export interface ClientIo extends Pick<Io, 'clock' | 'network' | 'entropy'> {
 const COORDINATORS = {
   group: { name: '__consumer_offsets', keyType: 0 },
   'transactional id': { name: '__transaction_state', keyType: 1 },
+  'share-partition': { name: '__share_group_state', keyType: 2 },
 } as const
 
 export class ClusterClient {
@@ -188,6 +189,11 @@ export class ClusterClient {
   /** A connection to the coordinator of a transactional id. */
   transactionCoordinator(transactionalId: string): Promise<NodeConnection> {
     return this.#findCoordinator('transactional id', transactionalId, '')
+  }
+
+  /** A connection to the node that stores a share group's state of a partition. Needs CLUSTER_ACTION. */
+  shareCoordinator(groupId: string, topicId: string, partition: number): Promise<NodeConnection> {
+    return this.#findCoordinator('share-partition', `${groupId}:${topicId}:${partition}`, '')
   }
 
   /**

@@ -1,9 +1,10 @@
 /** Own ids, cancelling, pausing, schedules and dead letters, with several programs that may crash. */
 import { describe, expect, it, vi } from 'vitest'
 import { ask, grant } from '../../test/harness/rights/requests.ts'
-import { listGroups, visibleTopics } from '../client/admin/index.ts'
+import { alterReassignments, findGroup, listGroups, visibleTopics } from '../client/admin/index.ts'
 import { Membership } from '../client/consumer/index.ts'
 import { KafkaError } from '../client/index.ts'
+import { partitionsOf } from '../client/offsets/index.ts'
 import { patternTypes } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { deleteQueue } from './admin/queues.ts'
@@ -131,6 +132,25 @@ describe('cancel', () => {
   )
 
   it(
+    'says no for a job that a crashed worker has run while older jobs were unfinished',
+    { tags: 'ci' },
+    inWorld(async (world) => {
+      const queue = await world.open<string>('q')
+      const ids: string[] = []
+      for (const value of ['long', 'long', 'long', 'done', 'done']) ids.push(await queue.add(value))
+      const { client, kill } = world.program()
+      const worker = await world.open<string>('q', {}, client)
+      worker.work(({ value }) => value === 'long' && new Promise(() => {}), { concurrency: 4 })
+      while ((await queue.counts()).waiting > 3) await world.sleep(100)
+      kill()
+      ids.push(await queue.add('waits'))
+      const answers: boolean[] = []
+      for (const id of ids.slice(3)) answers.push(await queue.cancel(id))
+      expect(answers).toEqual([false, false, true])
+    }),
+  )
+
+  it(
     'tells the truth when it races with the start of the job',
     { tags: 'ci' },
     inWorld(async (world) => {
@@ -220,6 +240,43 @@ it(
     await queue.add('after')
     await world.sleep(3_000)
     expect(ran).toEqual(['before'])
+  }),
+)
+
+it(
+  "a queue's first pause also stops a worker that a new coordinator has removed without its knowledge",
+  { tags: 'ci' },
+  inWorld(async (world) => {
+    const [queue, client] = [await world.open<string>('q'), world.client()]
+    await client.coordinator('q')
+    await world.start(2)
+    const ran: string[] = []
+    const own = world.client()
+    ;(await world.open<string>('q', {}, own)).work(({ value }) => ran.push(value))
+    await queue.add('first')
+    // The worker's next check for shared state, and its next heartbeat, are then far enough away.
+    await world.sleep(15_100 - (own.nowMs() % 5_000))
+    ;(await own.coordinator('q', 'heartbeat')).close()
+    await world.sleep(100)
+    await queue.add('second')
+    await world.until(() => ran.length === 2)
+
+    const partitions = await partitionsOf(client, ['__consumer_offsets'], null)
+    await alterReassignments(
+      client,
+      partitions.map((it) => ({ ...it, replicas: [2] })),
+    )
+    await world.sleep(500)
+    // From the first join on, the coordinator waits only briefly for the members that it has loaded.
+    const member = new Membership(client, 'share', { groupId: 'q', topics: ['q'], warn: () => {} })
+    await world.until(() => member.epoch > 0)
+    await member.leave()
+    await world.sleep(2_100)
+    expect((await findGroup(client, 'q'))?.members).toEqual([])
+    await queue.pause()
+    await queue.add('after')
+    await world.sleep(3_000)
+    expect(ran).toEqual(['first', 'second'])
   }),
 )
 

@@ -77,6 +77,7 @@ export class Membership {
   #coordinator: NodeConnection | null = null
   #stopWatching = (): void => {}
   #connectedMs: number | null = null
+  #heartbeatMs = -Infinity
   #epoch = JOIN
   /** As the coordinator has sent it. Topics whose names are still unknown are not in `#assigned`. */
   #granted: AssignedTopics = []
@@ -111,6 +112,11 @@ export class Membership {
    */
   get connectedMs(): number | null {
     return this.#coordinator?.isClosed === false ? this.#connectedMs : null
+  }
+
+  /** When it sent the last heartbeat that has succeeded, by `client.nowMs()`. */
+  get heartbeatMs(): number {
+    return this.#heartbeatMs
   }
 
   /**
@@ -172,7 +178,9 @@ export class Membership {
 
   /** Returns how long the next heartbeat may wait. */
   async #heartbeat(): Promise<number> {
+    const sentMs = this.#client.nowMs()
     const answer = await this.#send(this.#epoch)
+    this.#heartbeatMs = sentMs
     this.#connectedMs ??= this.#client.nowMs()
     this.#epoch = answer.memberEpoch
     this.#granted = answer.assignment?.topicPartitions ?? this.#granted

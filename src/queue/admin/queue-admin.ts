@@ -87,7 +87,7 @@ export class QueueAdmin {
   /** Waiting jobs come oldest first in each partition, and delayed ones roughly by their time. */
   async *jobs(jobState: JobState): AsyncGenerator<StoredJob> {
     await this.#shared.refresh()
-    for await (const page of readJobs(this.#client, await this.#backlogs(jobState))) {
+    for await (const page of readJobs(this.#client, await this.#backlogs(jobState, false))) {
       yield* page.filter(({ job }) => !this.#isDiscarded(job))
     }
   }
@@ -172,8 +172,8 @@ export class QueueAdmin {
   }
 
   /** Without what workers have reported as taken. */
-  async #backlogs(jobState: JobState): Promise<Backlog[]> {
-    const backlogs = await findBacklogs(this.#client, this.#layout, jobState)
+  async #backlogs(jobState: JobState, isExact = true): Promise<Backlog[]> {
+    const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
     const state = this.#shared.current
     return backlogs.map((it) => ({
       ...it,

@@ -4,7 +4,7 @@
  *
  * Whoever pauses or cancels first waits until each member of the share group has enrolled, that is,
  * has promised to ask before every job. A member that joins later reads the state before its first.
- * One that has lost its coordinator may be out of the group, so it reads the state before each.
+ * One without a recent heartbeat may be out of the group, so it reads the state before each.
  */
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
@@ -27,6 +27,11 @@ const DENIED_INTERVAL_MS = 300_000
 const PAUSED_INTERVAL_MS = 1_000
 /** A worker that has not refreshed the state for this long may have been dropped from its group meanwhile. */
 const STALE_MS = 20_000
+/**
+ * For so long after a heartbeat a member is surely in its group. Highwater can remove it after 2 s
+ * without its knowledge, as when the group has got a new coordinator.
+ */
+const MEMBERSHIP_MS = 1_800
 
 interface Place {
   readonly partition: AssignedPartition
@@ -107,6 +112,7 @@ export class AdmissionGate {
   /** Waits through outages, and never rejects. Most jobs of most queues get no promise. */
   admit(job: JobRecord, place: Place): Verdict | Promise<Verdict> {
     this.#noteTaken(place)
+    this.#renewMembership(place)
     const mustAsk =
       job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(place)
     return mustAsk ? this.#askWithRetries(job, place) : 'run'
@@ -160,9 +166,20 @@ export class AdmissionGate {
   #mustRefresh({ partition: { topic } }: Place): boolean {
     if (!this.#isFresh()) return true
     if (this.#isDenied || this.#shared.current?.asksForAll) return false
-    return (
-      (this.#members.get(topic)?.connectedMs ?? Infinity) > (this.#refreshedFromAllMs ?? -Infinity)
-    )
+    const member = this.#members.get(topic)
+    if (member === undefined || this.#heartbeatAgeMs(member) > MEMBERSHIP_MS) return true
+    return (member.connectedMs ?? Infinity) > (this.#refreshedFromAllMs ?? -Infinity)
+  }
+
+  /** A busy worker sends its heartbeats early, so that its jobs need not wait for a refresh. */
+  #renewMembership({ partition: { topic } }: Place): void {
+    if (this.#isDenied || this.#shared.current?.asksForAll) return
+    const member = this.#members.get(topic)
+    if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_MS / 2) member.hurry()
+  }
+
+  #heartbeatAgeMs({ heartbeatMs }: Membership): number {
+    return this.#shared.client.nowMs() - heartbeatMs
   }
 
   #isFresh(): boolean {

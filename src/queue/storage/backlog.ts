@@ -11,6 +11,7 @@ import type { JobRecord } from './job-record.ts'
 import type { Layout } from './layout.ts'
 import { pagesOf } from './pages.ts'
 import type { Range } from './pages.ts'
+import { finishedEnd } from './share-state.ts'
 
 /** `waiting`: for a worker. `delayed`: for its time, or for its next attempt. */
 export type JobState = 'waiting' | 'delayed'
@@ -57,11 +58,16 @@ export async function backlogLag(
   return partitions
 }
 
-/** Reads the group's offsets before the ends, so that a job which moves on meanwhile stays inside. */
+/**
+ * Reads the group's offsets before the ends, so that a job which moves on meanwhile stays inside.
+ *
+ * @param isExact leaves out every finished job, if the user may know them. That takes more requests.
+ */
 export async function findBacklogs(
   client: ClusterClient,
   layout: Layout,
   state: JobState,
+  isExact = false,
 ): Promise<Backlog[]> {
   const group = groupOf(layout, state)
   const { topicId } = await client.topic(group.group)
@@ -69,14 +75,17 @@ export async function findBacklogs(
   const earlier = state === 'waiting' ? await logEnds(client, partitions, 'read_committed') : null
   const offsets = await offsetsOf(client, group)
   const ends = await logEnds(client, partitions, 'read_committed')
-  return partitions.map((partition) => {
+  const backlogs = partitions.map(async (partition) => {
     const name = partitionName(partition)
     const { start = 0, end = 0 } = ends.get(name) ?? {}
     const committed = offsets.find((it) => partitionName(it) === name)
     const taken = committed === undefined ? start : takenEnd(committed, earlier?.get(name)?.end)
     const place = state === 'waiting' ? partitionName(topicId, partition.partition) : name
-    return { ...partition, start, from: Math.max(start, taken), to: end, place }
+    const isEstimate = committed !== undefined && taken > committed.offset
+    const finished = isExact && isEstimate ? await finishedEnd(client, group.group, partition) : 0
+    return { ...partition, start, from: Math.max(start, taken, finished), to: end, place }
   })
+  return Promise.all(backlogs)
 }
 
 /** Throws the client's errors. */

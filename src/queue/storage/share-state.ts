@@ -1,0 +1,61 @@
+/**
+ * Reads which records a share group has finished beyond its start offset. Only the request with which
+ * a leader loads that state tells (KIP-932), and with ACLs it needs CLUSTER_ACTION.
+ */
+import { present } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { Backoff, checkError, KafkaError, mayPass } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import {
+  errorCodes,
+  ReadShareGroupStateRequest,
+  ReadShareGroupStateResponse,
+} from '../../protocol/index.ts'
+
+/** The delivery state of a record that waits for a member. */
+const AVAILABLE = 0
+
+/** These are not asked again, because a broker logs each denial. */
+const deniedClients = new WeakSet<ClusterClient>()
+
+/** The offset after the last finished record; 0 if the user may not know. Throws the client's errors. */
+export async function finishedEnd(
+  client: ClusterClient,
+  groupId: string,
+  partition: TopicPartition,
+): Promise<number> {
+  const backoff = new Backoff(client, client.timeoutMs)
+  while (!deniedClients.has(client)) {
+    try {
+      const { startOffset, stateBatches } = await readState(client, groupId, partition)
+      return stateBatches
+        .filter(({ deliveryState }) => deliveryState !== AVAILABLE)
+        .reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), startOffset)
+    } catch (error) {
+      const isDenied =
+        error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
+      if (isDenied) deniedClients.add(client)
+      else if (!mayPass(error) || !(await backoff.pause())) throw error
+    }
+  }
+  return 0
+}
+
+async function readState(
+  client: ClusterClient,
+  groupId: string,
+  { topic, partition }: TopicPartition,
+) {
+  const { topicId, partitions } = await client.topic(topic)
+  // Apache Kafka wants an epoch. The current one fences only leaders that have been replaced.
+  const leaderEpoch = partitions.find((it) => it.partitionIndex === partition)?.leaderEpoch ?? 0
+  const node = await client.shareCoordinator(groupId, topicId, partition)
+  const { results } = await node.send(ReadShareGroupStateRequest, ReadShareGroupStateResponse, {
+    groupId,
+    topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
+  })
+  const state = results[0]?.partitions[0]
+  const action = `read the state of share group '${groupId}'`
+  checkError(state?.errorCode ?? -1, action, state?.errorMessage)
+  return present(state, 'A missing partition was thrown')
+}
