@@ -1,5 +1,5 @@
 /** The brokers under test: Highwater, or Apache Kafka with `TEST_BROKER=apache`. None is started. */
-import { ApacheNode } from '../harness/apache.ts'
+import { ApacheNode, type Release } from '../harness/apache.ts'
 import { testsApache, type Broker, type Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
@@ -15,9 +15,9 @@ export function newBroker(settings: Settings = {}): Promise<MortalBroker> {
   return testsApache ? ApacheNode.create(settings) : HighwaterNode.create({ settings })
 }
 
-export function newCluster(more: Settings = {}): Promise<Cluster> {
+export function newCluster(more: Settings = {}, release?: Release): Promise<Cluster> {
   const settings = { ...clusterSettings, ...more }
-  return testsApache ? apacheCluster(settings) : HighwaterCluster.create({ settings })
+  return testsApache ? apacheCluster(settings, release) : HighwaterCluster.create({ settings })
 }
 
 /** The broker that runs on this node's configuration, port and directory. */

@@ -1,6 +1,6 @@
 /**
- * Own ids, schedules, cancelling, pausing and the limits of a worker, on a real broker and in real
- * time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on the simulated world.
+ * Own ids, schedules, cancelling, pausing, outages and the limits of a worker, on a real broker and in
+ * real time. It exists for `TEST_BROKER=apache`: the short forms are in src/queue, on the simulated world.
  *
  * @module-tag long
  */
@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 
+import { alterConfigs } from '../../src/client/admin/index.ts'
 import { commitOffsets, outsider } from '../../src/client/offsets/commit.ts'
 import { TEST_CLOCK } from '../../src/client/options/index.ts'
 import { nodeClientIo } from '../../src/io/index.ts'
@@ -16,6 +17,7 @@ import { deleteQueue, FinalError, RetryError } from '../../src/queue/package/ind
 import type { Job, openQueue, Queue, QueueOptions } from '../../src/queue/package/index.ts'
 import { installCommit } from '../deploy/earlier-version.ts'
 import { testsApache } from '../harness/broker.ts'
+import { highwater } from '../harness/cli.ts'
 import { required } from '../harness/install.ts'
 import {
   addAll,
@@ -23,12 +25,12 @@ import {
   lettersOf,
   LOCK_MS,
   numbered,
+  Scene,
   sharedBroker,
   until,
   whenCount,
   whenLetters,
 } from './scene.fixture.ts'
-import type { Scene } from './scene.fixture.ts'
 import type { Order } from './worker-process.fixture.ts'
 
 const EMPTY = { waiting: 0, delayed: 0, dead: 0 }
@@ -110,6 +112,18 @@ describe.concurrent('shared state', () => {
     expect(ran).toEqual(['kept', 'anew'])
   })
 
+  test('cancel says no for a job that a killed worker has run while older jobs were unfinished', async (context) => {
+    const scene = sceneOf(context)
+    const queue = await scene.open<Order>()
+    const orders = [HOUR_MS, HOUR_MS, HOUR_MS, 0].map((ms): Order => ({ to: 'succeed', ms }))
+    const done = String((await addAll(queue, orders)).at(-1))
+    const worker = scene.startWorker({ concurrency: 4 })
+    await scene.whenUnfinished(3)
+    await worker.kill()
+    const waiting = await queue.add({ to: 'succeed' })
+    expect([await queue.cancel(done), await queue.cancel(waiting)]).toEqual([false, true])
+  })
+
   test('the workers of other programs take no job while the queue is paused', async (context) => {
     const scene = sceneOf(context)
     const queue = await scene.open()
@@ -141,6 +155,33 @@ describe.concurrent('shared state', () => {
     const counts = await Promise.all([queue.retryDeadLetters(), other.retryDeadLetters()])
     await scene.whenUnfinished(0)
     expect([counts.toSorted(), ran.toSorted()]).toEqual([[0, 20], numbered(20)])
+  })
+
+  test("another group's dead letter never becomes a job, and the commands count it", async (context) => {
+    const scene = sceneOf(context)
+    const { client, name, broker } = scene
+    const run = (command: string) => highwater([...command.split(' '), '-b', broker.bootstrap])
+    const [queue, topic] = [await scene.open(), await scene.createSource()]
+    const group = { kind: 'group', name: `other-than-${name}` } as const
+    const settings = [
+      { name: 'share.auto.offset.reset', value: 'earliest' },
+      { name: 'errors.deadletterqueue.topic.name', value: `dlq.${name}` },
+      { name: 'errors.deadletterqueue.copy.record.enable', value: 'true' },
+    ]
+    await alterConfigs(client, group, settings, false)
+    await client.mustWrite(topic, '"foreign"')
+    await run(`consume ${topic} --group ${group.name} --group-type share --count 1 --ack reject`)
+    const [letter] = await whenLetters(queue, 1)
+    expect(letter).toMatchObject({ value: 'foreign', error: expect.stringContaining(group.name) })
+
+    const ran = collect(queue)
+    expect(await queue.retryDeadLetters()).toBe(0)
+    await queue.add('own')
+    await whenCount(ran, 1)
+    expect([ran, await scene.recordCount()]).toEqual([['own'], 1])
+    expect((await run(`group describe ${name}`)).stdout).toContain('has 1 dead letter')
+    expect((await run('doctor --format json')).stdout).toContain(`${name}: 1 dead letter`)
+    expect(await queue.deleteDeadLetters()).toBe(1)
   })
 
   test('a queue is deleted only without workers, and its name then gives an empty one', async (context) => {
@@ -245,6 +286,63 @@ describe.concurrent('a worker', () => {
       ])
     })
     await expect(scene.open()).rejects.toMatchObject({ code: 'UNSUITABLE' })
+  })
+})
+
+// One at a time, because each starts brokers of its own.
+describe('in an outage', () => {
+  test('a worker takes no job while its topics lack replicas, however often it restarts', async (context) => {
+    const scene = await Scene.withOwnCluster(context)
+    const { client, name, broker } = scene
+    const queue = await scene.open()
+    for (const topic of [name, `${name}.delayed`, `dlq.${name}`]) {
+      await client.alterTopic(topic, 'min.insync.replicas', '3')
+    }
+    // The coordinators' topics can only be created while all nodes run.
+    const first = await scene.open()
+    await queue.add('first')
+    await whenCount(collect(first), 1)
+    await first.close()
+    await queue.add('job')
+    await broker.stop()
+
+    const ran = collect(queue)
+    await until('a report', () => expect(scene.errors.join()).toContain('NOT_ENOUGH_REPLICAS'))
+    for (let restart = 0; restart < 12; restart++) {
+      const worker = await scene.open()
+      worker.work(({ value }) => ran.push(value))
+      await sleep(1_000)
+      await worker.close()
+    }
+    expect(ran).toEqual([])
+    await broker.start()
+    await whenCount(ran, 1)
+    expect([ran, await lettersOf(queue)]).toEqual([['job'], []])
+  })
+
+  test('a worker sets its queue up again on a broker that was wiped, and misses no new job', async (context) => {
+    const scene = await Scene.withOwnBroker(context)
+    const [queue, adder] = [await scene.open(), await scene.open()]
+    const ran = collect(queue)
+    await Promise.all([adder.add('old'), adder.add('old', { delayMs: 200, id: 'same' })])
+    await whenCount(ran, 2)
+    await scene.wipeBroker()
+    await Promise.all([adder.add('new'), adder.add('new', { delayMs: 200 }), queue.add('new')])
+    await adder.add('new', { id: 'same' })
+    await whenCount(ran, 6)
+    expect(ran.slice(2)).toEqual(['new', 'new', 'new', 'new'])
+  })
+
+  test('an add ends at its signal, and a job that was not yet sent is never stored', async (context) => {
+    const scene = await Scene.withOwnBroker(context)
+    const queue = await scene.open()
+    await scene.broker.kill()
+    const signal = AbortSignal.timeout(2_000)
+    const [aborted, kept] = [queue.add('aborted', { signal }), queue.add('kept')]
+    await expect(aborted).rejects.toSatisfy((error) => error === signal.reason)
+    await scene.broker.start()
+    await kept
+    expect(await listed(queue, 'waiting')).toEqual(['kept'])
   })
 })
 

@@ -2,6 +2,7 @@
  * What one test of `highwater/queue` works with: a real broker, a queue's name, and all that the
  * test opens or starts, which ends with it. `TEST_BROKER=apache` takes the newest Apache Kafka.
  */
+import { rmSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, expect } from 'vitest'
 import type { TestContext } from 'vitest'
@@ -17,8 +18,10 @@ import type {
   QueueOptions,
   WorkOptions,
 } from '../../src/queue/package/index.ts'
+import { newCluster } from '../apache/brokers.ts'
 import type { MortalBroker } from '../apache/brokers.ts'
-import { ApacheNode, newestVersion } from '../harness/apache.ts'
+import { nodeOf, restart } from '../apache/cluster/nodes.ts'
+import { ApacheNode, newClusterId, newestVersion } from '../harness/apache.ts'
 import { testsApache } from '../harness/broker.ts'
 import { TestClient } from '../harness/client.ts'
 import { isLong } from '../harness/depth.ts'
@@ -66,6 +69,33 @@ export class Scene {
     const scene = new Scene(broker, context)
     scene.#cleanUps.unshift(() => broker.kill())
     return scene
+  }
+
+  /** Its `broker` stops and starts one node of three, and has the addresses of all. */
+  static async withOwnCluster(context: TestContext): Promise<Scene> {
+    const cluster = await newCluster(FEW_COORDINATORS, newestVersion)
+    await cluster.start()
+    const node = nodeOf(cluster, 3)
+    const broker = {
+      title: 'Node 3',
+      bootstrap: cluster.bootstrap,
+      logDir: node.logDir,
+      start: () => restart(node),
+      stop: () => node.stop(),
+      kill: () => node.kill(),
+    }
+    const scene = new Scene(broker, context)
+    scene.#cleanUps.unshift(() => Promise.all(cluster.nodes.map((it) => it.kill())))
+    return scene
+  }
+
+  /** Kills the broker, and starts it as a new, empty cluster at the same address. */
+  async wipeBroker(): Promise<void> {
+    const { broker } = this
+    await broker.kill()
+    rmSync(broker.logDir, { recursive: true })
+    if (broker instanceof ApacheNode) await broker.format(newClusterId())
+    await broker.start()
   }
 
   /** Each call stands for another program. `open` may be that of another version. */

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 
 import { ApacheNode, newClusterId } from '../../harness/apache.ts'
+import type { Release } from '../../harness/apache.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 import type { Child } from '../../harness/processes.ts'
@@ -82,6 +83,7 @@ class ApacheClusterNode implements Node {
 /** Three nodes of Apache Kafka, formatted, not started. */
 export async function apacheCluster(
   settings: Settings,
+  release?: Release,
 ): Promise<Omit<Cluster, 'nodes'> & { readonly nodes: readonly ApacheClusterNode[] }> {
   const ids = [1, 2, 3]
   const ports = await freePorts(2 * ids.length)
@@ -93,7 +95,7 @@ export async function apacheCluster(
   const nodes = await Promise.all(
     ids.map(async (id, index) => {
       const client = clients[index] ?? ''
-      const node = await ApacheNode.adopt(join(folder, `node-${id}`), client, String(id), {
+      const all = {
         'broker.rack': `rack-${id}`,
         'controller.quorum.voters': voters,
         listeners: `PLAINTEXT://${client},CONTROLLER://${controllers[index]}`,
@@ -103,7 +105,9 @@ export async function apacheCluster(
         'transaction.state.log.replication.factor': '3',
         'transaction.state.log.min.isr': '2',
         ...settings,
-      })
+      }
+      const logDir = join(folder, `node-${id}`)
+      const node = await ApacheNode.adopt(logDir, client, String(id), all, release)
       await node.format(clusterId)
       return new ApacheClusterNode(id, node)
     }),
