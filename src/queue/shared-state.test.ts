@@ -147,6 +147,17 @@ describe('cancel', () => {
       const answers: boolean[] = []
       for (const id of ids.slice(3)) answers.push(await queue.cancel(id))
       expect(answers).toEqual([false, false, true])
+
+      // A user without CLUSTER_ACTION may not read the group's state, and can still cancel.
+      const creations = ['TOPIC q', 'TOPIC dlq.q', 'GROUP q'].map((right) => {
+        const resourceName = right.split(' ')[1]
+        const resourcePatternType = patternTypes.PREFIXED
+        return grant('alice', `ALL ${right}`, { resourceName, resourcePatternType })
+      })
+      await ask(await world.admin(), 'CreateAcls', { creations })
+      await world.sleep(1_000)
+      const limited = await world.open<string>('q', {}, world.client('alice'))
+      expect(await limited.cancel(await queue.add('waits too'))).toBe(true)
     }),
   )
 

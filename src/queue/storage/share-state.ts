@@ -4,7 +4,7 @@
  */
 import { present } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { Backoff, checkError, KafkaError, mayPass } from '../../client/index.ts'
+import { Backoff, checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import {
   errorCodes,
@@ -35,7 +35,7 @@ export async function finishedEnd(
       const isDenied =
         error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
       if (isDenied) deniedClients.add(client)
-      else if (!mayPass(error) || !(await backoff.pause())) throw error
+      else if (!isRetriable(error) || !(await backoff.pause())) throw error
     }
   }
   return 0
