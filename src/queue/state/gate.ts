@@ -175,7 +175,9 @@ export class AdmissionGate {
   #renewMembership({ partition: { topic } }: Place): void {
     if (this.#isDenied || this.#shared.current?.asksForAll) return
     const member = this.#members.get(topic)
-    if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_MS / 2) member.hurry()
+    if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_MS / 2) {
+      member.heartbeatNow()
+    }
   }
 
   #heartbeatAgeMs({ heartbeatMs }: Membership): number {
