@@ -91,7 +91,7 @@ describe('a sabotaged run fails with', { tags: 'ci' }, () => {
       'is broken',
       ({ metadata, parts }) =>
         metadata.onChange(() => {
-          for (const partition of parts.membership.partitions?.active() ?? [])
+          for (const partition of parts.membership.partitions?.openPartitions() ?? [])
             partition.becomeLeaderless(99)
         }),
     ],

@@ -16,7 +16,7 @@ test.for([
     for (const node of scenario.cluster.nodes) {
       node.onServing = ({ metadata, parts }) =>
         metadata.onChange(() => {
-          for (const partition of parts.membership.partitions?.active() ?? []) {
+          for (const partition of parts.membership.partitions?.openPartitions() ?? []) {
             partition.becomeLeaderless(99)
           }
         })

@@ -1,7 +1,7 @@
 /** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
 import { comparePartitions, PartitionMap } from '../base/index.ts'
 import type { NodeReplicas, ReplicaEnds } from '../client/http/index.ts'
-import { recordsLost, recordsOnFewerDisks } from '../replication/index.ts'
+import { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from '../replication/index.ts'
 import type { Racks } from './facts/topic-facts.ts'
 
 /** Committed records that would be gone. */
@@ -61,12 +61,15 @@ export function exposureOf(
       durableEnd: durableEndOf(id, led),
     }))
     const onFewer = (than: number): number =>
-      recordsOnFewerDisks(ends, than, logStart, highWatermark)
+      countRecordsOnFewerDisks(ends, than, logStart, highWatermark)
     const lossIn = (domain: string): Loss => {
       const isDark = (id: number): boolean =>
         domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain
       const atWorst = isr.every(isDark) ? onFewer(ends.length) : 0
-      return { records: recordsLost(ends, isDark, logStart, highWatermark), atWorst }
+      return {
+        records: countRecordsLostOnPowerLoss(ends, isDark, logStart, highWatermark),
+        atWorst,
+      }
     }
     const lostWith = new Map(domains.map((it) => [it, lossIn(it)]))
     return { onNoDisk: onFewer(1), onFewerDisks: onFewer(count), lostWith }

@@ -33,7 +33,7 @@ export class InSyncLatch {
       isMetadataCurrent: node.isMetadataCurrent(),
       brokerEpoch: node.brokerEpoch(),
       failedDirCount: node.logs.dirs.filter(({ failure }) => failure !== null).length,
-      unopenedCount: node.partitions()?.unopened().length ?? 0,
+      unopenedCount: node.partitions()?.openFailures().length ?? 0,
     })
     this.#hasCaughtUp = reason === null
     return reason

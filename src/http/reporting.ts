@@ -27,7 +27,7 @@ export function nodeReport(node: ServedNode, visitor: Visitor | null): NodeRepor
     openFilesMax: openFilesMax(),
     logDirs: logs.dirs.map(logDirDurability),
     uncleanable: logs.uncleanable(),
-    unopened: node.partitions()?.unopened() ?? [],
+    unopened: node.partitions()?.openFailures() ?? [],
     certificates: node.certificates(),
     saturation: node.saturation().filter(({ ratio }) => ratio > 0),
     refusedWrites: node
@@ -57,7 +57,7 @@ export function durabilityJson(
   const { clusterId, nodeId } = node
   const wanted = topics && new Set(topics)
   function* replicas(): Generator<BriefReplica | ReplicaDurability> {
-    for (const partition of node.partitions()?.active() ?? []) {
+    for (const partition of node.partitions()?.openPartitions() ?? []) {
       const { topic } = partition
       if (wanted?.has(topic) === false || !partition.isUsable || !seesTopic(visitor, topic))
         continue

@@ -37,7 +37,7 @@ describe('the routes', () => {
       log: { compaction: null },
       policy: { log: {} },
     }))
-    const parts = { partitions: () => ({ active: () => active }) as unknown as Partitions }
+    const parts = { partitions: () => ({ openPartitions: () => active }) as unknown as Partitions }
     const answer = await get(parts, '/api/durability?topic=a&topic=b%26')
     expect(await answer.json()).toEqual({
       clusterId: 'c',

@@ -49,7 +49,7 @@ export async function appendAtEnd(
   if (typeof partition === 'number') return refusal(partition)
   const { leader } = partition
   const isCertain = (): boolean =>
-    partition.leader === leader && partition.isUsable && !partition.isEndUnknown
+    partition.leader === leader && partition.isUsable && !partition.isHighWatermarkUnconfirmed
   if (leader === null || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
 
   const fence = writerEpoch < 0 ? null : raiseFence(node, leader, writerEpoch)
@@ -81,7 +81,7 @@ export async function appendAtEnd(
     baseOffset = appended
     hasAppended = baseOffset >= logEnd
   }
-  const isProven = hasAppended || (await leader.lease.confirm(WAIT_MS))
+  const isProven = hasAppended || (await leader.lease.confirmLeadership(WAIT_MS))
   if (!isProven || !isCertain()) return refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
   // An eligible replica outside the ISR (KIP-966) may have a batch of the fenced writer, and lead next.
   if (fence !== null && !hasAppended && leader.state.isUnderMinIsr) {
@@ -127,7 +127,7 @@ async function commit({ io }: LeadingNode, partition: Partition): Promise<Append
   let errorCode = 0
   const pending = new PendingAcks()
   pending.add({ partition, acks: -1, offsetEnd, done: (code) => (errorCode = code) })
-  await pending.settled(io.clock, WAIT_MS)
+  await pending.waitForAll(io.clock, WAIT_MS)
   return errorCode === 0 ? null : refusal(errorCode)
 }
 
@@ -138,7 +138,7 @@ async function read(
 ): Promise<AppendedAtEnd> {
   // Taken first: with a later one, the sender would take the missing records for a gap.
   const { highWatermark } = partition
-  const { errorCode, divergingEpoch, records } = await partition.fetch({
+  const { errorCode, divergingEpoch, records } = await partition.fetchForConsumer({
     offset: offset < 0 ? partition.log.logStart : offset,
     lastFetchedEpoch: lastEpoch,
     currentLeaderEpoch: -1,

@@ -54,7 +54,7 @@ export class PartitionHistories implements Histories {
   /** A replica on this node spares the question, if it knows that the records are committed. */
   vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null> {
     if (offset <= 0 || this.#find(id) === undefined) return NO_HISTORY
-    const replica = this.#node.partitions.peek(id.topicId, id.partition)
+    const replica = this.#node.partitions.getIfOpen(id.topicId, id.partition)
     if (replica?.isUsable && offset <= replica.highWatermark) return replica.leaderEpoch
     if (this.isSilent(id)) return null
     return this.#ask(id, null, 0).then((told) => {
@@ -149,8 +149,8 @@ export class PartitionHistories implements Histories {
 
   async #askOwnLog(question: Question): Promise<number | null> {
     const found = await findPartition(this.#node, { name: question.topic }, question.partition)
-    if (typeof found === 'number' || !found.isUsable || found.isInDoubt) return null
-    if (found.checkEpoch(question.currentLeaderEpoch) !== 0) return null
+    if (typeof found === 'number' || !found.isUsable || found.isLeaseExpired) return null
+    if (found.checkLeaderEpoch(question.currentLeaderEpoch) !== 0) return null
     const { endOffset } = found.log.epochEndOffset(question.leaderEpoch)
     return endOffset < 0 ? null : endOffset
   }

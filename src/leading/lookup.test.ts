@@ -9,7 +9,7 @@ test('a partition that this node is about to lead is not asked what it knew as a
   const node = {
     nodeId: 1,
     image: () => ({ topics: { byName: () => topic } }),
-    partitions: { get: () => found, peek: () => undefined },
+    partitions: { get: () => found, getIfOpen: () => undefined },
   } as unknown as LeadingNode
   expect(findPartition(node, { name: 't' }, 0)).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
   found.leader = {}

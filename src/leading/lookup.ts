@@ -13,7 +13,7 @@ import type { Partition, Partitions } from '../replication/index.ts'
 export interface LeadingNode {
   readonly io: Pick<Io, 'clock' | 'entropy' | 'telemetry'>
   readonly nodeId: number
-  readonly partitions: Pick<Partitions, 'get' | 'peek'>
+  readonly partitions: Pick<Partitions, 'get' | 'getIfOpen'>
   /** The newest committed metadata. */
   image(): MetadataImage
   brokerSettings(): BrokerSettings
@@ -134,7 +134,7 @@ export function withPartition<T>(
 
 /**
  * As {@link findPartition}, for a request whose answer depends on the high watermark. Waits briefly
- * for a new leader to recover it; the caller must still check `isEndUnknown`.
+ * for a new leader to recover it; the caller must still check `isHighWatermarkUnconfirmed`.
  */
 export function findLeaderAfterRecovery(
   node: LeadingNode,

@@ -187,7 +187,7 @@ function makeBroker(
     image: () => metadata.image,
     settings: () => metadata.settings,
     brokerEpoch: () => lifecycle.epoch,
-    unfencedMs: () => lifecycle.unfencedMs,
+    lastUnfencedHeartbeatMs: () => lifecycle.unfencedMs,
     alterPartition: (request) => controller.submit(controllerRequests.alterPartition, request),
     assignReplicasToDirs: (request) =>
       controller.submit(controllerRequests.assignReplicasToDirs, request),

@@ -131,8 +131,8 @@ export async function codeOf(call: Promise<unknown>): Promise<string> {
 
 /** The brokers then lack AppendAtEnd, and a leader that is cut off goes on answering. */
 export function actAsApacheKafka(): void {
-  vi.spyOn(LeaderLease.prototype, 'isInDoubt', 'get').mockReturnValue(false)
-  vi.spyOn(LeaderLease.prototype, 'confirm').mockReturnValue(true)
+  vi.spyOn(LeaderLease.prototype, 'isExpired', 'get').mockReturnValue(false)
+  vi.spyOn(LeaderLease.prototype, 'confirmLeadership').mockReturnValue(true)
   // oxlint-disable-next-line unbound-method -- it is called with `this` below
   const { versionOf } = NodeConnection.prototype
   vi.spyOn(NodeConnection.prototype, 'versionOf').mockImplementation(function (

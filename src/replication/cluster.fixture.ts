@@ -135,7 +135,7 @@ export class TestBroker {
       image: () => this.image,
       settings: () => settings,
       brokerEpoch: () => this.brokerEpoch,
-      unfencedMs: () => io.clock.monotonicMs(),
+      lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
       alterPartition: (request) => this.#cluster.controller.alterPartition(io, request),
       assignReplicasToDirs: () => Promise.reject(new Error('Nobody wants to know')),
       connectTo: async (id) => {
@@ -191,12 +191,14 @@ export class TestBroker {
     const isFirst = this.image === emptyImage
     this.image = delta.image
     if (isFirst) this.partitions?.start(delta.image)
-    else this.partitions?.apply(delta)
+    else this.partitions?.applyDelta(delta)
     return delta
   }
 
   hasOpened(index = 0): boolean {
-    return this.isUp && [...(this.partitions?.active() ?? [])].some((one) => one.index === index)
+    return (
+      this.isUp && [...(this.partitions?.openPartitions() ?? [])].some((one) => one.index === index)
+    )
   }
 
   /** The partition, whose log must be open. */
@@ -464,7 +466,7 @@ export class TestCluster {
       let code = 0
       const { offsetEnd } = appended
       pending.add({ partition, acks, offsetEnd, done: (errorCode) => (code = errorCode) })
-      void pending.settled(process.io.clock, 30_000).then(() => resolve(code))
+      void pending.waitForAll(process.io.clock, 30_000).then(() => resolve(code))
     })
   }
 

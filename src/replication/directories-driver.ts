@@ -7,14 +7,19 @@ import { AssertionError, partitionKey, retryDelayMs } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
-import type { AssignedReplicas, AssignReplicas } from './messages.ts'
+import type {
+  AssignReplicasToDirsResponseData,
+  AssignReplicasToDirsRequestData,
+} from './messages.ts'
 
 export interface DirectoriesEnv {
   readonly nodeId: number
   readonly clock: Clock
   readonly telemetry: Telemetry
   brokerEpoch(): number
-  assignReplicasToDirs(request: AssignReplicas): Promise<AssignedReplicas>
+  assignReplicasToDirs(
+    request: AssignReplicasToDirsRequestData,
+  ): Promise<AssignReplicasToDirsResponseData>
 }
 
 interface Assignment {
@@ -24,10 +29,10 @@ interface Assignment {
 }
 
 /** Keeps a request from growing too large. Kafka's brokers use the same limit. */
-const PARTITIONS_MAX = 2_250
+const PARTITIONS_PER_REQUEST_MAX = 2_250
 const BACKOFF_MS_MAX = 10_000
 /** These errors mean that the replica no longer exists, so there is nothing to retry. */
-const GONE: ReadonlySet<number> = new Set([
+const REPLICA_GONE_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.UNKNOWN_TOPIC_ID,
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   errorCodes.NOT_LEADER_OR_FOLLOWER,
@@ -37,7 +42,7 @@ export class DirectoryAssignments {
   readonly #env: DirectoriesEnv
   readonly #onConfirmed: (assignment: Assignment) => void
   /** Assignments that the controller has not confirmed yet, by partition. */
-  readonly #waiting = new Map<string, Assignment>()
+  readonly #unconfirmed = new Map<string, Assignment>()
   #retryCount = 0
   #timer: Timer | null = null
   #isInFlight = false
@@ -51,7 +56,7 @@ export class DirectoryAssignments {
 
   /** Queues a report for a replica whose log dir differs from the one in the metadata. */
   enqueue(topicId: Uuid, index: number, directoryId: Uuid): void {
-    this.#waiting.set(partitionKey(topicId, index), { topicId, index, directoryId })
+    this.#unconfirmed.set(partitionKey(topicId, index), { topicId, index, directoryId })
     this.#scheduleSend(0)
   }
 
@@ -70,55 +75,55 @@ export class DirectoryAssignments {
 
   async #sendQueued(): Promise<void> {
     this.#isInFlight = true
-    const asked = [...this.#waiting].slice(0, PARTITIONS_MAX)
-    const isAnswered = await this.#send(new Map(asked))
+    const sent = [...this.#unconfirmed].slice(0, PARTITIONS_PER_REQUEST_MAX)
+    const isSuccess = await this.#send(new Map(sent))
     this.#isInFlight = false
-    if (isAnswered) this.#retryCount = 0
-    if (this.#waiting.size === 0) return
-    this.#scheduleSend(isAnswered ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX))
+    if (isSuccess) this.#retryCount = 0
+    if (this.#unconfirmed.size === 0) return
+    this.#scheduleSend(isSuccess ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX))
   }
 
-  async #send(asked: ReadonlyMap<string, Assignment>): Promise<boolean> {
+  async #send(sent: ReadonlyMap<string, Assignment>): Promise<boolean> {
     try {
-      const answer = await this.#env.assignReplicasToDirs(this.#request(asked.values()))
-      if (answer.errorCode !== 0) return this.#failed(errorName(answer.errorCode))
-      let isDone = true
-      for (const { topics } of answer.directories) {
+      const response = await this.#env.assignReplicasToDirs(this.#buildRequest(sent.values()))
+      if (response.errorCode !== 0) return this.#logFailure(errorName(response.errorCode))
+      let isAllConfirmed = true
+      for (const { topics } of response.directories) {
         for (const { topicId, partitions } of topics) {
           for (const { partitionIndex, errorCode } of partitions) {
             const key = partitionKey(topicId, partitionIndex)
-            const isConfirmed = errorCode === 0 || GONE.has(errorCode)
-            if (isConfirmed) this.#confirm(key, asked.get(key))
-            isDone &&= isConfirmed
+            const isConfirmed = errorCode === 0 || REPLICA_GONE_ERRORS.has(errorCode)
+            if (isConfirmed) this.#confirm(key, sent.get(key))
+            isAllConfirmed &&= isConfirmed
           }
         }
       }
-      return isDone
+      return isAllConfirmed
     } catch (error) {
       if (error instanceof AssertionError) throw error
-      return this.#failed(error instanceof Error ? error.message : String(error))
+      return this.#logFailure(error instanceof Error ? error.message : String(error))
     }
   }
 
-  #confirm(key: string, asked: Assignment | undefined): void {
-    if (asked === undefined || this.#waiting.get(key) !== asked) return
-    this.#waiting.delete(key)
-    this.#onConfirmed(asked)
+  #confirm(key: string, sent: Assignment | undefined): void {
+    if (sent === undefined || this.#unconfirmed.get(key) !== sent) return
+    this.#unconfirmed.delete(key)
+    this.#onConfirmed(sent)
   }
 
-  #failed(why: string): false {
-    const message = `Cannot tell the controller where replicas lie: ${why}`
+  #logFailure(reason: string): false {
+    const message = `Cannot tell the controller where replicas lie: ${reason}`
     this.#env.telemetry.log('debug', 'replica.directories.failed', message)
     return false
   }
 
-  #request(assignment: Iterable<Assignment>): AssignReplicas {
-    type Directory = AssignReplicas['directories'][number]
+  #buildRequest(assignments: Iterable<Assignment>): AssignReplicasToDirsRequestData {
+    type Directory = AssignReplicasToDirsRequestData['directories'][number]
     const directories = new Map<Uuid, Directory>()
-    for (const { topicId, index, directoryId } of assignment) {
+    for (const { topicId, index, directoryId } of assignments) {
       const directory = directories.get(directoryId) ?? { id: directoryId, topics: [] }
       directories.set(directoryId, directory)
-      let topic = directory.topics.find((one) => one.topicId === topicId)
+      let topic = directory.topics.find((entry) => entry.topicId === topicId)
       if (topic === undefined) {
         topic = { topicId, partitions: [] }
         directory.topics.push(topic)

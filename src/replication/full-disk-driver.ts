@@ -34,12 +34,12 @@ interface FullDiskEnv {
 
 interface PartitionOwner {
   /** Undefined unless the replica is open. */
-  peek(topicId: Uuid, index: number): Partition | undefined
+  getIfOpen(topicId: Uuid, index: number): Partition | undefined
   hasControllerLease(): boolean
-  declareFull(topicId: Uuid, index: number): void
+  reportDiskFull(topicId: Uuid, index: number): void
 }
 
-export class FullDiskWithdrawals {
+export class FullDiskHandler {
   readonly #env: FullDiskEnv
   readonly #owner: PartitionOwner
   /** The timers of the replicas that are about to leave, by `partitionKey`. */
@@ -49,7 +49,7 @@ export class FullDiskWithdrawals {
    * having stored more, the others could not commit without it either, and leaving again would only
    * fill the metadata log.
    */
-  readonly #leftAt = new Map<string, string>()
+  readonly #progressAtLastExit = new Map<string, string>()
 
   constructor(env: FullDiskEnv, owner: PartitionOwner) {
     this.#env = env
@@ -60,39 +60,40 @@ export class FullDiskWithdrawals {
   onDiskFull(topicId: Uuid, index: number): void {
     const { nodeId, clock } = this.#env
     const key = partitionKey(topicId, index)
-    const image = this.#timers.has(key) ? null : this.#imageIfMayLeave(topicId, index)
+    const image = this.#timers.has(key) ? null : this.#imageIfMayLeaveIsr(topicId, index)
     if (image === null) return
-    const progress = this.#progressOf(topicId, image)
-    if (this.#leftAt.get(key) === progress) return
+    const progress = this.#progressKeyOf(topicId, image)
+    if (this.#progressAtLastExit.get(key) === progress) return
     const rank = [...new Set([image.leader, ...image.replicas])].indexOf(nodeId)
     const timer = clock.after(rank * STAGGER_MS, () => {
       this.#timers.delete(key)
-      this.#leave(topicId, index, progress)
+      this.#leaveIsr(topicId, index, progress)
     })
     this.#timers.set(key, timer)
   }
 
   /** The replica is no longer on this node. */
-  forget(topicId: Uuid, index: number): void {
-    if (this.#leftAt.size > 0) this.#leftAt.delete(partitionKey(topicId, index))
+  onReplicaRemoved(topicId: Uuid, index: number): void {
+    if (this.#progressAtLastExit.size > 0)
+      this.#progressAtLastExit.delete(partitionKey(topicId, index))
   }
 
   close(): void {
     for (const timer of this.#timers.values()) timer.cancel()
   }
 
-  #leave(topicId: Uuid, index: number, progress: string): void {
-    const image = this.#imageIfMayLeave(topicId, index)
-    if (image === null || this.#progressOf(topicId, image) !== progress) return
-    this.#leftAt.set(partitionKey(topicId, index), progress)
-    this.#owner.declareFull(topicId, index)
+  #leaveIsr(topicId: Uuid, index: number, progress: string): void {
+    const image = this.#imageIfMayLeaveIsr(topicId, index)
+    if (image === null || this.#progressKeyOf(topicId, image) !== progress) return
+    this.#progressAtLastExit.set(partitionKey(topicId, index), progress)
+    this.#owner.reportDiskFull(topicId, index)
     const partition = partitionName(this.#env.image().topics.byId(topicId)?.name ?? '', index)
     const message = `Leaves the in-sync replicas of ${partition}: the disk is full`
     this.#env.telemetry.log('info', 'replica.disk.full', message, { partition })
   }
 
   /** Null unless the replica is in an ISR that can commit without it. */
-  #imageIfMayLeave(topicId: Uuid, index: number): PartitionImage | null {
+  #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
     // Without probation the leader goes on waiting for a replica that has left. Without the
     // controller, the report would take effect later, when the ISR may be another.
@@ -105,8 +106,8 @@ export class FullDiskWithdrawals {
   }
 
   /** Changes when the replica stores a record, or gets another leader. */
-  #progressOf(topicId: Uuid, { index, leaderEpoch }: PartitionImage): string {
-    const partition = this.#owner.peek(topicId, index)
+  #progressKeyOf(topicId: Uuid, { index, leaderEpoch }: PartitionImage): string {
+    const partition = this.#owner.getIfOpen(topicId, index)
     return `${leaderEpoch}/${partition?.isUsable === true ? partition.log.logEnd : -1}`
   }
 }

@@ -27,19 +27,27 @@ export function checkPartition(partition: Partition): void {
 function checkLeader(partition: Partition, { state, replica, initialHighWatermark }: Leader): void {
   const { logEnd } = replica.log
   const { isr } = state
-  check(partition, state.epochStart <= logEnd, 'the leader has lost records')
-  const isAnswered = replica.commitWaiters.firstEnd > replica.highWatermark
-  check(partition, isAnswered, 'an append still waits although it is committed')
+  check(partition, state.epochStartOffset <= logEnd, 'the leader has lost records')
+  const hasNoCommittedWaiter = replica.commitWaiters.lowestAwaitedOffset > replica.highWatermark
+  check(partition, hasNoCommittedWaiter, 'an append still waits although it is committed')
   check(partition, isr.committed.includes(state.nodeId), 'the leader is not in the ISR')
   let memberCount = 1
-  for (const { nodeId, ackedEnd, idleIn } of state.progress) {
+  for (const { nodeId, ackedEnd, idleSessionTimes } of state.rawFollowers) {
     if (isr.isMaximalMember(nodeId)) memberCount += 1
     check(partition, ackedEnd <= logEnd, 'a follower has acknowledged more than the log holds')
-    const isUnheard = ackedEnd < 0 && isr.committed.includes(nodeId)
+    const isMemberWithoutFetch = ackedEnd < 0 && isr.committed.includes(nodeId)
     const hasCommitted = replica.highWatermark > initialHighWatermark
-    check(partition, !(isUnheard && hasCommitted), 'it has committed without a member of the ISR')
+    check(
+      partition,
+      !(isMemberWithoutFetch && hasCommitted),
+      'it has committed without a member of the ISR',
+    )
     // The fetches of its session would keep it in sync.
-    check(partition, idleIn === null || ackedEnd === logEnd, 'a follower is idle but lacks records')
+    check(
+      partition,
+      idleSessionTimes === null || ackedEnd === logEnd,
+      'a follower is idle but lacks records',
+    )
   }
   check(partition, memberCount === isr.maximalCount, 'a member of the ISR is no replica')
 }

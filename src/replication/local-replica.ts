@@ -5,13 +5,13 @@ import type { PartitionLog } from '../log/index.ts'
 import type { AbandonedAppends } from './requests/waiting.ts'
 import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
 
-export interface Throttled {
+export interface ThrottledRoles {
   readonly asLeader: boolean
   readonly asFollower: boolean
 }
 
 /** Nearly all replicas share this object. */
-export const UNTHROTTLED: Throttled = { asLeader: false, asFollower: false }
+export const UNTHROTTLED: ThrottledRoles = { asLeader: false, asFollower: false }
 
 /**
  * Totals for metrics. The local replicas of a topic share them, so that they do not fall when one
@@ -44,9 +44,9 @@ export class LocalReplica {
    */
   readonly ackEndWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
-  readonly consumerFetches = new DataWaiters()
+  readonly consumerFetchWaiters = new DataWaiters()
   /** Fetches of followers, which wait for bytes below the log end. */
-  readonly followerFetches = new DataWaiters()
+  readonly followerFetchWaiters = new DataWaiters()
   /** DeleteRecords requests that wait for the followers to move their log start. */
   readonly logStartWaiters = new DataWaiters()
   readonly traffic: TopicTraffic
@@ -56,14 +56,14 @@ export class LocalReplica {
    * The leader from which a compacted log, empty at first, is being copied. Null once the copy has
    * reached that leader's high watermark, so never set for a replica that is in sync.
    */
-  firstCopyFrom: number | null = null
+  initialSyncLeaderId: number | null = null
   /**
    * The leader's high watermark when this replica last copied compacted batches. The records that
    * replaced the missing ones lie below it. 0 if it has copied none since the node started.
    */
-  copiedReplacingEnd = 0
+  highWatermarkAtCompactedCopy = 0
   /** Uncommitted appends whose producers have stopped waiting. Null until there is one. */
-  abandoned: AbandonedAppends | null = null
+  abandonedAppends: AbandonedAppends | null = null
   #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid, traffic = new TopicTraffic()) {
@@ -93,37 +93,38 @@ export class LocalReplica {
   raiseHighWatermark(end: number, newBytes: number): void {
     const { log } = this
     if (end <= this.#highWatermark || end > log.logEnd) {
-      const found = `it is ${this.#highWatermark}, and the log ends at ${log.logEnd}`
+      const details = `it is ${this.#highWatermark}, and the log ends at ${log.logEnd}`
       throw new AssertionError(
-        `Cannot raise the high watermark of ${this.name} to ${end}: ${found}`,
+        `Cannot raise the high watermark of ${this.name} to ${end}: ${details}`,
       )
     }
-    const blockedAt = log.firstUnstableOffset === null ? null : log.lastStableOffset
+    const oldStableOffset = log.firstUnstableOffset === null ? null : log.lastStableOffset
     this.#highWatermark = end
     log.highWatermark = end
     const bytes = Math.max(1, newBytes)
     let stableBytes = bytes
     // Records behind an open transaction become visible all at once, and we do not know their size.
-    if (blockedAt !== null) stableBytes = log.lastStableOffset > blockedAt ? Infinity : 0
+    if (oldStableOffset !== null)
+      stableBytes = log.lastStableOffset > oldStableOffset ? Infinity : 0
     this.commitWaiters.advance(end)
-    this.consumerFetches.notify(bytes, stableBytes)
+    this.consumerFetchWaiters.notify(bytes, stableBytes)
     // A follower's request may have read the old value, and be about to make the partition idle.
-    this.followerFetches.notify(0)
+    this.followerFetchWaiters.notify(0)
   }
 
   /**
    * Makes the fetch sessions read this replica again. Call it after any change that brings no
    * records but may change an answer: role, ISR, log start.
    */
-  markChanged(): void {
-    this.consumerFetches.notify(0)
-    this.followerFetches.notify(0)
+  invalidateFetchSessions(): void {
+    this.consumerFetchWaiters.notify(0)
+    this.followerFetchWaiters.notify(0)
   }
 
   /** Reloads the high watermark from the log after a truncation. Throws LogError. */
   resetHighWatermark(): void {
     this.#highWatermark = this.log.highWatermark
-    this.markChanged()
+    this.invalidateFetchSessions()
   }
 
   /**
@@ -140,11 +141,11 @@ export class LocalReplica {
 
   /** Fails all pending acknowledgements and wakes all other waiting requests. */
   failWaiters(outcome: 'leadershipLost' | 'storageFailed'): void {
-    this.abandoned = null
+    this.abandonedAppends = null
     this.commitWaiters.fail(outcome)
     this.ackEndWaiters.fail(outcome)
-    this.consumerFetches.notify(Infinity)
-    this.followerFetches.notify(Infinity)
+    this.consumerFetchWaiters.notify(Infinity)
+    this.followerFetchWaiters.notify(Infinity)
     this.logStartWaiters.notify(0)
   }
 }

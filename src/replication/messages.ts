@@ -13,14 +13,14 @@ type EncodedBy<M extends { toBuffer(version: number, draft: never): unknown }> =
 >[1]
 
 /** AlterPartition as the controller gets it. */
-export type AlterPartition = DecodedBy<typeof AlterPartitionRequest>
+export type AlterPartitionRequestData = DecodedBy<typeof AlterPartitionRequest>
 /** Its answer. */
-export type AlteredPartition = EncodedBy<typeof AlterPartitionResponse>
+export type AlterPartitionResponseData = EncodedBy<typeof AlterPartitionResponse>
 /** AssignReplicasToDirs as the controller gets it. */
-export type AssignReplicas = DecodedBy<typeof AssignReplicasToDirsRequest>
+export type AssignReplicasToDirsRequestData = DecodedBy<typeof AssignReplicasToDirsRequest>
 /** Its answer. */
-export type AssignedReplicas = EncodedBy<typeof AssignReplicasToDirsResponse>
+export type AssignReplicasToDirsResponseData = EncodedBy<typeof AssignReplicasToDirsResponse>
 /** A leader's answer to a fetch. */
-export type Fetched = DecodedBy<typeof FetchResponse>
+export type FetchResponseData = DecodedBy<typeof FetchResponse>
 /** RestoreAppend as a leader gets it. */
-export type RestoreAppend = DecodedBy<typeof RestoreAppendRequest>
+export type RestoreAppendRequestData = DecodedBy<typeof RestoreAppendRequest>

@@ -29,8 +29,8 @@ test('queued replicas open in order, at most 256 at a time, and each only once',
 test('stalled opens block the queued replicas only until a periodic check finds no progress', async () => {
   const { queue, begun, endOne } = setup()
   await endOne()
-  queue.check()
+  queue.startAllIfStalled()
   expect(begun).toHaveLength(257)
-  queue.check()
+  queue.startAllIfStalled()
   expect(begun).toHaveLength(999)
 })

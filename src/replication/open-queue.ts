@@ -2,7 +2,7 @@ import { partitionKey, present } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 
 /** Enough to keep a log dir busy, and few enough that a request's own open does not wait long. */
-const OPENS_AT_ONCE = 256
+const CONCURRENT_OPENS_MAX = 256
 
 /**
  * Replicas that wait to be opened although no request has asked for them. If all began at once, each
@@ -10,9 +10,9 @@ const OPENS_AT_ONCE = 256
  */
 export class OpenQueue {
   readonly #open: (topicId: Uuid, index: number) => Promise<unknown> | null
-  readonly #waiting = new Map<string, readonly [Uuid, number]>()
+  readonly #queued = new Map<string, readonly [Uuid, number]>()
   /** Kept, because a new iterator would step over all deleted entries again. */
-  #next = this.#waiting.entries()
+  #iterator = this.#queued.entries()
   #runningCount = 0
   #hasProgressed = false
 
@@ -23,34 +23,34 @@ export class OpenQueue {
 
   /** Opens the replica now if there is room, and otherwise queues it. */
   add(topicId: Uuid, index: number): void {
-    if (this.#waiting.size === 0) this.#next = this.#waiting.entries()
-    this.#waiting.set(partitionKey(topicId, index), [topicId, index])
-    this.#startUpTo(OPENS_AT_ONCE)
+    if (this.#queued.size === 0) this.#iterator = this.#queued.entries()
+    this.#queued.set(partitionKey(topicId, index), [topicId, index])
+    this.#startUpTo(CONCURRENT_OPENS_MAX)
   }
 
   /**
    * Call it periodically. If no open has finished since the last call, it starts all queued ones: a
    * stalled log dir must not keep the replicas in the other log dirs closed.
    */
-  check(): void {
+  startAllIfStalled(): void {
     if (!this.#hasProgressed) this.#startUpTo(Infinity)
     this.#hasProgressed = false
   }
 
   #startUpTo(runningMax: number): void {
-    while (this.#runningCount < runningMax && this.#waiting.size > 0) {
-      const [key, replica] = present(this.#next.next().value, 'a replica waits')
-      this.#waiting.delete(key)
+    while (this.#runningCount < runningMax && this.#queued.size > 0) {
+      const [key, replica] = present(this.#iterator.next().value, 'a replica waits')
+      this.#queued.delete(key)
       const opening = this.#open(...replica)
       if (opening === null) continue
       this.#runningCount += 1
-      void opening.then(() => this.#ended())
+      void opening.then(() => this.#onOpenFinished())
     }
   }
 
-  #ended(): void {
+  #onOpenFinished(): void {
     this.#runningCount -= 1
     this.#hasProgressed = true
-    this.#startUpTo(OPENS_AT_ONCE)
+    this.#startUpTo(CONCURRENT_OPENS_MAX)
   }
 }

@@ -24,29 +24,29 @@ interface OpenerEnv {
 
 /** What the opener needs from `Partitions`, which holds the partitions once they are open. */
 interface PartitionOwner {
-  readonly refused: RefusedTopics
+  readonly refusedTopics: RefusedTopics
   /** Keeps opens in order with the owner's deletions. */
-  readonly logCalls: Turns
+  readonly logTaskQueue: Turns
   isOpen(topicId: Uuid, index: number): boolean
-  add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
+  addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
   onDiskFull(topicId: Uuid, index: number): void
 }
 
 /** A replica that this node should have, but whose log it cannot create or open. */
-export interface UnopenedReplica {
+export interface OpenFailure {
   readonly topic: string
   readonly partition: number
   readonly problem: string
 }
 
-export class Opener {
+export class ReplicaOpener {
   readonly #env: OpenerEnv
   readonly #owner: PartitionOwner
   readonly #queue = new OpenQueue((topicId, index) => this.#openQueued(topicId, index))
   /** Partitions whose log is being opened, by topic id and index. */
   readonly #opening = new Map<string, Promise<Partition>>()
   /** Partitions whose last open has failed, by topic id and index. */
-  readonly #unopened = new Map<string, UnopenedReplica>()
+  readonly #openFailures = new Map<string, OpenFailure>()
   #isClosed = false
 
   constructor(env: OpenerEnv, owner: PartitionOwner) {
@@ -54,12 +54,12 @@ export class Opener {
     this.#owner = owner
   }
 
-  unopened(): UnopenedReplica[] {
-    return [...this.#unopened.values()]
+  openFailures(): OpenFailure[] {
+    return [...this.#openFailures.values()]
   }
 
   hasFailed(topic: TopicImage, index: number): boolean {
-    return this.#unopened.size > 0 && this.#unopened.has(partitionKey(topic.id, index))
+    return this.#openFailures.size > 0 && this.#openFailures.has(partitionKey(topic.id, index))
   }
 
   isOpening(topic: TopicImage, index: number): boolean {
@@ -74,27 +74,29 @@ export class Opener {
   /** Opens the replica now. Rejects with LogError (CLOSED if the open was cancelled meanwhile). */
   open(topic: TopicImage, image: PartitionImage): Promise<Partition> {
     const key = partitionKey(topic.id, image.index)
-    const known = this.#opening.get(key)
-    if (known !== undefined) return known
+    const inFlight = this.#opening.get(key)
+    if (inFlight !== undefined) return inFlight
     const { logs, nodeId } = this.#env
-    const { refused, logCalls } = this.#owner
+    const { refusedTopics, logTaskQueue } = this.#owner
     if (this.#isClosed || !image.replicas.includes(nodeId))
-      return Promise.reject(gone(topic, image))
-    const refusal = refused.reasonOf(topic.name)
-    if (refusal !== null) return Promise.reject(new LogError('UNREADABLE', refusal))
+      return Promise.reject(replicaRemovedError(topic, image))
+    const refusalReason = refusedTopics.refusalReason(topic.name)
+    if (refusalReason !== null) return Promise.reject(new LogError('UNREADABLE', refusalReason))
     const config = this.#env.policyOf(topic.name, image).log
-    const finish = (): boolean => this.#opening.get(key) === opening && this.#opening.delete(key)
+    const removeIfCurrent = (): boolean =>
+      this.#opening.get(key) === opening && this.#opening.delete(key)
     const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
-      logCalls.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
+      logTaskQueue.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
     }).then(
       (log) => {
-        const newest = this.#env.image().topics.byId(topic.id)?.partitions[image.index]
-        if (!finish() || newest === undefined) throw gone(topic, image)
-        this.#unopened.delete(key)
-        return this.#owner.add(log, topic.id, newest)
+        const latestImage = this.#env.image().topics.byId(topic.id)?.partitions[image.index]
+        if (!removeIfCurrent() || latestImage === undefined) throw replicaRemovedError(topic, image)
+        this.#openFailures.delete(key)
+        return this.#owner.addPartition(log, topic.id, latestImage)
       },
       (error: unknown) => {
-        if (finish() && error instanceof LogError) this.#noteUnopened(topic, image.index, error)
+        if (removeIfCurrent() && error instanceof LogError)
+          this.#recordOpenFailure(topic, image.index, error)
         throw error
       },
     )
@@ -105,12 +107,12 @@ export class Opener {
   /** Makes a running open fail, and forgets a failed one. */
   cancel(topic: TopicImage, index: number): void {
     this.#opening.delete(partitionKey(topic.id, index))
-    this.#unopened.delete(partitionKey(topic.id, index))
+    this.#openFailures.delete(partitionKey(topic.id, index))
   }
 
-  /** Call it periodically: see {@link OpenQueue.check}. */
-  check(): void {
-    this.#queue.check()
+  /** Call it periodically: see {@link OpenQueue.startAllIfStalled}. */
+  startAllIfStalled(): void {
+    this.#queue.startAllIfStalled()
   }
 
   /** Cancels all opens. */
@@ -130,15 +132,15 @@ export class Opener {
   #needsOpening(topic: TopicImage, { index, leader, replicas }: PartitionImage): boolean {
     if (this.#isClosed || leader < 0 || !replicas.includes(this.#env.nodeId)) return false
     if (this.#owner.isOpen(topic.id, index) || this.isOpening(topic, index)) return false
-    if (this.#owner.refused.has(topic.name)) return false
-    return replicas.length > 1 || this.#hasUncommittedEnd(topic.name, index)
+    if (this.#owner.refusedTopics.has(topic.name)) return false
+    return replicas.length > 1 || this.#hasRecordsAboveHighWatermark(topic.name, index)
   }
 
   /**
    * True if background recovery has found records above the checkpointed high watermark. Retention
    * and compaction stop there, and only a leader moves it.
    */
-  #hasUncommittedEnd(topic: string, index: number): boolean {
+  #hasRecordsAboveHighWatermark(topic: string, index: number): boolean {
     try {
       const log = this.#env.logs.get(topic, index)?.opened ?? null
       return log !== null && log.highWatermark < log.logEnd
@@ -149,19 +151,19 @@ export class Opener {
   }
 
   /** Logs each new cause once, because clients only get KAFKA_STORAGE_ERROR and retry. */
-  #noteUnopened(topic: TopicImage, partition: number, error: LogError): void {
+  #recordOpenFailure(topic: TopicImage, partition: number, error: LogError): void {
     const { code, message: problem } = error
     if (isDiskFull(error)) this.#owner.onDiskFull(topic.id, partition)
     const key = partitionKey(topic.id, partition)
-    if (code === 'CLOSED' || this.#unopened.get(key)?.problem === problem) return
-    this.#unopened.set(key, { topic: topic.name, partition, problem })
+    if (code === 'CLOSED' || this.#openFailures.get(key)?.problem === problem) return
+    this.#openFailures.set(key, { topic: topic.name, partition, problem })
     const name = partitionName(topic.name, partition)
     const message = `Cannot open ${name}: ${problem}`
     this.#env.telemetry.log('error', 'replica.open.failed', message, { partition: name })
   }
 }
 
-function gone({ name }: TopicImage, { index }: PartitionImage): LogError {
+function replicaRemovedError({ name }: TopicImage, { index }: PartitionImage): LogError {
   return new LogError(
     'CLOSED',
     `This node no longer serves a replica of ${partitionName(name, index)}`,

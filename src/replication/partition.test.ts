@@ -35,12 +35,12 @@ const env: LeaderEnv = {
   clock: io.clock,
   brokers: { epochOf: () => 7, isActive: () => true, isOnProbation: () => false },
   detector,
-  fetchedMs: () => -Infinity,
+  lastFetchMsOf: () => -Infinity,
   lagMsMax: () => 30_000,
   leaseMs: 6_000,
-  unfencedMs: () => io.clock.monotonicMs(),
+  lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
-  propose: () => {},
+  submitIsrProposal: () => {},
   onDiskFull: () => {},
 }
 
@@ -66,7 +66,7 @@ async function makePartition(
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
   const log = await logs.openOrCreate('t', 0, topicId, policy.log)
   const partition = new Partition(log, topicId, policy)
-  partition.lead({ ...alone, ...overrides }, policy, env)
+  partition.makeLeader({ ...alone, ...overrides }, policy, env)
   return partition
 }
 
@@ -137,10 +137,12 @@ describe('a partition', () => {
       expect(appended).toMatchObject({ ok: true, isAcked: false })
       const end = partition.log.logEnd
       expect(partition.highWatermark).toBe(end - 1)
-      expect((await partition.fetch({ ...fromStart, offset: end - 1 })).records.length).toBe(0)
+      expect(
+        (await partition.fetchForConsumer({ ...fromStart, offset: end - 1 })).records.length,
+      ).toBe(0)
       const codes: number[] = []
       const pending = { partition, acks, offsetEnd: end, done: (code: number) => codes.push(code) }
-      await pendingAcks([pending]).settled(io.clock, 5_000)
+      await pendingAcks([pending]).waitForAll(io.clock, 5_000)
       expect(codes).toEqual([0])
       expect(partition.log.durableEnd).toBe(end)
       expect(partition.highWatermark).toBe(end)
@@ -160,7 +162,7 @@ describe('a partition', () => {
         done: (code: number) => codes.push(code),
       }
     })
-    await pendingAcks(pending).settled(io.clock, 5_000)
+    await pendingAcks(pending).waitForAll(io.clock, 5_000)
     expect(codes).toEqual(Array.from({ length: 20 }, () => 0))
   })
 
@@ -184,7 +186,7 @@ describe('a partition', () => {
       partition.append(batchOf('a'), 1)
       expect(partition.highWatermark).toBe(0)
       const assignment = { ...alone, replicas: [1, 2], isr, partitionEpoch: 1 }
-      partition.lead(assignment, policyWith({ flushBeforeAck: false }, minimum), env)
+      partition.makeLeader(assignment, policyWith({ flushBeforeAck: false }, minimum), env)
       expect(partition.highWatermark).toBe(0)
     },
   )
@@ -197,12 +199,12 @@ describe('a partition', () => {
     const pending = pendingAcks([
       { partition, acks: -1, offsetEnd: 1, done: (code) => codes.push(code) },
     ])
-    const waiting = pending.settled(io.clock, 5_000)
-    partition.lead({ ...assignment, leaderEpoch: 4 }, partition.policy, env)
+    const waiting = pending.waitForAll(io.clock, 5_000)
+    partition.makeLeader({ ...assignment, leaderEpoch: 4 }, partition.policy, env)
     expect(codes).toEqual([])
     const { telemetry } = io
     const options = { leaderId: 2, leaderEpoch: 5, telemetry }
-    partition.follow(options, partition.policy, () => {})
+    partition.makeFollower(options, partition.policy, () => {})
     await waiting
     expect(codes).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER])
   })
@@ -211,7 +213,7 @@ describe('a partition', () => {
     const partition = await makePartition(false)
     for (let i = 0; i < 300; i++) {
       const pending = pendingAcks([{ partition, acks: -1, offsetEnd: 99, done: () => {} }])
-      await pending.settled(io.clock, 0)
+      await pending.waitForAll(io.clock, 0)
     }
     expect(partition.replica.commitWaiters.count).toBe(0)
     const codes: number[] = []
@@ -219,19 +221,19 @@ describe('a partition', () => {
       { partition, acks: -1, offsetEnd: 1, done: (code) => codes.push(code) },
     ])
     partition.append(batchOf('a'), -1)
-    await pending.settled(io.clock, 5_000)
+    await pending.waitForAll(io.clock, 5_000)
     expect(codes).toEqual([0])
   })
 
   test('drops an epoch in which it led without appending when it becomes a follower', async () => {
     const partition = await makePartition(false)
     partition.append(batchOf('a'), -1)
-    partition.lead({ ...alone, leaderEpoch: 4 }, partition.policy, env)
+    partition.makeLeader({ ...alone, leaderEpoch: 4 }, partition.policy, env)
     expect(partition.log.latestEpoch).toBe(4)
     const { telemetry } = io
     const options = { leaderId: 2, leaderEpoch: 5, telemetry }
-    partition.follow(options, partition.policy, () => {})
-    await partition.follower?.busy
+    partition.makeFollower(options, partition.policy, () => {})
+    await partition.follower?.pendingWork
     expect(partition.log.latestEpoch).toBe(3)
   })
 
@@ -247,19 +249,19 @@ describe('a partition', () => {
     const { policy } = partition
     const { telemetry } = io
     const options = { leaderId: 2, leaderEpoch: 4, telemetry }
-    partition.follow(options, policy, () => {})
-    await partition.follower?.busy
+    partition.makeFollower(options, policy, () => {})
+    await partition.follower?.pendingWork
     isFull = true
     const diverged = { errorCode: 0, records: null, highWatermark: 1, logStartOffset: 0 }
     partition.follower?.applyResponse(
       { ...diverged, divergingEpoch: { epoch: 3, endOffset: 1 } },
       3,
     )
-    partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
+    partition.makeLeader({ ...alone, leaderEpoch: 5 }, policy, env)
     await expect.poll(() => partition.hasNoRole).toBe(true)
     expect(partition.append(batchOf('d'), -1)).toMatchObject({ ok: false })
     isFull = false
-    partition.lead({ ...alone, leaderEpoch: 5 }, policy, env)
+    partition.makeLeader({ ...alone, leaderEpoch: 5 }, policy, env)
     await expect.poll(() => partition.leader).not.toBeNull()
     expect([partition.highWatermark, partition.log.isTruncationIncomplete]).toEqual([1, false])
   })
@@ -279,7 +281,7 @@ describe('a partition', () => {
     const pending = pendingAcks([
       { partition, acks: -1, offsetEnd: 99, done: (code) => codes.push(code) },
     ])
-    await pending.settled(io.clock, 5)
+    await pending.waitForAll(io.clock, 5)
     expect(codes).toEqual([errorCodes.REQUEST_TIMED_OUT])
   })
 
@@ -288,12 +290,12 @@ describe('a partition', () => {
     const codes: number[] = []
     const waitFor = (offsetEnd: number): PendingAcks =>
       pendingAcks([{ partition, acks: 1, offsetEnd, done: (code) => codes.push(code) }])
-    const settled = waitFor(1).settled(io.clock, 0)
+    const settled = waitFor(1).waitForAll(io.clock, 0)
     await new Promise<void>((resolve) => void io.clock.after(5, resolve))
     partition.append(batchOf('a'), 1)
     await settled
     expect(codes).toEqual([0])
-    waitFor(2).giveUp()
+    waitFor(2).cancel()
     expect(partition.replica.ackEndWaiters.count).toBe(0)
   })
 
@@ -305,7 +307,7 @@ describe('a partition', () => {
       { partition, acks: -1, offsetEnd: 1, done: (code) => codes.push(code) },
     ])
     await partition.log.whenDurable(1)
-    await pending.settled(io.clock, 5_000)
+    await pending.waitForAll(io.clock, 5_000)
     expect(codes).toEqual([0])
   })
 
@@ -313,7 +315,7 @@ describe('a partition', () => {
     const partition = await makePartition(false)
     partition.append(batchOf('a'), -1)
     const fetch = async (spec: Partial<FetchSpec>): Promise<FetchOutcome> =>
-      partition.fetch({ ...fromStart, ...spec })
+      partition.fetchForConsumer({ ...fromStart, ...spec })
     expect((await fetch({ currentLeaderEpoch: 2 })).errorCode).toBe(errorCodes.FENCED_LEADER_EPOCH)
     expect((await fetch({ currentLeaderEpoch: 4 })).errorCode).toBe(errorCodes.UNKNOWN_LEADER_EPOCH)
     expect((await fetch({ offset: 2 })).errorCode).toBe(errorCodes.OFFSET_OUT_OF_RANGE)
@@ -340,7 +342,7 @@ describe('a partition', () => {
       log.append(batchOf('uncommitted'), { leaderEpoch: partition.leaderEpoch })
       return log.read(offset, options)
     })
-    const { errorCode, records } = await partition.fetch(fromStart)
+    const { errorCode, records } = await partition.fetchForConsumer(fromStart)
     expect([errorCode, records.length]).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER, 0])
   })
 
@@ -350,7 +352,7 @@ describe('a partition', () => {
     const { buffer } = batchOf('a')
     const waiting = awaitBytes(
       io.clock,
-      [partition.replica.consumerFetches],
+      [partition.replica.consumerFetchWaiters],
       { minBytes: buffer.length + 1 },
       60_000,
       never,
@@ -360,11 +362,17 @@ describe('a partition', () => {
     expect(woken).toBe(false)
     partition.append(batchOf('b'), -1)
     await waiting
-    expect(partition.replica.consumerFetches.count).toBe(0)
+    expect(partition.replica.consumerFetchWaiters.count).toBe(0)
     expect(
-      await awaitBytes(io.clock, [partition.replica.consumerFetches], { minBytes: 1 }, 5, never),
+      await awaitBytes(
+        io.clock,
+        [partition.replica.consumerFetchWaiters],
+        { minBytes: 1 },
+        5,
+        never,
+      ),
     ).toBe(true)
-    expect(partition.replica.consumerFetches.count).toBe(0)
+    expect(partition.replica.consumerFetchWaiters.count).toBe(0)
   })
 
   test('ends a waiting fetch when its client disconnects', async () => {
@@ -372,7 +380,7 @@ describe('a partition', () => {
     let leave: () => void = () => {}
     const waiting = awaitBytes(
       io.clock,
-      [partition.replica.consumerFetches],
+      [partition.replica.consumerFetchWaiters],
       { minBytes: 1 },
       2 ** 31 - 1,
       (handler) => {
@@ -380,9 +388,9 @@ describe('a partition', () => {
         return () => {}
       },
     )
-    expect(partition.replica.consumerFetches.count).toBe(1)
+    expect(partition.replica.consumerFetchWaiters.count).toBe(1)
     leave()
     expect(await waiting).toBe(false)
-    expect(partition.replica.consumerFetches.count).toBe(0)
+    expect(partition.replica.consumerFetchWaiters.count).toBe(0)
   })
 })

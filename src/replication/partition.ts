@@ -20,7 +20,7 @@ import { exceedsThrottle, readForFollower } from './leader/sending.ts'
 import { LocalReplica } from './local-replica.ts'
 import type { TopicTraffic } from './local-replica.ts'
 import {
-  divergence,
+  findDivergingEpoch,
   emptyFetch,
   failedFetch,
   readReplica,
@@ -48,9 +48,9 @@ export class Partition {
    * Where the log ended from the node's start until its first use. Null once the partition has had
    * other replicas, because then it may have grown elsewhere.
    */
-  endWhileClosed: number | null
+  logEndAtOpen: number | null
   /** The leader epoch in which this replica last began to lead with a log that may have lost records. */
-  vettedEpoch = -1
+  possibleLossEpoch = -1
   #policy: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null
@@ -59,22 +59,22 @@ export class Partition {
   #recoveryDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
-  #beginNextRole: (() => void) | null = null
+  #startNextRole: (() => void) | null = null
   /** Resolves when the truncation has finished and the next role has started. */
   #truncation: Promise<void> | null = null
   #vetting: PromiseWithResolvers<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
     this.replica = new LocalReplica(log, topicId, traffic)
-    this.endWhileClosed = log.logEnd
+    this.logEndAtOpen = log.logEnd
     this.#policy = policy
     // A bound function needs half the memory of an arrow function, which also retains its scope.
-    log.onLogStartChange = this.#startMoved.bind(this)
+    log.onLogStartChange = this.#onLogStartChanged.bind(this)
   }
 
-  #startMoved(): void {
-    this.replica.markChanged()
-    this.#follower?.moved()
+  #onLogStartChanged(): void {
+    this.replica.invalidateFetchSessions()
+    this.#follower?.markDirty()
   }
 
   get topic(): string {
@@ -122,7 +122,7 @@ export class Partition {
   }
 
   /**
-   * True while the topic is being restored from a backup. Only {@link restore} appends then, and
+   * True while the topic is being restored from a backup. Only {@link appendFromBackup} appends then, and
    * `leading/lookup.ts` keeps clients away. It never becomes true later in a topic's life.
    */
   get isRestoring(): boolean {
@@ -153,7 +153,7 @@ export class Partition {
    * (KIP-704).
    */
   get isRecovering(): boolean {
-    return this.#leader !== null && this.highWatermark < this.#leader.state.epochStart
+    return this.#leader !== null && this.highWatermark < this.#leader.state.epochStartOffset
   }
 
   /**
@@ -161,13 +161,13 @@ export class Partition {
    * A single replica needs only its own flush, so that wait has no limit.
    */
   awaitRecovery(clock: Clock): Promise<void> | null {
-    const recovering = this.#leader?.recovering ?? null
-    if (recovering === null || this.#leader?.state.followers.length === 0) return recovering
+    const recovery = this.#leader?.recovery ?? null
+    if (recovery === null || this.#leader?.state.followers.length === 0) return recovery
     const waitMs = this.#recoveryDeadlineMs - clock.monotonicMs()
     if (waitMs <= 0) return null
     return new Promise((resolve) => {
       const timer = clock.after(Math.ceil(waitMs), resolve)
-      void recovering.then(() => timer.cancel()).then(resolve)
+      void recovery.then(() => timer.cancel()).then(resolve)
     })
   }
 
@@ -175,40 +175,40 @@ export class Partition {
    * True if more may be committed than this leader knows of, by an earlier leader or a later one,
    * or if a restore is still bringing records back.
    */
-  get isEndUnknown(): boolean {
-    return this.isRecovering || this.isInDoubt || this.isRestoring
+  get isHighWatermarkUnconfirmed(): boolean {
+    return this.isRecovering || this.isLeaseExpired || this.isRestoring
   }
 
   /** True if this node leads as far as it knows, but may have been replaced. See `LeaderLease`. */
-  get isInDoubt(): boolean {
-    return this.#leader?.lease.isInDoubt ?? false
+  get isLeaseExpired(): boolean {
+    return this.#leader?.lease.isExpired ?? false
   }
 
   /**
    * Becomes leader once any running truncation has finished. If this node already leads that epoch,
    * only applies the newer metadata. Throws LogError.
    */
-  lead(assignment: LeaderAssignment, policy: TopicPolicy, env: LeaderEnv): void {
-    this.#adopt(policy)
+  makeLeader(assignment: LeaderAssignment, policy: TopicPolicy, env: LeaderEnv): void {
+    this.#applyPolicy(policy)
     if (assignment.leaderEpoch < this.#leaderEpoch) return
     if (assignment.leaderEpoch === this.#leaderEpoch && this.#leader !== null) {
       this.#assignEpoch(assignment.leaderEpoch)
-      this.#leader.reassign(assignment, policy)
+      this.#leader.updateAssignment(assignment, policy)
       return
     }
-    const begin = (): void => {
+    const startRole = (): void => {
       const { name, log } = this.replica
       // After an unfinished truncation, the high watermark and the producer state may refer to
       // removed records.
       if (log.isTruncationIncomplete)
         throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
-      this.replica.firstCopyFrom = null
+      this.replica.initialSyncLeaderId = null
       this.#recoveryDeadlineMs = env.clock.monotonicMs() + RECOVERY_WAIT_MS
       this.#assignEpoch(assignment.leaderEpoch)
       this.#leader = new Leader(this.replica, assignment, this.#policy, env)
     }
-    this.#become(assignment.leaderEpoch, begin, true)
+    this.#changeRole(assignment.leaderEpoch, startRole, true)
   }
 
   /**
@@ -216,18 +216,18 @@ export class Partition {
    * `onFollower`. Keeps an existing follower of that epoch, unless it has failed or
    * `flush.before.ack` has changed.
    */
-  follow(
+  makeFollower(
     options: FollowerOptions,
     policy: TopicPolicy,
     onFollower: (follower: Follower) => void,
   ): void {
-    this.#adopt(policy)
+    this.#applyPolicy(policy)
     const { leaderEpoch } = options
     if (leaderEpoch < this.#leaderEpoch) return
     const follower = leaderEpoch === this.#leaderEpoch ? this.#follower : null
     if (follower?.isFailed === false && follower.flushBeforeAck === this.log.config.flushBeforeAck)
       return
-    this.#become(leaderEpoch, () => {
+    this.#changeRole(leaderEpoch, () => {
       this.#follower = new Follower(this.replica, options)
       onFollower(this.#follower)
     })
@@ -238,18 +238,18 @@ export class Partition {
     if (!this.isRestoring) this.log.assignEpoch(leaderEpoch)
   }
 
-  #adopt(policy: TopicPolicy): void {
+  #applyPolicy(policy: TopicPolicy): void {
     // A producer that still runs has advanced since the backup, or has restarted at sequence 0. So
     // after a restore it may begin at any sequence number, as in a new topic.
     if (this.isRestoring && !policy.isRestoring) this.log.expireProducers(Infinity)
     this.#policy = policy
-    this.replica.markChanged()
+    this.replica.invalidateFetchSessions()
   }
 
   /** Neither leads nor follows: the partition has no leader. */
   becomeLeaderless(leaderEpoch: number): void {
-    this.replica.markChanged()
-    if (leaderEpoch > this.#leaderEpoch) this.#become(leaderEpoch, () => {})
+    this.replica.invalidateFetchSessions()
+    if (leaderEpoch > this.#leaderEpoch) this.#changeRole(leaderEpoch, () => {})
   }
 
   /**
@@ -257,7 +257,7 @@ export class Partition {
    * compared that log with the other replicas'.
    */
   awaitVetting(leaderEpoch: number, policy: TopicPolicy): void {
-    this.#adopt(policy)
+    this.#applyPolicy(policy)
     this.becomeLeaderless(leaderEpoch)
     this.#vetting ??= Promise.withResolvers()
   }
@@ -273,39 +273,39 @@ export class Partition {
    */
   close(): Promise<void> | null {
     this.#isClosed = true
-    const busy = this.#beginNextRole === null ? this.#stop(false) : this.#truncation
-    this.#beginNextRole = null
+    const pendingWork = this.#startNextRole === null ? this.#stopRole(false) : this.#truncation
+    this.#startNextRole = null
     this.replica.failWaiters('leadershipLost')
-    return busy
+    return pendingWork
   }
 
   /** Ends the current role, and starts the next one once any truncation has finished. */
-  #become(leaderEpoch: number, begin: () => void, leadsNextEpoch = false): void {
+  #changeRole(leaderEpoch: number, startRole: () => void, leadsNextEpoch = false): void {
     assert(leaderEpoch >= this.#leaderEpoch, 'Cannot go back to an older leader epoch')
     this.#leaderEpoch = leaderEpoch
-    const busy = this.#stop(leadsNextEpoch)
-    if (this.#beginNextRole !== null) {
-      this.#beginNextRole = begin
+    const pendingWork = this.#stopRole(leadsNextEpoch)
+    if (this.#startNextRole !== null) {
+      this.#startNextRole = startRole
       return
     }
     const truncation =
-      busy?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
-    if (truncation === null) return begin()
-    this.#beginNextRole = begin
+      pendingWork?.then(() => this.replica.finishTruncation()) ?? this.replica.finishTruncation()
+    if (truncation === null) return startRole()
+    this.#startNextRole = startRole
     this.#truncation = truncation.then(() => {
-      const next = this.#beginNextRole
-      this.#beginNextRole = null
+      const next = this.#startNextRole
+      this.#startNextRole = null
       this.#truncation = null
-      if (!this.#isClosed) attempt(next)
+      if (!this.#isClosed) tryStartRole(next)
     })
   }
 
   /** True if no role is active or pending, for example because a full disk prevented its start. */
   get hasNoRole(): boolean {
-    return this.#leader === null && this.#follower === null && this.#beginNextRole === null
+    return this.#leader === null && this.#follower === null && this.#startNextRole === null
   }
 
-  #stop(leadsNextEpoch: boolean): Promise<void> | null {
+  #stopRole(leadsNextEpoch: boolean): Promise<void> | null {
     const [leader, follower] = [this.#leader, this.#follower]
     // Clear the roles first: the requests that are woken below read them.
     this.#leader = null
@@ -314,7 +314,7 @@ export class Partition {
     this.#vetting = null
     leader?.resign(leadsNextEpoch)
     follower?.stop()
-    return follower?.busy ?? null
+    return follower?.pendingWork ?? null
   }
 
   /** Appends one checked batch as leader. */
@@ -322,12 +322,12 @@ export class Partition {
     if (this.#leader === null || this.isRestoring) return NOT_LEADER
     assert(this.#leader.epoch === this.#leaderEpoch, 'Cannot append in an older leader epoch')
     const outcome = appendAsLeader(this.#leader, batch, acks, origin)
-    if (acks === -1 && outcome.ok && outcome.isAcked) this.checkCommitted(outcome.offsetEnd)
+    if (acks === -1 && outcome.ok && outcome.isAcked) this.assertCommitted(outcome.offsetEnd)
     return outcome
   }
 
   /** Appends batches of a backup as leader. */
-  restore(step: RestoreStep): AppendOutcome {
+  appendFromBackup(step: RestoreStep): AppendOutcome {
     if (this.#leader === null) return NOT_LEADER
     if (this.isRestoring) return restoreAsLeader(this.#leader, step)
     const message = `Cannot restore ${this.replica.name}: its topic is not being restored`
@@ -335,7 +335,7 @@ export class Partition {
   }
 
   /** Asserts that acks=all may be answered for this node's appends below `offsetEnd`. */
-  checkCommitted(offsetEnd: number): void {
+  assertCommitted(offsetEnd: number): void {
     assert(offsetEnd <= this.highWatermark, 'Cannot answer acks=all above the high watermark')
     assert(
       this.#follower === null,
@@ -347,9 +347,9 @@ export class Partition {
    * Reads for a consumer: up to the high watermark, or the last stable offset. Followers serve, too
    * (KIP-392).
    */
-  fetch(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
-    const refusal = this.#refuse(spec)
-    if (refusal !== null) return refusal
+  fetchForConsumer(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
+    const earlyOutcome = this.#validateFetch(spec)
+    if (earlyOutcome !== null) return earlyOutcome
     const end = spec.readCommitted ? this.lastStableOffset : this.highWatermark
     return readReplica(this.replica, spec, end, true)
   }
@@ -366,15 +366,15 @@ export class Partition {
   ): FetchOutcome | Promise<FetchOutcome> {
     const leader = this.#leader
     if (leader === null) return failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
-    const refusal = this.#refuse(spec)
-    if (refusal !== null) return refusal
+    const earlyOutcome = this.#validateFetch(spec)
+    if (earlyOutcome !== null) return earlyOutcome
     try {
       const { logStart, logEnd } = this.log
       if (spec.offset < logStart || spec.offset > logEnd) {
         return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
       }
-      if (isReread) leader.readAgain(follower)
-      const errorCode = isReread ? 0 : leader.fetched(follower)
+      if (isReread) leader.recordReread(follower)
+      const errorCode = isReread ? 0 : leader.onFollowerFetch(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
       // Wait until the buffered appends of this event loop turn are in the page cache, and send
@@ -389,18 +389,18 @@ export class Partition {
   }
 
   /** FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH (KIP-320), or 0. */
-  checkEpoch(currentLeaderEpoch: number): number {
+  checkLeaderEpoch(currentLeaderEpoch: number): number {
     if (currentLeaderEpoch === -1 || currentLeaderEpoch === this.leaderEpoch) return 0
     return currentLeaderEpoch < this.leaderEpoch
       ? errorCodes.FENCED_LEADER_EPOCH
       : errorCodes.UNKNOWN_LEADER_EPOCH
   }
 
-  #refuse(spec: FetchSpec): FetchOutcome | null {
-    const errorCode = this.checkEpoch(spec.currentLeaderEpoch)
+  #validateFetch(spec: FetchSpec): FetchOutcome | null {
+    const errorCode = this.checkLeaderEpoch(spec.currentLeaderEpoch)
     if (errorCode !== 0) return failedFetch(errorCode)
     try {
-      const diverging = divergence(this.log, spec)
+      const diverging = findDivergingEpoch(this.log, spec)
       if (diverging === 'unknown') return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
       return diverging === null ? null : emptyFetch(this.replica, diverging)
     } catch (error) {
@@ -410,9 +410,9 @@ export class Partition {
 }
 
 /** Starts a role. After a LogError it is retried later: see {@link Partition.hasNoRole}. */
-function attempt(begin: (() => void) | null): void {
+function tryStartRole(startRole: (() => void) | null): void {
   try {
-    begin?.()
+    startRole?.()
   } catch (error) {
     if (!(error instanceof LogError)) throw error
   }

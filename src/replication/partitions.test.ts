@@ -81,7 +81,7 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
     image: () => image,
     settings: () => settings,
     brokerEpoch: () => 1,
-    unfencedMs: () => io.clock.monotonicMs(),
+    lastUnfencedHeartbeatMs: () => io.clock.monotonicMs(),
     alterPartition: nobody,
     assignReplicasToDirs,
     connectTo: nobody,
@@ -110,7 +110,7 @@ test('applying a topic deletion does not throw when it makes the log dir fail', 
   const partition = await partitions.get(topic, topic.partitions[0]!)
   partition.append(batchOf('a'), -1)
   disk.isBroken = true
-  partitions.apply(deltaOf(image, [topic]))
+  partitions.applyDelta(deltaOf(image, [topic]))
   await expect.poll(() => logs.dirs[0]?.failure).not.toBeNull()
   expect(partition.isUsable).toBe(false)
 })
@@ -119,14 +119,14 @@ test('applying metadata does not throw if a role cannot start, and the next chan
   const { image, topic, partitions } = await setup()
   const [first] = topic.partitions
   const partition = await partitions.get(topic, first!)
-  vi.spyOn(partition, 'lead').mockImplementation(() => {
+  vi.spyOn(partition, 'makeLeader').mockImplementation(() => {
     throw new LogError('TOO_MANY_FILES', 'injected')
   })
   const delta = deltaOf(image, [])
   const changed = { ...delta.topics, partitions: [{ topic, partition: first!, before: first! }] }
-  partitions.apply({ ...delta, topics: changed })
+  partitions.applyDelta({ ...delta, topics: changed })
   vi.restoreAllMocks()
-  partitions.apply({ ...delta, topics: changed })
+  partitions.applyDelta({ ...delta, topics: changed })
   expect(partition.leader).not.toBeNull()
 })
 
@@ -137,7 +137,7 @@ test('a broker opens no follower before it has registered', async () => {
   await logs.idle()
   expect([...logs.list()]).toEqual([])
   partitions.start(image)
-  await expect.poll(() => [...partitions.active()]).toHaveLength(1)
+  await expect.poll(() => [...partitions.openPartitions()]).toHaveLength(1)
 })
 
 test('a broker reports the log dir of a leaderless replica, so that the controller can elect it', async () => {
@@ -174,7 +174,7 @@ test('a metadata change skips a partition whose log dir has failed', async () =>
   disk.isBroken = true
   await expect(logs.delete(other.topic, 0)).rejects.toThrow(LogError)
   expect(partition.isUsable).toBe(false)
-  partitions.apply(deltaOf(image, []))
+  partitions.applyDelta(deltaOf(image, []))
   expect(partition.leaderEpoch).toBe(0)
 })
 
@@ -189,7 +189,7 @@ test.each([
     const { image, topic, logs, partitions, policy } = await setup()
     await partitions.get(topic, topic.partitions[0]!)
     policy.now = policyWith({ retentionMs: 77 }, 1)
-    partitions.apply({ ...deltaOf(image, []), configs: [resource] })
+    partitions.applyDelta({ ...deltaOf(image, []), configs: [resource] })
     expect(logs.get('t', 0)?.config.retentionMs === 77).toBe(isOurs)
   },
 )
@@ -202,12 +202,12 @@ test('a large metadata change reaches a partition asynchronously, or at its firs
   const large = { ...deltaOf(image, []), topics: { created: [], removed: [], partitions: others } }
   time.stepMs = 1
   policy.now = policyWith({ retentionMs: 77 }, 1)
-  partitions.apply(large)
+  partitions.applyDelta(large)
   expect(partition.policy).not.toBe(policy.now)
   expect(partitions.get(topic, topic.partitions[0]!)).toBe(partition)
   expect(partition.policy).toBe(policy.now)
 
   policy.now = policyWith({ retentionMs: 78 }, 1)
-  partitions.apply(large)
+  partitions.applyDelta(large)
   await expect.poll(() => partition.policy).toBe(policy.now)
 })

@@ -28,39 +28,39 @@ import type {
 import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
-import { FullDiskWithdrawals } from './full-disk-driver.ts'
+import { FullDiskHandler } from './full-disk-driver.ts'
 import { checkPartition, checkRole } from './invariants.ts'
-import { IsrChanges } from './leader/isr-driver.ts'
+import { AlterPartitionManager } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import { hasControllerLease } from './leader/lease.ts'
 import { TopicTraffic, UNTHROTTLED } from './local-replica.ts'
 import type { LocalReplica } from './local-replica.ts'
 import type {
-  AlteredPartition,
-  AlterPartition,
-  AssignedReplicas,
-  AssignReplicas,
+  AlterPartitionResponseData,
+  AlterPartitionRequestData,
+  AssignReplicasToDirsResponseData,
+  AssignReplicasToDirsRequestData,
 } from './messages.ts'
-import { ignoreLogError, Opener } from './opener.ts'
-import type { UnopenedReplica } from './opener.ts'
+import { ignoreLogError, ReplicaOpener } from './opener.ts'
+import type { OpenFailure } from './opener.ts'
 import { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
 import { RefusedTopics } from './refused-topics.ts'
-import { Repairs } from './repair/repair-driver.ts'
+import { RepairScheduler } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
 import { failedFetch } from './requests/partition-read.ts'
 import type { FetchOutcome } from './requests/partition-read.ts'
 import type { FetchTarget } from './requests/session-partitions.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
-import { answerProbe } from './vetting/questions.ts'
+import { answerProbe } from './vetting/probes.ts'
 import { Vetting } from './vetting/vetting-driver.ts'
 
 /**
  * A metadata change is applied to this many partitions synchronously, and to the rest through a
  * queue. So a small change, such as a failover, never waits behind a large one.
  */
-const REFRESHES_AT_ONCE = 200
+const SYNC_REFRESHES_MAX = 200
 
 export interface PartitionsOptions {
   readonly nodeId: number
@@ -76,11 +76,13 @@ export interface PartitionsOptions {
   /** The epoch of this broker's registration; -1 until it has registered. */
   brokerEpoch(): number
   /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
-  unfencedMs(): number
+  lastUnfencedHeartbeatMs(): number
   /** Asks the controller for a change of in-sync sets. */
-  alterPartition(request: AlterPartition): Promise<AlteredPartition>
+  alterPartition(request: AlterPartitionRequestData): Promise<AlterPartitionResponseData>
   /** Tells the controller which log dirs hold the replicas. */
-  assignReplicasToDirs(request: AssignReplicas): Promise<AssignedReplicas>
+  assignReplicasToDirs(
+    request: AssignReplicasToDirsRequestData,
+  ): Promise<AssignReplicasToDirsResponseData>
   /**
    * A new connection to another broker, which the caller keeps and closes. Rejects with
    * NetworkError or RpcError.
@@ -93,23 +95,23 @@ export class Partitions {
   readonly #byTopic = new Map<Uuid, Map<number, Partition>>()
   readonly #traffic = new Map<Uuid, TopicTraffic>()
   readonly #fetchers: Fetchers
-  readonly #isrChanges: IsrChanges
+  readonly #alterPartitionManager: AlterPartitionManager
   readonly #directories: ReplicaDirectories
-  readonly #fullDisk: FullDiskWithdrawals
-  readonly #opener: Opener
-  readonly #repairs: Repairs
-  readonly #refused: RefusedTopics
+  readonly #fullDiskHandler: FullDiskHandler
+  readonly #opener: ReplicaOpener
+  readonly #repairScheduler: RepairScheduler
+  readonly #refusedTopics: RefusedTopics
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
   readonly #probation = new Probation()
   /** The last fetch of each follower's node, whatever partitions it named. */
-  readonly #fetchedMs = new Map<number, number>()
+  readonly #lastFetchMsByBroker = new Map<number, number>()
   /** Runs the opens and deletions of logs in order, a few per turn of the event loop. */
-  readonly #logCalls: Turns
+  readonly #logTaskQueue: Turns
   /** A separate queue for metadata changes, which must not wait behind thousands of opens. */
-  readonly #changes: Turns
+  readonly #metadataTaskQueue: Turns
   /** Open partitions for which a change waits in {@link #changes}. */
-  readonly #outdated = new Set<Partition>()
+  readonly #stalePartitions = new Set<Partition>()
   /** How many partitions the newest change has touched. */
   #refreshCount = 0
   #timer: Timer | null = null
@@ -118,8 +120,8 @@ export class Partitions {
   constructor(options: PartitionsOptions) {
     const { nodeId, clock, telemetry, detector } = options
     this.#options = options
-    this.#logCalls = new Turns(clock, 'urgent')
-    this.#changes = new Turns(clock, 'urgent')
+    this.#logTaskQueue = new Turns(clock, 'urgent')
+    this.#metadataTaskQueue = new Turns(clock, 'urgent')
     this.#fetchers = new Fetchers({
       nodeId,
       clock,
@@ -131,30 +133,35 @@ export class Partitions {
         options.settings().get('follower.replication.throttled.rate'),
       ),
     })
-    this.#isrChanges = new IsrChanges(options)
-    this.#repairs = new Repairs(options)
-    this.#refused = new RefusedTopics(options)
-    this.#directories = new ReplicaDirectories(options, this.#refused, () => this.onDirFailure())
-    this.#fullDisk = new FullDiskWithdrawals(options, {
-      peek: (topicId, index) => this.peek(topicId, index),
+    this.#alterPartitionManager = new AlterPartitionManager(options)
+    this.#repairScheduler = new RepairScheduler(options)
+    this.#refusedTopics = new RefusedTopics(options)
+    this.#directories = new ReplicaDirectories(options, this.#refusedTopics, () =>
+      this.onDirFailure(),
+    )
+    this.#fullDiskHandler = new FullDiskHandler(options, {
+      getIfOpen: (topicId, index) => this.getIfOpen(topicId, index),
       hasControllerLease: () => this.hasControllerLease,
-      declareFull: (topicId, index) => this.#directories.declareFull(topicId, index),
+      reportDiskFull: (topicId, index) => this.#directories.reportDiskFull(topicId, index),
     })
-    this.#opener = new Opener(options, {
-      refused: this.#refused,
-      logCalls: this.#logCalls,
-      isOpen: (topicId, index) => this.peek(topicId, index) !== undefined,
-      add: (log, topicId, image) => this.#add(log, topicId, image),
-      onDiskFull: (topicId, index) => this.#fullDisk.onDiskFull(topicId, index),
+    this.#opener = new ReplicaOpener(options, {
+      refusedTopics: this.#refusedTopics,
+      logTaskQueue: this.#logTaskQueue,
+      isOpen: (topicId, index) => this.getIfOpen(topicId, index) !== undefined,
+      addPartition: (log, topicId, image) => this.#addPartition(log, topicId, image),
+      onDiskFull: (topicId, index) => this.#fullDiskHandler.onDiskFull(topicId, index),
     })
     this.#vetting = new Vetting(options, {
-      current: (topicId, index) => this.#current(topicId, index),
-      refresh: (topicId, index) => this.#refreshNow(topicId, index),
-      forgetLoss: ({ replica }) => this.#forgetLoss(replica),
-      withdraw: ({ topicId, index }) => this.#directories.declareShort(topicId, index),
-      offer: (topic, image) => {
+      getUpToDate: (topicId, index) => this.#getUpToDate(topicId, index),
+      refreshRole: (topicId, index) => this.#refreshNow(topicId, index),
+      clearLossMarker: ({ replica }) => this.#clearLossMarker(replica),
+      withdrawFromElection: ({ topicId, index }) =>
+        this.#directories.reportMissingRecords(topicId, index),
+      offerForElection: (topic, image) => {
         const opened = Promise.resolve(this.get(topic, image))
-        opened.then((partition) => this.#directories.offer(partition)).catch(ignoreLogError)
+        opened
+          .then((partition) => this.#directories.reportToTriggerElection(partition))
+          .catch(ignoreLogError)
       },
     })
     const epochOf = (id: number): number | null => options.image().cluster.broker(id)?.epoch ?? null
@@ -167,25 +174,26 @@ export class Partitions {
         isOnProbation: (id) => !this.#probation.isOver(id, epochOf(id) ?? -1),
       },
       detector,
-      fetchedMs: (id) => this.#fetchedMs.get(id) ?? -Infinity,
+      lastFetchMsOf: (id) => this.#lastFetchMsByBroker.get(id) ?? -Infinity,
       throttle: new ReplicationThrottle(() =>
         options.settings().get('leader.replication.throttled.rate'),
       ),
       lagMsMax: () => options.settings().get('replica.lag.time.max.ms'),
       leaseMs: detector.timing.leaseMs,
-      unfencedMs: () => options.unfencedMs(),
-      propose: (leader, proposal) => this.#isrChanges.propose(leader, proposal),
+      lastUnfencedHeartbeatMs: () => options.lastUnfencedHeartbeatMs(),
+      submitIsrProposal: (leader, proposal) =>
+        this.#alterPartitionManager.propose(leader, proposal),
       onDiskFull: this.#onDiskFull,
     }
   }
 
   /** The open partitions, in no particular order. */
-  *active(): Generator<Partition> {
+  *openPartitions(): Generator<Partition> {
     for (const partitions of this.#byTopic.values()) yield* partitions.values()
   }
 
   /** The partition if it is open. Unlike {@link get}, this opens and changes nothing. */
-  peek(topicId: Uuid, index: number): Partition | undefined {
+  getIfOpen(topicId: Uuid, index: number): Partition | undefined {
     return this.#byTopic.get(topicId)?.get(index)
   }
 
@@ -194,17 +202,17 @@ export class Partitions {
     return this.#traffic.get(topicId)
   }
 
-  /** While this is true, no partition {@link Partition.isInDoubt}. */
+  /** While this is true, no partition {@link Partition.isLeaseExpired}. */
   get hasControllerLease(): boolean {
     return hasControllerLease(this.#leaderEnv)
   }
 
   /** Call it for each fetch of a follower, whatever partitions it names. */
-  noteFetchFrom(brokerId: number): void {
+  recordFetchFrom(brokerId: number): void {
     const { clock, detector } = this.#options
     if (this.#options.image().cluster.broker(brokerId) === undefined) return
-    const [lastMs, nowMs] = [this.#leaderEnv.fetchedMs(brokerId), clock.monotonicMs()]
-    this.#fetchedMs.set(brokerId, nowMs)
+    const [lastMs, nowMs] = [this.#leaderEnv.lastFetchMsOf(brokerId), clock.monotonicMs()]
+    this.#lastFetchMsByBroker.set(brokerId, nowMs)
     const isSteady = detector.silenceMs(lastMs) <= detector.timing.timeoutMs * detector.slowdown
     this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
   }
@@ -217,28 +225,29 @@ export class Partitions {
       for (const partition of partitions.values()) {
         if (!partition.isUsable) continue
         checkPartition(partition)
-        if (!this.#outdated.has(partition)) checkRole(partition, topics, this.#options.nodeId)
+        if (!this.#stalePartitions.has(partition))
+          checkRole(partition, topics, this.#options.nodeId)
       }
     }
   }
 
-  unopened(): UnopenedReplica[] {
-    return this.#opener.unopened()
+  openFailures(): OpenFailure[] {
+    return this.#opener.openFailures()
   }
 
   /** True if the last attempt to open the replica's log has failed. */
-  isUnopened(topic: TopicImage, index: number): boolean {
+  hasOpenFailed(topic: TopicImage, index: number): boolean {
     return this.#opener.hasFailed(topic, index)
   }
 
   /** Counts of the ISR changes that this node has proposed. */
-  get isrCounts(): IsrChanges['counts'] {
-    return this.#isrChanges.counts
+  get isrCounts(): AlterPartitionManager['counts'] {
+    return this.#alterPartitionManager.counts
   }
 
   /** Counts of the repairs of damaged logs. */
   get repairCounts(): Readonly<RepairCounts> {
-    return this.#repairs.counts
+    return this.#repairScheduler.counts
   }
 
   /**
@@ -246,36 +255,36 @@ export class Partitions {
    * The promise rejects with LogError (CLOSED if the replica was removed meanwhile).
    */
   get(topic: TopicImage, image: PartitionImage): Partition | Promise<Partition> {
-    return this.#current(topic.id, image.index) ?? this.#opener.open(topic, image)
+    return this.#getUpToDate(topic.id, image.index) ?? this.#opener.open(topic, image)
   }
 
   /** Returns the partition if this node follows it now. Uses `name` if `topicId` is zero. */
-  followed(topicId: Uuid, name: string, index: number): Partition | null {
+  getIfFollower(topicId: Uuid, name: string, index: number): Partition | null {
     const id = topicId === ZERO_UUID ? this.#options.image().topics.byName(name)?.id : topicId
-    const partition = id === undefined ? undefined : this.#current(id, index)
+    const partition = id === undefined ? undefined : this.#getUpToDate(id, index)
     return partition?.follower?.isReady === true ? partition : null
   }
 
-  /** Answers the probe of an elected replica that compares its log: see `vetting/questions.ts`. */
-  answer(probe: FetchTarget): FetchOutcome {
+  /** Answers the probe of an elected replica that compares its log: see `vetting/probes.ts`. */
+  answerLogEndProbe(probe: FetchTarget): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
-    const followed = this.followed(topicId, name, index)
-    if (followed?.isUsable === true) return answerProbe(followed, probe)
+    const partition = this.getIfFollower(topicId, name, index)
+    if (partition?.isUsable === true) return answerProbe(partition, probe)
     const topic = this.#options.image().topics.byId(topicId)
-    const isBroken =
+    const isOffline =
       topic === undefined ||
-      this.#refused.has(topic.name) ||
-      this.isUnopened(topic, index) ||
-      this.peek(topicId, index)?.isUsable === false
-    return failedFetch(isBroken ? errorCodes.KAFKA_STORAGE_ERROR : errorCodes.OFFSET_NOT_AVAILABLE)
+      this.#refusedTopics.has(topic.name) ||
+      this.hasOpenFailed(topic, index) ||
+      this.getIfOpen(topicId, index)?.isUsable === false
+    return failedFetch(isOffline ? errorCodes.KAFKA_STORAGE_ERROR : errorCodes.OFFSET_NOT_AVAILABLE)
   }
 
   /**
    * Returns an open partition, after applying any queued change, so a request sees no stale role.
    */
-  #current(topicId: Uuid, index: number): Partition | undefined {
+  #getUpToDate(topicId: Uuid, index: number): Partition | undefined {
     const partition = this.#byTopic.get(topicId)?.get(index)
-    if (partition === undefined || !this.#outdated.has(partition)) return partition
+    if (partition === undefined || !this.#stalePartitions.has(partition)) return partition
     this.#refreshNow(topicId, index)
     return this.#byTopic.get(topicId)?.get(index)
   }
@@ -291,12 +300,12 @@ export class Partitions {
   }
 
   /** True if a replica that can be elected may have lost records, and is not vetted yet. */
-  get hasSuspects(): boolean {
-    return this.#vetting.hasSuspects
+  get hasUnvettedReplicas(): boolean {
+    return this.#vetting.hasUnvettedReplicas
   }
 
   /**
-   * Starts the replicas in the image; pass later changes to {@link apply}. The image must contain
+   * Starts the replicas in the image; pass later changes to {@link applyDelta}. The image must contain
    * this process's registration. Otherwise leaders would credit our fetches to the previous
    * process, which may have had other disks.
    */
@@ -306,7 +315,7 @@ export class Partitions {
     this.#markStrayLogs(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
-      for (const { index } of topic.partitions) this.#refreshSoon(topic.id, index)
+      for (const { index } of topic.partitions) this.#scheduleRefresh(topic.id, index)
     }
   }
 
@@ -314,8 +323,8 @@ export class Partitions {
    * Tells the controller that this node's replica has lost its data. It may lead again once it has
    * reported a log dir for it. Call it before {@link start}.
    */
-  declareLost(topicId: Uuid, index: number): void {
-    this.#directories.declareLost(topicId, index)
+  reportLost(topicId: Uuid, index: number): void {
+    this.#directories.reportLost(topicId, index)
   }
 
   /**
@@ -334,23 +343,23 @@ export class Partitions {
    * Follows a change of the metadata: new leaders, replicas, epochs and configurations, topics that
    * are gone. Thousands of partitions take several turns of the event loop.
    */
-  apply(delta: MetadataDelta): void {
+  applyDelta(delta: MetadataDelta): void {
     const { nodeId, clock, detector } = this.#options
     if (detector.timing.watchesFollowers) this.#probation.apply(delta, clock.monotonicMs())
     this.#refreshCount = 0
-    for (const topic of delta.topics.removed) this.#remove(topic)
+    for (const topic of delta.topics.removed) this.#removeTopic(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
-      const hasLeft = before?.replicas.includes(nodeId) && !partition.replicas.includes(nodeId)
-      if (hasLeft === true) this.#deleteReplica(topic, partition.index)
-      else this.#refreshSoon(topic.id, partition.index)
+      const wasMovedAway = before?.replicas.includes(nodeId) && !partition.replicas.includes(nodeId)
+      if (wasMovedAway === true) this.#deleteReplica(topic, partition.index)
+      else this.#scheduleRefresh(topic.id, partition.index)
     }
     for (const resource of delta.configs) {
-      for (const topic of this.#affectedTopics(resource, delta.image)) this.#reconfigure(topic)
+      for (const topic of this.#affectedTopics(resource, delta.image)) this.#reconfigureTopic(topic)
     }
     if (delta.configs.length > 0 || delta.topics.removed.length > 0)
       this.#reconfigureCoordinatorTopics(delta.image)
-    if (this.#outdated.size === 0) this.#fetchers.prune()
-    else this.#changes.do(() => this.#fetchers.prune())
+    if (this.#stalePartitions.size === 0) this.#fetchers.shutdownIdleFetchers()
+    else this.#metadataTaskQueue.do(() => this.#fetchers.shutdownIdleFetchers())
   }
 
   /** Their policy may depend on other topics: see `metadata/configs/transaction-flush.ts`. */
@@ -358,16 +367,16 @@ export class Partitions {
     if (!topics.byName(TRANSACTIONS_TOPIC) && !topics.byName(SHARE_STATE_TOPIC)) return
     for (const name of COORDINATOR_TOPICS) {
       const topic = topics.byName(name)
-      if (topic !== undefined) this.#reconfigure(topic)
+      if (topic !== undefined) this.#reconfigureTopic(topic)
     }
   }
 
   /** Fails the requests that wait for a log in a failed log dir. */
   onDirFailure(): void {
-    for (const { replica, follower } of this.active()) {
+    for (const { replica, follower } of this.openPartitions()) {
       if (replica.isUsable) continue
       replica.failWaiters('storageFailed')
-      follower?.moved()
+      follower?.markDirty()
     }
   }
 
@@ -376,13 +385,13 @@ export class Partitions {
     this.#isClosed = true
     this.#opener.close()
     this.#timer?.cancel()
-    this.#isrChanges.close()
+    this.#alterPartitionManager.close()
     this.#vetting.close()
-    this.#fullDisk.close()
+    this.#fullDiskHandler.close()
     this.#directories.close()
-    const closing = Array.from(this.active(), (partition) => partition.close())
-    await Promise.all([this.#fetchers.close(), this.#repairs.close(), ...closing])
-    this.#logCalls.finish()
+    const closing = Array.from(this.openPartitions(), (partition) => partition.close())
+    await Promise.all([this.#fetchers.close(), this.#repairScheduler.close(), ...closing])
+    this.#logTaskQueue.finish()
   }
 
   #scheduleCheck(): void {
@@ -391,29 +400,29 @@ export class Partitions {
   }
 
   async #checkAll(): Promise<void> {
-    this.#opener.check()
+    this.#opener.startAllIfStalled()
     const budget = new Budget(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
       for (const { index } of partitions) {
         if (budget.isSpent()) await budget.yield()
         if (this.#isClosed) return
-        this.#check(id, index)
+        this.#checkReplica(id, index)
       }
     }
     this.#scheduleCheck()
   }
 
   /** Checks the in-sync set, and retries what has failed: a full disk may have space by now. */
-  #check(topicId: Uuid, index: number): void {
-    const partition = this.#current(topicId, index)
-    if (partition === undefined) return this.#openMissing(topicId, index)
-    if (partition.isUsable) partition.leader?.checkIsr()
+  #checkReplica(topicId: Uuid, index: number): void {
+    const partition = this.#getUpToDate(topicId, index)
+    if (partition === undefined) return this.#retryOpen(topicId, index)
+    if (partition.isUsable) partition.leader?.maybeShrinkIsr()
     if (partition.hasNoRole || partition.follower?.isFailed === true)
       this.#refreshNow(topicId, index)
   }
 
   /** Retries a partition whose log could not be opened or, without a leader, be identified. */
-  #openMissing(topicId: Uuid, index: number): void {
+  #retryOpen(topicId: Uuid, index: number): void {
     const topic = this.#options.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined) return
@@ -433,27 +442,30 @@ export class Partitions {
     return topic === undefined ? [] : [topic]
   }
 
-  #reconfigure(topic: TopicImage): void {
-    const affected = this.#refused.has(topic.name) ? topic.partitions : this.#byTopic.get(topic.id)
-    for (const index of affected?.keys() ?? []) this.#refreshSoon(topic.id, index)
+  #reconfigureTopic(topic: TopicImage): void {
+    const affected = this.#refusedTopics.has(topic.name)
+      ? topic.partitions
+      : this.#byTopic.get(topic.id)
+    for (const index of affected?.keys() ?? []) this.#scheduleRefresh(topic.id, index)
   }
 
-  #refreshSoon(topicId: Uuid, index: number): void {
-    if (++this.#refreshCount <= REFRESHES_AT_ONCE) return this.#refreshNow(topicId, index)
+  #scheduleRefresh(topicId: Uuid, index: number): void {
+    if (++this.#refreshCount <= SYNC_REFRESHES_MAX) return this.#refreshNow(topicId, index)
     const partition = this.#byTopic.get(topicId)?.get(index)
     if (partition !== undefined) {
-      if (this.#outdated.has(partition)) return
-      this.#outdated.add(partition)
+      if (this.#stalePartitions.has(partition)) return
+      this.#stalePartitions.add(partition)
     }
-    this.#changes.do(() => {
-      if (partition === undefined || this.#outdated.has(partition)) this.#refreshNow(topicId, index)
+    this.#metadataTaskQueue.do(() => {
+      if (partition === undefined || this.#stalePartitions.has(partition))
+        this.#refreshNow(topicId, index)
     })
   }
 
   /** If the role cannot start (no file handles, no space), a later check retries. */
   #refreshNow(topicId: Uuid, index: number): void {
     const partition = this.#byTopic.get(topicId)?.get(index)
-    if (partition !== undefined) this.#outdated.delete(partition)
+    if (partition !== undefined) this.#stalePartitions.delete(partition)
     const topic = this.#options.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image === undefined) return
@@ -467,95 +479,98 @@ export class Partitions {
   #refresh(topic: TopicImage, image: PartitionImage): void {
     const partition = this.#byTopic.get(topic.id)?.get(image.index)
     if (!image.replicas.includes(this.#options.nodeId)) {
-      const isKnown = partition !== undefined || this.#opener.isOpening(topic, image.index)
-      if (isKnown) this.#deleteReplica(topic, image.index)
+      const isOpenOrOpening = partition !== undefined || this.#opener.isOpening(topic, image.index)
+      if (isOpenOrOpening) this.#deleteReplica(topic, image.index)
       return
     }
-    if (this.#refused.has(topic.name)) return this.#refuse(topic, image)
+    if (this.#refusedTopics.has(topic.name)) return this.#stopRefusedReplica(topic, image)
     this.#vetting.onMetadata(topic.id, image)
     if (partition === undefined) {
       const { logs } = this.#options
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
       // The only replica that can lead may be here, in a log dir unknown to the controller.
-      const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
-      if (stored !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
-        this.#directories.report(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
+      const storedLog = image.leader < 0 ? logs.get(topic.name, image.index) : null
+      if (storedLog !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
+        this.#directories.reportIfChanged(topic.id, storedLog.logDir, image, () =>
+          storedLog.belongsTo(topic.id),
+        )
       this.#opener.openIfNeeded(topic, image)
       return
     }
     if (!partition.isUsable) return
     const policy = this.#options.policyOf(topic.name, image)
-    this.#assign(partition, image, policy)
+    this.#assignRole(partition, image, policy)
   }
 
   /** Stops serving a replica and keeps its files. Another in-sync replica takes over. */
-  #refuse(topic: TopicImage, { index, isr }: PartitionImage): void {
-    const log = this.#close(topic, index)?.log
+  #stopRefusedReplica(topic: TopicImage, { index, isr }: PartitionImage): void {
+    const log = this.#closeReplica(topic, index)?.log
     log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
-    const canLeave = isr.length > 1 && isr.includes(this.#options.nodeId)
-    if (canLeave) this.#directories.declareLost(topic.id, index)
-    this.#refused.report(topic.name)
+    const canLeaveIsr = isr.length > 1 && isr.includes(this.#options.nodeId)
+    if (canLeaveIsr) this.#directories.reportLost(topic.id, index)
+    this.#refusedTopics.logRefusalOnce(topic.name)
   }
 
-  #add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
+  #addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
     const policy = this.#options.policyOf(log.topic, image)
     const traffic = this.#traffic.get(topicId) ?? new TopicTraffic()
     this.#traffic.set(topicId, traffic)
     const partition = new Partition(log, topicId, policy, traffic)
-    this.#assign(partition, image, policy)
+    this.#assignRole(partition, image, policy)
     const partitions = this.#byTopic.get(topicId) ?? new Map<number, Partition>()
     this.#byTopic.set(topicId, partitions.set(image.index, partition))
     return partition
   }
 
-  #assign(partition: Partition, image: PartitionImage, policy: TopicPolicy): void {
+  #assignRole(partition: Partition, image: PartitionImage, policy: TopicPolicy): void {
     const { nodeId, telemetry } = this.#options
     const { leader, leaderEpoch } = image
-    if (image.replicas.length > 1) partition.endWhileClosed = null
+    if (image.replicas.length > 1) partition.logEndAtOpen = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
     if (!this.#vetting.isWithdrawn(partition.topicId, image.index)) {
-      this.#directories.report(partition.topicId, partition.log.logDir, image)
+      this.#directories.reportIfChanged(partition.topicId, partition.log.logDir, image)
     }
     if (leader === nodeId) {
-      if (this.#vetting.mayLead(partition, image)) partition.lead(image, policy, this.#leaderEnv)
+      if (this.#vetting.mayLead(partition, image))
+        partition.makeLeader(image, policy, this.#leaderEnv)
       else partition.awaitVetting(leaderEpoch, policy)
     } else if (leader < 0) partition.becomeLeaderless(leaderEpoch)
     else {
       // An unclean election means that the loss of the missing records was accepted.
-      if (image.leaderRecovering) this.#forgetLoss(partition.replica)
-      const listeners = { onCaughtUp: this.#caughtUp, onDiskFull: this.#onDiskFull }
+      if (image.leaderRecovering) this.#clearLossMarker(partition.replica)
+      const listeners = { onCaughtUp: this.#onCaughtUp, onDiskFull: this.#onDiskFull }
       const options = { leaderId: leader, leaderEpoch, telemetry, ...listeners }
-      partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
+      partition.makeFollower(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
 
-  readonly #caughtUp = (replica: LocalReplica): void => {
-    this.#forgetLoss(replica)
-    this.#vetting.forget(replica.topicId, replica.index)
+  readonly #onCaughtUp = (replica: LocalReplica): void => {
+    this.#clearLossMarker(replica)
+    this.#vetting.clearSuspect(replica.topicId, replica.index)
   }
 
   readonly #onDiskFull = ({ topicId, index }: LocalReplica): void =>
-    this.#fullDisk.onDiskFull(topicId, index)
+    this.#fullDiskHandler.onDiskFull(topicId, index)
 
-  #forgetLoss({ topic, index }: LocalReplica): void {
-    const stored = this.#options.logs.get(topic, index)
-    if (stored !== null && stored.endBeforeLoss > 0) stored.clearLoss()
+  #clearLossMarker({ topic, index }: LocalReplica): void {
+    const storedLog = this.#options.logs.get(topic, index)
+    if (storedLog !== null && storedLog.endBeforeLoss > 0) storedLog.clearLoss()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {
     const { nodeId } = this.#options
     const { configs } = this.#options.image()
-    const ofTopic = configs.ofTopic(replica.topic)
+    const topicConfigs = configs.ofTopic(replica.topic)
     const isListed = (key: string): boolean =>
-      isThrottledReplica(ofTopic.get(key), replica.index, nodeId)
+      isThrottledReplica(topicConfigs.get(key), replica.index, nodeId)
     const asLeader = isListed('leader.replication.throttled.replicas')
     // Never throttle an in-sync follower: commits wait for it, and its leader would think it dead.
     const asFollower = !isr.includes(nodeId) && isListed('follower.replication.throttled.replicas')
     replica.throttled = asLeader || asFollower ? { asLeader, asFollower } : UNTHROTTLED
   }
 
-  #remove(topic: TopicImage): void {
+  #removeTopic(topic: TopicImage): void {
     for (const { index } of topic.partitions) this.#deleteReplica(topic, index)
     this.#byTopic.delete(topic.id)
     this.#traffic.delete(topic.id)
@@ -564,19 +579,19 @@ export class Partitions {
   /** Closes and deletes a replica that is no longer assigned to this node. */
   #deleteReplica(topic: TopicImage, index: number): void {
     const { logs } = this.#options
-    this.#close(topic, index)
-    this.#logCalls.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
+    this.#closeReplica(topic, index)
+    this.#logTaskQueue.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
   }
 
   /** Ends a replica's role, or cancels its open. Returns the partition if it was open. */
-  #close(topic: TopicImage, index: number): Partition | undefined {
+  #closeReplica(topic: TopicImage, index: number): Partition | undefined {
     const partitions = this.#byTopic.get(topic.id)
     const partition = partitions?.get(index)
     partitions?.delete(index)
-    if (partition !== undefined) this.#outdated.delete(partition)
+    if (partition !== undefined) this.#stalePartitions.delete(partition)
     this.#opener.cancel(topic, index)
-    this.#vetting.forget(topic.id, index)
-    this.#fullDisk.forget(topic.id, index)
+    this.#vetting.clearSuspect(topic.id, index)
+    this.#fullDiskHandler.onReplicaRemoved(topic.id, index)
     void partition?.close()
     return partition
   }

@@ -11,28 +11,28 @@ interface RefusedTopicsEnv {
 export class RefusedTopics {
   readonly #env: RefusedTopicsEnv
   /** The settings whose refusal has been logged. A change of them makes a new object. */
-  readonly #reported = new WeakSet<object>()
+  readonly #loggedConfigs = new WeakSet<object>()
 
   constructor(env: RefusedTopicsEnv) {
     this.#env = env
   }
 
   /** Why the topic is refused, and what the operator can do. Null if it is not. */
-  reasonOf(topic: string): string | null {
+  refusalReason(topic: string): string | null {
     const refusal = topicRefusal(this.#env.image().configs.ofTopic(topic))
     return refusal && `Cannot lead or follow the topic ${topic}: ${refusal}`
   }
 
   has(topic: string): boolean {
-    return this.reasonOf(topic) !== null
+    return this.refusalReason(topic) !== null
   }
 
   /** Logs the reason once for all partitions of the topic. */
-  report(topic: string): void {
-    const settings = this.#env.image().configs.ofTopic(topic)
-    const reason = this.reasonOf(topic)
-    if (reason === null || this.#reported.has(settings)) return
-    this.#reported.add(settings)
+  logRefusalOnce(topic: string): void {
+    const topicConfigs = this.#env.image().configs.ofTopic(topic)
+    const reason = this.refusalReason(topic)
+    if (reason === null || this.#loggedConfigs.has(topicConfigs)) return
+    this.#loggedConfigs.add(topicConfigs)
     this.#env.telemetry.log('error', 'replica.refused', reason, { topic })
   }
 }

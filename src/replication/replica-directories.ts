@@ -16,14 +16,14 @@ interface Env extends DirectoriesEnv {
 
 export class ReplicaDirectories {
   readonly #env: Env
-  readonly #refused: RefusedTopics
+  readonly #refusedTopics: RefusedTopics
   readonly #onDirFailure: () => void
   readonly #assignments: DirectoryAssignments
 
   /** @param onDirFailure called when a move has ended in a log dir that has failed */
-  constructor(env: Env, refused: RefusedTopics, onDirFailure: () => void) {
+  constructor(env: Env, refusedTopics: RefusedTopics, onDirFailure: () => void) {
     this.#env = env
-    this.#refused = refused
+    this.#refusedTopics = refusedTopics
     this.#onDirFailure = onDirFailure
     this.#assignments = new DirectoryAssignments(env, ({ topicId, index, directoryId }) => {
       const topic = env.image().topics.byId(topicId)?.name
@@ -32,34 +32,39 @@ export class ReplicaDirectories {
   }
 
   /** Reports the log dir if the image names another. `isOurs` may read a file, so it is last. */
-  report(topicId: Uuid, logDir: string, image: PartitionImage, isOurs = (): boolean => true): void {
-    const recorded = image.directories[image.replicas.indexOf(this.#env.nodeId)]
-    const directoryId = this.#idOf(logDir)
-    if (directoryId === null || directoryId === recorded || !isOurs()) return
+  reportIfChanged(
+    topicId: Uuid,
+    logDir: string,
+    image: PartitionImage,
+    matchesTopicId = (): boolean => true,
+  ): void {
+    const idInMetadata = image.directories[image.replicas.indexOf(this.#env.nodeId)]
+    const directoryId = this.#directoryIdOf(logDir)
+    if (directoryId === null || directoryId === idInMetadata || !matchesTopicId()) return
     this.#assignments.enqueue(topicId, image.index, directoryId)
   }
 
-  declareLost(topicId: Uuid, index: number): void {
+  reportLost(topicId: Uuid, index: number): void {
     this.#assignments.enqueue(topicId, index, directoryIds.LOST)
   }
 
   /** Keeps the controller from electing the replica, until its log dir is reported again. */
-  declareShort(topicId: Uuid, index: number): void {
+  reportMissingRecords(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     this.#assignments.enqueue(topicId, index, directoryIds.SHORT)
   }
 
   /**
-   * Takes the replica out of the ISR. Unlike {@link declareShort}, it does not make it a suspect.
+   * Takes the replica out of the ISR. Unlike {@link reportMissingRecords}, it does not make it a suspect.
    */
-  declareFull(topicId: Uuid, index: number): void {
+  reportDiskFull(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     this.#assignments.enqueue(topicId, index, directoryIds.FULL)
   }
 
   /** Reports the log dir even if the image names it, which makes the controller try an election. */
-  offer({ topicId, index, log }: Partition): void {
-    const directoryId = this.#idOf(log.logDir)
+  reportToTriggerElection({ topicId, index, log }: Partition): void {
+    const directoryId = this.#directoryIdOf(log.logDir)
     if (directoryId !== null) this.#assignments.enqueue(topicId, index, directoryId)
   }
 
@@ -69,8 +74,8 @@ export class ReplicaDirectories {
    */
   reportMoves({ topics, features }: MetadataImage): void {
     const { logs, nodeId } = this.#env
-    logs.moves.onMoved = (log) => this.#moved(log)
-    for (const log of logs.moves.unconfirmed()) this.#moved(log)
+    logs.moves.onMoved = (log) => this.#onLogMoved(log)
+    for (const log of logs.moves.unconfirmed()) this.#onLogMoved(log)
     if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     // The target log dir of an unreported move may have failed since startup checked for lost
     // replicas.
@@ -78,7 +83,7 @@ export class ReplicaDirectories {
       const image = topicId ? topics.partition(topicId, partition) : undefined
       const directory = image?.directories[image.replicas.indexOf(nodeId)]
       if (!topicId || directory === undefined || directory === directoryIds.LOST) continue
-      this.declareLost(topicId, partition)
+      this.reportLost(topicId, partition)
     }
   }
 
@@ -87,7 +92,7 @@ export class ReplicaDirectories {
   }
 
   /** Null if the log dir has failed. */
-  #idOf(logDir: string): Uuid | null {
+  #directoryIdOf(logDir: string): Uuid | null {
     const dir = this.#env.logs.dirs.find(({ path }) => path === logDir)
     return dir?.failure === null ? dir.directoryId : null
   }
@@ -96,18 +101,22 @@ export class ReplicaDirectories {
    * Reports even the log dir that the image names: the replica may have moved there and back, and
    * the first report may still arrive.
    */
-  #moved(log: StoredLog): void {
+  #onLogMoved(log: StoredLog): void {
     const { logs, nodeId } = this.#env
     const { topics, features } = this.#env.image()
     const topic = topics.byName(log.topic)
     const { directoryId, failure } = log.parentDir
     if (failure !== null) this.#onDirFailure()
-    const isHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
-    if (!isHere || directoryId === null || features.metadataVersion < LOG_DIRECTORIES_SINCE) {
+    const isAssignedHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
+    if (
+      !isAssignedHere ||
+      directoryId === null ||
+      features.metadataVersion < LOG_DIRECTORIES_SINCE
+    ) {
       return void logs.moves.confirm(log, null)
     }
     try {
-      if (this.#refused.has(topic.name) || !log.belongsTo(topic.id)) return
+      if (this.#refusedTopics.has(topic.name) || !log.belongsTo(topic.id)) return
       this.#assignments.enqueue(topic.id, log.partition, directoryId)
     } catch (error) {
       ignoreLogError(error)

@@ -9,25 +9,25 @@ const BURST_SECONDS = 1
 
 /** A transfer may overdraw the bucket; the next one then waits. */
 export class ReplicationThrottle {
-  readonly #rateOf: () => number
+  readonly #bytesPerSecond: () => number
   #bucket: TokenBucket | null = null
 
-  /** @param rateOf returns the current limit in bytes per second */
-  constructor(rateOf: () => number) {
-    this.#rateOf = rateOf
+  /** @param bytesPerSecond returns the current limit in bytes per second */
+  constructor(bytesPerSecond: () => number) {
+    this.#bytesPerSecond = bytesPerSecond
   }
 
   record(bytes: number, nowMs: number): void {
-    this.#refilled(nowMs).tokens -= bytes
+    this.#refillBucket(nowMs).tokens -= bytes
   }
 
   isExceeded(nowMs: number): boolean {
-    return this.#refilled(nowMs).tokens <= 0
+    return this.#refillBucket(nowMs).tokens <= 0
   }
 
-  #refilled(nowMs: number): TokenBucket {
+  #refillBucket(nowMs: number): TokenBucket {
     this.#bucket ??= new TokenBucket(Infinity, nowMs)
-    this.#bucket.refill(this.#rateOf(), BURST_SECONDS, nowMs)
+    this.#bucket.refill(this.#bytesPerSecond(), BURST_SECONDS, nowMs)
     return this.#bucket
   }
 }
@@ -43,6 +43,7 @@ export function isThrottledReplica(
 ): boolean {
   if (list === undefined || list === '') return false
   return (
-    list.trim() === '*' || list.split(',').some((one) => one.trim() === `${partition}:${nodeId}`)
+    list.trim() === '*' ||
+    list.split(',').some((entry) => entry.trim() === `${partition}:${nodeId}`)
   )
 }

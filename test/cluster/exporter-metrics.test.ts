@@ -361,7 +361,7 @@ test('neither a scrape nor a round visits all partitions in one turn of the even
     // Each call is one partition whose offsets are looked up.
     const visits: number[] = []
     let isNewTurn = true
-    vi.spyOn(Partitions.prototype, 'peek').mockImplementation(() => {
+    vi.spyOn(Partitions.prototype, 'getIfOpen').mockImplementation(() => {
       if (isNewTurn) {
         visits.push(0)
         scene.node(1).io.clock.soon(() => (isNewTurn = true))

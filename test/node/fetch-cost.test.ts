@@ -105,7 +105,7 @@ test.each([false, true])(
     for (const index of PARTITIONS) await produce(index, 10)
     const consumer = await connectTo(port)
     onTestFinished(() => consumer.close())
-    const partitionReads = vi.spyOn(Partition.prototype, 'fetch')
+    const partitionReads = vi.spyOn(Partition.prototype, 'fetchForConsumer')
     const request = fetchOf(PARTITIONS, 1, 1_000_000)
     const waiting = consumer.send(FetchRequest, FetchResponse, request, { versionMax: 12 })
     await vi.waitUntil(() => partitionReads.mock.calls.length === 3, { timeout: 60_000 })

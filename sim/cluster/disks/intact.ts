@@ -11,13 +11,13 @@ export function isEveryCopyIntact({ nodes }: Cluster): boolean {
   if (running.length < nodes.length || nodes.some(({ isHeld }) => isHeld)) return false
   return running.every(({ metadata, logs, parts }) => {
     const isSound = logs.dirs.every(({ failure }) => failure === null)
-    if (!isSound || parts.membership.partitions?.hasSuspects !== false) return false
+    if (!isSound || parts.membership.partitions?.hasUnvettedReplicas !== false) return false
     return [...metadata.image.topics].every(({ id, partitions }) =>
       partitions.every(({ index, replicas, leader, isr }) => {
         const replicaOn = (nodeId: number) =>
           running
             .find((node) => node.nodeId === nodeId)
-            ?.parts.membership.partitions?.peek(id, index)
+            ?.parts.membership.partitions?.getIfOpen(id, index)
         const led = replicaOn(leader)
         if (isr.length < replicas.length || led?.isUsable !== true) return false
         if (led.leader?.state.isFullyInSync !== true || led.isRecovering) return false

@@ -107,7 +107,9 @@ export class DiskLosses {
   #pickVictims(kind: LossKind): ClusterNode[] {
     const { nodes } = this.#cluster
     const leads = ({ running }: ClusterNode): boolean =>
-      [...(running?.parts.membership.partitions?.active() ?? [])].some(({ leader }) => leader)
+      [...(running?.parts.membership.partitions?.openPartitions() ?? [])].some(
+        ({ leader }) => leader,
+      )
     const first = this.#prng.pick(nodes.some(leads) ? nodes.filter(leads) : nodes)
     if (nodes.length < 3 || kind === 'lost folder' || this.#prng.chance(0.75)) return [first]
     return [first, this.#prng.pick(nodes.filter((node) => node !== first))]

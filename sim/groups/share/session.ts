@@ -299,6 +299,6 @@ export class Session {
     const { scene } = this.#caller
     const { topic, partition } = partitionOf(key)
     const partitions = scene.cluster.node(nodeId)?.running?.parts.membership.partitions
-    return partitions?.peek(scene.idOf(topic), partition)
+    return partitions?.getIfOpen(scene.idOf(topic), partition)
   }
 }

@@ -11,9 +11,9 @@ export const doubtFailsAppendedRecords: Exhibit = {
   patches: [
     {
       file: 'src/replication/leader/follower-watch.ts',
-      find: '    leader.propose(\n',
-      replace: `    if (lease.isInDoubt) replica.failWaiters('leadershipLost')
-    leader.propose(\n`,
+      find: '    leader.proposeIsrChange(\n',
+      replace: `    if (lease.isExpired) replica.failWaiters('leadershipLost')
+    leader.proposeIsrChange(\n`,
     },
   ],
 }

@@ -14,7 +14,7 @@ export const shortReplicaLeads: Exhibit = {
     {
       file: 'src/replication/vetting/vetting-driver.ts',
       find: 'if (!isSuspect) {',
-      replace: 'if (isSuspect) this.forget(topicId, index)\n    if (image.leader >= 0) {',
+      replace: 'if (isSuspect) this.clearSuspect(topicId, index)\n    if (image.leader >= 0) {',
     },
   ],
 }

@@ -12,12 +12,12 @@ export const syncTrustsADeposedLeader: Exhibit = {
   patches: [
     {
       file: 'src/replication/partition.ts',
-      find: 'return this.#leader?.lease.isInDoubt ?? false',
+      find: 'return this.#leader?.lease.isExpired ?? false',
       replace: 'return false',
     },
     {
       file: 'src/leading/append-at-end.ts',
-      find: 'hasAppended || (await leader.lease.confirm(WAIT_MS))',
+      find: 'hasAppended || (await leader.lease.confirmLeadership(WAIT_MS))',
       replace: 'true',
     },
   ],

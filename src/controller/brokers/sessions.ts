@@ -11,7 +11,7 @@
  *
  * This state is not in the log: a new controller gives every broker a full session. The caller
  * passes the brokers that the methods return to `PeriodicTasks.fence`. From there `fenceTogether`
- * and `changePartition` write the new leaders, and each broker follows in `Partitions.apply`.
+ * and `changePartition` write the new leaders, and each broker follows in `Partitions.applyDelta`.
  */
 import { INT64_MAX, untilTickMs } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -42,7 +42,9 @@ export class PartitionEnds {
     if (leader < 0) return null
     if (leader !== node.nodeId) return this.#peers.ask(leader, { topic, partition })
     const found = await findLeaderAfterRecovery(node, { name: topic }, partition, undefined)
-    return typeof found === 'number' || found.isEndUnknown ? UNKNOWN : found.highWatermark
+    return typeof found === 'number' || found.isHighWatermarkUnconfirmed
+      ? UNKNOWN
+      : found.highWatermark
   }
 }
 

@@ -112,7 +112,7 @@ export class DeadLetterProducer {
     const pending = new PendingAcks()
     const { offsetEnd } = appended
     pending.add({ partition, acks: -1, offsetEnd, done: (code) => (errorCode = code) })
-    return pending.settled(clock, COMMIT_TIMEOUT_MS).then(() => refusal(errorCode))
+    return pending.waitForAll(clock, COMMIT_TIMEOUT_MS).then(() => refusal(errorCode))
   }
 }
 

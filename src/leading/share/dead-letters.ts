@@ -133,7 +133,7 @@ export class DeadLetters {
     const offset = dead[0]?.first ?? 0
     const { logStart } = partition.log
     if (offset < logStart) return { records, end: logStart }
-    const outcome = await partition.fetch({
+    const outcome = await partition.fetchForConsumer({
       offset,
       maxBytes: BATCH_BYTES_MAX,
       minOneBatch: true,

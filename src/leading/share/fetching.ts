@@ -208,7 +208,7 @@ export class Fetching {
     this.#watched.set(place.key, share)
     share.watchers.add(this.#wakeup.wake)
     // The metadata names this node, so a client that heard of these at once would be back at once.
-    if (found.isInDoubt) return this.#refuse(place, NOT_LEADER, false)
+    if (found.isLeaseExpired) return this.#refuse(place, NOT_LEADER, false)
     if (share.failure !== null) return this.#refuse(place, share.failure, false)
     if (share.driver === null) this.#isPreparing = true
     else this.#results.delete(place.key)

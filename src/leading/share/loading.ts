@@ -51,7 +51,7 @@ function warnIfBeyondEnd(env: ShareEnv, led: LedShare, stored: StoredState): voi
     stored.startOffset,
   )
   if (storedEnd <= logEnd) return
-  const message = `The state of ${nameOf(led)} reaches to offset ${storedEnd}, but its log ends at ${logEnd}, and ended at ${led.leader.state.epochStart} when this leader took over: new records below ${storedEnd} may be skipped`
+  const message = `The state of ${nameOf(led)} reaches to offset ${storedEnd}, but its log ends at ${logEnd}, and ended at ${led.leader.state.epochStartOffset} when this leader took over: new records below ${storedEnd} may be skipped`
   env.log.log('warn', 'share.start_beyond_end', message)
 }
 
@@ -63,7 +63,7 @@ async function chooseStart(
   const reset = shareOffsetReset(groupSettings(node.image(), node.brokerSettings(), key.groupId))
   const { log, highWatermark } = partition
   if (reset.to === 'earliest') return log.logStart
-  if (partition.isEndUnknown) return null
+  if (partition.isHighWatermarkUnconfirmed) return null
   if (reset.to !== 'by_duration') return highWatermark
   try {
     const found = await log.offsetForTimestamp(

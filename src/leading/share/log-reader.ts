@@ -52,7 +52,7 @@ export class LogReader {
       this.#batchBytes === 0
         ? FIRST_READ_BYTES
         : Math.ceil(recordsMax * this.bytesPerOffset * READ_MARGIN) + this.#batchBytes
-    return this.#partition.fetch({
+    return this.#partition.fetchForConsumer({
       offset,
       maxBytes: Math.min(Math.max(neededBytes, READ_BYTES_MIN), bytesMax, READ_BYTES_MAX),
       // With few records in each fetch, a read from the disk would be most of its cost.

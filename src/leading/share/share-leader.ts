@@ -222,7 +222,7 @@ export class ShareLeader {
     if ('errorCode' in acknowledgements) return acknowledgements
     if (acknowledgements.length === 0) return null
     if (found instanceof Promise) return NO_LOCKS
-    if (found.isInDoubt) return NOT_LEADER
+    if (found.isLeaseExpired) return NOT_LEADER
     const driver = this.#shares.find(groupId, named.key)?.driver
     return driver?.acknowledge(memberId, acknowledgements) ?? NO_LOCKS
   }

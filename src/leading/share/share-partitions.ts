@@ -36,7 +36,7 @@ export class SharePartition {
     this.led = { ...led, contain: (work) => contain(env.log, what, work, () => this.#fail(BUG)) }
     this.#env = env
     this.#onClosed = onClosed
-    led.partition.replica.consumerFetches.add(this)
+    led.partition.replica.consumerFetchWaiters.add(this)
     this.led.contain(() => this.#load())
   }
 
@@ -49,7 +49,7 @@ export class SharePartition {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.led.partition.replica.consumerFetches.remove(this)
+    this.led.partition.replica.consumerFetchWaiters.remove(this)
     this.driver?.close()
     this.#onClosed()
     this.#wake()

@@ -54,9 +54,9 @@ export class StalenessCheck {
     const { writer } = this.#parts
     const { state, lease } = this.#led.leader
     if (Math.max(this.#loadedMs, writer.confirmedMs) >= sinceMs) return true
-    if (state.leadershipConfirmedMs >= sinceMs && !lease.isInDoubt) return true
+    if (state.leadershipConfirmedMs >= sinceMs && !lease.isExpired) return true
     if (writer.willWrite || this.#isConfirming) return false
-    const confirmation = lease.confirm(CONFIRM_MS_MAX)
+    const confirmation = lease.confirmLeadership(CONFIRM_MS_MAX)
     if (!(confirmation instanceof Promise)) return confirmation
     this.#isConfirming = true
     this.#led.contain(async () => {

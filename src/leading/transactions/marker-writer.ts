@@ -85,7 +85,7 @@ export class MarkerWriter {
       offsetEnd: appended.offsetEnd,
       done: (code) => (errorCode = code),
     })
-    await pending.settled(this.#node.io.clock, COMMIT_TIMEOUT_MS)
+    await pending.waitForAll(this.#node.io.clock, COMMIT_TIMEOUT_MS)
     return errorCode
   }
 }

@@ -142,7 +142,7 @@ export class MetadataFollower implements MetadataListener {
     reportChange(delta, this.#telemetry)
     this.#reportSettings(delta)
     const { partitions, coordinators } = this.#subscribers
-    partitions.apply(delta)
+    partitions.applyDelta(delta)
     const coordinatorOf = (name: string) => coordinators.find(({ topic }) => topic.name === name)
     // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.
     for (const topic of delta.topics.removed) {

@@ -41,12 +41,12 @@ export class PartitionShardLog implements ShardLog {
   }
 
   get isInDoubt(): boolean {
-    return this.#opened?.isInDoubt ?? false
+    return this.#opened?.isLeaseExpired ?? false
   }
 
   get mayHaveLostRecords(): boolean {
-    const { vettedEpoch, policy } = this.#partition
-    return vettedEpoch === this.currentEpoch && !policy.log.flushBeforeAck
+    const { possibleLossEpoch, policy } = this.#partition
+    return possibleLossEpoch === this.currentEpoch && !policy.log.flushBeforeAck
   }
 
   get pause(): Promise<void> | null {
@@ -54,7 +54,7 @@ export class PartitionShardLog implements ShardLog {
   }
 
   confirm(waitMsMax: number): boolean | Promise<boolean> {
-    return this.#partition.leader?.lease.confirm(waitMsMax) ?? false
+    return this.#partition.leader?.lease.confirmLeadership(waitMsMax) ?? false
   }
 
   get logStart(): number {

@@ -36,7 +36,7 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   })
   const canDeclare = image.features.metadataVersion >= LOG_DIRECTORIES_SINCE
   if (canDeclare) {
-    for (const { topicId, partition } of lost) partitions.declareLost(topicId, partition)
+    for (const { topicId, partition } of lost) partitions.reportLost(topicId, partition)
     await metadata.when(({ topics }) =>
       lost.every(({ topicId, partition }) => {
         const directory = directoryOf(topics.partition(topicId, partition), identity.nodeId)

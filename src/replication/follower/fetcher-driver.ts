@@ -20,8 +20,8 @@ import { FetcherSession } from './fetcher-session.ts'
 import type { SessionRequest } from './fetcher-session.ts'
 import type { Follower, FollowerListener } from './follower.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
-import type { LogEnds } from './follower-rules.ts'
-import type { Fetched } from '../messages.ts'
+import type { LogRange } from './follower-rules.ts'
+import type { FetchResponseData } from '../messages.ts'
 
 export interface FetcherSettings {
   /** `replica.fetch.wait.max.ms` */
@@ -50,9 +50,9 @@ export interface FetcherEnv {
   readonly throttle: ReplicationThrottle
 }
 
-type PartitionAnswer = Fetched['responses'][number]['partitions'][number]
+type PartitionResponse = FetchResponseData['responses'][number]['partitions'][number]
 
-interface Followed {
+interface PartitionFetchState {
   readonly follower: Follower
   retryCount: number
   notBeforeMs: number
@@ -73,7 +73,7 @@ const FETCH_VERSION_MIN = 13
 export class Fetcher implements FollowerListener {
   readonly leaderId: number
   readonly #env: FetcherEnv
-  readonly #followed = new Map<string, Followed>()
+  readonly #partitionStates = new Map<string, PartitionFetchState>()
   /** Keys of partitions that have changed or gone since the last request, or are held back. */
   readonly #dirty = new Set<string>()
   readonly #session = new FetcherSession()
@@ -84,47 +84,47 @@ export class Fetcher implements FollowerListener {
   readonly #wakeup: Wakeup
   #cancelTimer: Timer | null = null
   #wasCancelled = false
-  readonly #done: Promise<void>
+  readonly #fetchLoop: Promise<void>
 
   constructor(leaderId: number, env: FetcherEnv) {
     this.leaderId = leaderId
     this.#env = env
     this.#wakeup = new Wakeup(env.clock)
-    this.#done = this.#run()
+    this.#fetchLoop = this.#run()
   }
 
-  get count(): number {
-    return this.#followed.size
+  get partitionCount(): number {
+    return this.#partitionStates.size
   }
 
   followers(): Iterable<Follower> {
-    return Array.from(this.#followed.values(), ({ follower }) => follower)
+    return Array.from(this.#partitionStates.values(), ({ follower }) => follower)
   }
 
   add(follower: Follower): void {
-    this.#followed.set(keyOf(follower), {
+    this.#partitionStates.set(keyOf(follower), {
       follower,
       retryCount: 0,
       notBeforeMs: -Infinity,
     })
     follower.listener = this
-    this.moved(follower)
+    this.markDirty(follower)
     if (follower.isReady) this.#onPartitionReady()
   }
 
-  ready(follower: Follower): void {
-    this.moved(follower)
+  onReady(follower: Follower): void {
+    this.markDirty(follower)
     this.#onPartitionReady()
   }
 
-  moved(follower: Follower): void {
+  markDirty(follower: Follower): void {
     this.#dirty.add(keyOf(follower))
   }
 
   remove(follower: Follower): void {
-    if (this.#followed.get(keyOf(follower))?.follower === follower) {
-      this.#followed.delete(keyOf(follower))
-      this.moved(follower)
+    if (this.#partitionStates.get(keyOf(follower))?.follower === follower) {
+      this.#partitionStates.delete(keyOf(follower))
+      this.markDirty(follower)
     }
   }
 
@@ -134,31 +134,31 @@ export class Fetcher implements FollowerListener {
     this.#cancelTimer?.cancel()
     this.#connection?.close()
     this.#wakeup.wake()
-    return this.#done
+    return this.#fetchLoop
   }
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
-      const delayMs = await this.#round()
+      const delayMs = await this.#fetchOnce()
       if (delayMs > 0 && !this.#isStopped) await this.#wakeup.sleep(delayMs)
     }
   }
 
   /** Runs one fetch. Returns the delay before the next one; Infinity means "until woken". */
-  async #round(): Promise<number> {
+  async #fetchOnce(): Promise<number> {
     try {
-      const idleMs = this.#idleMs()
-      if (idleMs > 0) return idleMs
-      const connection = await this.#connected()
-      if (this.#session.isNew) for (const key of this.#followed.keys()) this.#dirty.add(key)
-      for (let unflushed; (unflushed = this.#unflushed()).length > 0;) {
+      const delayMs = this.#delayUntilFetchableMs()
+      if (delayMs > 0) return delayMs
+      const connection = await this.#ensureConnected()
+      if (this.#session.isNew) for (const key of this.#partitionStates.keys()) this.#dirty.add(key)
+      for (let unflushed; (unflushed = this.#followersToFlush()).length > 0;) {
         await Promise.all(unflushed.map((follower) => follower.flush()))
       }
       // Do not await between here and the send. A partition that became ready in between would
       // neither be in the request nor cancel it.
       const changes = this.#takeChanges()
       if (changes === null) return 0
-      await this.#sendFetch(connection, this.#session.request(changes))
+      await this.#sendFetch(connection, this.#session.buildRequest(changes))
       this.#retryCount = 0
       return 0
     } catch (error) {
@@ -171,17 +171,17 @@ export class Fetcher implements FollowerListener {
   }
 
   /** Returns how long until a partition may be fetched; 0 if one may be fetched now. */
-  #idleMs(): number {
+  #delayUntilFetchableMs(): number {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
-    const isExceeded = this.#env.throttle.isExceeded(nowMs)
+    const isQuotaExceeded = this.#env.throttle.isExceeded(nowMs)
     let dueMs = Infinity
-    const dirty = this.#dirtyFollowed()
-    if (dirty.length < this.#followed.size) return 0
+    const dirty = this.#dirtyStates()
+    if (dirty.length < this.#partitionStates.size) return 0
     for (const { follower, notBeforeMs } of dirty) {
       if (follower.isFailed) this.remove(follower)
       else if (follower.isReady) {
-        const isThrottled = isExceeded && follower.isThrottled
+        const isThrottled = isQuotaExceeded && follower.isThrottled
         dueMs = Math.min(
           dueMs,
           isThrottled ? Math.max(notBeforeMs, nowMs + THROTTLE_RECHECK_MS) : notBeforeMs,
@@ -191,17 +191,17 @@ export class Fetcher implements FollowerListener {
     return Math.max(0, dueMs - nowMs)
   }
 
-  #dirtyFollowed(): Followed[] {
-    const found: Followed[] = []
+  #dirtyStates(): PartitionFetchState[] {
+    const states: PartitionFetchState[] = []
     for (const key of this.#dirty) {
-      const followed = this.#followed.get(key)
-      if (followed !== undefined) found.push(followed)
+      const state = this.#partitionStates.get(key)
+      if (state !== undefined) states.push(state)
     }
-    return found
+    return states
   }
 
-  #unflushed(): Follower[] {
-    return this.#dirtyFollowed()
+  #followersToFlush(): Follower[] {
+    return this.#dirtyStates()
       .map(({ follower }) => follower)
       .filter(({ needsFlush }) => needsFlush)
   }
@@ -211,31 +211,31 @@ export class Fetcher implements FollowerListener {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
     const { partitionBytesMax } = this.#env.settings()
-    const isExceeded = this.#env.throttle.isExceeded(nowMs)
+    const isQuotaExceeded = this.#env.throttle.isExceeded(nowMs)
     const changes = new Map<string, FetchTarget | null>()
-    const heldBack: string[] = []
+    const delayed: string[] = []
     const throttled: string[] = []
     for (const key of this.#dirty) {
-      const { follower, notBeforeMs = 0 } = this.#followed.get(key) ?? {}
+      const { follower, notBeforeMs = 0 } = this.#partitionStates.get(key) ?? {}
       if (follower?.isFailed === true) this.remove(follower)
       const isThrottled = follower?.isReady === true && follower.isThrottled
-      const isWanted =
-        follower?.isReady === true && notBeforeMs <= nowMs && !(isExceeded && isThrottled)
-      const target = isWanted ? this.#targetOf(follower, partitionBytesMax) : null
+      const isFetchable =
+        follower?.isReady === true && notBeforeMs <= nowMs && !(isQuotaExceeded && isThrottled)
+      const target = isFetchable ? this.#buildTarget(follower, partitionBytesMax) : null
       changes.set(key, target)
-      if (target === null && this.#followed.has(key)) heldBack.push(key)
+      if (target === null && this.#partitionStates.has(key)) delayed.push(key)
       else if (isThrottled) throttled.push(key)
     }
-    if (heldBack.length === this.#followed.size) return null
+    if (delayed.length === this.#partitionStates.size) return null
     this.#dirty.clear()
     // Backoff and throttling end without an event, so these partitions stay dirty.
-    for (const key of [...heldBack, ...throttled]) this.#dirty.add(key)
+    for (const key of [...delayed, ...throttled]) this.#dirty.add(key)
     return changes
   }
 
-  #targetOf(follower: Follower, partitionMaxBytes: number): FetchTarget | null {
+  #buildTarget(follower: Follower, partitionMaxBytes: number): FetchTarget | null {
     try {
-      const { fetchOffset, lastFetchedEpoch, logStart } = follower.position()
+      const { fetchOffset, lastFetchedEpoch, logStart } = follower.fetchPosition()
       const { topicId, index } = follower.replica
       return {
         topic: '',
@@ -259,9 +259,10 @@ export class Fetcher implements FollowerListener {
     const { timeoutMs } = this.#env.settings()
     this.#isInFlight = true
     try {
-      const draft = this.#draft(request)
-      const take = (answer: Fetched): void => this.#answered(answer, request)
-      await connection.sendTaking(FetchRequest, FetchResponse, draft, take, { timeoutMs })
+      const body = this.#buildRequest(request)
+      const onResponse = (response: FetchResponseData): void =>
+        this.#handleResponse(response, request)
+      await connection.sendTaking(FetchRequest, FetchResponse, body, onResponse, { timeoutMs })
     } finally {
       this.#isInFlight = false
       this.#cancelTimer?.cancel()
@@ -269,7 +270,7 @@ export class Fetcher implements FollowerListener {
     }
   }
 
-  async #connected(): Promise<NodeConnection> {
+  async #ensureConnected(): Promise<NodeConnection> {
     if (this.#connection !== null && !this.#connection.isClosed) return this.#connection
     this.#connection = null
     const connection = await connectHedged(this.#env.clock, () =>
@@ -286,7 +287,7 @@ export class Fetcher implements FollowerListener {
     return connection
   }
 
-  #draft({ sessionId, sessionEpoch, targets, forgotten }: SessionRequest) {
+  #buildRequest({ sessionId, sessionEpoch, targets, forgotten }: SessionRequest) {
     const { nodeId } = this.#env
     const { waitMsMax, bytesMin, responseBytesMax } = this.#env.settings()
     return {
@@ -297,86 +298,96 @@ export class Fetcher implements FollowerListener {
       maxBytes: responseBytesMax,
       sessionId,
       sessionEpoch,
-      topics: byTopic(targets, (target) => target),
-      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+      topics: groupByTopic(targets, (target) => target),
+      forgottenTopicsData: groupByTopic(forgotten, ({ partition }) => partition),
       rackId: '',
     }
   }
 
   /** The connection reuses the response's buffer after this call. */
-  #answered(answer: Fetched, { sessionEpoch }: SessionRequest): void {
-    const { errorCode, sessionId } = answer
-    if (this.#session.answered(errorCode, sessionId)) this.#applyResponse(answer)
+  #handleResponse(response: FetchResponseData, { sessionEpoch }: SessionRequest): void {
+    const { errorCode, sessionId } = response
+    if (this.#session.handleResponse(errorCode, sessionId)) this.#applyResponse(response)
     else if (sessionEpoch === 0) {
       const message = `Broker ${this.leaderId} refused a fetch: ${errorName(errorCode)}`
       throw new RpcError('BAD_RESPONSE', message)
     }
   }
 
-  #applyResponse(answer: Fetched): void {
-    for (const { topicId, partitions } of answer.responses) {
+  #applyResponse(response: FetchResponseData): void {
+    for (const { topicId, partitions } of response.responses) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
-        const target = this.#session.targetOf(key)
-        const followed = this.#followed.get(key)
-        if (target !== undefined && followed !== undefined) {
+        const target = this.#session.lastSentTarget(key)
+        const state = this.#partitionStates.get(key)
+        if (target !== undefined && state !== undefined) {
           this.#dirty.add(key)
-          this.#applyPartition(followed, target, partition)
+          this.#applyPartition(state, target, partition)
         }
       }
     }
   }
 
-  #applyPartition(followed: Followed, target: FetchTarget, answer: PartitionAnswer): void {
-    const { follower } = followed
+  #applyPartition(
+    state: PartitionFetchState,
+    target: FetchTarget,
+    response: PartitionResponse,
+  ): void {
+    const { follower } = state
     if (follower.leaderEpoch !== target.currentLeaderEpoch) return
     if (follower.isThrottled) {
-      this.#env.throttle.record(answer.records?.length ?? 0, this.#env.clock.monotonicMs())
+      this.#env.throttle.record(response.records?.length ?? 0, this.#env.clock.monotonicMs())
     }
-    const verdict = follower.applyResponse(answer, target.fetchOffset)
-    switch (verdict) {
+    const result = follower.applyResponse(response, target.fetchOffset)
+    switch (result) {
       case 'ok':
       case 'busy':
-        followed.retryCount = 0
+        state.retryCount = 0
         return
       case 'later':
-        return this.#backOff(followed)
+        return this.#backOff(state)
       case 'outOfRange':
-        return this.#handleOutOfRange(followed)
+        return this.#handleOutOfRange(state)
       case 'fenced':
       case 'failed':
         return this.remove(follower)
     }
   }
 
-  #backOff(followed: Followed): void {
+  #backOff(state: PartitionFetchState): void {
     const { clock } = this.#env
     const { backoffMs, waitMsMax } = this.#env.settings()
-    const delayMs = retryDelayMs(followed.retryCount++, backoffMs)
-    followed.notBeforeMs = clock.monotonicMs() + delayMs
+    const delayMs = retryDelayMs(state.retryCount++, backoffMs)
+    state.notBeforeMs = clock.monotonicMs() + delayMs
     // By then a fetch for the other partitions may be waiting at the leader, so cancel it. A
     // partition that keeps failing has a long delay and waits for that fetch to return.
     if (delayMs < waitMsMax / 2) clock.after(delayMs, () => this.#onPartitionReady())
   }
 
   /** Asks the leader for its log start and end, while the other partitions keep fetching. */
-  #handleOutOfRange(followed: Followed): void {
-    const { follower } = followed
+  #handleOutOfRange(state: PartitionFetchState): void {
+    const { follower } = state
     const connection = this.#connection
-    followed.notBeforeMs = Infinity
-    const again = (): void => {
-      this.#backOff(followed)
+    state.notBeforeMs = Infinity
+    const retry = (): void => {
+      this.#backOff(state)
       this.#onPartitionReady()
     }
-    if (connection === null) return again()
-    askLogEnds(connection, this.#env.nodeId, follower, this.#env.settings().timeoutMs).then(
-      (ends) => {
-        if (ends !== null && follower.handleOutOfRange(ends) === 'failed') this.remove(follower)
-        again()
+    if (connection === null) return retry()
+    fetchLeaderLogRange(
+      connection,
+      this.#env.nodeId,
+      follower,
+      this.#env.settings().timeoutMs,
+    ).then(
+      (leaderRange) => {
+        if (leaderRange !== null && follower.handleOutOfRange(leaderRange) === 'failed')
+          this.remove(follower)
+        retry()
       },
       (error: unknown) => {
         if (!(error instanceof RpcError)) throw error
-        again()
+        retry()
       },
     )
   }
@@ -394,7 +405,8 @@ export class Fetcher implements FollowerListener {
   /** A partition has become ready: wakes the loop, or cancels the fetch in flight that lacks it. */
   #onPartitionReady(): void {
     if (!this.#isInFlight) return this.#wakeup.wake()
-    const delayMs = CANCEL_DELAY_MS + Math.floor(this.count * CANCEL_DELAY_MS_PER_PARTITION)
+    const delayMs =
+      CANCEL_DELAY_MS + Math.floor(this.partitionCount * CANCEL_DELAY_MS_PER_PARTITION)
     // A fetch that takes longer than its wait is transferring records, and cancelling it would only
     // repeat that.
     if (delayMs >= this.#env.settings().waitMsMax) return
@@ -410,7 +422,7 @@ function keyOf({ replica }: Follower): string {
   return partitionKey(replica.topicId, replica.index)
 }
 
-function byTopic<T>(
+function groupByTopic<T>(
   targets: readonly FetchTarget[],
   partitionOf: (target: FetchTarget) => T,
 ): Array<{ topicId: string; topic: string; partitions: T[] }> {
@@ -431,19 +443,19 @@ function byTopic<T>(
  * Asks the leader for a partition's log start and end. Returns null if the broker answers with an
  * error, for example because it is not the leader now. Rejects with RpcError.
  */
-async function askLogEnds(
+async function fetchLeaderLogRange(
   connection: NodeConnection,
   nodeId: number,
   { replica, leaderEpoch }: Follower,
   timeoutMs: number,
-): Promise<LogEnds | null> {
+): Promise<LogRange | null> {
   const partitions = [{ topic: replica.topic, partition: replica.index, leaderEpoch }]
-  const ask = async (timestamp: number): Promise<number | null> => {
+  const listOffset = async (timestamp: number): Promise<number | null> => {
     const query = { partitions, timestamp, replicaId: nodeId }
-    const [found] = await sendListOffsets(connection, query, { timeoutMs })
-    return found?.errorCode === errorCodes.NONE ? found.offset : null
+    const [listed] = await sendListOffsets(connection, query, { timeoutMs })
+    return listed?.errorCode === errorCodes.NONE ? listed.offset : null
   }
-  const logEnd = await ask(offsetTimestamps.LATEST)
-  const logStart = logEnd === null ? null : await ask(offsetTimestamps.EARLIEST_LOCAL)
+  const logEnd = await listOffset(offsetTimestamps.LATEST)
+  const logStart = logEnd === null ? null : await listOffset(offsetTimestamps.EARLIEST_LOCAL)
   return logEnd === null || logStart === null ? null : { logStart, logEnd }
 }

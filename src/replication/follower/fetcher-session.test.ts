@@ -42,8 +42,8 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
         if (fate === 'leaderForgets') leader = new FetchSessions(10)
         for (let attempt = 0; ; attempt++) {
           expect(attempt).toBeLessThan(2)
-          const request = fetcher.request(new Map([...NONE, ...map]))
-          const plan = leader.plan(
+          const request = fetcher.buildRequest(new Map([...NONE, ...map]))
+          const plan = leader.planFetch(
             { ...request, principal: 'User:node', usesTopicIds: true, followerId: 2 },
             0,
             () => id++,
@@ -53,11 +53,12 @@ test("the leader's fetch session has the follower's offsets, despite lost respon
             break
           }
           const isRefused = typeof plan === 'number'
-          if (!fetcher.answered(isRefused ? plan : 0, isRefused ? 0 : plan.sessionId)) continue
+          if (!fetcher.handleResponse(isRefused ? plan : 0, isRefused ? 0 : plan.sessionId))
+            continue
           if (isRefused) throw new Error('A refusal was taken for an answer')
           const offsets = (targets: Iterable<FetchTarget>): Map<number, number> =>
             new Map([...targets].map((one) => [one.partition, one.fetchOffset]))
-          expect(offsets(plan.partitions?.takeDue() ?? request.targets)).toEqual(
+          expect(offsets(plan.partitions?.takeDirtyPartitions() ?? request.targets)).toEqual(
             offsets(map.values()),
           )
           break
@@ -76,9 +77,9 @@ test('a fetcher sends only changed partitions, and a full fetch after FETCH_SESS
     ['0', target(0, 1)],
     ['1', target(1, 1)],
   ])
-  expect(fetcher.request(first)).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
-  fetcher.answered(0, 7)
-  const second = fetcher.request(
+  expect(fetcher.buildRequest(first)).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
+  fetcher.handleResponse(0, 7)
+  const second = fetcher.buildRequest(
     new Map([
       ['0', target(0, 5)],
       ['1', null],
@@ -87,7 +88,7 @@ test('a fetcher sends only changed partitions, and a full fetch after FETCH_SESS
   expect(second).toMatchObject({ sessionId: 7, sessionEpoch: 1 })
   expect(second.targets).toEqual([target(0, 5)])
   expect(second.forgotten).toEqual([target(1, 1)])
-  expect(fetcher.answered(errorCodes.FETCH_SESSION_ID_NOT_FOUND, 0)).toBe(false)
-  expect(fetcher.request(first)).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
-  expect(fetcher.request(first).targets).toHaveLength(2)
+  expect(fetcher.handleResponse(errorCodes.FETCH_SESSION_ID_NOT_FOUND, 0)).toBe(false)
+  expect(fetcher.buildRequest(first)).toMatchObject({ sessionId: 0, sessionEpoch: 0 })
+  expect(fetcher.buildRequest(first).targets).toHaveLength(2)
 })

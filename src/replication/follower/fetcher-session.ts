@@ -17,7 +17,7 @@ export class FetcherSession {
   #id = 0
   /** Session epoch of the next request; 0 starts a new session. */
   #epoch = 0
-  readonly #known = new Map<string, FetchTarget>()
+  readonly #sentTargets = new Map<string, FetchTarget>()
 
   /** True if the next request starts a session, and so must be given all partitions. */
   get isNew(): boolean {
@@ -25,33 +25,33 @@ export class FetcherSession {
   }
 
   /** What the leader was last asked for this partition. */
-  targetOf(key: string): FetchTarget | undefined {
-    return this.#known.get(key)
+  lastSentTarget(key: string): FetchTarget | undefined {
+    return this.#sentTargets.get(key)
   }
 
   /**
    * @param changes the partitions that may differ from the last request, under keys that the caller
    *   chooses; null for one that is not to be fetched
    */
-  request(changes: ReadonlyMap<string, FetchTarget | null>): SessionRequest {
-    if (this.isNew) this.#known.clear()
+  buildRequest(changes: ReadonlyMap<string, FetchTarget | null>): SessionRequest {
+    if (this.isNew) this.#sentTargets.clear()
     const targets: FetchTarget[] = []
     const forgotten: FetchTarget[] = []
     for (const [key, target] of changes) {
-      const lastSent = this.#known.get(key)
+      const lastSent = this.#sentTargets.get(key)
       if (target === null) {
         if (lastSent !== undefined) forgotten.push(lastSent)
-        this.#known.delete(key)
-      } else if (lastSent === undefined || !isSame(lastSent, target)) {
+        this.#sentTargets.delete(key)
+      } else if (lastSent === undefined || !isSameTarget(lastSent, target)) {
         targets.push(target)
-        this.#known.set(key, target)
+        this.#sentTargets.set(key, target)
       }
     }
     return { sessionId: this.#id, sessionEpoch: this.#epoch, targets, forgotten }
   }
 
   /** Handles the response. Returns false if the whole request failed and must be sent again. */
-  answered(errorCode: number, sessionId: number): boolean {
+  handleResponse(errorCode: number, sessionId: number): boolean {
     if (errorCode !== 0) {
       if (errorCode === errorCodes.FETCH_SESSION_ID_NOT_FOUND) this.#id = 0
       this.#epoch = 0
@@ -76,7 +76,7 @@ export class FetcherSession {
   }
 }
 
-function isSame(a: FetchTarget, b: FetchTarget): boolean {
+function isSameTarget(a: FetchTarget, b: FetchTarget): boolean {
   return (
     a.fetchOffset === b.fetchOffset &&
     a.currentLeaderEpoch === b.currentLeaderEpoch &&

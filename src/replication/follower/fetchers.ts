@@ -11,7 +11,7 @@ export class Fetchers {
   readonly #env: FetcherEnv
   readonly #byKey = new Map<string, Fetcher>()
   /** Fetchers that were told to stop and have not finished yet. */
-  readonly #ending = new Set<Promise<void>>()
+  readonly #stopping = new Set<Promise<void>>()
   #isClosed = false
 
   constructor(env: FetcherEnv) {
@@ -37,24 +37,24 @@ export class Fetchers {
    * Stops fetchers without partitions. Call it after a whole metadata change, so that a partition
    * that only changes its epoch keeps its fetcher.
    */
-  prune(): void {
+  shutdownIdleFetchers(): void {
     for (const [key, fetcher] of this.#byKey) {
-      if (fetcher.count > 0) continue
+      if (fetcher.partitionCount > 0) continue
       this.#byKey.delete(key)
-      this.#end(fetcher)
+      this.#stopFetcher(fetcher)
     }
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const fetcher of this.#byKey.values()) this.#end(fetcher)
+    for (const fetcher of this.#byKey.values()) this.#stopFetcher(fetcher)
     this.#byKey.clear()
-    await Promise.all(this.#ending)
+    await Promise.all(this.#stopping)
   }
 
-  #end(fetcher: Fetcher): void {
-    const ending = fetcher.stop().finally(() => this.#ending.delete(ending))
-    this.#ending.add(ending)
+  #stopFetcher(fetcher: Fetcher): void {
+    const stopped = fetcher.stop().finally(() => this.#stopping.delete(stopped))
+    this.#stopping.add(stopped)
   }
 }
 

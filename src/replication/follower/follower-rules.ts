@@ -2,7 +2,7 @@
 import { errorCodes } from '../../protocol/index.ts'
 
 /** Where an epoch ends in the follower's log, as PartitionLog.epochEndOffset returns it. */
-export interface OwnEpochEnd {
+export interface LocalEpochEnd {
   readonly leaderEpoch: number
   readonly endOffset: number
 }
@@ -13,17 +13,17 @@ export interface OwnEpochEnd {
  *
  * @param diverging the largest epoch that the leader has, at or below the follower's, and where it
  *   ends there
- * @param own the largest epoch that the follower has, at or below `diverging.epoch`, and where it
+ * @param local the largest epoch that the follower has, at or below `diverging.epoch`, and where it
  *   ends
  */
 export function truncationOffset(
   diverging: { readonly epoch: number; readonly endOffset: number },
-  own: OwnEpochEnd,
+  local: LocalEpochEnd,
   logEnd: number,
 ): number {
-  if (own.leaderEpoch < 0 || own.endOffset < 0) return Math.min(diverging.endOffset, logEnd)
-  if (own.leaderEpoch < diverging.epoch) return Math.min(own.endOffset, logEnd)
-  return Math.min(own.endOffset, diverging.endOffset, logEnd)
+  if (local.leaderEpoch < 0 || local.endOffset < 0) return Math.min(diverging.endOffset, logEnd)
+  if (local.leaderEpoch < diverging.epoch) return Math.min(local.endOffset, logEnd)
+  return Math.min(local.endOffset, diverging.endOffset, logEnd)
 }
 
 /** What the fetcher does with a partition after a fetch error. */
@@ -46,7 +46,7 @@ export function actionForError(errorCode: number): FetchErrorAction {
   }
 }
 
-export interface LogEnds {
+export interface LogRange {
   readonly logStart: number
   readonly logEnd: number
 }
@@ -62,19 +62,19 @@ export type OutOfRangeAction =
  * leads. So it takes the leader's start. It keeps its own if both end alike, because then it may be
  * in sync.
  */
-export function startsTooLate(own: LogEnds, leader: LogEnds): boolean {
-  const isEmpty = own.logStart === own.logEnd
-  return isEmpty && leader.logStart < own.logStart && leader.logEnd !== own.logEnd
+export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boolean {
+  const isEmpty = local.logStart === local.logEnd
+  return isEmpty && leader.logStart < local.logStart && leader.logEnd !== local.logEnd
 }
 
 /**
  * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log can end after the leader's
  * because of an unclean election. It can end before the leader's start if the follower was away for
- * longer than the retention time. See also {@link startsTooLate}.
+ * longer than the retention time. See also {@link isEmptyPastLeaderStart}.
  */
-export function actionForOutOfRange(own: LogEnds, leader: LogEnds): OutOfRangeAction {
-  if (startsTooLate(own, leader)) return { kind: 'restartAt', offset: leader.logStart }
-  if (leader.logEnd < own.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
-  if (leader.logStart > own.logEnd) return { kind: 'restartAt', offset: leader.logStart }
+export function actionForOutOfRange(local: LogRange, leader: LogRange): OutOfRangeAction {
+  if (isEmptyPastLeaderStart(local, leader)) return { kind: 'restartAt', offset: leader.logStart }
+  if (leader.logEnd < local.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
+  if (leader.logStart > local.logEnd) return { kind: 'restartAt', offset: leader.logStart }
   return { kind: 'none' }
 }

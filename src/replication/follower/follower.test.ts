@@ -12,7 +12,7 @@ import { buildBatch, stampBatch } from '../../records/index.ts'
 import { cutOff } from '../../records/cut-off.fixture.ts'
 import { policyWith } from '../cluster.fixture.ts'
 import { Follower } from './follower.ts'
-import type { FetchVerdict } from './follower.ts'
+import type { ApplyResult } from './follower.ts'
 import { LocalReplica } from '../local-replica.ts'
 
 const io = nodeIo({ telemetry: { level: 'error' } })
@@ -40,7 +40,7 @@ async function makeFollower(): Promise<Follower> {
   const replica = new LocalReplica(await logs.openOrCreate('t', 0, topicId, policy.log), topicId)
   const { telemetry } = io
   const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
-  await follower.busy
+  await follower.pendingWork
   return follower
 }
 
@@ -56,7 +56,7 @@ const batches = [10, 2_000, 70, 300].map((valueBytes, index) => {
 const LOG_END = 12
 
 /** The answer of a leader whose log begins at `logStart`. */
-function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): FetchVerdict {
+function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): ApplyResult {
   const answer = {
     errorCode,
     records,
@@ -110,7 +110,7 @@ test('a follower whose log starts inside a batch accepts a response that ends in
   const { log } = follower.replica
   await log.truncateFully(4)
   expect(take(follower, cutOff(recordsFrom(4), 6_300), 4)).toBe('busy')
-  await follower.busy
+  await follower.pendingWork
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([4, 6, true])
   expect(take(follower, recordsFrom(6), 4)).toBe('ok')
   expect(log.logEnd).toBe(LOG_END)
@@ -153,8 +153,8 @@ test('a follower that must truncate committed records of a compacted log fetches
   const divergingEpoch = { epoch: 3, endOffset: 9 }
   const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
   follower.applyResponse({ ...answer, divergingEpoch }, LOG_END)
-  await follower.busy
-  expect(follower.position().fetchOffset).toBe(0)
+  await follower.pendingWork
+  expect(follower.fetchPosition().fetchOffset).toBe(0)
 })
 
 test.each([
@@ -174,12 +174,12 @@ test.each([
     if (logStart > 0) await replica.log.truncateFully(logStart)
     for (const { buffer } of batches.slice(0, count)) {
       take(first, buffer, logStart)
-      await first.busy
+      await first.pendingWork
     }
     first.stop()
     const second = new Follower(replica, { leaderId, leaderEpoch: 4, telemetry: io.telemetry })
-    await second.busy
-    expect(second.position().fetchOffset).toBe(fetchOffset)
+    await second.pendingWork
+    expect(second.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
 )
 
@@ -189,11 +189,11 @@ test('a follower keeps a compacted log that one fetch has copied completely when
   replica.log.configure({ ...replica.log.config, cleanupCompact: true })
   await replica.log.truncateFully(1)
   take(first, recordsFrom(1), 1)
-  await first.busy
+  await first.pendingWork
   first.stop()
   const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
-  await second.busy
-  expect(second.position().fetchOffset).toBe(LOG_END)
+  await second.pendingWork
+  expect(second.fetchPosition().fetchOffset).toBe(LOG_END)
 })
 
 test.each([
@@ -210,7 +210,7 @@ test.each([
     for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
     const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
     follower.applyResponse({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
-    await follower.busy
-    expect(follower.position().fetchOffset).toBe(fetchOffset)
+    await follower.pendingWork
+    expect(follower.fetchPosition().fetchOffset).toBe(fetchOffset)
   },
 )

@@ -13,10 +13,10 @@ import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/inde
 import {
   actionForError,
   actionForOutOfRange,
-  startsTooLate,
+  isEmptyPastLeaderStart,
   truncationOffset,
 } from './follower-rules.ts'
-import type { FetchErrorAction, LogEnds } from './follower-rules.ts'
+import type { FetchErrorAction, LogRange } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
 
 /** Where a follower's next fetch starts. */
@@ -41,7 +41,7 @@ export interface FetchedPartition {
  * `ok`: go on. `busy`: go on when {@link Follower.isReady}. `failed`: the log cannot be used any
  * more.
  */
-export type FetchVerdict = 'ok' | 'busy' | 'failed' | FetchErrorAction
+export type ApplyResult = 'ok' | 'busy' | 'failed' | FetchErrorAction
 
 export interface FollowerOptions {
   readonly leaderId: number
@@ -55,9 +55,9 @@ export interface FollowerOptions {
 
 export interface FollowerListener {
   /** The follower has become ready after a truncation. */
-  ready(follower: Follower): void
+  onReady(follower: Follower): void
   /** The follower's position has changed without a response, or its log has become unusable. */
-  moved(follower: Follower): void
+  markDirty(follower: Follower): void
   /** The epoch is over. */
   remove(follower: Follower): void
 }
@@ -78,7 +78,7 @@ export class Follower {
   /** From the last response; -1 before the first. */
   #leaderHighWatermark = -1
   readonly #telemetry: Telemetry
-  #busy: Promise<void> | null = null
+  #pendingWork: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
   readonly #onDiskFull: FollowerOptions['onDiskFull']
   #isStopped = false
@@ -93,12 +93,12 @@ export class Follower {
     this.#telemetry = options.telemetry
     this.#onCaughtUp = options.onCaughtUp
     this.#onDiskFull = options.onDiskFull
-    this.#pauseUntil(this.#prepare())
+    this.#pauseUntil(this.#prepareLog())
   }
 
   /** False while the log is being truncated, and after a failure. */
   get isReady(): boolean {
-    return this.#busy === null && !this.#isFailed && !this.#isStopped
+    return this.#pendingWork === null && !this.#isFailed && !this.#isStopped
   }
 
   /** How many committed records this replica lacks, as of the last response. Throws LogError. */
@@ -112,7 +112,7 @@ export class Follower {
     try {
       return this.#leaderHighWatermark < 0 || this.lag > 0
     } catch (error) {
-      this.#failed(error)
+      this.#handleLogError(error)
       return false
     }
   }
@@ -122,8 +122,8 @@ export class Follower {
   }
 
   /** Resolves when the running truncation has finished. Null if none is running. */
-  get busy(): Promise<void> | null {
-    return this.#busy
+  get pendingWork(): Promise<void> | null {
+    return this.#pendingWork
   }
 
   /** Ends the role. Responses that arrive later are ignored. */
@@ -134,12 +134,12 @@ export class Follower {
   }
 
   /** Call it when the log start has moved, or the log has become unusable. */
-  moved(): void {
-    this.listener?.moved(this)
+  markDirty(): void {
+    this.listener?.markDirty(this)
   }
 
   /** Throws LogError. */
-  position(): FetchPosition {
+  fetchPosition(): FetchPosition {
     const { log } = this.replica
     const { logStart, logEnd } = log
     const lastFetchedEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
@@ -156,7 +156,7 @@ export class Follower {
     try {
       return log.ackEnd < log.logEnd
     } catch (error) {
-      this.#failed(error)
+      this.#handleLogError(error)
       return false
     }
   }
@@ -166,25 +166,25 @@ export class Follower {
    * topic's settings demand a flush to disk, it waits only for the page cache.
    */
   flush(): Promise<void> {
-    return this.replica.log.advanceAckEnd().catch((error: unknown) => this.#failed(error))
+    return this.replica.log.advanceAckEnd().catch((error: unknown) => this.#handleLogError(error))
   }
 
   /** Applies the response to a fetch from `fetchOffset`. Ignores a stale one (KAFKA-18991). */
-  applyResponse(answer: FetchedPartition, fetchOffset: number): FetchVerdict {
-    if (this.#isStopped || this.#busy !== null) return 'ok'
-    if (answer.errorCode !== 0) return this.#refused(answer.errorCode)
+  applyResponse(response: FetchedPartition, fetchOffset: number): ApplyResult {
+    if (this.#isStopped || this.#pendingWork !== null) return 'ok'
+    if (response.errorCode !== 0) return this.#handleFetchError(response.errorCode)
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
-      if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
+      if (response.divergingEpoch.epoch >= 0) return this.#handleDivergence(response.divergingEpoch)
       // A replica that lacks committed records is not in sync, so it may restart its log at the
       // leader's log start.
-      if (answer.highWatermark > fetchOffset) {
-        const committed = { logStart: answer.logStartOffset, logEnd: answer.highWatermark }
-        if (committed.logStart >= 0 && startsTooLate(this.replica.log, committed))
+      if (response.highWatermark > fetchOffset) {
+        const committed = { logStart: response.logStartOffset, logEnd: response.highWatermark }
+        if (committed.logStart >= 0 && isEmptyPastLeaderStart(this.replica.log, committed))
           return this.handleOutOfRange(committed)
       }
       const { movePause } = this.replica.log
-      if (movePause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
+      if (movePause === null || (response.records?.length ?? 0) === 0) return this.#append(response)
       // The log is about to change its log dir. Fetch these records again afterwards.
       this.#pauseUntil(movePause)
       return 'busy'
@@ -194,27 +194,27 @@ export class Follower {
         if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
         return 'later'
       }
-      this.#failed(error)
+      this.#handleLogError(error)
       return 'failed'
     }
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by moving the log end into the leader's range. */
-  handleOutOfRange(leader: LogEnds): FetchVerdict {
-    if (this.#isStopped || this.#busy !== null) return 'ok'
+  handleOutOfRange(leaderRange: LogRange): ApplyResult {
+    if (this.#isStopped || this.#pendingWork !== null) return 'ok'
     const { log, name } = this.replica
     try {
       const { logStart, logEnd } = log
-      const action = actionForOutOfRange({ logStart, logEnd }, leader)
+      const action = actionForOutOfRange({ logStart, logEnd }, leaderRange)
       if (action.kind === 'none') return 'ok'
       const { kind, offset } = action
-      const message = `${name} ${kind === 'truncateTo' ? 'is cut' : 'begins anew'} at offset ${offset}: its leader has ${leader.logStart} to ${leader.logEnd}, it had ${logStart} to ${logEnd}`
+      const message = `${name} ${kind === 'truncateTo' ? 'is cut' : 'begins anew'} at offset ${offset}: its leader has ${leaderRange.logStart} to ${leaderRange.logEnd}, it had ${logStart} to ${logEnd}`
       this.#runTruncation(message, offset, () =>
         kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
       )
       return 'busy'
     } catch (error) {
-      this.#failed(error)
+      this.#handleLogError(error)
       return 'failed'
     }
   }
@@ -223,7 +223,7 @@ export class Follower {
    * Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to
    * tiered storage.
    */
-  #refused(errorCode: number): FetchErrorAction {
+  #handleFetchError(errorCode: number): FetchErrorAction {
     const action = actionForError(errorCode)
     if (action === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
       this.#loggedErrorCode = errorCode
@@ -234,30 +234,30 @@ export class Follower {
     return action
   }
 
-  async #prepare(): Promise<void> {
-    const { log, firstCopyFrom } = this.replica
+  async #prepareLog(): Promise<void> {
+    const { log, initialSyncLeaderId } = this.replica
     // An unfinished first copy starts again under another leader. The old leader may have sent a
     // record whose tombstone or marker the new leader has already removed, and so will never send.
-    if (firstCopyFrom !== null && firstCopyFrom !== this.leaderId) {
+    if (initialSyncLeaderId !== null && initialSyncLeaderId !== this.leaderId) {
       await log.truncateFully(log.logStart)
-      this.replica.firstCopyFrom = null
+      this.replica.initialSyncLeaderId = null
     }
     // Drops the epochs in which this node led but appended no record.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()
   }
 
-  #append({ records, highWatermark, logStartOffset }: FetchedPartition): FetchVerdict {
+  #append({ records, highWatermark, logStartOffset }: FetchedPartition): ApplyResult {
     const { replica } = this
     const { log } = replica
     const sizeBytes = records?.length ?? 0
     if (records !== null && sizeBytes > 0) {
-      const problem = this.#epochProblem(records)
-      if (problem !== null) return this.#refuseRecords(problem)
+      const problem = this.#validateBatchEpochs(records)
+      if (problem !== null) return this.#rejectRecords(problem)
       const { logStart, logEnd } = log
       const isEmpty = logStart === logEnd
       if (this.#startsInsideFirstBatch(records)) {
-        return this.#restartWith(Buffer.from(records), highWatermark, logStartOffset)
+        return this.#restartLogAtBatch(Buffer.from(records), highWatermark, logStartOffset)
       }
       let result: FollowerAppendResult
       try {
@@ -265,30 +265,30 @@ export class Follower {
       } catch (error) {
         // A full disk gets space back only if deletions go on, and they stop at the high watermark.
         const isFull = error instanceof LogError && error.code === 'NO_SPACE'
-        if (isFull) this.#adoptOffsets(highWatermark, logStartOffset, 0)
+        if (isFull) this.#updateOffsetsFromLeader(highWatermark, logStartOffset, 0)
         throw error
       }
-      if (result.kind === 'refused') return this.#refuseRecords(result.message)
-      if (isEmpty && log.config.cleanupCompact) replica.firstCopyFrom = this.leaderId
-      this.#noteGaps(records, logEnd, highWatermark)
+      if (result.kind === 'refused') return this.#rejectRecords(result.message)
+      if (isEmpty && log.config.cleanupCompact) replica.initialSyncLeaderId = this.leaderId
+      this.#recordCompactionGaps(records, logEnd, highWatermark)
     } else if (log.logEnd >= highWatermark) {
       this.#onCaughtUp?.(replica)
       this.#onCaughtUp = undefined
     }
-    this.#adoptOffsets(highWatermark, logStartOffset, sizeBytes)
+    this.#updateOffsetsFromLeader(highWatermark, logStartOffset, sizeBytes)
     return 'ok'
   }
 
   /** Takes over the leader's high watermark and log start, after appending `sizeBytes`. */
-  #adoptOffsets(highWatermark: number, logStartOffset: number, sizeBytes: number): void {
+  #updateOffsetsFromLeader(highWatermark: number, logStartOffset: number, sizeBytes: number): void {
     const { replica } = this
     const { log } = replica
     this.#leaderHighWatermark = highWatermark
-    if (log.logEnd >= highWatermark) replica.firstCopyFrom = null
+    if (log.logEnd >= highWatermark) replica.initialSyncLeaderId = null
     const end = Math.min(highWatermark, log.logEnd)
     if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
     if (logStartOffset > log.logStart) {
-      this.#deleteBefore(logStartOffset).catch((error: unknown) => this.#failed(error))
+      this.#deleteBefore(logStartOffset).catch((error: unknown) => this.#handleLogError(error))
     }
   }
 
@@ -302,18 +302,21 @@ export class Follower {
     return log.flush().then(() => (this.#isStopped ? null : log.deleteRecordsBefore(offset)))
   }
 
-  /** Call this after appending `records` at `offset`. See {@link LocalReplica.copiedReplacingEnd}. */
-  #noteGaps(records: Buffer, offset: number, highWatermark: number): void {
+  /** Call this after appending `records` at `offset`. See {@link LocalReplica.highWatermarkAtCompactedCopy}. */
+  #recordCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
     // The leader compacts only committed records, so a follower that keeps up copies no gaps.
     if (offset >= highWatermark || !replica.log.config.cleanupCompact) return
     let recordCount = 0
     for (const header of wholeBatches(records)) recordCount += header.recordCount
     if (recordCount === replica.log.logEnd - offset) return
-    replica.copiedReplacingEnd = Math.max(replica.copiedReplacingEnd, highWatermark)
+    replica.highWatermarkAtCompactedCopy = Math.max(
+      replica.highWatermarkAtCompactedCopy,
+      highWatermark,
+    )
   }
 
-  #refuseRecords(problem: string): FetchVerdict {
+  #rejectRecords(problem: string): ApplyResult {
     const { name } = this.replica
     const fields = { partition: name, leader: this.leaderId, epoch: this.leaderEpoch }
     this.#telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
@@ -335,16 +338,16 @@ export class Follower {
    * Restarts the log at the first batch, because a batch cannot be split. Then moves the log start
    * to the leader's. `records` must be a copy: the fetcher reuses its buffer.
    */
-  #restartWith(records: Buffer, highWatermark: number, logStart: number): FetchVerdict {
+  #restartLogAtBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
     const message = `${name} begins anew at offset ${offset}: the log of its leader begins within the batch there`
     this.#runTruncation(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
-      this.#noteGaps(records, offset, highWatermark)
-      const isUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
-      this.replica.firstCopyFrom = isUnfinished ? this.leaderId : null
+      this.#recordCompactionGaps(records, offset, highWatermark)
+      const isInitialSyncUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
+      this.replica.initialSyncLeaderId = isInitialSyncUnfinished ? this.leaderId : null
       log.highWatermark = Math.min(highWatermark, log.logEnd)
       await log.deleteRecordsBefore(logStart)
     })
@@ -352,20 +355,20 @@ export class Follower {
   }
 
   /** No leader has batches of an epoch later than its own (KAFKA-18723). */
-  #epochProblem(records: Buffer): string | null {
-    for (let at = 0; at + LEADER_EPOCH_POSITION + 4 <= records.length;) {
-      const epoch = records.readInt32BE(at + LEADER_EPOCH_POSITION)
+  #validateBatchEpochs(records: Buffer): string | null {
+    for (let position = 0; position + LEADER_EPOCH_POSITION + 4 <= records.length;) {
+      const epoch = records.readInt32BE(position + LEADER_EPOCH_POSITION)
       if (epoch > this.leaderEpoch) {
-        return `Cannot append a batch at offset ${readInt64(records, at)}: it is of epoch ${epoch}, the leader of ${this.leaderEpoch}`
+        return `Cannot append a batch at offset ${readInt64(records, position)}: it is of epoch ${epoch}, the leader of ${this.leaderEpoch}`
       }
-      const sizeBytes = records.readInt32BE(at + 8) + BATCH_PREFIX_SIZE
+      const sizeBytes = records.readInt32BE(position + 8) + BATCH_PREFIX_SIZE
       if (sizeBytes <= BATCH_PREFIX_SIZE) return null // appendFollower reports the bad size
-      at += sizeBytes
+      position += sizeBytes
     }
     return null
   }
 
-  #diverged(diverging: FetchedPartition['divergingEpoch']): FetchVerdict {
+  #handleDivergence(diverging: FetchedPartition['divergingEpoch']): ApplyResult {
     const { log, name } = this.replica
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
@@ -376,21 +379,21 @@ export class Follower {
 
   #truncateTo(offset: number): Promise<void> {
     const { logStart, highWatermark } = this.replica.log
-    if (Math.max(offset, logStart) >= highWatermark) return this.#dropFrom(offset)
-    return this.#copyToStrayDir(offset).then(() => this.#dropFrom(offset))
+    if (Math.max(offset, logStart) >= highWatermark) return this.#truncateOrReset(offset)
+    return this.#copyToStrayDir(offset).then(() => this.#truncateOrReset(offset))
   }
 
   /** The leader lacks committed records, so this may be their last copy. */
   async #copyToStrayDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
-    const fate = await copyToStrayDir(log, offset).then(
+    const copyResult = await copyToStrayDir(log, offset).then(
       (path) => `They are kept in ${path}`,
       (error: unknown) => {
         if (!(error instanceof LogError) || !log.isUsable) throw error
         return `They cannot be kept: ${error.message}`
       },
     )
-    const message = `${name} must drop its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${fate}`
+    const message = `${name} must drop its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${copyResult}`
     this.#telemetry.log('error', 'log.lost', message, { partition: name })
   }
 
@@ -399,12 +402,15 @@ export class Follower {
    * has removed older values of their keys, the follower would be left with no value for those keys.
    * So it empties its log instead, and fetches all records from the new leader.
    */
-  #dropFrom(offset: number): Promise<void> {
-    const { log, copiedReplacingEnd } = this.replica
-    const end = Math.max(log.compactionUpperBound, Math.min(copiedReplacingEnd, log.highWatermark))
-    if (offset >= end) return log.truncateTo(offset)
+  #truncateOrReset(offset: number): Promise<void> {
+    const { log, highWatermarkAtCompactedCopy } = this.replica
+    const compactedEnd = Math.max(
+      log.compactionUpperBound,
+      Math.min(highWatermarkAtCompactedCopy, log.highWatermark),
+    )
+    if (offset >= compactedEnd) return log.truncateTo(offset)
     return log.truncateFully(Math.min(offset, log.logStart)).then(() => {
-      this.replica.copiedReplacingEnd = 0
+      this.replica.highWatermarkAtCompactedCopy = 0
     })
   }
 
@@ -429,21 +435,21 @@ export class Follower {
   }
 
   #pauseUntil(work: Promise<void>): void {
-    this.#busy = work
-      .catch((error: unknown) => this.#failed(error))
+    this.#pendingWork = work
+      .catch((error: unknown) => this.#handleLogError(error))
       .then(() => {
-        this.#busy = null
-        if (this.isReady) this.listener?.ready(this)
+        this.#pendingWork = null
+        if (this.isReady) this.listener?.onReady(this)
       })
   }
 
-  #failed(error: unknown): void {
+  #handleLogError(error: unknown): void {
     if (!(error instanceof LogError)) throw error
     // A flush that a truncation has cancelled is not a failure of the log.
     if (error.code === 'TRUNCATED' || this.#isStopped) return
     if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
     this.#isFailed = true
-    this.moved()
+    this.markDirty()
     this.replica.failWaiters('storageFailed')
   }
 }

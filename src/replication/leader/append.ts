@@ -33,7 +33,7 @@ export type AppendOutcome =
 
 type LogRefusal = Extract<AppendResult, { kind: 'refused' }>
 
-const errorOfRefusal = {
+const errorCodeByReason = {
   outOfOrderSequence: errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER,
   invalidProducerEpoch: errorCodes.INVALID_PRODUCER_EPOCH,
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
@@ -52,13 +52,13 @@ export function appendAsLeader(
   const { header } = batch
   assert(!leader.hasResigned, 'Cannot append in a leader epoch that is over')
   if (acks === -1 && state.isUnderMinIsr) return notEnoughReplicas(leader)
-  if (acks === -1 && origin === 'client' && leader.followerWatch.isLeaderCutOff()) {
+  if (acks === -1 && origin === 'client' && leader.followerWatch.isLeaderIsolated()) {
     const message = `Cannot append to ${replica.name}: this node is cut off from its followers and the controller`
     return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
   }
   let result: AppendResult
   try {
-    if (header.producerId >= 0 && awaitsRepair(leader)) {
+    if (header.producerId >= 0 && mustWaitForRepair(leader)) {
       const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
@@ -66,13 +66,13 @@ export function appendAsLeader(
     const mayGather = origin === 'client' && acks !== 0
     result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayGather })
   } catch (error) {
-    return storageFailure(leader, error)
+    return handleStorageError(leader, error)
   }
-  if (result.kind === 'refused') return refusedByLog(leader, header.producerId, result)
+  if (result.kind === 'refused') return handleLogRefusal(leader, header.producerId, result)
   if (result.kind === 'appended') {
-    leader.sequenceGaps?.forget(header.producerId)
+    leader.sequenceGaps?.clear(header.producerId)
     replica.traffic.recordsIn += header.recordCount
-    leader.appended(batch.buffer.length)
+    leader.onAppend(batch.buffer.length)
   } else {
     // A duplicate: the producer may be retrying because the first flush failed.
     leader.advanceHighWatermark()
@@ -96,7 +96,7 @@ export function notEnoughReplicas({ replica, state }: Leader): AppendOutcome {
 /**
  * Turns an append's LogError into a response. A leader whose disk is full hands the partition over.
  */
-export function storageFailure(leader: Leader, error: unknown): AppendOutcome {
+export function handleStorageError(leader: Leader, error: unknown): AppendOutcome {
   if (!(error instanceof LogError)) throw error
   if (isDiskFull(error)) leader.onDiskFull()
   return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }
@@ -106,7 +106,7 @@ export function storageFailure(leader: Leader, error: unknown): AppendOutcome {
  * A producer may resend a batch that damage hides. If we appended it now, the log would hold it
  * twice after the repair. Throws LogError.
  */
-function awaitsRepair({ state, replica, env, startedMs }: Leader): boolean {
+function mustWaitForRepair({ state, replica, env, startedMs }: Leader): boolean {
   return (
     state.followers.length > 0 &&
     replica.log.mayMissDuplicates &&
@@ -115,18 +115,22 @@ function awaitsRepair({ state, replica, env, startedMs }: Leader): boolean {
 }
 
 /** A gap in sequence numbers is reported only after the followers have confirmed this leader. */
-function refusedByLog(leader: Leader, producerId: number, refusal: LogRefusal): AppendOutcome {
+function handleLogRefusal(leader: Leader, producerId: number, refusal: LogRefusal): AppendOutcome {
   if (refusal.reason === 'outOfOrderSequence') {
     const { env, state, replica } = leader
     leader.sequenceGaps ??= new UnconfirmedSequenceGaps()
     if (
-      !leader.sequenceGaps.confirm(producerId, env.clock.monotonicMs(), state.leadershipConfirmedMs)
+      !leader.sequenceGaps.mayReport(
+        producerId,
+        env.clock.monotonicMs(),
+        state.leadershipConfirmedMs,
+      )
     ) {
       const message = `Cannot append to ${replica.name}, unless this node leads it still: ${refusal.message}`
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }
   }
-  return { ok: false, errorCode: errorOfRefusal[refusal.reason], message: refusal.message }
+  return { ok: false, errorCode: errorCodeByReason[refusal.reason], message: refusal.message }
 }
 
 function logAppendTimeOf({ policy }: Leader, batch: CheckedBatch, result: AppendResult): number {

@@ -6,7 +6,7 @@
  * in its page cache, so they count as lost.
  */
 
-export interface ReplicaEnds {
+export interface ReplicaOffsets {
   readonly nodeId: number
   /** Records before this offset are in the replica's page cache or on its disk. */
   readonly ackedEnd: number
@@ -20,8 +20,8 @@ export interface ReplicaEnds {
  *
  * @param logStart first offset that counts
  */
-export function recordsLost(
-  replicas: readonly ReplicaEnds[],
+export function countRecordsLostOnPowerLoss(
+  replicas: readonly ReplicaOffsets[],
   losesPower: (nodeId: number) => boolean,
   logStart: number,
   highWatermark: number,
@@ -34,13 +34,13 @@ export function recordsLost(
 }
 
 /** How many committed records are on fewer than `count` disks. */
-export function recordsOnFewerDisks(
-  replicas: readonly ReplicaEnds[],
-  count: number,
+export function countRecordsOnFewerDisks(
+  replicas: readonly ReplicaOffsets[],
+  diskCount: number,
   logStart: number,
   highWatermark: number,
 ): number {
   const ends = replicas.map(({ durableEnd }) => durableEnd).sort((a, b) => b - a)
-  const end = Math.max(logStart, ends[count - 1] ?? -1)
+  const end = Math.max(logStart, ends[diskCount - 1] ?? -1)
   return Math.max(0, highWatermark - end)
 }

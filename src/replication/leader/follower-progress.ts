@@ -6,7 +6,7 @@ export interface FetchTimes {
   /** When the leader last read the log for a fetch on that connection. */
   lastReadMs: number
   /** The follower still followed this leader at this time. */
-  confirmedMs: number
+  leaderConfirmedMs: number
 }
 
 /** What the leader knows of one follower (org.apache.kafka.server.replica.Replica). */
@@ -29,9 +29,9 @@ export interface FollowerProgress extends FetchTimes {
   unackedSinceMs: number | null
   /**
    * The times of the fetch session in which the partition is idle; else null. The follower is then
-   * in the ISR and at the log end, and the times here are out of date until {@link creditIdleFetches}.
+   * in the ISR and at the log end, and the times here are out of date until {@link applySessionFetchTimes}.
    */
-  idleIn: FetchTimes | null
+  idleSessionTimes: FetchTimes | null
 }
 
 /** The fields of a fetch that show the follower's progress. */
@@ -65,33 +65,33 @@ export function initialProgress(
     unackedSinceMs: null,
     connection: null,
     lastReadMs: -Infinity,
-    confirmedMs: -Infinity,
-    idleIn: null,
+    leaderConfirmedMs: -Infinity,
+    idleSessionTimes: null,
   }
 }
 
-export function noFetchTimes(): FetchTimes {
+export function initialFetchTimes(): FetchTimes {
   const never = -Infinity
-  return { lastFetchMs: never, connection: null, lastReadMs: never, confirmedMs: never }
+  return { lastFetchMs: never, connection: null, lastReadMs: never, leaderConfirmedMs: never }
 }
 
-export function noteArrival(times: FetchTimes, connection: object, nowMs: number): void {
+export function recordFetchArrival(times: FetchTimes, connection: object, nowMs: number): void {
   // The time of arrival proves nothing, because the network may have held the request for long. But
   // a follower sends a fetch only after the answer to its previous one on that connection.
-  if (connection === times.connection) times.confirmedMs = times.lastReadMs
+  if (connection === times.connection) times.leaderConfirmedMs = times.lastReadMs
   times.connection = connection
   times.lastFetchMs = nowMs
   times.lastReadMs = nowMs
 }
 
 /** Credits an idle follower with the fetches of its session. Each of them was at the log end. */
-export function creditIdleFetches(follower: FollowerProgress): FollowerProgress {
-  const times = follower.idleIn
+export function applySessionFetchTimes(follower: FollowerProgress): FollowerProgress {
+  const times = follower.idleSessionTimes
   if (times === null) return follower
   follower.lastFetchMs = times.lastFetchMs
   follower.connection = times.connection
   follower.lastReadMs = times.lastReadMs
-  follower.confirmedMs = Math.max(follower.confirmedMs, times.confirmedMs)
+  follower.leaderConfirmedMs = Math.max(follower.leaderConfirmedMs, times.leaderConfirmedMs)
   follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, times.lastFetchMs)
   return follower
 }
@@ -101,14 +101,14 @@ export function creditIdleFetches(follower: FollowerProgress): FollowerProgress 
  * the log end as of the previous fetch, the follower was caught up then. This keeps a follower in
  * sync that is always slightly behind a busy leader.
  */
-export function noteFetch(
+export function updateFetchState(
   follower: FollowerProgress,
   fetch: FollowerFetch,
-  leaderEnd: number,
+  leaderLogEnd: number,
   nowMs: number,
 ): void {
   const { fetchOffset } = fetch
-  if (fetchOffset >= leaderEnd) {
+  if (fetchOffset >= leaderLogEnd) {
     follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, nowMs)
   } else if (fetchOffset >= follower.leaderEndAtLastFetch) {
     follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, follower.lastFetchMs)
@@ -117,25 +117,25 @@ export function noteFetch(
   follower.ackedEnd = fetchOffset
   follower.logStart = fetch.logStart
   follower.brokerEpoch = fetch.brokerEpoch
-  follower.leaderEndAtLastFetch = Math.max(leaderEnd, follower.leaderEndAtLastFetch)
-  noteArrival(follower, fetch.connection, nowMs)
+  follower.leaderEndAtLastFetch = Math.max(leaderLogEnd, follower.leaderEndAtLastFetch)
+  recordFetchArrival(follower, fetch.connection, nowMs)
 }
 
 /** True for a follower that is at the leader's log end, or was lately. */
 export function isCaughtUp(
   follower: FollowerProgress,
-  leaderEnd: number,
+  leaderLogEnd: number,
   nowMs: number,
   lagMsMax: number,
 ): boolean {
-  return follower.ackedEnd === leaderEnd || nowMs - follower.lastCaughtUpMs <= lagMsMax
+  return follower.ackedEnd === leaderLogEnd || nowMs - follower.lastCaughtUpMs <= lagMsMax
 }
 
 /**
  * The follower that a consumer should read `offset` from: the most advanced one that has it
  * (KIP-392; RackAwareReplicaSelector in Apache Kafka). Null if none has it.
  */
-export function bestReadReplica(
+export function selectReadReplica(
   followers: readonly FollowerProgress[],
   offset: number,
 ): number | null {

@@ -7,14 +7,14 @@ import type { FailureDetector } from '../../liveness/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import type { FollowerProgress } from './follower-progress.ts'
 import type { IsrProposal } from './isr.ts'
-import type { FollowerStates, LeaderState } from './leader-state.ts'
+import type { FollowerLiveness, LeaderState } from './leader-state.ts'
 import { hasControllerLease } from './lease.ts'
 import type { LeaderLease, LeaseEnv } from './lease.ts'
 
 export interface WatchEnv extends LeaseEnv {
   readonly detector: FailureDetector
   /** When the broker last sent a fetch, whatever partitions it named; -Infinity: never. */
-  fetchedMs(brokerId: number): number
+  lastFetchMsOf(brokerId: number): number
 }
 
 /** What the watch needs of `Leader`. */
@@ -25,7 +25,7 @@ interface WatchingLeader {
   readonly env: WatchEnv
   readonly startedMs: number
   readonly hasResigned: boolean
-  propose(proposal: IsrProposal | null): void
+  proposeIsrChange(proposal: IsrProposal | null): void
   advanceHighWatermark(): void
 }
 
@@ -48,7 +48,7 @@ export class FollowerWatch {
     if (this.#isRunning || this.#leader.state.followers.length === 0) return
     this.#isRunning = true
     const { detector } = this.#leader.env
-    if (detector.timing.watchesFollowers) detector.watch(() => this.#check())
+    if (detector.timing.watchesFollowers) detector.watch(() => this.#checkFollowers())
   }
 
   /**
@@ -59,17 +59,19 @@ export class FollowerWatch {
    * Once a producer has given up waiting, an expired lease alone is enough. Its retry would only be
    * stored once more, and keep it from the new leader for another timeout.
    */
-  isLeaderCutOff(): boolean {
+  isLeaderIsolated(): boolean {
     const { env, lease, state, replica } = this.#leader
-    if (!env.detector.timing.watchesFollowers || !lease.isInDoubt) return false
-    if (replica.abandoned?.isAnyUncommitted(replica.highWatermark) === true) return true
+    if (!env.detector.timing.watchesFollowers || !lease.isExpired) return false
+    if (replica.abandonedAppends?.isAnyUncommitted(replica.highWatermark) === true) return true
     return state.followers.some(
-      (it) => state.isr.committed.includes(it.nodeId) && this.#statesOf(it).fetching === 'dead',
+      (follower) =>
+        state.isr.committed.includes(follower.nodeId) &&
+        this.#livenessOf(follower).byFetches === 'dead',
     )
   }
 
   /** Acts on followers that the detector finds dead. Returns false if nothing waits for them. */
-  #check(): boolean {
+  #checkFollowers(): boolean {
     const leader = this.#leader
     const { state, replica, lease, env } = leader
     this.#isRunning =
@@ -80,19 +82,26 @@ export class FollowerWatch {
     const nowMs = env.clock.monotonicMs()
     const { ackEnd, logEnd } = replica.log
     if (ackEnd <= replica.highWatermark && ackEnd < logEnd) this.#silenceCountsFromMs = nowMs
-    leader.propose(
-      state.maybeRemoveDead((it) => this.#statesOf(it), hasControllerLease(env), nowMs),
+    leader.proposeIsrChange(
+      state.maybeRemoveDeadFollowers(
+        (follower) => this.#livenessOf(follower),
+        hasControllerLease(env),
+        nowMs,
+      ),
     )
     leader.advanceHighWatermark()
     return true
   }
 
-  #statesOf({ nodeId, lastReadMs, unackedSinceMs }: FollowerProgress): FollowerStates {
+  #livenessOf({ nodeId, lastReadMs, unackedSinceMs }: FollowerProgress): FollowerLiveness {
     const { env } = this.#leader
-    const stateSince = (heardMs: number) =>
-      env.detector.stateOf(nodeId, Math.max(this.#silenceCountsFromMs, heardMs), 'unconfirmed')
+    const peerStateSince = (lastHeardMs: number) =>
+      env.detector.stateOf(nodeId, Math.max(this.#silenceCountsFromMs, lastHeardMs), 'unconfirmed')
     // Any fetch of a follower's node counts, because it may not have opened this partition yet.
-    const fetchedMs = Math.max(lastReadMs, env.fetchedMs(nodeId))
-    return { fetching: stateSince(fetchedMs), storing: stateSince(unackedSinceMs ?? fetchedMs) }
+    const lastFetchMs = Math.max(lastReadMs, env.lastFetchMsOf(nodeId))
+    return {
+      byFetches: peerStateSince(lastFetchMs),
+      byAcks: peerStateSince(unackedSinceMs ?? lastFetchMs),
+    }
   }
 }

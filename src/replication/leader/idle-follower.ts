@@ -3,7 +3,7 @@
  * session's fetches then keep it in sync without naming the partition, and the leader does no work
  * for it.
  */
-import type { DataListener, DataSource } from '../requests/waiting.ts'
+import type { DataListener, DataSubscription } from '../requests/waiting.ts'
 import type { FetchTimes } from './follower-progress.ts'
 import type { Leader } from './leader.ts'
 
@@ -11,42 +11,42 @@ import type { Leader } from './leader.ts'
  * Makes the follower idle until the partition's next change, of which `session` is notified.
  * Returns null if it cannot be idle: see `LeaderState.beginIdle`.
  *
- * @param times the times of the session's fetches
+ * @param sessionTimes the times of the session's fetches
  */
-export function idleFollower(
+export function markFollowerIdle(
   leader: Leader,
   nodeId: number,
-  times: FetchTimes,
+  sessionTimes: FetchTimes,
   session: DataListener,
-): DataSource | null {
+): DataSubscription | null {
   const { state, replica } = leader
   const { logEnd } = replica.log
-  if (replica.highWatermark < logEnd || !state.beginIdle(nodeId, times, logEnd)) return null
-  return new IdleFollower(leader, nodeId, times, session)
+  if (replica.highWatermark < logEnd || !state.beginIdle(nodeId, sessionTimes, logEnd)) return null
+  return new IdleFollower(leader, nodeId, sessionTimes, session)
 }
 
 /** Forwards a replica's changes to a fetch session. Either side can end the idle state. */
-class IdleFollower implements DataListener, DataSource {
+class IdleFollower implements DataListener, DataSubscription {
   readonly #leader: Leader
   readonly #nodeId: number
-  readonly #times: FetchTimes
+  readonly #sessionTimes: FetchTimes
   readonly #session: DataListener
 
-  constructor(leader: Leader, nodeId: number, times: FetchTimes, session: DataListener) {
+  constructor(leader: Leader, nodeId: number, sessionTimes: FetchTimes, session: DataListener) {
     this.#leader = leader
     this.#nodeId = nodeId
-    this.#times = times
+    this.#sessionTimes = sessionTimes
     this.#session = session
-    leader.replica.followerFetches.add(this)
+    leader.replica.followerFetchWaiters.add(this)
   }
 
   notify(newBytes: number, stableBytes: number): void {
-    this.#leader.state.endIdle(this.#nodeId, this.#times)
+    this.#leader.state.endIdle(this.#nodeId, this.#sessionTimes)
     this.#session.notify(newBytes, stableBytes)
   }
 
   remove(): void {
-    this.#leader.state.endIdle(this.#nodeId, this.#times)
-    this.#leader.replica.followerFetches.remove(this)
+    this.#leader.state.endIdle(this.#nodeId, this.#sessionTimes)
+    this.#leader.replica.followerFetchWaiters.remove(this)
   }
 }

@@ -2,15 +2,15 @@ import { expect, test } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { AlterPartitionRequest, decodeRequest, encodeRequest } from '../../protocol/index.ts'
-import { IsrChanges } from './isr-driver.ts'
+import { AlterPartitionManager } from './isr-driver.ts'
 import type { IsrProposal } from './isr.ts'
 import type { Leader } from './leader.ts'
-import type { AlteredPartition, AlterPartition } from '../messages.ts'
+import type { AlterPartitionResponseData, AlterPartitionRequestData } from '../messages.ts'
 
 const COUNT = 20_000
 
 /** The request as a remote controller decodes it. */
-function received(request: AlterPartition): AlterPartition {
+function received(request: AlterPartitionRequestData): AlterPartitionRequestData {
   const header = { correlationId: 1, clientId: null }
   const frame = Buffer.concat(encodeRequest(AlterPartitionRequest, 3, header, request))
   const decoded = decodeRequest(frame.subarray(4))
@@ -21,7 +21,7 @@ function received(request: AlterPartition): AlterPartition {
 test('20,000 ISR changes reach the controller in requests that are small enough to decode', async () => {
   let changed = 0
   const allChanged = new Promise<void>((resolve) => {
-    const isr = new IsrChanges({
+    const isr = new AlterPartitionManager({
       nodeId: 1,
       clock: {
         monotonicMs: () => 0,
@@ -45,7 +45,7 @@ test('20,000 ISR changes reach the controller in requests that are small enough 
       const leader = {
         replica: { topicId: ZERO_UUID, index, name: `t-${index}` },
         state: { isr: { pending: proposal } },
-        answered() {
+        handleIsrResponse() {
           if (++changed === COUNT) resolve()
           return 'committed'
         },
@@ -57,7 +57,7 @@ test('20,000 ISR changes reach the controller in requests that are small enough 
   expect(changed).toBe(COUNT)
 })
 
-function answerTo({ topics }: AlterPartition): AlteredPartition {
+function answerTo({ topics }: AlterPartitionRequestData): AlterPartitionResponseData {
   return {
     throttleTimeMs: 0,
     errorCode: 0,

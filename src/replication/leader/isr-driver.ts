@@ -7,14 +7,14 @@ import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'
 import type { IsrResponse, IsrProposal } from './isr.ts'
 import type { Leader } from './leader.ts'
-import type { AlteredPartition, AlterPartition } from '../messages.ts'
+import type { AlterPartitionResponseData, AlterPartitionRequestData } from '../messages.ts'
 
-export interface IsrEnv {
+export interface AlterPartitionEnv {
   readonly nodeId: number
   readonly clock: Clock
   readonly telemetry: Telemetry
   brokerEpoch(): number
-  alterPartition(request: AlterPartition): Promise<AlteredPartition>
+  alterPartition(request: AlterPartitionRequestData): Promise<AlterPartitionResponseData>
 }
 
 interface QueuedProposal {
@@ -23,13 +23,13 @@ interface QueuedProposal {
 }
 
 /** With ten replicas per partition, this is about the most that a controller accepts at once. */
-const PARTITIONS_MAX = 4_000
+const PARTITIONS_PER_REQUEST_MAX = 4_000
 const BACKOFF_MS_MAX = 500
 
-export class IsrChanges {
-  readonly #env: IsrEnv
+export class AlterPartitionManager {
+  readonly #env: AlterPartitionEnv
   /** Unsent proposals, one per partition. A newer leader epoch's proposal replaces an older one. */
-  readonly #waiting = new Map<string, QueuedProposal>()
+  readonly #unsent = new Map<string, QueuedProposal>()
   #retryCount = 0
   /** Accepted and refused changes, for metrics. */
   readonly counts = { expands: 0, shrinks: 0, failed: 0 }
@@ -39,12 +39,12 @@ export class IsrChanges {
   /** End of the backoff after a failed request. */
   #backoffUntilMs = -Infinity
 
-  constructor(env: IsrEnv) {
+  constructor(env: AlterPartitionEnv) {
     this.#env = env
   }
 
   propose(leader: Leader, proposal: IsrProposal): void {
-    this.#waiting.set(keyOf(leader), { leader, proposal })
+    this.#unsent.set(keyOf(leader), { leader, proposal })
     if (this.#isInFlight || this.#timer !== null) return
     // The timer collects all proposals of this event loop turn, and waits for the backoff.
     const { clock } = this.#env
@@ -61,54 +61,54 @@ export class IsrChanges {
   async #sendQueued(): Promise<void> {
     this.#timer = null
     this.#isInFlight = true
-    const asked = new Map([...this.#waiting].slice(0, PARTITIONS_MAX))
-    for (const key of asked.keys()) this.#waiting.delete(key)
-    const isAnswered = !this.#isClosed && asked.size > 0 && (await this.#send(asked))
+    const proposals = new Map([...this.#unsent].slice(0, PARTITIONS_PER_REQUEST_MAX))
+    for (const key of proposals.keys()) this.#unsent.delete(key)
+    const isSuccess = !this.#isClosed && proposals.size > 0 && (await this.#send(proposals))
     this.#isInFlight = false
     if (this.#isClosed) return
     const { clock } = this.#env
-    if (isAnswered) this.#retryCount = 0
-    const backoffMs = isAnswered ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX)
+    if (isSuccess) this.#retryCount = 0
+    const backoffMs = isSuccess ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX)
     this.#backoffUntilMs = clock.monotonicMs() + backoffMs
-    if (this.#waiting.size > 0) this.#timer = clock.after(backoffMs, () => void this.#sendQueued())
+    if (this.#unsent.size > 0) this.#timer = clock.after(backoffMs, () => void this.#sendQueued())
   }
 
   /** Returns false if the caller should back off: the request or one of its proposals failed. */
-  async #send(asked: ReadonlyMap<string, QueuedProposal>): Promise<boolean> {
-    let response: AlteredPartition
+  async #send(proposals: ReadonlyMap<string, QueuedProposal>): Promise<boolean> {
+    let response: AlterPartitionResponseData
     try {
-      response = await this.#env.alterPartition(this.#request(asked))
+      response = await this.#env.alterPartition(this.#buildRequest(proposals))
     } catch (error) {
       if (error instanceof AssertionError) throw error
-      this.#requeueAll(asked, error instanceof Error ? error.message : String(error))
+      this.#requeueAll(proposals, error instanceof Error ? error.message : String(error))
       return false
     }
     if (response.errorCode !== 0) {
-      this.#requeueAll(asked, errorName(response.errorCode))
+      this.#requeueAll(proposals, errorName(response.errorCode))
       return false
     }
-    const unanswered = new Map(asked)
-    let isDone = true
+    const unanswered = new Map(proposals)
+    let needsNoBackoff = true
     for (const { topicId, partitions } of response.topics) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
-        const one = unanswered.get(key)
-        if (one === undefined) continue
+        const queued = unanswered.get(key)
+        if (queued === undefined) continue
         unanswered.delete(key)
-        const answer: IsrResponse =
+        const result: IsrResponse =
           partition.errorCode === 0 ? { ...partition, errorCode: 0 } : partition
-        isDone = this.#answered(one, answer) && isDone
+        needsNoBackoff = this.#handlePartitionResponse(queued, result) && needsNoBackoff
       }
     }
     this.#requeueAll(unanswered, 'the answer does not name them')
-    return isDone && unanswered.size === 0
+    return needsNoBackoff && unanswered.size === 0
   }
 
-  #request(asked: ReadonlyMap<string, QueuedProposal>): AlterPartition {
-    type Topic = AlterPartition['topics'][number]
+  #buildRequest(proposals: ReadonlyMap<string, QueuedProposal>): AlterPartitionRequestData {
+    type Topic = AlterPartitionRequestData['topics'][number]
     const topics = new Map<string, Topic>()
     const brokerEpoch = this.#env.brokerEpoch()
-    for (const { leader, proposal } of asked.values()) {
+    for (const { leader, proposal } of proposals.values()) {
       const { topicId, index } = leader.replica
       const topic = topics.get(topicId) ?? { topicId, partitions: [] }
       topics.set(topicId, topic)
@@ -129,40 +129,40 @@ export class IsrChanges {
   }
 
   /** Returns false if the proposal was reverted or must be sent again. */
-  #answered({ leader, proposal }: QueuedProposal, answer: IsrResponse): boolean {
+  #handlePartitionResponse({ leader, proposal }: QueuedProposal, result: IsrResponse): boolean {
     const { name } = leader.replica
-    const verdict = leader.answered(proposal, answer)
+    const outcome = leader.handleIsrResponse(proposal, result)
     const fields = { partition: name, epoch: proposal.leaderEpoch, isr: proposal.isr.join(',') }
     const isHandedOver =
-      proposal.kind === 'handover' && answer.errorCode === errorCodes.NEW_LEADER_ELECTED
-    if (verdict === 'committed' || isHandedOver) {
+      proposal.kind === 'handover' && result.errorCode === errorCodes.NEW_LEADER_ELECTED
+    if (outcome === 'committed' || isHandedOver) {
       this.counts[proposal.kind === 'expand' ? 'expands' : 'shrinks'] += 1
-      const why = isHandedOver ? ': this node cannot write its log, or cannot reach them' : ''
-      const message = `In-sync replicas of ${name} are now ${proposal.isr.join(', ')}${why}`
+      const reason = isHandedOver ? ': this node cannot write its log, or cannot reach them' : ''
+      const message = `In-sync replicas of ${name} are now ${proposal.isr.join(', ')}${reason}`
       this.#env.telemetry.log('info', `isr.${proposal.kind}`, message, fields)
       return true
     }
-    if (verdict === 'ignored') return true
+    if (outcome === 'ignored') return true
     this.counts.failed += 1
-    const message = `Cannot change the in-sync replicas of ${name} to ${proposal.isr.join(', ')}: ${errorName(answer.errorCode)}`
+    const message = `Cannot change the in-sync replicas of ${name} to ${proposal.isr.join(', ')}: ${errorName(result.errorCode)}`
     this.#env.telemetry.log('debug', 'isr.refused', message, fields)
-    if (verdict === 'retry') this.#requeue({ leader, proposal })
-    return verdict === 'waits'
+    if (outcome === 'retry') this.#requeue({ leader, proposal })
+    return outcome === 'waits'
   }
 
-  #requeueAll(asked: ReadonlyMap<string, QueuedProposal>, why: string): void {
-    if (asked.size === 0) return
-    for (const one of asked.values()) this.#requeue(one)
-    const message = `Cannot change in-sync replicas of ${asked.size} partitions: ${why}`
-    this.#env.telemetry.log('debug', 'isr.failed', message, { partitions: asked.size })
+  #requeueAll(proposals: ReadonlyMap<string, QueuedProposal>, reason: string): void {
+    if (proposals.size === 0) return
+    for (const queued of proposals.values()) this.#requeue(queued)
+    const message = `Cannot change in-sync replicas of ${proposals.size} partitions: ${reason}`
+    this.#env.telemetry.log('debug', 'isr.failed', message, { partitions: proposals.size })
   }
 
   /** Queues the proposal again, unless the leader has dropped or replaced it. */
-  #requeue(one: QueuedProposal): void {
-    const { leader, proposal } = one
+  #requeue(queued: QueuedProposal): void {
+    const { leader, proposal } = queued
     const key = keyOf(leader)
-    if (leader.state.isr.pending === proposal && !this.#waiting.has(key)) {
-      this.#waiting.set(key, one)
+    if (leader.state.isr.pending === proposal && !this.#unsent.has(key)) {
+      this.#unsent.set(key, queued)
     }
   }
 }

@@ -40,11 +40,11 @@ interface IsrSuccess {
  */
 export type IsrOutcome = 'committed' | 'reverted' | 'waits' | 'retry' | 'ignored'
 
-const REVERTING: ReadonlySet<number> = new Set([
+const REVERTING_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.OPERATION_NOT_ATTEMPTED,
   errorCodes.INELIGIBLE_REPLICA,
 ])
-const WAITING: ReadonlySet<number> = new Set([
+const AWAIT_METADATA_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   errorCodes.UNKNOWN_TOPIC_ID,
   errorCodes.FENCED_LEADER_EPOCH,
@@ -107,11 +107,11 @@ export class Isr {
   /**
    * The controller has answered (Partition.handleAlterPartitionUpdate and -Error in Apache Kafka).
    */
-  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
+  handleResponse(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
     if (this.#pending !== proposal)
-      return confirmsProposal(proposal, answer) ? 'committed' : 'ignored'
-    if (answer.errorCode === 0) {
-      const { leaderEpoch, partitionEpoch, isr } = answer as IsrSuccess
+      return confirmsProposal(proposal, response) ? 'committed' : 'ignored'
+    if (response.errorCode === 0) {
+      const { leaderEpoch, partitionEpoch, isr } = response as IsrSuccess
       // The response is stale. Wait for the metadata to show the result.
       if (leaderEpoch !== proposal.leaderEpoch || partitionEpoch < this.#partitionEpoch) {
         return 'waits'
@@ -119,12 +119,12 @@ export class Isr {
       this.#commit(isr, partitionEpoch)
       return 'committed'
     }
-    if (REVERTING.has(answer.errorCode) || isHandoverUnsupported(proposal, answer)) {
+    if (REVERTING_ERRORS.has(response.errorCode) || isHandoverUnsupported(proposal, response)) {
       // Only these errors guarantee that the change has not been made and never will be.
       this.#pending = null
       return 'reverted'
     }
-    return WAITING.has(answer.errorCode) ? 'waits' : 'retry'
+    return AWAIT_METADATA_ERRORS.has(response.errorCode) ? 'waits' : 'retry'
   }
 
   #commit(isr: readonly number[], partitionEpoch: number): void {
@@ -145,9 +145,9 @@ export function isHandoverUnsupported({ kind }: IsrProposal, { errorCode }: IsrR
 /** True if the response confirms the proposal. Used when the metadata arrived first. */
 function confirmsProposal(
   { leaderEpoch, partitionEpoch }: IsrProposal,
-  answer: IsrResponse,
+  response: IsrResponse,
 ): boolean {
-  if (answer.errorCode !== 0) return false
-  const made = answer as IsrSuccess
-  return made.leaderEpoch === leaderEpoch && made.partitionEpoch === partitionEpoch + 1
+  if (response.errorCode !== 0) return false
+  const success = response as IsrSuccess
+  return success.leaderEpoch === leaderEpoch && success.partitionEpoch === partitionEpoch + 1
 }

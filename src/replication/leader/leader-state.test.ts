@@ -39,54 +39,54 @@ function ends(logEnd: number, highWatermark = 0, ackedEnd = logEnd) {
 describe("the leader's assertions", () => {
   test('stop a commit that a member of the ISR, or a joining one, has not acknowledged', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(2, 8), 9, 0)
-    state.fetched(fetchOf(3, 5), 9, 0)
-    state.checkCommit(8, 9)
-    expect(() => state.checkCommit(9, 9)).toThrow('in-sync replica 2 has 8')
-    expect(() => state.checkCommit(8, 7)).toThrow('the leader may not acknowledge')
+    state.recordFollowerFetch(fetchOf(2, 8), 9, 0)
+    state.recordFollowerFetch(fetchOf(3, 5), 9, 0)
+    state.assertCanCommit(8, 9)
+    expect(() => state.assertCanCommit(9, 9)).toThrow('in-sync replica 2 has 8')
+    expect(() => state.assertCanCommit(8, 7)).toThrow('the leader may not acknowledge')
     state.maybeExpandIsr(3, 5)
-    expect(() => state.checkCommit(8, 9)).toThrow('in-sync replica 3 has 5')
-    expect(() => leaderOf({ isr: [1] }, 0, allActive, 2).checkCommit(1, 1)).toThrow('fewer')
+    expect(() => state.assertCanCommit(8, 9)).toThrow('in-sync replica 3 has 5')
+    expect(() => leaderOf({ isr: [1] }, 0, allActive, 2).assertCanCommit(1, 1)).toThrow('fewer')
   })
 
   test('stop a proposal that adds a replica too early, or removes the leader', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(3, 5), 9, 0)
+    state.recordFollowerFetch(fetchOf(3, 5), 9, 0)
     const proposal = state.maybeExpandIsr(3, 5) as IsrProposal
-    state.checkProposal(proposal, 5)
-    expect(() => state.checkProposal(proposal, 6)).toThrow('Replica 3 cannot join')
-    expect(() => state.checkProposal({ ...proposal, isr: [2] }, 5)).toThrow('Only a handover')
+    state.assertSafeProposal(proposal, 5)
+    expect(() => state.assertSafeProposal(proposal, 6)).toThrow('Replica 3 cannot join')
+    expect(() => state.assertSafeProposal({ ...proposal, isr: [2] }, 5)).toThrow('Only a handover')
   })
 
   test('tolerate an ISR from the controller that lacks the leader and has an unknown replica', () => {
     const state = leaderOf({ isr: [2, 9] })
     const proposal = state.maybeShrinkIsr(0, 0, LAG_MS) as IsrProposal
     expect(proposal.isr).toEqual([2])
-    expect(() => state.checkProposal(proposal, 0)).not.toThrow()
+    expect(() => state.assertSafeProposal(proposal, 0)).not.toThrow()
   })
 })
 
 describe('the time until which the followers have confirmed their leader', () => {
   test('is when the leader answered the last fetch but one of the slowest follower', () => {
     const state = leaderOf()
-    for (const nodeId of [2, 3]) state.fetched(fetchOf(nodeId, 0), 0, 100)
+    for (const nodeId of [2, 3]) state.recordFollowerFetch(fetchOf(nodeId, 0), 0, 100)
     expect(state.leadershipConfirmedMs).toBe(-Infinity)
-    state.readAgain(fetchOf(2, 0), 600)
-    state.fetched(fetchOf(2, 0), 0, 20_000)
-    state.fetched(fetchOf(3, 0), 0, 20_000)
+    state.recordReread(fetchOf(2, 0), 600)
+    state.recordFollowerFetch(fetchOf(2, 0), 0, 20_000)
+    state.recordFollowerFetch(fetchOf(3, 0), 0, 20_000)
     expect(state.leadershipConfirmedMs).toBe(100)
-    state.fetched(fetchOf(3, 0), 0, 20_001)
+    state.recordFollowerFetch(fetchOf(3, 0), 0, 20_001)
     expect(state.leadershipConfirmedMs).toBe(600)
   })
 
   test('does not advance with the first fetch on a new connection, which may have been delayed', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(2, 0), 0, 100)
+    state.recordFollowerFetch(fetchOf(2, 0), 0, 100)
     const other = { ...fetchOf(2, 0), connection: {} }
-    state.fetched(other, 0, 101)
-    state.readAgain(fetchOf(2, 0), 500)
+    state.recordFollowerFetch(other, 0, 101)
+    state.recordReread(fetchOf(2, 0), 500)
     expect(state.leadershipConfirmedMs).toBe(-Infinity)
-    state.fetched(other, 0, 700)
+    state.recordFollowerFetch(other, 0, 700)
     expect(state.leadershipConfirmedMs).toBe(101)
   })
 })
@@ -94,53 +94,53 @@ describe('the time until which the followers have confirmed their leader', () =>
 describe('the high watermark', () => {
   test('waits for all members of the ISR', () => {
     const state = leaderOf()
-    expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(0)
-    state.fetched(fetchOf(2, 8), 10, 0)
-    expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(0)
-    state.fetched(fetchOf(3, 6), 10, 0)
-    expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(6)
-    expect(state.highWatermark(ends(10, 7), 0, LAG_MS)).toBe(7)
-    expect(state.highWatermark(ends(10, 0, 5), 0, LAG_MS)).toBe(5)
+    expect(state.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(0)
+    state.recordFollowerFetch(fetchOf(2, 8), 10, 0)
+    expect(state.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(0)
+    state.recordFollowerFetch(fetchOf(3, 6), 10, 0)
+    expect(state.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(6)
+    expect(state.computeHighWatermark(ends(10, 7), 0, LAG_MS)).toBe(7)
+    expect(state.computeHighWatermark(ends(10, 0, 5), 0, LAG_MS)).toBe(5)
   })
 
   test('ignores a lagging replica outside the ISR, but waits for one that is about to join', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(2, 10), 10, 5_000)
-    expect(state.highWatermark(ends(10), 5_000, LAG_MS)).toBe(10)
-    state.fetched(fetchOf(3, 4), 10, 5_000)
-    expect(state.highWatermark(ends(10), 5_000, LAG_MS)).toBe(10)
-    state.fetched(fetchOf(3, 9), 9, 5_000)
-    expect(state.highWatermark(ends(10), 5_000, LAG_MS)).toBe(9)
-    expect(state.highWatermark(ends(10), 7_000, LAG_MS)).toBe(10)
+    state.recordFollowerFetch(fetchOf(2, 10), 10, 5_000)
+    expect(state.computeHighWatermark(ends(10), 5_000, LAG_MS)).toBe(10)
+    state.recordFollowerFetch(fetchOf(3, 4), 10, 5_000)
+    expect(state.computeHighWatermark(ends(10), 5_000, LAG_MS)).toBe(10)
+    state.recordFollowerFetch(fetchOf(3, 9), 9, 5_000)
+    expect(state.computeHighWatermark(ends(10), 5_000, LAG_MS)).toBe(9)
+    expect(state.computeHighWatermark(ends(10), 7_000, LAG_MS)).toBe(10)
   })
 
   test('does not wait for a joining replica that is fenced or has another broker epoch', () => {
     for (const brokers of [{ ...allActive, isActive: (id: number) => id !== 3 }, allActive]) {
       const state = leaderOf({ isr: [1, 2] }, 0, brokers)
-      state.fetched(fetchOf(2, 10), 10, 0)
-      state.fetched(fetchOf(3, 9, 200), 9, 0)
-      expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(10)
+      state.recordFollowerFetch(fetchOf(2, 10), 10, 0)
+      state.recordFollowerFetch(fetchOf(3, 9, 200), 9, 0)
+      expect(state.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(10)
     }
   })
 
   test('does not advance below min.insync.replicas, which is capped at the replica count', () => {
     const state = leaderOf({ isr: [1] }, 0, allActive, 2)
     expect(state.isUnderMinIsr).toBe(true)
-    expect(state.highWatermark(ends(10), 0, LAG_MS)).toBe(0)
+    expect(state.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(0)
     const alone = leaderOf({ isr: [1], replicas: [1] }, 0, allActive, 2)
     expect(alone.isUnderMinIsr).toBe(false)
-    expect(alone.highWatermark(ends(10), 0, LAG_MS)).toBe(10)
+    expect(alone.computeHighWatermark(ends(10), 0, LAG_MS)).toBe(10)
   })
 
   test('counts a replica from the proposal to add it until its removal is committed (KIP-497)', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(2, 10), 10, 0)
-    state.fetched(fetchOf(3, 10), 10, 0)
+    state.recordFollowerFetch(fetchOf(2, 10), 10, 0)
+    state.recordFollowerFetch(fetchOf(3, 10), 10, 0)
     const joining = state.maybeExpandIsr(3, 0) as IsrProposal
     expect(joining.isr).toEqual([1, 2, 3])
-    state.fetched(fetchOf(2, 20), 20, 90_000)
-    expect(state.highWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(10)
-    state.answered(joining, {
+    state.recordFollowerFetch(fetchOf(2, 20), 20, 90_000)
+    expect(state.computeHighWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(10)
+    state.handleIsrResponse(joining, {
       errorCode: 0,
       leaderEpoch: 5,
       partitionEpoch: 11,
@@ -148,31 +148,38 @@ describe('the high watermark', () => {
     })
     const leaving = state.maybeShrinkIsr(20, 90_000, LAG_MS) as IsrProposal
     expect(leaving).toMatchObject({ kind: 'shrink', isr: [1, 2], partitionEpoch: 11 })
-    expect(state.highWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(10)
-    state.answered(leaving, { errorCode: 0, leaderEpoch: 5, partitionEpoch: 12, isr: [1, 2] })
-    expect(state.highWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(20)
+    expect(state.computeHighWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(10)
+    state.handleIsrResponse(leaving, {
+      errorCode: 0,
+      leaderEpoch: 5,
+      partitionEpoch: 12,
+      isr: [1, 2],
+    })
+    expect(state.computeHighWatermark(ends(20, 10), 90_000, LAG_MS)).toBe(20)
   })
 })
 
 describe('a follower outside the ISR', () => {
   test('joins when it has reached the high watermark and the start of the leader epoch', () => {
     const state = leaderOf({ isr: [1, 2] }, 10)
-    state.fetched(fetchOf(3, 9), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 9), 20, 0)
     expect(state.maybeExpandIsr(3, 5)).toBeNull()
-    state.fetched(fetchOf(3, 11), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 11), 20, 0)
     expect(state.maybeExpandIsr(3, 12)).toBeNull()
-    state.fetched(fetchOf(3, 12), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 12), 20, 0)
     expect(state.maybeExpandIsr(3, 12)).toMatchObject({ kind: 'expand', isr: [1, 2, 3] })
   })
 
   test('joins only after a fetch in this leader epoch with its current broker epoch (KIP-903)', () => {
     const state = leaderOf({ isr: [1, 2] })
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
-    expect(state.fetched(fetchOf(3, 20, 50), 20, 0)).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
+    expect(state.recordFollowerFetch(fetchOf(3, 20, 50), 20, 0)).toBe(
+      errorCodes.NOT_LEADER_OR_FOLLOWER,
+    )
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
-    state.fetched(fetchOf(3, 20, 200), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20, 200), 20, 0)
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
-    state.fetched(fetchOf(3, 20, -1), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20, -1), 20, 0)
     expect(state.maybeExpandIsr(3, 0)).not.toBeNull()
   })
 
@@ -182,14 +189,14 @@ describe('a follower outside the ISR', () => {
       epochOf: () => 103,
       isActive: (id) => id !== 3,
     })
-    state.fetched(fetchOf(3, 20), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20), 20, 0)
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
   })
 
   test('does not join while another ISR change is pending', () => {
     const state = leaderOf({ isr: [1] })
-    state.fetched(fetchOf(2, 20), 20, 0)
-    state.fetched(fetchOf(3, 20), 20, 0)
+    state.recordFollowerFetch(fetchOf(2, 20), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20), 20, 0)
     expect(state.maybeExpandIsr(2, 0)).not.toBeNull()
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
     expect(state.maybeShrinkIsr(20, 90_000, LAG_MS)).toBeNull()
@@ -197,9 +204,9 @@ describe('a follower outside the ISR', () => {
 
   test('loses its progress when it is removed from the replicas and added again', () => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(3, 20), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20), 20, 0)
     state.applyAssignment({ ...assignment, replicas: [1, 2], isr: [1, 2], partitionEpoch: 11 }, 0)
-    expect(state.fetched(fetchOf(3, 20), 20, 0)).toBe(errorCodes.UNKNOWN_LEADER_EPOCH)
+    expect(state.recordFollowerFetch(fetchOf(3, 20), 20, 0)).toBe(errorCodes.UNKNOWN_LEADER_EPOCH)
     state.applyAssignment({ ...assignment, isr: [1, 2], partitionEpoch: 12 }, 0)
     expect(state.maybeExpandIsr(3, 0)).toBeNull()
   })
@@ -209,7 +216,7 @@ describe('a follower in the ISR', () => {
   test('is removed when it has not caught up for replica.lag.time.max.ms', () => {
     const state = leaderOf()
     expect(state.maybeShrinkIsr(10, LAG_MS, LAG_MS)).toBeNull()
-    state.fetched(fetchOf(2, 10), 10, 900)
+    state.recordFollowerFetch(fetchOf(2, 10), 10, 900)
     expect(state.maybeShrinkIsr(20, 1_500, LAG_MS)).toMatchObject({ kind: 'shrink', isr: [1, 2] })
   })
 
@@ -217,14 +224,14 @@ describe('a follower in the ISR', () => {
     const state = leaderOf({ isr: [1, 2], replicas: [1, 2] })
     for (let nowMs = 0, end = 0; nowMs < 10_000; nowMs += 100, end += 10) {
       // The follower always reaches the leader's log end as of its previous fetch.
-      state.fetched(fetchOf(2, end), end + 10, nowMs)
+      state.recordFollowerFetch(fetchOf(2, end), end + 10, nowMs)
       expect(state.maybeShrinkIsr(end + 10, nowMs, LAG_MS)).toBeNull()
     }
   })
 
   test('stays while it is at the log end, however old its last fetch is', () => {
     const state = leaderOf({ isr: [1, 2], replicas: [1, 2] })
-    state.fetched(fetchOf(2, 10), 10, 0)
+    state.recordFollowerFetch(fetchOf(2, 10), 10, 0)
     expect(state.maybeShrinkIsr(10, 90_000, LAG_MS)).toBeNull()
     expect(state.maybeShrinkIsr(11, 90_000, LAG_MS)).toMatchObject({ isr: [1] })
   })
@@ -233,7 +240,7 @@ describe('a follower in the ISR', () => {
 describe("the controller's response to an ISR proposal", () => {
   const proposed = (): { state: LeaderState; proposal: IsrProposal } => {
     const state = leaderOf({ isr: [1, 2] })
-    state.fetched(fetchOf(3, 20), 20, 0)
+    state.recordFollowerFetch(fetchOf(3, 20), 20, 0)
     return { state, proposal: state.maybeExpandIsr(3, 0) as IsrProposal }
   }
 
@@ -249,7 +256,7 @@ describe("the controller's response to an ISR proposal", () => {
     [errorCodes.REQUEST_TIMED_OUT, 'retry', 'pending'],
   ])('with error code %i has the outcome %s', (errorCode, verdict, pending) => {
     const { state, proposal } = proposed()
-    expect(state.answered(proposal, { errorCode })).toBe(verdict)
+    expect(state.handleIsrResponse(proposal, { errorCode })).toBe(verdict)
     expect(state.isr.pending).toBe(pending === null ? null : proposal)
     expect(state.isr.isMaximalMember(3)).toBe(pending !== null)
     state.applyAssignment({ ...assignment, isr: [1, 2], partitionEpoch: 11 }, 0)
@@ -261,12 +268,12 @@ describe("the controller's response to an ISR proposal", () => {
     state.applyAssignment({ ...assignment, isr: [1], partitionEpoch: 12 }, 0)
     const late = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
     // The change was made, but a newer one has replaced it.
-    expect(state.answered(proposal, late)).toBe('committed')
+    expect(state.handleIsrResponse(proposal, late)).toBe('committed')
     expect(state.isr).toMatchObject({ committed: [1], partitionEpoch: 12 })
     const stale = { ...late, partitionEpoch: 10 }
-    expect(state.answered(proposal, stale)).toBe('ignored')
+    expect(state.handleIsrResponse(proposal, stale)).toBe('ignored')
     const other = proposed()
-    expect(other.state.answered(other.proposal, { ...late, leaderEpoch: 6 })).toBe('waits')
+    expect(other.state.handleIsrResponse(other.proposal, { ...late, leaderEpoch: 6 })).toBe('waits')
     expect(other.state.isr.committed).toEqual([1, 2])
   })
 
@@ -274,14 +281,16 @@ describe("the controller's response to an ISR proposal", () => {
     const { state, proposal } = proposed()
     state.applyAssignment({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
     const answer = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
-    expect(state.answered(proposal, answer)).toBe('committed')
-    expect(state.answered(proposal, { errorCode: errorCodes.NOT_CONTROLLER })).toBe('ignored')
+    expect(state.handleIsrResponse(proposal, answer)).toBe('committed')
+    expect(state.handleIsrResponse(proposal, { errorCode: errorCodes.NOT_CONTROLLER })).toBe(
+      'ignored',
+    )
   })
 
   test('commits the same ISR as the metadata that follows it', () => {
     const { state, proposal } = proposed()
     const answer = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
-    expect(state.answered(proposal, answer)).toBe('committed')
+    expect(state.handleIsrResponse(proposal, answer)).toBe('committed')
     state.applyAssignment({ ...assignment, isr: [1, 2, 3], partitionEpoch: 11 }, 0)
     expect(state.isr).toMatchObject({ committed: [1, 2, 3], partitionEpoch: 11 })
   })
@@ -314,7 +323,7 @@ test('the high watermark never passes a member of the maximal ISR, and never fal
         if (kind === 1 || kind === 2) {
           const offset = Math.min(logEnd, (twin.acked.get(node) ?? 0) + step)
           twin.acked.set(node, offset)
-          expect(state.fetched(fetchOf(node, offset), logEnd, nowMs)).toBe(0)
+          expect(state.recordFollowerFetch(fetchOf(node, offset), logEnd, nowMs)).toBe(0)
           proposal = state.maybeExpandIsr(node, highWatermark) ?? proposal
         }
         if (kind === 3) proposal = state.maybeShrinkIsr(logEnd, nowMs, LAG_MS) ?? proposal
@@ -324,7 +333,7 @@ test('the high watermark never passes a member of the maximal ISR, and never fal
           const isr = [...proposal.isr]
           if (!isRefused) twin.isr = new Set(isr)
           if (!isRefused) partitionEpoch += 1
-          state.answered(
+          state.handleIsrResponse(
             proposal,
             isRefused
               ? { errorCode: errorCodes.INELIGIBLE_REPLICA }
@@ -333,7 +342,7 @@ test('the high watermark never passes a member of the maximal ISR, and never fal
           twin.maybe.clear()
           proposal = null
         }
-        const next = state.highWatermark(ends(logEnd, highWatermark), nowMs, LAG_MS)
+        const next = state.computeHighWatermark(ends(logEnd, highWatermark), nowMs, LAG_MS)
         expect(next).toBeGreaterThanOrEqual(highWatermark)
         expect(next).toBeLessThanOrEqual(logEnd)
         if (next > highWatermark) {

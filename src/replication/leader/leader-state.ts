@@ -10,7 +10,12 @@ import { assert, AssertionError } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
 import type { PeerState } from '../../liveness/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { isCaughtUp, creditIdleFetches, noteFetch, initialProgress } from './follower-progress.ts'
+import {
+  isCaughtUp,
+  applySessionFetchTimes,
+  updateFetchState,
+  initialProgress,
+} from './follower-progress.ts'
 import type { FetchTimes, FollowerFetch, FollowerProgress } from './follower-progress.ts'
 import { Isr, isHandoverUnsupported } from './isr.ts'
 import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
@@ -36,7 +41,7 @@ export interface BrokerLookup {
 }
 
 /** The leader's own log. */
-export interface LeaderEnds {
+export interface LeaderOffsets {
   readonly logEnd: number
   /** How far the leader itself may acknowledge: the log's `ackEnd`. */
   readonly ackedEnd: number
@@ -44,18 +49,18 @@ export interface LeaderEnds {
 }
 
 /** What the failure detector says of a follower. */
-export interface FollowerStates {
+export interface FollowerLiveness {
   /** Judged by its fetches. */
-  readonly fetching: PeerState
+  readonly byFetches: PeerState
   /** Judged also by whether it acknowledges what it is sent. */
-  readonly storing: PeerState
+  readonly byAcks: PeerState
 }
 
 export class LeaderState {
   readonly nodeId: number
   readonly leaderEpoch: number
   /** The log end when the epoch began. */
-  readonly epochStart: number
+  readonly epochStartOffset: number
   readonly isr: Isr
   readonly #brokers: BrokerLookup
   #replicaCount: number
@@ -64,19 +69,19 @@ export class LeaderState {
   /** See {@link requestConfirmation}. */
   #confirmationRequestedMs = -Infinity
   /** No handover is proposed before this time. */
-  #handoverMs = -Infinity
+  #nextHandoverMs = -Infinity
 
   constructor(
     nodeId: number,
     assignment: LeaderAssignment,
     minInsyncReplicas: number,
-    epochStart: number,
+    epochStartOffset: number,
     brokers: BrokerLookup,
     nowMs: number,
   ) {
     this.nodeId = nodeId
     this.leaderEpoch = assignment.leaderEpoch
-    this.epochStart = epochStart
+    this.epochStartOffset = epochStartOffset
     this.isr = new Isr(assignment.isr, assignment.partitionEpoch)
     this.#brokers = brokers
     this.#replicaCount = assignment.replicas.length
@@ -85,12 +90,12 @@ export class LeaderState {
   }
 
   get followers(): readonly FollowerProgress[] {
-    for (const follower of this.#followers) creditIdleFetches(follower)
+    for (const follower of this.#followers) applySessionFetchTimes(follower)
     return this.#followers
   }
 
   /** As {@link followers}, but changes nothing. So the times of idle followers are out of date. */
-  get progress(): readonly Readonly<FollowerProgress>[] {
+  get rawFollowers(): readonly Readonly<FollowerProgress>[] {
     return this.#followers
   }
 
@@ -105,7 +110,7 @@ export class LeaderState {
    */
   get leadershipConfirmedMs(): number {
     const electable = this.followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
-    return Math.min(...electable.map(({ confirmedMs }) => confirmedMs))
+    return Math.min(...electable.map(({ leaderConfirmedMs }) => leaderConfirmedMs))
   }
 
   /**
@@ -117,8 +122,10 @@ export class LeaderState {
   }
 
   /** True if the follower's fetch must be answered at once, because its next one is awaited. */
-  awaitsNextFetch(nodeId: number): boolean {
-    return (this.#follower(nodeId)?.confirmedMs ?? Infinity) < this.#confirmationRequestedMs
+  needsConfirmationFrom(nodeId: number): boolean {
+    return (
+      (this.#findFollower(nodeId)?.leaderConfirmedMs ?? Infinity) < this.#confirmationRequestedMs
+    )
   }
 
   /** `min.insync.replicas`, or the number of replicas if that is less. */
@@ -138,7 +145,7 @@ export class LeaderState {
    * The `min.insync.replicas` check after an append. Unlike the check before it, this one counts
    * joining replicas (Partition.checkEnoughReplicasReachOffset).
    */
-  get hasEnoughAfterAppend(): boolean {
+  get hasMinIsrAfterAppend(): boolean {
     return this.isr.maximalCount >= this.minIsr
   }
 
@@ -150,10 +157,10 @@ export class LeaderState {
   }
 
   #setReplicas(replicas: readonly number[], nowMs: number): void {
-    const known = new Map(this.#followers.map((follower) => [follower.nodeId, follower]))
+    const existing = new Map(this.#followers.map((follower) => [follower.nodeId, follower]))
     this.#followers = replicas
       .filter((id) => id !== this.nodeId)
-      .map((id) => known.get(id) ?? initialProgress(id, this.isr.committed.includes(id), nowMs))
+      .map((id) => existing.get(id) ?? initialProgress(id, this.isr.committed.includes(id), nowMs))
   }
 
   /**
@@ -162,8 +169,8 @@ export class LeaderState {
    *
    * @returns 0, or the error code for the follower
    */
-  fetched(fetch: FollowerFetch, logEnd: number, nowMs: number): number {
-    const follower = this.#follower(fetch.nodeId)
+  recordFollowerFetch(fetch: FollowerFetch, logEnd: number, nowMs: number): number {
+    const follower = this.#findFollower(fetch.nodeId)
     // Our metadata may not list the new replica yet. As in Kafka, tell it to retry.
     if (follower === null) return errorCodes.UNKNOWN_LEADER_EPOCH
     const epoch = this.#brokers.epochOf(fetch.nodeId)
@@ -171,7 +178,7 @@ export class LeaderState {
     if (fetch.brokerEpoch >= 0 && epoch !== null && epoch > fetch.brokerEpoch) {
       return errorCodes.NOT_LEADER_OR_FOLLOWER
     }
-    noteFetch(follower, fetch, logEnd, nowMs)
+    updateFetchState(follower, fetch, logEnd, nowMs)
     return 0
   }
 
@@ -180,27 +187,28 @@ export class LeaderState {
    * {@link endIdle}. Returns false if the leader must process each fetch: the follower lacks
    * records, is outside the ISR, has changed its connection, or has yet to confirm the leader.
    */
-  beginIdle(nodeId: number, times: FetchTimes, logEnd: number): boolean {
-    const follower = this.#follower(nodeId)
-    if (follower?.ackedEnd !== logEnd || follower.connection !== times.connection) return false
-    if (!this.isr.committed.includes(nodeId) || this.awaitsNextFetch(nodeId)) return false
-    follower.idleIn = times
+  beginIdle(nodeId: number, sessionTimes: FetchTimes, logEnd: number): boolean {
+    const follower = this.#findFollower(nodeId)
+    if (follower?.ackedEnd !== logEnd || follower.connection !== sessionTimes.connection)
+      return false
+    if (!this.isr.committed.includes(nodeId) || this.needsConfirmationFrom(nodeId)) return false
+    follower.idleSessionTimes = sessionTimes
     return true
   }
 
   isIdle(nodeId: number): boolean {
-    return (this.#follower(nodeId)?.idleIn ?? null) !== null
+    return (this.#findFollower(nodeId)?.idleSessionTimes ?? null) !== null
   }
 
   /** The session's later fetches say nothing about this partition. */
-  endIdle(nodeId: number, times: FetchTimes): void {
-    const follower = this.#follower(nodeId)
-    if (follower?.idleIn === times) follower.idleIn = null
+  endIdle(nodeId: number, sessionTimes: FetchTimes): void {
+    const follower = this.#findFollower(nodeId)
+    if (follower?.idleSessionTimes === sessionTimes) follower.idleSessionTimes = null
   }
 
   /** Notes that a fetch which has waited reads the log again, just before its answer. */
-  readAgain({ nodeId, connection }: FollowerFetch, nowMs: number): void {
-    const follower = this.#follower(nodeId)
+  recordReread({ nodeId, connection }: FollowerFetch, nowMs: number): void {
+    const follower = this.#findFollower(nodeId)
     if (follower?.connection === connection) follower.lastReadMs = nowMs
   }
 
@@ -209,24 +217,24 @@ export class LeaderState {
    * followers that are about to join it. It never falls within an epoch, and does not move while
    * the ISR is smaller than `min.insync.replicas`.
    */
-  highWatermark(ends: LeaderEnds, nowMs: number, lagMsMax: number): number {
-    let end = ends.ackedEnd
-    if (end <= ends.highWatermark || this.isUnderMinIsr) return ends.highWatermark
+  computeHighWatermark(offsets: LeaderOffsets, nowMs: number, lagMsMax: number): number {
+    let end = offsets.ackedEnd
+    if (end <= offsets.highWatermark || this.isUnderMinIsr) return offsets.highWatermark
     for (const follower of this.#followers) {
       if (follower.ackedEnd >= end) continue
-      const counts =
+      const mustWaitForFollower =
         this.isr.isMaximalMember(follower.nodeId) ||
-        (isCaughtUp(follower, ends.logEnd, nowMs, lagMsMax) && this.#isEligible(follower))
-      if (counts) end = follower.ackedEnd
+        (isCaughtUp(follower, offsets.logEnd, nowMs, lagMsMax) && this.#isEligible(follower))
+      if (mustWaitForFollower) end = follower.ackedEnd
     }
-    return Math.max(ends.highWatermark, end)
+    return Math.max(offsets.highWatermark, end)
   }
 
   /**
    * Asserts that the records below `end` may be committed now. It holds only at that moment: a
    * member that loses its disk later fetches from a lower offset.
    */
-  checkCommit(end: number, ownAckedEnd: number): void {
+  assertCanCommit(end: number, ownAckedEnd: number): void {
     assert(!this.isUnderMinIsr, 'Cannot commit with fewer replicas than min.insync.replicas')
     assert(end <= ownAckedEnd, 'Cannot commit records that the leader may not acknowledge yet')
     for (const { nodeId, ackedEnd } of this.#followers) {
@@ -238,16 +246,16 @@ export class LeaderState {
   }
 
   /** Asserts that a proposal changes the ISR safely. The controller validates the rest. */
-  checkProposal({ kind, isr }: IsrProposal, highWatermark: number): void {
+  assertSafeProposal({ kind, isr }: IsrProposal, highWatermark: number): void {
     const { committed } = this.isr
     const keepsLeader = isr.includes(this.nodeId) || !committed.includes(this.nodeId)
     assert(keepsLeader || kind === 'handover', 'Only a handover takes the leader out of the ISR')
     // The previous leader may have committed records up to the start of this epoch.
-    const end = Math.max(highWatermark, this.epochStart)
+    const end = Math.max(highWatermark, this.epochStartOffset)
     for (const id of isr) {
       if (committed.includes(id)) continue
       assert(this.isr.isMaximalMember(id), `Commits do not wait for joining replica ${id}`)
-      const ackedEnd = this.#follower(id)?.ackedEnd ?? -1
+      const ackedEnd = this.#findFollower(id)?.ackedEnd ?? -1
       assert(ackedEnd >= end, `Replica ${id} cannot join the ISR: it has ${ackedEnd}, not ${end}`)
     }
   }
@@ -255,36 +263,41 @@ export class LeaderState {
   /** Proposes adding the follower to the ISR. Null if it may not join or a change is pending. */
   maybeExpandIsr(nodeId: number, highWatermark: number): IsrProposal | null {
     if (this.isr.pending !== null || this.isr.committed.includes(nodeId)) return null
-    const follower = this.#follower(nodeId)
+    const follower = this.#findFollower(nodeId)
     if (follower === null || !this.#isEligible(follower)) return null
     const { ackedEnd } = follower
     // The previous leader may have acknowledged records up to the start of this epoch.
-    if (ackedEnd < highWatermark || ackedEnd < this.epochStart) return null
+    if (ackedEnd < highWatermark || ackedEnd < this.epochStartOffset) return null
     return this.#propose('expand', [...this.isr.committed, nodeId])
   }
 
   /** Proposes removing lagging followers from the ISR. Null if none lags or a change is pending. */
   maybeShrinkIsr(logEnd: number, nowMs: number, lagMsMax: number): IsrProposal | null {
     if (this.isr.pending !== null) return null
-    const kept = this.isr.committed.filter((id) => {
-      const follower = this.#follower(id)
+    const remaining = this.isr.committed.filter((id) => {
+      const follower = this.#findFollower(id)
       if (follower === null) return id === this.nodeId
-      return isCaughtUp(follower, this.awaitsNextFetch(id) ? Infinity : logEnd, nowMs, lagMsMax)
+      return isCaughtUp(
+        follower,
+        this.needsConfirmationFrom(id) ? Infinity : logEnd,
+        nowMs,
+        lagMsMax,
+      )
     })
-    if (kept.length === this.isr.committed.length) return null
-    return this.#propose('shrink', kept)
+    if (remaining.length === this.isr.committed.length) return null
+    return this.#propose('shrink', remaining)
   }
 
   /** Notes that the follower has been sent records, which its next fetch should acknowledge. */
-  sent(nodeId: number, logEnd: number, nowMs: number): void {
-    const follower = this.#follower(nodeId)
+  recordSent(nodeId: number, logEnd: number, nowMs: number): void {
+    const follower = this.#findFollower(nodeId)
     // A slow read may end after the follower has got the records by a newer request.
     if (follower !== null && follower.ackedEnd < logEnd) follower.unackedSinceMs ??= nowMs
   }
 
   /** When the records that this fetch of an ISR member acknowledges were sent. Null if none. */
   ackedRecordsSentMs({ nodeId, fetchOffset }: FollowerFetch): number | null {
-    const follower = this.#follower(nodeId)
+    const follower = this.#findFollower(nodeId)
     if (follower === null || fetchOffset <= follower.ackedEnd) return null
     return this.isr.committed.includes(nodeId) ? follower.unackedSinceMs : null
   }
@@ -297,53 +310,53 @@ export class LeaderState {
    * @param hasControllerLease if false, a proposal would wait, and take effect when the fault is
    *   over
    */
-  maybeRemoveDead(
-    statesOf: (follower: FollowerProgress) => FollowerStates,
+  maybeRemoveDeadFollowers(
+    livenessOf: (follower: FollowerProgress) => FollowerLiveness,
     hasControllerLease: boolean,
     nowMs: number,
   ): IsrProposal | null {
     const { committed } = this.isr
-    const members = new Map<number, FollowerStates>()
+    const members = new Map<number, FollowerLiveness>()
     for (const follower of this.followers) {
-      const states = statesOf(follower)
-      if (committed.includes(follower.nodeId)) members.set(follower.nodeId, states)
+      const liveness = livenessOf(follower)
+      if (committed.includes(follower.nodeId)) members.set(follower.nodeId, liveness)
       // It stops counting as about to join, so that it does not hold back the high watermark.
-      else if (states.storing !== 'alive') follower.lastCaughtUpMs = -Infinity
+      else if (liveness.byAcks !== 'alive') follower.lastCaughtUpMs = -Infinity
     }
-    const dead = committed.filter((id) => members.get(id)?.storing === 'dead')
+    const dead = committed.filter((id) => members.get(id)?.byAcks === 'dead')
     // If the leader itself is cut off, its followers time out one after the other. So wait until
     // none is merely suspected, to tell that case from a dead follower.
-    const hasSuspectMember = committed.some((id) => members.get(id)?.storing === 'suspect')
+    const hasSuspectMember = committed.some((id) => members.get(id)?.byAcks === 'suspect')
     if (dead.length === 0 || hasSuspectMember || !hasControllerLease) return null
     const alive = committed.filter((id) => !dead.includes(id))
     if (alive.length >= dead.length) {
       return alive.length >= this.minIsr ? this.#propose('shrink', alive) : null
     }
     // Followers that fetch and store nothing would be no better as leaders.
-    const mayLead = dead.every((id) => members.get(id)?.fetching === 'dead')
-    return mayLead ? this.#handOver(dead, nowMs) : null
+    const haveAllStoppedFetching = dead.every((id) => members.get(id)?.byFetches === 'dead')
+    return haveAllStoppedFetching ? this.#proposeHandover(dead, nowMs) : null
   }
 
   /** False once the controller has shown that it does not support handovers. */
   get canHandOver(): boolean {
-    return this.#handoverMs < Infinity
+    return this.#nextHandoverMs < Infinity
   }
 
   /** Proposes that the other members of the ISR go on without this leader, if they are enough. */
   maybeHandOver(nowMs: number): IsrProposal | null {
     const others = this.isr.committed.filter((id) => id !== this.nodeId)
-    return this.#handOver(others, nowMs)
+    return this.#proposeHandover(others, nowMs)
   }
 
-  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
-    if (isHandoverUnsupported(proposal, answer)) this.#handoverMs = Infinity
-    return this.isr.answered(proposal, answer)
+  handleIsrResponse(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
+    if (isHandoverUnsupported(proposal, response)) this.#nextHandoverMs = Infinity
+    return this.isr.handleResponse(proposal, response)
   }
 
-  #handOver(isr: readonly number[], nowMs: number): IsrProposal | null {
+  #proposeHandover(isr: readonly number[], nowMs: number): IsrProposal | null {
     if (isr.length < this.minIsr) return null
-    if (nowMs < this.#handoverMs || this.isr.pending !== null) return null
-    this.#handoverMs = nowMs + HEARTBEAT_MS
+    if (nowMs < this.#nextHandoverMs || this.isr.pending !== null) return null
+    this.#nextHandoverMs = nowMs + HEARTBEAT_MS
     return this.#propose('handover', isr)
   }
 
@@ -352,7 +365,7 @@ export class LeaderState {
    * in this leader epoch.
    */
   #propose(kind: IsrProposal['kind'], isr: readonly number[]): IsrProposal | null {
-    const brokerEpochs = isr.map((id) => this.#follower(id)?.brokerEpoch ?? -1)
+    const brokerEpochs = isr.map((id) => this.#findFollower(id)?.brokerEpoch ?? -1)
     return this.isr.propose({ kind, isr, brokerEpochs, leaderEpoch: this.leaderEpoch })
   }
 
@@ -362,9 +375,9 @@ export class LeaderState {
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.epochOf(nodeId)
   }
 
-  #follower(nodeId: number): FollowerProgress | null {
+  #findFollower(nodeId: number): FollowerProgress | null {
     for (const follower of this.#followers)
-      if (follower.nodeId === nodeId) return creditIdleFetches(follower)
+      if (follower.nodeId === nodeId) return applySessionFetchTimes(follower)
     return null
   }
 }

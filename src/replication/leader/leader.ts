@@ -11,8 +11,8 @@ import { LogError } from '../../log/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import type { TopicPolicy } from '../policy.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
-import type { ReplicaEnds } from './exposure.ts'
-import { bestReadReplica } from './follower-progress.ts'
+import type { ReplicaOffsets } from './exposure.ts'
+import { selectReadReplica } from './follower-progress.ts'
 import type { FollowerFetch } from './follower-progress.ts'
 import { FollowerWatch } from './follower-watch.ts'
 import type { WatchEnv } from './follower-watch.ts'
@@ -30,8 +30,8 @@ export interface LeaderEnv extends WatchEnv {
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
-  /** Asks the controller for an ISR change. {@link Leader.answered} receives the response. */
-  propose(leader: Leader, proposal: IsrProposal): void
+  /** Asks the controller for an ISR change. {@link Leader.handleIsrResponse} receives the response. */
+  submitIsrProposal(leader: Leader, proposal: IsrProposal): void
   /** Leaves the ISR without a handover: see `../full-disk-driver.ts`. */
   onDiskFull(replica: LocalReplica): void
 }
@@ -52,7 +52,7 @@ export class Leader {
   /** True while a write or flush is awaited, after which the high watermark is looked at again. */
   #awaitsAckEnd = false
   #hasResigned = false
-  #recovering: Promise<void> | null = null
+  #recovery: Promise<void> | null = null
   /** An estimate of the bytes above the high watermark, for consumers that wait for `minBytes`. */
   #uncommittedBytes = 0
 
@@ -78,12 +78,12 @@ export class Leader {
       env.brokers,
       startedMs,
     )
-    this.lease = new LeaderLease(this.state, env, () => this.#wakeFollowers())
+    this.lease = new LeaderLease(this.state, env, () => this.#wakeFollowerFetches())
     this.advanceHighWatermark()
-    if (replica.highWatermark >= this.state.epochStart) return
-    this.#recovering = new Promise((resolve) => {
-      replica.commitWaiters.add(this.state.epochStart, () => {
-        this.#recovering = null
+    if (replica.highWatermark >= this.state.epochStartOffset) return
+    this.#recovery = new Promise((resolve) => {
+      replica.commitWaiters.add(this.state.epochStartOffset, () => {
+        this.#recovery = null
         resolve()
       })
     })
@@ -105,15 +105,15 @@ export class Leader {
    * Resolves when the high watermark reaches the start of this epoch, or the wait fails; null after
    * that. Until then the high watermark may be below what the previous leader acknowledged.
    */
-  get recovering(): Promise<void> | null {
-    return this.#recovering
+  get recovery(): Promise<void> | null {
+    return this.#recovery
   }
 
   /**
    * Applies newer metadata of the same leader epoch. The ISR and the policy change together, so
    * that no record is committed under a mix of old and new.
    */
-  reassign(assignment: LeaderAssignment, policy: TopicPolicy): void {
+  updateAssignment(assignment: LeaderAssignment, policy: TopicPolicy): void {
     this.state.applyAssignment(assignment, this.env.clock.monotonicMs())
     // DeleteRecords must stop waiting for replicas that were removed.
     this.replica.logStartWaiters.notify(0)
@@ -129,16 +129,16 @@ export class Leader {
   resign(leadsNextEpoch: boolean): void {
     if (this.#hasResigned) return
     this.#hasResigned = true
-    this.lease.end()
+    this.lease.close()
     if (!leadsNextEpoch) this.replica.failWaiters('leadershipLost')
   }
 
   /** Call it after the log has grown. Wakes the followers' fetches. */
-  appended(sizeBytes: number): void {
+  onAppend(sizeBytes: number): void {
     this.#uncommittedBytes += sizeBytes
     this.replica.traffic.bytesIn += sizeBytes
     this.advanceHighWatermark()
-    this.replica.followerFetches.notify(sizeBytes)
+    this.replica.followerFetchWaiters.notify(sizeBytes)
   }
 
   /**
@@ -146,28 +146,28 @@ export class Leader {
    *
    * @returns 0, or the error code for the follower
    */
-  fetched(fetch: FollowerFetch): number {
+  onFollowerFetch(fetch: FollowerFetch): number {
     const { state, replica } = this
     // If the follower is idle in another fetch session, this fetch makes that session's state
     // stale.
-    if (state.isIdle(fetch.nodeId)) replica.markChanged()
+    if (state.isIdle(fetch.nodeId)) replica.invalidateFetchSessions()
     const { clock, detector, brokers } = this.env
     const ackedRecordsSentMs = state.ackedRecordsSentMs(fetch)
-    const errorCode = state.fetched(fetch, replica.log.logEnd, clock.monotonicMs())
+    const errorCode = state.recordFollowerFetch(fetch, replica.log.logEnd, clock.monotonicMs())
     if (errorCode !== 0) return errorCode
     if (ackedRecordsSentMs !== null) {
-      const process = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
-      detector.noteDelay(process, detector.silenceMs(ackedRecordsSentMs))
+      const followerProcess = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
+      detector.noteDelay(followerProcess, detector.silenceMs(ackedRecordsSentMs))
     }
     replica.logStartWaiters.notify(0)
-    this.propose(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
+    this.proposeIsrChange(state.maybeExpandIsr(fetch.nodeId, replica.highWatermark))
     this.advanceHighWatermark()
     return 0
   }
 
-  /** See {@link LeaderState.readAgain}. */
-  readAgain(fetch: FollowerFetch): void {
-    this.state.readAgain(fetch, this.env.clock.monotonicMs())
+  /** See {@link LeaderState.recordReread}. */
+  recordReread(fetch: FollowerFetch): void {
+    this.state.recordReread(fetch, this.env.clock.monotonicMs())
   }
 
   /** The smallest log start among live replicas, as far as the leader knows. Throws LogError. */
@@ -181,7 +181,7 @@ export class Leader {
    * The known ends of each ISR member, for metrics. Other replicas do not count because they cannot
    * be elected. Throws LogError.
    */
-  replicaEnds(): ReplicaEnds[] {
+  isrOffsets(): ReplicaOffsets[] {
     const { log } = this.replica
     const { flushBeforeAck } = this.#policy.log
     const followers = this.state.followers
@@ -196,21 +196,21 @@ export class Leader {
   }
 
   /** The preferred read replica for a consumer in `rack`; null means the leader. */
-  nearestFollower(
+  preferredReadReplica(
     rack: string,
     offset: number,
     rackOf: (nodeId: number) => string | null,
   ): number | null {
     const { isr, followers, nodeId } = this.state
     if (rack === '' || rack === rackOf(nodeId)) return null
-    const near = followers.filter(
+    const sameRack = followers.filter(
       (follower) => isr.committed.includes(follower.nodeId) && rackOf(follower.nodeId) === rack,
     )
-    return bestReadReplica(near, offset)
+    return selectReadReplica(sameRack, offset)
   }
 
   /** Proposes removing followers that have lagged for too long. Call it periodically. */
-  checkIsr(): void {
+  maybeShrinkIsr(): void {
     if (this.state.followers.length === 0) {
       // A background flush can move the ack end without notifying the leader.
       this.advanceHighWatermark()
@@ -220,7 +220,7 @@ export class Leader {
     this.replica.logStartWaiters.notify(0)
     const nowMs = this.env.clock.monotonicMs()
     const { logEnd } = this.replica.log
-    this.propose(this.state.maybeShrinkIsr(logEnd, nowMs, this.env.lagMsMax()))
+    this.proposeIsrChange(this.state.maybeShrinkIsr(logEnd, nowMs, this.env.lagMsMax()))
     // A follower that stalled just before joining no longer holds back the high watermark.
     this.advanceHighWatermark()
   }
@@ -230,45 +230,45 @@ export class Leader {
     const { env, state } = this
     if (!env.detector.timing.watchesFollowers) return
     const nowMs = env.clock.monotonicMs()
-    if (state.canHandOver) return this.propose(state.maybeHandOver(nowMs))
+    if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))
     // This controller supports no handover, so the leader declares its log dir offline instead. The
     // controller does not check that the followers are alive then, so the leader does.
     if (state.leadershipConfirmedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
   }
 
   /** Answers the followers' waiting fetches, because a confirmation needs their next ones. */
-  #wakeFollowers(): void {
+  #wakeFollowerFetches(): void {
     this.followerWatch.start()
-    this.replica.followerFetches.notify(Infinity)
+    this.replica.followerFetchWaiters.notify(Infinity)
   }
 
   /** Sends the controller a change of the ISR, if there is one. */
-  propose(proposal: IsrProposal | null): void {
+  proposeIsrChange(proposal: IsrProposal | null): void {
     if (proposal === null) return
-    this.state.checkProposal(proposal, this.replica.highWatermark)
-    this.env.propose(this, proposal)
+    this.state.assertSafeProposal(proposal, this.replica.highWatermark)
+    this.env.submitIsrProposal(this, proposal)
   }
 
   /** Applies the controller's response to a proposal. */
-  answered(proposal: IsrProposal, answer: IsrResponse): IsrOutcome {
+  handleIsrResponse(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
     // The high watermark must not move after the log dir has failed.
     if (this.#hasResigned || !this.replica.isUsable) return 'ignored'
-    const verdict = this.state.answered(proposal, answer)
+    const outcome = this.state.handleIsrResponse(proposal, response)
     // A joining replica held back the high watermark, so a refusal can move it too.
-    if (verdict === 'committed' || verdict === 'reverted') this.advanceHighWatermark()
-    return verdict
+    if (outcome === 'committed' || outcome === 'reverted') this.advanceHighWatermark()
+    return outcome
   }
 
   /** Starts a write or flush, unless one is running. It covers all appends that came before it. */
   #awaitAckEnd(): void {
     if (this.#awaitsAckEnd || this.#hasResigned) return
     this.#awaitsAckEnd = true
-    void this.#advanceAfter(this.replica.log.advanceAckEnd())
+    void this.#advanceAfterWrite(this.replica.log.advanceAckEnd())
   }
 
-  async #advanceAfter(stored: Promise<void>): Promise<void> {
+  async #advanceAfterWrite(localWrite: Promise<void>): Promise<void> {
     try {
-      await stored
+      await localWrite
       this.#awaitsAckEnd = false
       if (!this.#hasResigned) this.advanceHighWatermark()
     } catch (error) {
@@ -288,20 +288,26 @@ export class Leader {
   advanceHighWatermark(): void {
     const { replica, state } = this
     const { logEnd, ackEnd: ackedEnd } = replica.log
-    this.lease.update()
+    this.lease.completeConfirmations()
     if (ackedEnd < logEnd) this.#awaitAckEnd()
     replica.ackEndWaiters.advance(ackedEnd)
-    const before = replica.highWatermark
-    if (before < logEnd) this.followerWatch.start()
-    if (ackedEnd <= before) return
+    const oldHighWatermark = replica.highWatermark
+    if (oldHighWatermark < logEnd) this.followerWatch.start()
+    if (ackedEnd <= oldHighWatermark) return
     // Times matter only for followers that are out of sync.
     const isFullyInSync = state.isFullyInSync
     const nowMs = isFullyInSync ? 0 : this.env.clock.monotonicMs()
     const lagMsMax = isFullyInSync ? 0 : this.env.lagMsMax()
-    const end = state.highWatermark({ logEnd, ackedEnd, highWatermark: before }, nowMs, lagMsMax)
-    if (end === before) return
-    state.checkCommit(end, ackedEnd)
-    const newBytes = Math.ceil((this.#uncommittedBytes * (end - before)) / (logEnd - before))
+    const end = state.computeHighWatermark(
+      { logEnd, ackedEnd, highWatermark: oldHighWatermark },
+      nowMs,
+      lagMsMax,
+    )
+    if (end === oldHighWatermark) return
+    state.assertCanCommit(end, ackedEnd)
+    const newBytes = Math.ceil(
+      (this.#uncommittedBytes * (end - oldHighWatermark)) / (logEnd - oldHighWatermark),
+    )
     this.#uncommittedBytes -= newBytes
     replica.raiseHighWatermark(end, newBytes)
   }

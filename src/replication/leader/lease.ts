@@ -18,46 +18,46 @@ export interface LeaseEnv {
   /** See `Timing.leaseMs`. */
   readonly leaseMs: number
   /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
-  unfencedMs(): number
+  lastUnfencedHeartbeatMs(): number
 }
 
 /** True if the controller has lately said that this broker is unfenced. No leader is in doubt then. */
 export function hasControllerLease(env: LeaseEnv): boolean {
-  return env.unfencedMs() >= renewedSinceMs(env)
+  return env.lastUnfencedHeartbeatMs() >= oldestValidRenewalMs(env)
 }
 
-function renewedSinceMs(env: LeaseEnv): number {
+function oldestValidRenewalMs(env: LeaseEnv): number {
   return env.clock.monotonicMs() - env.leaseMs
 }
 
 interface PendingConfirmation {
   readonly requestedMs: number
-  readonly answer: (isConfirmed: boolean) => void
+  readonly complete: (isConfirmed: boolean) => void
 }
 
 /** One instance per leader epoch. */
 export class LeaderLease {
   readonly #state: LeaderState
   readonly #env: LeaseEnv
-  readonly #wakeFollowers: () => void
+  readonly #wakeFollowerFetches: () => void
   /** Oldest first. Allocated on demand, because most partitions never need a confirmation. */
   #pending: Set<PendingConfirmation> | null = null
-  #isOver = false
+  #isClosed = false
 
-  /** @param wakeFollowers answers the fetches of followers that wait for records */
-  constructor(state: LeaderState, env: LeaseEnv, wakeFollowers: () => void) {
+  /** @param wakeFollowerFetches answers the fetches of followers that wait for records */
+  constructor(state: LeaderState, env: LeaseEnv, wakeFollowerFetches: () => void) {
     this.#state = state
     this.#env = env
-    this.#wakeFollowers = wakeFollowers
+    this.#wakeFollowerFetches = wakeFollowerFetches
   }
 
   /** True if another node may have taken over, as far as this one can tell without asking. */
-  get isInDoubt(): boolean {
+  get isExpired(): boolean {
     const state = this.#state
     const env = this.#env
     if (hasControllerLease(env)) return false
     // Below min.insync.replicas, replicas outside the ISR may be elected too (KIP-966).
-    return state.isUnderMinIsr || state.leadershipConfirmedMs < renewedSinceMs(env)
+    return state.isUnderMinIsr || state.leadershipConfirmedMs < oldestValidRenewalMs(env)
   }
 
   /** True while a confirmation waits for the followers. */
@@ -69,38 +69,38 @@ export class LeaderLease {
    * Resolves with true once it is certain that this node led at the time of the call, and with false
    * if its role ends or `waitMsMax` passes first. Returns the answer itself if it needs no wait.
    */
-  confirm(waitMsMax: number): boolean | Promise<boolean> {
-    if (this.#isOver || this.isInDoubt) return false
+  confirmLeadership(waitMsMax: number): boolean | Promise<boolean> {
+    if (this.#isClosed || this.isExpired) return false
     if (this.#state.leadershipConfirmedMs === Infinity) return true
     const { clock } = this.#env
     return new Promise((resolve) => {
-      const answer = (isConfirmed: boolean): void => {
+      const complete = (isConfirmed: boolean): void => {
         timer.cancel()
         this.#pending?.delete(confirmation)
         resolve(isConfirmed)
       }
-      const timer = clock.after(waitMsMax, () => answer(false))
-      const confirmation = { requestedMs: clock.monotonicMs(), answer }
+      const timer = clock.after(waitMsMax, () => complete(false))
+      const confirmation = { requestedMs: clock.monotonicMs(), complete }
       this.#pending ??= new Set()
       this.#pending.add(confirmation)
       this.#state.requestConfirmation(confirmation.requestedMs)
-      this.#wakeFollowers()
+      this.#wakeFollowerFetches()
     })
   }
 
   /** Call it after a follower's fetch, and after a change of the ISR. */
-  update(): void {
+  completeConfirmations(): void {
     if (this.#pending === null || this.#pending.size === 0) return
     const { leadershipConfirmedMs } = this.#state
-    for (const { requestedMs, answer } of this.#pending) {
+    for (const { requestedMs, complete } of this.#pending) {
       if (requestedMs > leadershipConfirmedMs) return
-      answer(true)
+      complete(true)
     }
   }
 
-  end(): void {
-    this.#isOver = true
-    for (const { answer } of this.#pending ?? []) answer(false)
+  close(): void {
+    this.#isClosed = true
+    for (const { complete } of this.#pending ?? []) complete(false)
   }
 }
 
@@ -115,29 +115,29 @@ const PRODUCERS_MAX = 1_000
  */
 export class UnconfirmedSequenceGaps {
   /** When each producer's gap was first seen, by producer id. */
-  readonly #sinceMs = new Map<number, number>()
+  readonly #firstSeenMs = new Map<number, number>()
 
   /**
    * Returns false if the producer should refresh its metadata and send the batch again.
    *
    * @param leadershipConfirmedMs no other replica can have led before this time; Infinity if none can lead
    */
-  confirm(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
-    const sinceMs = this.#sinceMs.get(producerId) ?? nowMs
-    if (leadershipConfirmedMs > sinceMs) {
-      this.#sinceMs.delete(producerId)
+  mayReport(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
+    const firstSeenMs = this.#firstSeenMs.get(producerId) ?? nowMs
+    if (leadershipConfirmedMs > firstSeenMs) {
+      this.#firstSeenMs.delete(producerId)
       return true
     }
-    this.#sinceMs.set(producerId, sinceMs)
-    for (const oldest of this.#sinceMs.keys()) {
-      if (this.#sinceMs.size <= PRODUCERS_MAX) break
-      this.#sinceMs.delete(oldest)
+    this.#firstSeenMs.set(producerId, firstSeenMs)
+    for (const oldest of this.#firstSeenMs.keys()) {
+      if (this.#firstSeenMs.size <= PRODUCERS_MAX) break
+      this.#firstSeenMs.delete(oldest)
     }
     return false
   }
 
   /** Call this when the log appends a batch from the producer. A later gap starts a new wait. */
-  forget(producerId: number): void {
-    this.#sinceMs.delete(producerId)
+  clear(producerId: number): void {
+    this.#firstSeenMs.delete(producerId)
   }
 }

@@ -19,7 +19,7 @@ import type { Acks, AppendOutcome } from './append.ts'
 import type { Partition } from '../partition.ts'
 
 /** A refused batch may never come again. After this time it no longer holds up its producer. */
-const REMEMBERED_MS = 10_000
+const REFUSAL_TTL_MS = 10_000
 /** For each producer and partition: as many as a client may have in flight. */
 const BATCHES_MAX = 5
 /** Pairs of producer and partition. Clients choose both, so the number needs a limit. */
@@ -27,19 +27,19 @@ const KEYS_MAX = 10_000
 /** No topic has a longer name. */
 const TOPIC_LENGTH_MAX = 249
 
-type Batch = Pick<BatchHeader, 'producerId' | 'producerEpoch' | 'baseSequence'>
+type BatchIdentity = Pick<BatchHeader, 'producerId' | 'producerEpoch' | 'baseSequence'>
 
-interface Refused {
+interface RefusedBatch {
   readonly producerEpoch: number
   readonly baseSequence: number
-  readonly untilMs: number
+  readonly expiresMs: number
 }
 
 /** One for each node, because it also refuses batches for topics that it has not heard of yet. */
 export class RefusedBatches {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   /** Both the keys and the batches are ordered by their last refusal, oldest first. */
-  readonly #refused = new Map<string, Refused[]>()
+  readonly #refused = new Map<string, RefusedBatch[]>()
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock
@@ -49,21 +49,22 @@ export class RefusedBatches {
    * The node has answered the batch with an error. `topic` is the name or the id, whichever the
    * request uses.
    */
-  remember(topic: string, index: number, batch: Batch, errorCode: number): void {
+  recordRefusal(topic: string, index: number, batch: BatchIdentity, errorCode: number): void {
     // An out-of-order batch is not the one that the log expects next, and its producer already
     // knows of the gap.
     if (errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) return
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
     const key = keyOf(topic, index, batch)
-    const others = this.#refused.get(key)?.filter((one) => one.baseSequence !== baseSequence) ?? []
-    const untilMs = this.#clock.monotonicMs() + REMEMBERED_MS
+    const others =
+      this.#refused.get(key)?.filter((refused) => refused.baseSequence !== baseSequence) ?? []
+    const expiresMs = this.#clock.monotonicMs() + REFUSAL_TTL_MS
     this.#refused.delete(key)
     this.#refused.set(
       key,
-      [...others, { producerEpoch, baseSequence, untilMs }].slice(-BATCHES_MAX),
+      [...others, { producerEpoch, baseSequence, expiresMs }].slice(-BATCHES_MAX),
     )
-    this.#dropOld()
+    this.#evictOldest()
   }
 
   /**
@@ -73,21 +74,21 @@ export class RefusedBatches {
   appendInOrder(partition: Partition, batch: CheckedBatch, acks: Acks): AppendOutcome {
     const { header } = batch
     if (this.#refused.size === 0 || header.producerId < 0) return partition.append(batch, acks)
-    this.#dropOld()
+    this.#evictOldest()
     const { topic, topicId, index } = partition
     const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
-    const followsRefused = keys.some((key) => this.#hasEarlier(key, header))
+    const followsRefused = keys.some((key) => this.#hasEarlierRefusal(key, header))
     // A log that checks the order gets the batch: another leader may have taken the refused one.
-    if (followsRefused && !checksOrder(partition, header))
+    if (followsRefused && !logKnowsNextSequence(partition, header))
       return retriableRefusal(partition, header)
     const outcome = partition.append(batch, acks)
-    if (outcome.ok) for (const key of keys) this.#forgetUpTo(key, header)
+    if (outcome.ok) for (const key of keys) this.#removeUpTo(key, header)
     const isGap = !outcome.ok && outcome.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
     return isGap && followsRefused ? retriableRefusal(partition, header) : outcome
   }
 
   /** The log has this batch, and therefore all before it. Later ones still have to come again. */
-  #forgetUpTo(key: string, batch: Batch): void {
+  #removeUpTo(key: string, batch: BatchIdentity): void {
     const later = this.#refused
       .get(key)
       ?.filter(({ baseSequence }) => isSequenceBehind(batch.baseSequence, baseSequence))
@@ -95,36 +96,37 @@ export class RefusedBatches {
     else this.#refused.set(key, later)
   }
 
-  #hasEarlier(key: string, batch: Batch): boolean {
+  #hasEarlierRefusal(key: string, batch: BatchIdentity): boolean {
     const nowMs = this.#clock.monotonicMs()
     return (this.#refused.get(key) ?? []).some(
-      ({ producerEpoch, baseSequence, untilMs }) =>
-        nowMs < untilMs &&
+      ({ producerEpoch, baseSequence, expiresMs }) =>
+        nowMs < expiresMs &&
         producerEpoch === batch.producerEpoch &&
         isSequenceBehind(baseSequence, batch.baseSequence),
     )
   }
 
-  #dropOld(): void {
+  #evictOldest(): void {
     const nowMs = this.#clock.monotonicMs()
     for (const [key, batches] of this.#refused) {
-      if (this.#refused.size <= KEYS_MAX && batches.some(({ untilMs }) => nowMs < untilMs)) return
+      if (this.#refused.size <= KEYS_MAX && batches.some(({ expiresMs }) => nowMs < expiresMs))
+        return
       this.#refused.delete(key)
     }
   }
 }
 
-function keyOf(topic: string, index: number, { producerId }: Batch): string {
+function keyOf(topic: string, index: number, { producerId }: BatchIdentity): string {
   return `${producerId} ${index} ${topic}`
 }
 
 /** All clients retry this error, and none concludes from it that its sequence numbers are wrong. */
-function retriableRefusal({ replica }: Partition, { producerId }: Batch): AppendOutcome {
+function retriableRefusal({ replica }: Partition, { producerId }: BatchIdentity): AppendOutcome {
   const message = `Cannot append to ${replica.name} yet: producer ${producerId} must first resend an earlier batch that was refused`
   return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
 }
 
-function checksOrder({ log }: Partition, { producerId }: Batch): boolean {
+function logKnowsNextSequence({ log }: Partition, { producerId }: BatchIdentity): boolean {
   try {
     return log.knowsNextSequence(producerId)
   } catch (error) {

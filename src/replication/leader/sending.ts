@@ -18,26 +18,26 @@ export function readForFollower(
   const { replica } = leader
   const outcome = readReplica(replica, spec, replica.log.logEnd, false)
   return outcome instanceof Promise
-    ? noteSentLater(leader, followerId, outcome)
-    : noteSent(leader, followerId, outcome)
+    ? recordSentAsync(leader, followerId, outcome)
+    : recordSent(leader, followerId, outcome)
 }
 
 /** A separate function, because a closure in the caller would cost every read an allocation. */
-async function noteSentLater(
+async function recordSentAsync(
   leader: Leader,
   followerId: number,
   reading: Promise<FetchOutcome>,
 ): Promise<FetchOutcome> {
-  return noteSent(leader, followerId, await reading)
+  return recordSent(leader, followerId, await reading)
 }
 
 /** Records that these records await the follower's acknowledgement, and charges the throttle. */
-function noteSent(leader: Leader, followerId: number, outcome: FetchOutcome): FetchOutcome {
+function recordSent(leader: Leader, followerId: number, outcome: FetchOutcome): FetchOutcome {
   const { replica, state, env } = leader
   const sizeBytes = outcome.records.length
   if (sizeBytes === 0 || !replica.isUsable) return outcome
   const nowMs = env.clock.monotonicMs()
-  state.sent(followerId, replica.log.logEnd, nowMs)
+  state.recordSent(followerId, replica.log.logEnd, nowMs)
   if (isThrottled(leader, followerId)) env.throttle.record(sizeBytes, nowMs)
   return outcome
 }

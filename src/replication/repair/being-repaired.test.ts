@@ -26,7 +26,7 @@ function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
 function send(baseSequence: number, producerId?: number): { offset: number } | { error: number } {
   const batch = numbered(baseSequence, producerId)
   const outcome = refused.appendInOrder(cluster.broker(1).partition(), batch, 1)
-  if (!outcome.ok) refused.remember('t', 0, batch.header, outcome.errorCode)
+  if (!outcome.ok) refused.recordRefusal('t', 0, batch.header, outcome.errorCode)
   return outcome.ok ? { offset: outcome.baseOffset } : { error: outcome.errorCode }
 }
 
@@ -111,7 +111,7 @@ test('idempotent producers wait up to ten seconds for a repair, and other produc
 
 describe('a refused batch', () => {
   test('blocks later batches for ten seconds if it is never retried, and they keep their order', async () => {
-    refused.remember('t', 0, numbered(0, 5).header, HELD)
+    refused.recordRefusal('t', 0, numbered(0, 5).header, HELD)
     await pass(9_999)
     expect(send(1, 5)).toEqual({ error: HELD })
     await pass(2)
@@ -121,14 +121,14 @@ describe('a refused batch', () => {
   })
 
   test('blocks no later batch once it is in the log', () => {
-    refused.remember('t', 0, numbered(RECORDS - 1).header, HELD)
+    refused.recordRefusal('t', 0, numbered(RECORDS - 1).header, HELD)
     expect(send(RECORDS)).toEqual({ offset: RECORDS })
   })
 
   test('is forgotten when 10,000 other producers were refused after it', () => {
     const { header } = numbered(0)
     for (let i = 0; i <= 10_000; i++)
-      refused.remember('t', 0, { ...header, producerId: 100 + i }, HELD)
+      refused.recordRefusal('t', 0, { ...header, producerId: 100 + i }, HELD)
     expect(send(1, 101)).toEqual({ error: HELD })
     expect(send(1, 100)).toEqual({ offset: RECORDS })
   })

@@ -11,7 +11,7 @@ import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { fetchCommitted, repairSources } from './sources.ts'
-import type { BatchesWanted } from './sources.ts'
+import type { FetchRange } from './sources.ts'
 
 export interface RepairEnv {
   readonly nodeId: number
@@ -43,62 +43,64 @@ interface RepairJob {
 /** Retries never stop, because a replica that has the range may come back. */
 const BACKOFF_MS_MAX = 60_000
 
-export class Repairs {
+export class RepairScheduler {
   readonly counts: RepairCounts = { ranges: 0, bytes: 0, failed: 0 }
   readonly #env: RepairEnv
-  readonly #pacer: Throttler
+  readonly #throttler: Throttler
   readonly #jobs = new Map<PartitionLog, RepairJob>()
   #timer: Timer | null = null
-  #work: Promise<void> | null = null
+  #runningJob: Promise<void> | null = null
   #connection: NodeConnection | null = null
   #isClosed = false
 
   constructor(env: RepairEnv) {
     this.#env = env
-    this.#pacer = new Throttler(env.clock, () => env.settings().get('log.scrub.bytes.per.second'))
-    env.logs.onDamage = (log) => this.#note(log)
-    for (const log of env.logs.opened()) if (log.damage.length > 0) this.#note(log)
+    this.#throttler = new Throttler(env.clock, () =>
+      env.settings().get('log.scrub.bytes.per.second'),
+    )
+    env.logs.onDamage = (log) => this.#enqueue(log)
+    for (const log of env.logs.opened()) if (log.damage.length > 0) this.#enqueue(log)
   }
 
   /** Resolves when the running repair has ended. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer?.cancel()
-    this.#pacer.stop()
+    this.#throttler.stop()
     this.#connection?.close()
-    await this.#work
+    await this.#runningJob
   }
 
-  #note(log: PartitionLog): void {
+  #enqueue(log: PartitionLog): void {
     const dueMs = this.#env.clock.monotonicMs()
-    const known = this.#jobs.get(log)
-    if (known === undefined) {
+    const existing = this.#jobs.get(log)
+    if (existing === undefined) {
       this.#jobs.set(log, { log, retryCount: 0, dueMs, lastWarning: '' })
-    } else known.dueMs = dueMs
+    } else existing.dueMs = dueMs
     this.#schedule()
   }
 
   #schedule(): void {
     this.#timer?.cancel()
     this.#timer = null
-    if (this.#isClosed || this.#work !== null) return
+    if (this.#isClosed || this.#runningJob !== null) return
     const next = [...this.#jobs.values()].toSorted((a, b) => a.dueMs - b.dueMs)[0]
     if (next === undefined) return
     const { clock } = this.#env
     this.#timer = clock.after(Math.max(0, next.dueMs - clock.monotonicMs()), () => {
-      this.#work = this.#run(next).then(() => {
-        this.#work = null
+      this.#runningJob = this.#runJob(next).then(() => {
+        this.#runningJob = null
         this.#schedule()
       })
     })
   }
 
-  async #run(job: RepairJob): Promise<void> {
+  async #runJob(job: RepairJob): Promise<void> {
     const { log } = job
     const { clock } = this.#env
     job.dueMs = Infinity
     for (const damage of log.damage) {
-      if (!this.#isClosed) await this.#repair(job, damage)
+      if (!this.#isClosed) await this.#repairRange(job, damage)
     }
     if (!log.isUsable || log.damage.length === 0) this.#jobs.delete(log)
     // Back off, unless new damage has set an earlier time meanwhile.
@@ -106,33 +108,35 @@ export class Repairs {
     job.dueMs = Math.min(job.dueMs, nextMs)
   }
 
-  async #repair(job: RepairJob, damage: LogDamage): Promise<void> {
+  async #repairRange(job: RepairJob, damage: LogDamage): Promise<void> {
     const { log } = job
     const { cluster, topics } = this.#env.image()
     const topic = topics.byName(log.topic)
     const partition = topic?.partitions[log.partition]
     if (topic === undefined || partition === undefined) return
-    const stored = this.#env.logs.get(log.topic, log.partition)
-    if (stored?.opened !== log || !stored.belongsTo(topic.id)) return
+    const storedLog = this.#env.logs.get(log.topic, log.partition)
+    if (storedLog?.opened !== log || !storedLog.belongsTo(topic.id)) return
     const problems: string[] = []
-    for (const source of repairSources(partition, this.#env.nodeId, (id) => cluster.isAlive(id))) {
-      const problem = await this.#repairFrom(source, topic.id, job, damage)
+    for (const sourceId of repairSources(partition, this.#env.nodeId, (id) =>
+      cluster.isAlive(id),
+    )) {
+      const problem = await this.#repairFrom(sourceId, topic.id, job, damage)
       if (problem === null || this.#isClosed || !log.isUsable) return
-      problems.push(`broker ${source}: ${problem}`)
+      problems.push(`broker ${sourceId}: ${problem}`)
     }
-    if (problems.length > 0) this.#failed(job, damage, problems.join('; '))
+    if (problems.length > 0) this.#recordFailure(job, damage, problems.join('; '))
   }
 
   /** Returns why the repair from `source` failed, or null if nothing is left to repair. */
   async #repairFrom(
-    source: number,
+    sourceId: number,
     topicId: string,
     job: RepairJob,
     damage: LogDamage,
   ): Promise<string | null> {
     const { log } = job
     try {
-      const connection = await this.#env.connectTo(source)
+      const connection = await this.#env.connectTo(sourceId)
       this.#connection = connection
       const outcome = await log.repair(damage, (offset, maxBytes) =>
         this.#fetch(connection, { topicId, partition: log.partition, offset, maxBytes }),
@@ -141,28 +145,28 @@ export class Repairs {
       const { offsetEnd, sizeBytes, problem } = outcome
       if (offsetEnd > damage.offset) {
         job.retryCount = 0
-        this.#repaired(log, { ...damage, offsetEnd }, source, sizeBytes)
+        this.#recordSuccess(log, { ...damage, offsetEnd }, sourceId, sizeBytes)
       }
       return problem
     } catch (error) {
-      return problemOf(error)
+      return operatingErrorMessage(error)
     } finally {
       this.#connection?.close()
       this.#connection = null
     }
   }
 
-  async #fetch(connection: NodeConnection, wanted: BatchesWanted): ReturnType<FetchBatches> {
-    if (!(await this.#pacer.next(wanted.maxBytes))) return { problem: 'the node stops' }
+  async #fetch(connection: NodeConnection, range: FetchRange): ReturnType<FetchBatches> {
+    if (!(await this.#throttler.next(range.maxBytes))) return { problem: 'the node stops' }
     try {
       const timeoutMs = this.#env.settings().get('replica.socket.timeout.ms')
-      return await fetchCommitted(connection, wanted, timeoutMs)
+      return await fetchCommitted(connection, range, timeoutMs)
     } catch (error) {
-      return { problem: problemOf(error) }
+      return { problem: operatingErrorMessage(error) }
     }
   }
 
-  #repaired(log: PartitionLog, damage: LogDamage, source: number, sizeBytes: number): void {
+  #recordSuccess(log: PartitionLog, damage: LogDamage, sourceId: number, sizeBytes: number): void {
     const { offset, offsetEnd, file, position } = damage
     const name = partitionName(log)
     this.counts.ranges += 1
@@ -170,12 +174,12 @@ export class Repairs {
     this.#env.telemetry.log(
       'info',
       'log.repaired',
-      `${name}: offsets ${offset} to ${offsetEnd - 1}, which were damaged, are repaired with ${sizeBytes} bytes from broker ${source}`,
-      { partition: name, offset, offsetEnd, file, position, bytes: sizeBytes, from: source },
+      `${name}: offsets ${offset} to ${offsetEnd - 1}, which were damaged, are repaired with ${sizeBytes} bytes from broker ${sourceId}`,
+      { partition: name, offset, offsetEnd, file, position, bytes: sizeBytes, from: sourceId },
     )
   }
 
-  #failed(job: RepairJob, { offset, offsetEnd }: LogDamage, problems: string): void {
+  #recordFailure(job: RepairJob, { offset, offsetEnd }: LogDamage, problems: string): void {
     this.counts.failed += 1
     const name = partitionName(job.log)
     const message = `${name}: offsets ${offset} to ${offsetEnd - 1} are damaged and cannot be repaired now: ${problems}`
@@ -187,7 +191,7 @@ export class Repairs {
 }
 
 /** Returns the message of an operating error. Rethrows any other error. */
-function problemOf(error: unknown): string {
+function operatingErrorMessage(error: unknown): string {
   const isExpected =
     error instanceof RpcError || error instanceof NetworkError || error instanceof LogError
   if (!isExpected) throw error

@@ -24,7 +24,7 @@ export function repairSources(
     .toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
-export interface BatchesWanted {
+export interface FetchRange {
   readonly topicId: Uuid
   readonly partition: number
   readonly offset: number
@@ -39,30 +39,30 @@ export interface BatchesWanted {
  */
 export async function fetchCommitted(
   connection: NodeConnection,
-  { topicId, partition, offset, maxBytes }: BatchesWanted,
+  { topicId, partition, offset, maxBytes }: FetchRange,
   timeoutMs: number,
 ): Promise<Buffer> {
   if ((connection.versionOf(FetchRequest) ?? 0) < FETCH_VERSION_MIN) {
     throw new RpcError('UNSUPPORTED_VERSION', 'it serves no Fetch with topic ids')
   }
-  const wanted = { partition, fetchOffset: offset, partitionMaxBytes: maxBytes }
-  const answer = await connection.send(
+  const fetchPartition = { partition, fetchOffset: offset, partitionMaxBytes: maxBytes }
+  const response = await connection.send(
     FetchRequest,
     FetchResponse,
     {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes,
-      topics: [{ topicId, partitions: [wanted] }],
+      topics: [{ topicId, partitions: [fetchPartition] }],
       forgottenTopicsData: [],
     },
     { timeoutMs },
   )
-  const found = answer.responses[0]?.partitions[0]
-  const errorCode = answer.errorCode === 0 ? found?.errorCode : answer.errorCode
+  const partitionResponse = response.responses[0]?.partitions[0]
+  const errorCode = response.errorCode === 0 ? partitionResponse?.errorCode : response.errorCode
   if (errorCode !== 0) {
     const name = errorCode === undefined ? 'nothing' : errorName(errorCode)
     throw new RpcError('BAD_RESPONSE', `it answers ${name} at offset ${offset}`)
   }
-  return found?.records ?? Buffer.alloc(0)
+  return partitionResponse?.records ?? Buffer.alloc(0)
 }

@@ -11,7 +11,7 @@ import {
   readRecords,
   wholeBatches,
 } from '../../records/index.ts'
-import { arrangeAborted } from './aborted-list.ts'
+import { orderAbortedTransactions } from './aborted-list.ts'
 
 const filterOfKafkajs = createRequire(import.meta.url)(
   'kafkajs/src/consumer/filterAbortedMessages.js',
@@ -61,7 +61,7 @@ it("the list of aborted transactions makes kafkajs and Java's filter show only c
     const end = from + prng.int(1, 20)
     const records = Buffer.concat(batches.slice(from, end))
     const overlapping = aborted.filter((one) => one.lastOffset >= from && one.firstOffset < end)
-    const abortedTransactions = arrangeAborted(overlapping, records)
+    const abortedTransactions = orderAbortedTransactions(overlapping, records)
     const messages = Array.from(wholeBatches(records), (header) => ({
       offset: header.baseOffset,
       key: readRecords(records, header)[0]?.key,
@@ -79,5 +79,5 @@ it("the list of aborted transactions makes kafkajs and Java's filter show only c
 
 it('an abort marker without data gets an entry in the list, which @platformatic/kafka needs', () => {
   const records = Buffer.concat([marker(7, 10, true), marker(7, 11, false)])
-  expect(arrangeAborted([], records)).toEqual([{ producerId: 7, firstOffset: 11 }])
+  expect(orderAbortedTransactions([], records)).toEqual([{ producerId: 7, firstOffset: 11 }])
 })

@@ -17,27 +17,27 @@ import {
 } from '../../records/index.ts'
 
 /** @param aborted the transactions that overlap `records`, in the order of their markers */
-export function arrangeAborted(
+export function orderAbortedTransactions(
   aborted: readonly AbortedTransaction[],
   records: Buffer,
 ): readonly AbortedTransaction[] {
   if (!hasTransactionalBatch(records)) return aborted
-  const coming = Map.groupBy(aborted, ({ producerId }) => producerId)
+  const remainingByProducer = Map.groupBy(aborted, ({ producerId }) => producerId)
   /** Producers whose aborted transaction has appeared and has not ended yet. */
-  const aborting = new Set<number>()
-  const arranged: AbortedTransaction[] = []
+  const inAbortedTransaction = new Set<number>()
+  const ordered: AbortedTransaction[] = []
   for (const header of wholeBatches(records)) {
     if (!isTransactional(header) || header.recordCount === 0) continue
     const { producerId } = header
-    const queue = coming.get(producerId) ?? []
+    const queue = remainingByProducer.get(producerId) ?? []
     while (queue[0] !== undefined && queue[0].firstOffset <= lastOffsetOf(header)) {
-      arranged.push(queue[0])
+      ordered.push(queue[0])
       queue.shift()
-      aborting.add(producerId)
+      inAbortedTransaction.add(producerId)
     }
-    if (isAbortMarker(records, header) && !aborting.delete(producerId)) {
-      arranged.push({ producerId, firstOffset: header.baseOffset })
+    if (isAbortMarker(records, header) && !inAbortedTransaction.delete(producerId)) {
+      ordered.push({ producerId, firstOffset: header.baseOffset })
     }
   }
-  return arranged.concat([...coming.values()].flat())
+  return ordered.concat([...remainingByProducer.values()].flat())
 }

@@ -9,7 +9,7 @@ export interface PendingAck {
   readonly partition: Partition
   readonly acks: Acks
   readonly offsetEnd: number
-  /** Called at most once, before {@link PendingAcks.settled} resolves, with 0 or the error code. */
+  /** Called at most once, before {@link PendingAcks.waitForAll} resolves, with 0 or the error code. */
   done(errorCode: number): void
 }
 
@@ -49,19 +49,19 @@ class AckWaiter implements CommitWaiter {
  */
 export class PendingAcks {
   #waiters: AckWaiter[] = []
-  #openCount = 0
+  #pendingCount = 0
   #timer: Timer | null = null
-  #onSettled: (() => void) | null = null
+  #onAllComplete: (() => void) | null = null
   readonly #onComplete: OnComplete = (ack, errorCode) => {
-    this.#openCount -= 1
+    this.#pendingCount -= 1
     ack.done(errorCode)
-    if (this.#openCount > 0) return
+    if (this.#pendingCount > 0) return
     this.#timer?.cancel()
-    this.#onSettled?.()
+    this.#onAllComplete?.()
   }
 
   get count(): number {
-    return this.#openCount
+    return this.#pendingCount
   }
 
   /** To be called in the same turn of the event loop as the append. */
@@ -71,7 +71,7 @@ export class PendingAcks {
     // The first push would make room for 17 elements.
     if (this.#waiters.length === 0) this.#waiters = [waiter]
     else this.#waiters.push(waiter)
-    this.#openCount += 1
+    this.#pendingCount += 1
   }
 
   /**
@@ -85,18 +85,18 @@ export class PendingAcks {
    *
    * For the same reason, a leader that only suspects that it was replaced goes on waiting.
    */
-  settled(clock: Clock, timeoutMs: number): Promise<void> {
-    if (this.#openCount === 0) return Promise.resolve()
-    this.#timer = clock.after(Math.max(0, timeoutMs), () => this.#timeOut())
-    return new Promise((resolve) => (this.#onSettled = resolve))
+  waitForAll(clock: Clock, timeoutMs: number): Promise<void> {
+    if (this.#pendingCount === 0) return Promise.resolve()
+    this.#timer = clock.after(Math.max(0, timeoutMs), () => this.#onTimeout())
+    return new Promise((resolve) => (this.#onAllComplete = resolve))
   }
 
   /** Stops waiting, because the client is gone. */
-  giveUp(): void {
+  cancel(): void {
     for (const waiter of this.#waiters) waiter.expire()
   }
 
-  #timeOut(): void {
+  #onTimeout(): void {
     for (const waiter of this.#waiters) if (waiter.ack.acks === -1) waiter.expire()
   }
 }
@@ -114,7 +114,7 @@ function errorOfOutcome(
       ? errorCodes.KAFKA_STORAGE_ERROR
       : errorCodes.NOT_LEADER_OR_FOLLOWER
   if (acks !== -1) return 0
-  partition.checkCommitted(offsetEnd)
-  const isShort = partition.leader?.state.hasEnoughAfterAppend === false
-  return isShort ? errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND : 0
+  partition.assertCommitted(offsetEnd)
+  const isUnderMinIsr = partition.leader?.state.hasMinIsrAfterAppend === false
+  return isUnderMinIsr ? errorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND : 0
 }

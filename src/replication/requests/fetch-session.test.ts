@@ -49,21 +49,21 @@ const quiet = { ...failedFetch(0), highWatermark: 5, logStart: 0 }
 
 describe('FetchSessions', () => {
   test('a sessionless fetch gets a full response', () => {
-    const plan = planOf(new FetchSessions(10).plan(request(0, -1, [target(0)]), 0, () => 7))
+    const plan = planOf(new FetchSessions(10).planFetch(request(0, -1, [target(0)]), 0, () => 7))
     expect(plan).toEqual({ sessionId: 0, partitions: null, isFull: true })
   })
 
   test("an incremental fetch reads the session's partitions and returns only those that changed", () => {
     const sessions = new FetchSessions(10)
-    const first = planOf(sessions.plan(request(0, 0, [target(0), target(1)]), 0, () => 7))
+    const first = planOf(sessions.planFetch(request(0, 0, [target(0), target(1)]), 0, () => 7))
     expect(first.sessionId).toBe(7)
-    for (const part of partitionsOf(first).takeDue())
+    for (const part of partitionsOf(first).takeDirtyPartitions())
       expect(partitionsOf(first).mustIncludeInResponse(part, quiet)).toBe(true)
 
-    const second = planOf(sessions.plan(request(7, 1, [target(1, 9)]), 0, () => 8))
+    const second = planOf(sessions.planFetch(request(7, 1, [target(1, 9)]), 0, () => 8))
     expect(
       partitionsOf(second)
-        .takeDue()
+        .takeDirtyPartitions()
         .map((part) => [part.partition, part.fetchOffset]),
     ).toEqual([
       [0, 0],
@@ -80,10 +80,10 @@ describe('FetchSessions', () => {
       partitionsOf(second).mustIncludeInResponse(target(0), { ...quiet, records: Buffer.alloc(1) }),
     ).toBe(true)
 
-    const third = planOf(sessions.plan(request(7, 2, [], [1]), 0, () => 8))
+    const third = planOf(sessions.planFetch(request(7, 2, [], [1]), 0, () => 8))
     expect(
       partitionsOf(third)
-        .takeDue()
+        .takeDirtyPartitions()
         .map((part) => part.partition),
     ).toEqual([0])
   })
@@ -91,11 +91,11 @@ describe('FetchSessions', () => {
   test("a fetcher that goes back or changes the leader epoch gets the partition's state again", () => {
     for (const again of [target(0, 4), { ...target(0, 5), currentLeaderEpoch: 3 }]) {
       const sessions = new FetchSessions(10)
-      const first = planOf(sessions.plan(request(0, 0, [target(0, 5)]), 0, () => 7))
+      const first = planOf(sessions.planFetch(request(0, 0, [target(0, 5)]), 0, () => 7))
       partitionsOf(first).mustIncludeInResponse(target(0), quiet)
-      const next = planOf(sessions.plan(request(7, 1, [target(0, 5)]), 0, () => 7))
+      const next = planOf(sessions.planFetch(request(7, 1, [target(0, 5)]), 0, () => 7))
       expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(false)
-      const last = planOf(sessions.plan(request(7, 2, [again]), 0, () => 7))
+      const last = planOf(sessions.planFetch(request(7, 2, [again]), 0, () => 7))
       expect(partitionsOf(last).mustIncludeInResponse(target(0), quiet)).toBe(true)
       expect(partitionsOf(last).mustIncludeInResponse(target(0), quiet)).toBe(false)
     }
@@ -103,36 +103,38 @@ describe('FetchSessions', () => {
 
   test('a partition is in the response once more after its error has cleared', () => {
     const sessions = new FetchSessions(10)
-    const plan = planOf(sessions.plan(request(0, 0, [target(0)]), 0, () => 7))
+    const plan = planOf(sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7))
     partitionsOf(plan).mustIncludeInResponse(target(0), { ...quiet, errorCode: 3 })
-    const next = planOf(sessions.plan(request(7, 1, []), 0, () => 7))
+    const next = planOf(sessions.planFetch(request(7, 1, []), 0, () => 7))
     expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(true)
     expect(partitionsOf(next).mustIncludeInResponse(target(0), quiet)).toBe(false)
   })
 
   test('refuses unknown sessions, wrong epochs and mixed topic names and ids', () => {
     const sessions = new FetchSessions(10)
-    sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
-    expect(sessions.plan(request(8, 1, []), 0, () => 9)).toBe(errorCodes.FETCH_SESSION_ID_NOT_FOUND)
-    expect(sessions.plan(request(7, 2, []), 0, () => 9)).toBe(
+    sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
+    expect(sessions.planFetch(request(8, 1, []), 0, () => 9)).toBe(
+      errorCodes.FETCH_SESSION_ID_NOT_FOUND,
+    )
+    expect(sessions.planFetch(request(7, 2, []), 0, () => 9)).toBe(
       errorCodes.INVALID_FETCH_SESSION_EPOCH,
     )
-    expect(sessions.plan({ ...request(7, 1, []), usesTopicIds: true }, 0, () => 9)).toBe(
+    expect(sessions.planFetch({ ...request(7, 1, []), usesTopicIds: true }, 0, () => 9)).toBe(
       errorCodes.FETCH_SESSION_TOPIC_ID_ERROR,
     )
   })
 
   test('the final epoch closes the session', () => {
     const sessions = new FetchSessions(10)
-    sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
-    sessions.plan(request(7, -1, []), 0, () => 9)
+    sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
+    sessions.planFetch(request(7, -1, []), 0, () => 9)
     expect(sessions.count).toBe(0)
   })
 
   test('a session is closed when it has no partitions left', () => {
     const sessions = new FetchSessions(10)
-    sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
-    const last = planOf(sessions.plan(request(7, 1, [], [0]), 0, () => 9))
+    sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
+    const last = planOf(sessions.planFetch(request(7, 1, [], [0]), 0, () => 9))
     expect(last.partitions).toBeNull()
     expect(last.sessionId).toBe(0)
     expect(sessions.count).toBe(0)
@@ -141,7 +143,7 @@ describe('FetchSessions', () => {
   test("a follower's new session replaces its older one with the same partition, and no other", () => {
     const sessions = new FetchSessions(10)
     const open = (id: number, followerId: number | null, ...partitions: number[]) =>
-      sessions.plan(
+      sessions.planFetch(
         {
           ...request(
             0,
@@ -159,15 +161,15 @@ describe('FetchSessions', () => {
     open(4, null, 0)
     open(5, 2, 2, 0)
     const isKnown = (id: number) =>
-      typeof sessions.plan(request(id, 1, []), 0, () => 9) !== 'number'
+      typeof sessions.planFetch(request(id, 1, []), 0, () => 9) !== 'number'
     expect([1, 2, 3, 4, 5].filter(isKnown)).toEqual([2, 3, 4, 5])
   })
 
   test('a full cache evicts only stale sessions for a consumer', () => {
     const sessions = new FetchSessions(1, 1000)
-    sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
-    expect(planOf(sessions.plan(request(0, 0, [target(0)]), 500, () => 8)).sessionId).toBe(0)
-    expect(planOf(sessions.plan(request(0, 0, [target(0)]), 1500, () => 9)).sessionId).toBe(9)
+    sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
+    expect(planOf(sessions.planFetch(request(0, 0, [target(0)]), 500, () => 8)).sessionId).toBe(0)
+    expect(planOf(sessions.planFetch(request(0, 0, [target(0)]), 1500, () => 9)).sessionId).toBe(9)
     expect(sessions.count).toBe(1)
   })
 
@@ -178,38 +180,38 @@ describe('FetchSessions', () => {
 
     test('a fetcher with too many partitions gets a full response and no session', () => {
       const sessions = few(5)
-      expect(planOf(sessions.plan(request(0, 0, targets(3)), 0, () => 7)).sessionId).toBe(7)
-      const second = planOf(sessions.plan(request(0, 0, targets(3)), 0, () => 8))
+      expect(planOf(sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)).sessionId).toBe(7)
+      const second = planOf(sessions.planFetch(request(0, 0, targets(3)), 0, () => 8))
       expect(second).toEqual({ sessionId: 0, partitions: null, isFull: true })
-      expect(planOf(sessions.plan(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
     })
 
     test('a session that grows beyond the limit is closed', () => {
       const sessions = few(5)
-      sessions.plan(request(0, 0, targets(3)), 0, () => 7)
-      expect(planOf(sessions.plan(request(7, 1, targets(5)), 0, () => 8)).sessionId).toBe(7)
-      expect(sessions.plan(request(7, 2, targets(6)), 0, () => 8)).toBe(
+      sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)
+      expect(planOf(sessions.planFetch(request(7, 1, targets(5)), 0, () => 8)).sessionId).toBe(7)
+      expect(sessions.planFetch(request(7, 2, targets(6)), 0, () => 8)).toBe(
         errorCodes.FETCH_SESSION_ID_NOT_FOUND,
       )
       expect(sessions.count).toBe(0)
-      expect(planOf(sessions.plan(request(0, 0, targets(5)), 0, () => 9)).sessionId).toBe(9)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(5)), 0, () => 9)).sessionId).toBe(9)
     })
 
     test('forgotten partitions and closed sessions free their space', () => {
       const sessions = few(3)
-      sessions.plan(request(0, 0, targets(3)), 0, () => 7)
-      sessions.plan(request(7, 1, [], [0, 1]), 0, () => 7)
-      expect(planOf(sessions.plan(request(0, 0, targets(2)), 0, () => 8)).sessionId).toBe(8)
-      sessions.plan(request(8, -1, []), 0, () => 8)
-      expect(planOf(sessions.plan(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
+      sessions.planFetch(request(0, 0, targets(3)), 0, () => 7)
+      sessions.planFetch(request(7, 1, [], [0, 1]), 0, () => 7)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 8)).sessionId).toBe(8)
+      sessions.planFetch(request(8, -1, []), 0, () => 8)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(2)), 0, () => 9)).sessionId).toBe(9)
     })
 
     test('stale sessions are evicted only if that frees enough space', () => {
       const sessions = few(4)
-      for (const id of [7, 8]) sessions.plan(request(0, 0, targets(2)), 0, () => id)
-      expect(planOf(sessions.plan(request(0, 0, targets(5)), 2000, () => 9)).sessionId).toBe(0)
+      for (const id of [7, 8]) sessions.planFetch(request(0, 0, targets(2)), 0, () => id)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(5)), 2000, () => 9)).sessionId).toBe(0)
       expect(sessions.count).toBe(2)
-      expect(planOf(sessions.plan(request(0, 0, targets(4)), 2000, () => 9)).sessionId).toBe(9)
+      expect(planOf(sessions.planFetch(request(0, 0, targets(4)), 2000, () => 9)).sessionId).toBe(9)
       expect(sessions.count).toBe(1)
     })
   })
@@ -217,9 +219,9 @@ describe('FetchSessions', () => {
   test('topics with names that none can have are not remembered', () => {
     const sessions = new FetchSessions(10)
     const long = { ...target(0), topic: 'x'.repeat(250) }
-    expect(planOf(sessions.plan(request(0, 0, [long]), 0, () => 7)).sessionId).toBe(0)
-    sessions.plan(request(0, 0, [target(0)]), 0, () => 7)
-    expect(sessions.plan(request(7, 1, [long]), 0, () => 7)).toBe(
+    expect(planOf(sessions.planFetch(request(0, 0, [long]), 0, () => 7)).sessionId).toBe(0)
+    sessions.planFetch(request(0, 0, [target(0)]), 0, () => 7)
+    expect(sessions.planFetch(request(7, 1, [long]), 0, () => 7)).toBe(
       errorCodes.FETCH_SESSION_ID_NOT_FOUND,
     )
   })

@@ -84,12 +84,16 @@ export class FetchSessions {
    * @param randomId a random int32 above 0, used when a session is made
    * @returns the plan, or an error code for the whole response
    */
-  plan(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan | number {
+  planFetch(
+    request: FetchSessionRequest,
+    nowMs: number,
+    randomId: () => number,
+  ): FetchPlan | number {
     const { sessionId, sessionEpoch } = request
-    const found = this.#sessions.get(sessionId)
-    const session = found?.principal === request.principal ? found : undefined
+    const cached = this.#sessions.get(sessionId)
+    const session = cached?.principal === request.principal ? cached : undefined
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === SESSIONLESS_EPOCH) {
-      this.#forget(session)
+      this.#removeSession(session)
       if (sessionEpoch === SESSIONLESS_EPOCH) return NO_SESSION
       return this.#newSession(request, nowMs, randomId)
     }
@@ -104,8 +108,8 @@ export class FetchSessions {
   #newSession(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan {
     const { targets, followerId } = request
     const isFollower = followerId !== null
-    if (isFollower) this.#forgetReplaced(request)
-    const isCacheable = targets.length > 0 && targets.every(mayExist)
+    if (isFollower) this.#removeSuperseded(request)
+    const isCacheable = targets.length > 0 && targets.every(hasValidNameLength)
     if (!isCacheable || !this.#makeRoom(1, targets.length, isFollower, nowMs)) return NO_SESSION
     let id = randomId()
     while (id === 0 || this.#sessions.has(id)) id = randomId()
@@ -118,7 +122,7 @@ export class FetchSessions {
       lastUsedMs: nowMs,
       partitions: new SessionPartitions(),
     }
-    for (const target of targets) session.partitions.remember(target)
+    for (const target of targets) session.partitions.addOrUpdate(target)
     this.#sessions.set(id, session)
     this.#partitionCount += session.partitions.count
     return { sessionId: id, partitions: session.partitions, isFull: true }
@@ -129,10 +133,10 @@ export class FetchSessions {
    * session. It fetches each partition in only one session, so an older session with one of the new
    * session's partitions is obsolete.
    */
-  #forgetReplaced({ followerId, principal, targets }: FetchSessionRequest): void {
+  #removeSuperseded({ followerId, principal, targets }: FetchSessionRequest): void {
     for (const session of this.#sessions.values()) {
       if (session.followerId !== followerId || session.principal !== principal) continue
-      if (targets.some((target) => session.partitions.has(target))) this.#forget(session)
+      if (targets.some((target) => session.partitions.has(target))) this.#removeSession(session)
     }
   }
 
@@ -141,18 +145,18 @@ export class FetchSessions {
    * false if that would not free enough.
    */
   #makeRoom(slots: number, partitions: number, forFollower: boolean, nowMs: number): boolean {
-    let slotsOver = this.#sessions.size + slots - this.#slotsMax
-    let partitionsOver = this.#partitionCount + partitions - this.#partitionsMax
-    if (slotsOver <= 0 && partitionsOver <= 0) return true
-    const leaving: Session[] = []
+    let excessSlots = this.#sessions.size + slots - this.#slotsMax
+    let excessPartitions = this.#partitionCount + partitions - this.#partitionsMax
+    if (excessSlots <= 0 && excessPartitions <= 0) return true
+    const toEvict: Session[] = []
     for (const session of this.#sessions.values()) {
       const isStale = nowMs - session.lastUsedMs > this.#evictionMsMin
       if (!isStale && (!forFollower || session.followerId !== null)) continue
-      leaving.push(session)
-      slotsOver -= 1
-      partitionsOver -= session.partitions.count
-      if (slotsOver > 0 || partitionsOver > 0) continue
-      for (const one of leaving) this.#forget(one)
+      toEvict.push(session)
+      excessSlots -= 1
+      excessPartitions -= session.partitions.count
+      if (excessSlots > 0 || excessPartitions > 0) continue
+      for (const evicted of toEvict) this.#removeSession(evicted)
       return true
     }
     return false
@@ -160,15 +164,15 @@ export class FetchSessions {
 
   /** Drops a session that cannot hold the request. The fetcher falls back to full requests. */
   #evict(session: Session): number {
-    this.#forget(session)
+    this.#removeSession(session)
     return errorCodes.FETCH_SESSION_ID_NOT_FOUND
   }
 
-  #forget(session: Session | undefined): void {
+  #removeSession(session: Session | undefined): void {
     if (session === undefined) return
     this.#sessions.delete(session.id)
     this.#partitionCount -= session.partitions.count
-    session.partitions.forgetAll()
+    session.partitions.clear()
   }
 
   #incrementalPlan(
@@ -182,19 +186,20 @@ export class FetchSessions {
     this.#sessions.set(session.id, session)
     const { partitions } = session
     const isFollower = session.followerId !== null
-    if (!request.targets.every(mayExist)) return this.#evict(session)
+    if (!request.targets.every(hasValidNameLength)) return this.#evict(session)
     const countBefore = partitions.count
-    for (const target of request.targets) partitions.remember(target)
-    for (const part of request.forgotten.filter(mayExist)) partitions.forget(part)
-    const grown = partitions.count - countBefore
-    this.#partitionCount += grown
-    if (grown > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#evict(session)
+    for (const target of request.targets) partitions.addOrUpdate(target)
+    for (const partition of request.forgotten.filter(hasValidNameLength))
+      partitions.remove(partition)
+    const addedCount = partitions.count - countBefore
+    this.#partitionCount += addedCount
+    if (addedCount > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#evict(session)
     if (partitions.count > 0) return { sessionId: session.id, partitions, isFull: false }
-    this.#forget(session)
+    this.#removeSession(session)
     return NO_SESSION
   }
 }
 
-function mayExist({ topic }: PartitionRef): boolean {
+function hasValidNameLength({ topic }: PartitionRef): boolean {
   return topic.length <= TOPIC_NAME_LENGTH_MAX
 }

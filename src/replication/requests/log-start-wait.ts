@@ -15,7 +15,7 @@ export function awaitLogStart(
   clock: Clock,
   timeoutMs: number,
 ): Promise<number> {
-  const { logStartWaiters, followerFetches } = partition.replica
+  const { logStartWaiters, followerFetchWaiters } = partition.replica
   return new Promise((resolve) => {
     const finish = (errorCode: number): void => {
       timer.cancel()
@@ -23,20 +23,20 @@ export function awaitLogStart(
       resolve(errorCode)
     }
     const check = (): void => {
-      const errorCode = progress(partition, offset)
+      const errorCode = checkLowWatermark(partition, offset)
       if (errorCode !== null) finish(errorCode)
     }
     const timer = clock.after(timeoutMs, () => finish(errorCodes.REQUEST_TIMED_OUT))
     const listener = { notify: check }
     logStartWaiters.add(listener)
     // Wake the waiting fetches, so that the followers learn the new log start at once.
-    followerFetches.notify(Infinity)
+    followerFetchWaiters.notify(Infinity)
     check()
   })
 }
 
 /** Returns 0 if all live replicas have deleted the records, null if not yet, or an error code. */
-function progress({ leader }: Partition, offset: number): number | null {
+function checkLowWatermark({ leader }: Partition, offset: number): number | null {
   if (leader === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
   try {
     return leader.lowWatermark >= offset ? 0 : null

@@ -3,9 +3,9 @@ import { LogError } from '../../log/index.ts'
 import type { CachedReadOptions, PartitionLog, ReadResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
-import { arrangeAborted } from './aborted-list.ts'
+import { orderAbortedTransactions } from './aborted-list.ts'
 
-type Limits =
+type ReadOptionKeys =
   | 'maxBytes'
   | 'enoughBytes'
   | 'minOneBatch'
@@ -13,7 +13,7 @@ type Limits =
   | 'buffers'
   | 'cache'
 
-export interface FetchSpec extends Pick<CachedReadOptions, Limits> {
+export interface FetchSpec extends Pick<CachedReadOptions, ReadOptionKeys> {
   readonly offset: number
   readonly readCommitted: boolean
   /** -1: unchecked. */
@@ -66,11 +66,11 @@ export function readReplica(
     const result = log.read(spec.offset, options)
     if (result instanceof Promise) {
       return result.then(
-        (late) => fetchedAsync(replica, late, offsetEndMax, isConsumer),
+        (asyncResult) => finishAsyncRead(replica, asyncResult, offsetEndMax, isConsumer),
         storageError,
       )
     }
-    return fetched(replica, result, offsetEndMax)
+    return toFetchOutcome(replica, result, offsetEndMax)
   } catch (error) {
     return storageError(error)
   }
@@ -80,7 +80,7 @@ export function readReplica(
  * Finds where the fetcher's log diverges, from the epoch of its last batch. Returns null if the
  * logs agree, and 'unknown' if this log has not reached that epoch or no longer has it.
  */
-export function divergence(
+export function findDivergingEpoch(
   log: PartitionLog,
   { lastFetchedEpoch, offset }: Pick<FetchSpec, 'lastFetchedEpoch' | 'offset'>,
 ): FetchOutcome['divergingEpoch'] | 'unknown' {
@@ -96,7 +96,7 @@ export function emptyFetch(
   replica: LocalReplica,
   divergingEpoch: FetchOutcome['divergingEpoch'] = null,
 ): FetchOutcome {
-  return outcomeOf(replica, EMPTY, null, divergingEpoch)
+  return successOutcome(replica, EMPTY, null, divergingEpoch)
 }
 
 /** The answer for a partition that cannot be read. */
@@ -121,7 +121,7 @@ export function storageError(error: unknown): FetchOutcome {
 }
 
 /** The log may have failed during the read, or lost committed records to an unclean election. */
-function fetchedAsync(
+function finishAsyncRead(
   replica: LocalReplica,
   result: ReadResult,
   offsetEndMax: number,
@@ -131,17 +131,30 @@ function fetchedAsync(
   if (isConsumer && replica.highWatermark < offsetEndMax) {
     return failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
   }
-  return fetched(replica, result, offsetEndMax)
+  return toFetchOutcome(replica, result, offsetEndMax)
 }
 
-function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number): FetchOutcome {
+function toFetchOutcome(
+  replica: LocalReplica,
+  result: ReadResult,
+  offsetEndMax: number,
+): FetchOutcome {
   switch (result.kind) {
     case 'batches': {
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
-      const listed = result.abortedTransactions
-      const isAsListed = listed === null || result.isNonTransactional === true
-      const aborted = isAsListed ? listed : arrangeAborted(listed, result.buffer)
-      return outcomeOf(replica, result.buffer, aborted, null, hasMore, result.oversizedBatchBytes)
+      const abortedInLog = result.abortedTransactions
+      const needsNoReordering = abortedInLog === null || result.isNonTransactional === true
+      const aborted = needsNoReordering
+        ? abortedInLog
+        : orderAbortedTransactions(abortedInLog, result.buffer)
+      return successOutcome(
+        replica,
+        result.buffer,
+        aborted,
+        null,
+        hasMore,
+        result.oversizedBatchBytes,
+      )
     }
     case 'outOfRange':
       return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
@@ -150,7 +163,7 @@ function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number
   }
 }
 
-function outcomeOf(
+function successOutcome(
   replica: LocalReplica,
   records: Buffer,
   abortedTransactions: FetchOutcome['abortedTransactions'],

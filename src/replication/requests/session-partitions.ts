@@ -8,10 +8,10 @@
  */
 import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { noteArrival, noFetchTimes } from '../leader/follower-progress.ts'
+import { recordFetchArrival, initialFetchTimes } from '../leader/follower-progress.ts'
 import type { FetchOutcome } from './partition-read.ts'
 import { DataWaiters } from './waiting.ts'
-import type { DataListener, DataSource } from './waiting.ts'
+import type { DataListener, DataSubscription } from './waiting.ts'
 
 export interface PartitionRef {
   /** Empty when only the id is known. */
@@ -31,7 +31,7 @@ export interface FetchTarget extends PartitionRef {
 }
 
 /** Subscribes to a replica. Returns null if the partition must stay due. */
-export type Listen = (listener: DataListener) => DataSource | null
+export type Subscribe = (listener: DataListener) => DataSubscription | null
 
 /** One partition of a session. */
 class CachedPartition implements DataListener {
@@ -40,34 +40,34 @@ class CachedPartition implements DataListener {
   logStartOffset = -1
   hadError = false
   /** Null unless the session listens to the replica. */
-  source: DataSource | null = null
-  readonly #markDue: MarkDue
+  subscription: DataSubscription | null = null
+  readonly #onReplicaChange: OnReplicaChange
 
-  constructor(target: FetchTarget, markDue: MarkDue) {
+  constructor(target: FetchTarget, onReplicaChange: OnReplicaChange) {
     this.target = target
-    this.#markDue = markDue
+    this.#onReplicaChange = onReplicaChange
   }
 
   notify(newBytes: number, stableBytes: number): void {
-    this.#markDue(this, newBytes, stableBytes)
+    this.#onReplicaChange(this, newBytes, stableBytes)
   }
 
-  stopListening(): void {
-    this.source?.remove(this)
-    this.source = null
+  unsubscribe(): void {
+    this.subscription?.remove(this)
+    this.subscription = null
   }
 }
 
-type MarkDue = (cached: CachedPartition, newBytes: number, stableBytes: number) => void
+type OnReplicaChange = (cached: CachedPartition, newBytes: number, stableBytes: number) => void
 
 export class SessionPartitions {
   /** When the requests came. For a follower they count for every idle partition. */
-  readonly fetchTimes = noFetchTimes()
+  readonly fetchTimes = initialFetchTimes()
   /** Notifies a waiting request of new bytes in the partitions that were idle when it read. */
   readonly waiters = new DataWaiters()
   readonly #byKey = new Map<string, CachedPartition>()
   /** In the order in which they are read. */
-  readonly #due = new Set<CachedPartition>()
+  readonly #dirty = new Set<CachedPartition>()
   #dependencies: readonly unknown[] = []
   #hasChanged = false
 
@@ -76,10 +76,10 @@ export class SessionPartitions {
   }
 
   get idleCount(): number {
-    return this.#byKey.size - this.#due.size
+    return this.#byKey.size - this.#dirty.size
   }
 
-  /** True if a partition has changed since the last {@link takeDue}. */
+  /** True if a partition has changed since the last {@link takeDirtyPartitions}. */
   get hasChanged(): boolean {
     return this.#hasChanged
   }
@@ -89,11 +89,11 @@ export class SessionPartitions {
   }
 
   /** Adds a partition, or changes what the fetcher wants of it. */
-  remember(target: FetchTarget): void {
+  addOrUpdate(target: FetchTarget): void {
     const key = keyOf(target)
     let cached = this.#byKey.get(key)
     if (cached === undefined) {
-      cached = new CachedPartition(target, this.#markDue)
+      cached = new CachedPartition(target, this.#onReplicaChange)
       this.#byKey.set(key, cached)
     }
     // A fetcher that goes back or changes its leader epoch may have missed the last response.
@@ -102,23 +102,23 @@ export class SessionPartitions {
       Object.assign(cached, NOTHING_SENT)
     }
     cached.target = target
-    this.#makeDue(cached)
+    this.#markDirty(cached)
   }
 
-  forget(partition: PartitionRef): void {
+  remove(partition: PartitionRef): void {
     const key = keyOf(partition)
     const cached = this.#byKey.get(key)
     if (cached === undefined) return
-    cached.stopListening()
+    cached.unsubscribe()
     this.#byKey.delete(key)
-    this.#due.delete(cached)
+    this.#dirty.delete(cached)
   }
 
   /** Removes all partitions. Also wakes a waiting request, which no record could wake any more. */
-  forgetAll(): void {
-    for (const cached of this.#byKey.values()) cached.stopListening()
+  clear(): void {
+    for (const cached of this.#byKey.values()) cached.unsubscribe()
     this.#byKey.clear()
-    this.#due.clear()
+    this.#dirty.clear()
     this.#hasChanged = true
     this.waiters.notify(Infinity)
   }
@@ -130,25 +130,25 @@ export class SessionPartitions {
    * @param dependencies everything that a response depends on besides the replica and the target,
    *   such as the ACLs. If one of them has changed, all partitions become due.
    */
-  arrive(connection: object, nowMs: number, dependencies: readonly unknown[]): void {
-    if (dependencies.some((one, index) => one !== this.#dependencies[index])) {
-      for (const cached of this.#byKey.values()) this.#makeDue(cached)
+  beginFetch(connection: object, nowMs: number, dependencies: readonly unknown[]): void {
+    if (dependencies.some((value, index) => value !== this.#dependencies[index])) {
+      for (const cached of this.#byKey.values()) this.#markDirty(cached)
       this.#dependencies = dependencies
     }
-    noteArrival(this.fetchTimes, connection, nowMs)
+    recordFetchArrival(this.fetchTimes, connection, nowMs)
   }
 
   /** Notes that a request reads again after a wait. */
-  readAgain(connection: object, nowMs: number): void {
+  recordReread(connection: object, nowMs: number): void {
     if (this.fetchTimes.connection === connection) this.fetchTimes.lastReadMs = nowMs
   }
 
   /** The partitions to read now. A request that waits must listen to these itself. */
-  takeDue(): FetchTarget[] {
+  takeDirtyPartitions(): FetchTarget[] {
     this.#hasChanged = false
     const targets: FetchTarget[] = []
-    for (const cached of this.#due) {
-      cached.stopListening()
+    for (const cached of this.#dirty) {
+      cached.unsubscribe()
       targets.push(cached.target)
     }
     return targets
@@ -163,7 +163,7 @@ export class SessionPartitions {
     const cached = this.#byKey.get(keyOf(target))
     if (cached === undefined) return true
     const { records, errorCode, highWatermark, logStart } = outcome
-    const isNew =
+    const mustInclude =
       records.length > 0 ||
       isRedirected ||
       outcome.divergingEpoch !== null ||
@@ -175,32 +175,32 @@ export class SessionPartitions {
     cached.logStartOffset = logStart
     cached.hadError = errorCode !== 0
     // Fairness (KIP-74): a partition that got bytes goes to the end of the line.
-    if (records.length > 0 && this.#due.delete(cached)) this.#due.add(cached)
-    return isNew
+    if (records.length > 0 && this.#dirty.delete(cached)) this.#dirty.add(cached)
+    return mustInclude
   }
 
   /**
    * Makes the partition idle. Call it when the fetcher has received all its records and offsets.
    */
-  beginIdle(target: FetchTarget, listen: Listen): void {
+  beginIdle(target: FetchTarget, subscribe: Subscribe): void {
     const cached = this.#byKey.get(keyOf(target))
-    if (cached?.target !== target || cached.source !== null) return
-    cached.source = listen(cached)
-    if (cached.source !== null) this.#due.delete(cached)
+    if (cached?.target !== target || cached.subscription !== null) return
+    cached.subscription = subscribe(cached)
+    if (cached.subscription !== null) this.#dirty.delete(cached)
   }
 
-  readonly #markDue: MarkDue = (cached, newBytes, stableBytes) => {
+  readonly #onReplicaChange: OnReplicaChange = (cached, newBytes, stableBytes) => {
     this.#hasChanged = true
-    this.#due.add(cached)
+    this.#dirty.add(cached)
     // If no request waits, unsubscribe: the fetcher may be gone, and later appends must not keep
     // paying for it.
-    if (this.waiters.count === 0) cached.stopListening()
+    if (this.waiters.count === 0) cached.unsubscribe()
     else this.waiters.notify(newBytes, stableBytes)
   }
 
-  #makeDue(cached: CachedPartition): void {
-    cached.stopListening()
-    this.#due.add(cached)
+  #markDirty(cached: CachedPartition): void {
+    cached.unsubscribe()
+    this.#dirty.add(cached)
   }
 }
 

@@ -15,7 +15,7 @@ export interface CommitWaiter {
 }
 
 /** The list is compacted only when it holds at least this many removed waiters. */
-const REMOVED_MIN = 64
+const COMPACT_AFTER_REMOVALS = 64
 /** Shared by all lists that have never had a waiter, to save memory. It stays empty. */
 const NO_WAITERS: CommitWaiter[] = []
 
@@ -32,7 +32,7 @@ export class CommitWaiters {
   }
 
   /** The lowest offset that somebody waits for; Infinity if nobody waits. */
-  get firstEnd(): number {
+  get lowestAwaitedOffset(): number {
     return this.#waiters.find(({ isWaiting }) => isWaiting)?.offsetEnd ?? Infinity
   }
 
@@ -51,10 +51,10 @@ export class CommitWaiters {
     const { offsetEnd } = waiter
     if (this.#waiters === NO_WAITERS) this.#waiters = []
     // Search from the end: only a resent batch belongs before other waiters.
-    let at = this.#waiters.length
-    while (at > 0 && (this.#waiters[at - 1]?.offsetEnd ?? 0) > offsetEnd) at -= 1
-    if (at === this.#waiters.length) this.#waiters.push(waiter)
-    else this.#waiters.splice(at, 0, waiter)
+    let index = this.#waiters.length
+    while (index > 0 && (this.#waiters[index - 1]?.offsetEnd ?? 0) > offsetEnd) index -= 1
+    if (index === this.#waiters.length) this.#waiters.push(waiter)
+    else this.#waiters.splice(index, 0, waiter)
   }
 
   /**
@@ -65,11 +65,15 @@ export class CommitWaiters {
     if (!waiter.isWaiting) return
     waiter.isWaiting = false
     const { offsetEnd } = waiter
-    const firstAt = countWhile(this.#waiters, (other) => other.offsetEnd < offsetEnd)
-    const at = this.#waiters.indexOf(waiter, firstAt)
-    if (at >= 0) this.#waiters[at] = { offsetEnd, isWaiting: false, done: ignore }
+    const firstIndex = countWhile(this.#waiters, (other) => other.offsetEnd < offsetEnd)
+    const index = this.#waiters.indexOf(waiter, firstIndex)
+    if (index >= 0) this.#waiters[index] = { offsetEnd, isWaiting: false, done: noop }
     this.#removedCount += 1
-    if (this.#removedCount < REMOVED_MIN || this.#removedCount * 2 < this.#waiters.length) return
+    if (
+      this.#removedCount < COMPACT_AFTER_REMOVALS ||
+      this.#removedCount * 2 < this.#waiters.length
+    )
+      return
     this.#waiters = this.#waiters.filter(({ isWaiting }) => isWaiting)
     this.#removedCount = 0
   }
@@ -81,15 +85,15 @@ export class CommitWaiters {
       const { offsetEnd, isWaiting } = waiters[count] as CommitWaiter
       if (isWaiting && offsetEnd > end) break
     }
-    if (count > 0) this.#wake(count, 'committed')
+    if (count > 0) this.#completeFirst(count, 'committed')
   }
 
   /** Fails all waiters, because their records may be lost with the leadership or the disk. */
   fail(outcome: Exclude<CommitOutcome, 'committed'>): void {
-    this.#wake(this.#waiters.length, outcome)
+    this.#completeFirst(this.#waiters.length, outcome)
   }
 
-  #wake(count: number, outcome: CommitOutcome): void {
+  #completeFirst(count: number, outcome: CommitOutcome): void {
     for (const waiter of this.#waiters.splice(0, count)) {
       const { isWaiting } = waiter
       // This makes a later remove() do nothing.
@@ -100,7 +104,7 @@ export class CommitWaiters {
   }
 }
 
-function ignore(): void {}
+function noop(): void {}
 
 /**
  * A callback for new bytes. It is an object because closures would cost every idle partition
@@ -112,7 +116,7 @@ export interface DataListener {
 }
 
 /** A subscription from which a {@link DataListener} can be removed. */
-export interface DataSource {
+export interface DataSubscription {
   remove(listener: DataListener): void
 }
 
@@ -121,9 +125,9 @@ export interface DataSource {
  * which the partition is idle. A change without bytes is reported as 0 bytes, which wakes no
  * request, but the sessions read the partition again.
  */
-export class DataWaiters implements DataSource {
+export class DataWaiters implements DataSubscription {
   /** Counts the calls of {@link notify}, so that a reader can tell that it has missed one. */
-  notifications = 0
+  notificationCount = 0
   /** Most lists stay empty, or have one request at a time. Only a second one makes a Set. */
   #listeners: DataListener | Set<DataListener> | null = null
 
@@ -149,7 +153,7 @@ export class DataWaiters implements DataSource {
 
   notify(newBytes: number, stableBytes = newBytes): void {
     const listeners = this.#listeners
-    this.notifications += 1
+    this.notificationCount += 1
     if (!(listeners instanceof Set)) return listeners?.notify(newBytes, stableBytes)
     for (const listener of listeners) listener.notify(newBytes, stableBytes)
   }
@@ -163,19 +167,19 @@ export class DataWaiters implements DataSource {
  */
 export function awaitBytes(
   clock: Clock,
-  lists: readonly DataWaiters[],
+  waiterLists: readonly DataWaiters[],
   { minBytes, isReadCommitted }: { minBytes: number; isReadCommitted?: boolean },
   maxWaitMs: number,
   onDisconnect: (handler: () => void) => () => void,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     let bytes = 0
-    let stopWatching = (): void => {}
-    const finish = (isWanted: boolean): void => {
+    let removeDisconnectHandler = (): void => {}
+    const finish = (isConnected: boolean): void => {
       timer.cancel()
-      for (const list of lists) list.remove(listener)
-      stopWatching()
-      resolve(isWanted)
+      for (const list of waiterLists) list.remove(listener)
+      removeDisconnectHandler()
+      resolve(isConnected)
     }
     const timer = clock.after(maxWaitMs, () => finish(true))
     const listener: DataListener = {
@@ -184,8 +188,8 @@ export function awaitBytes(
         if (bytes >= minBytes) finish(true)
       },
     }
-    for (const list of lists) list.add(listener)
-    stopWatching = onDisconnect(() => finish(false))
+    for (const list of waiterLists) list.add(listener)
+    removeDisconnectHandler = onDisconnect(() => finish(false))
   })
 }
 

@@ -202,7 +202,7 @@ class Group {
       case 'altered': {
         const replica = this.#replicas[message.to - 1] as Replica
         if (!replica.isUp || replica.life !== message.life || replica.leader === null) return
-        replica.leader.answered(message.proposal, message.answer)
+        replica.leader.handleIsrResponse(message.proposal, message.answer)
         return this.#advance(replica)
       }
     }
@@ -245,7 +245,7 @@ class Group {
       }
     }
     if (fetch.fetchOffset > log.length) return send({ kind: 'range', logEnd: log.length })
-    const errorCode = leader.fetched(fetch, log.length, this.#nowMs)
+    const errorCode = leader.recordFollowerFetch(fetch, log.length, this.#nowMs)
     if (errorCode !== 0) return send({ kind: 'error', errorCode })
     const proposal = leader.maybeExpandIsr(fetch.nodeId, replica.highWatermark)
     if (proposal !== null) this.#propose(replica, proposal)
@@ -426,7 +426,7 @@ class Group {
     if (leader === null) return
     const before = replica.highWatermark
     const ends = { logEnd: log.length, ackedEnd: this.#ackedEnd(replica), highWatermark: before }
-    const end = leader.highWatermark(ends, this.#nowMs, LAG_MS)
+    const end = leader.computeHighWatermark(ends, this.#nowMs, LAG_MS)
     expect(end).toBeGreaterThanOrEqual(before)
     replica.highWatermark = end
     for (let offset = before; offset < end; offset++) {

@@ -38,11 +38,11 @@ async function startAndRest(options: Partial<ClusterOptions> = {}): Promise<void
 
 /** From now on, collects the partitions that a leader reads or a follower looks at. */
 function watchVisits(): () => number[] {
-  const reads = (['fetch', 'fetchForFollower'] as const).map((it) =>
+  const reads = (['fetchForConsumer', 'fetchForFollower'] as const).map((it) =>
     vi.spyOn(Partition.prototype, it),
   )
   const looks = [
-    vi.spyOn(Follower.prototype, 'position'),
+    vi.spyOn(Follower.prototype, 'fetchPosition'),
     vi.spyOn(Follower.prototype, 'isReady', 'get'),
   ]
   return () => {
@@ -55,10 +55,10 @@ function watchVisits(): () => number[] {
 function produceDuringSlowRead(): void {
   const { world } = cluster
   const slow = cluster.broker(1).partition(3)
-  vi.spyOn(slow, 'fetch').mockImplementationOnce(async (spec) => {
+  vi.spyOn(slow, 'fetchForConsumer').mockImplementationOnce(async (spec) => {
     void cluster.produce(cluster.broker(1), 'x')
     await new Promise<void>((resolve) => void world.schedule(200, 'slow read', resolve))
-    return slow.fetch(spec)
+    return slow.fetchForConsumer(spec)
   })
 }
 
@@ -157,7 +157,9 @@ describe('a follower in whose session the partition is idle', () => {
       present(cluster.broker(1).process, 'it runs').io.clock.monotonicMs() -
       leaderOf(index).state.leadershipConfirmedMs
     expect(ageMs(0)).toBeLessThan(1_000)
-    expect(await cluster.world.settle(Promise.resolve(leaderOf().lease.confirm(100)))).toBe(true)
+    expect(
+      await cluster.world.settle(Promise.resolve(leaderOf().lease.confirmLeadership(100))),
+    ).toBe(true)
     cluster.metadataDelayMs.set(1, 60_000)
     cluster.controller.change(0, { leader: 2 })
     await pass(5_000)
@@ -187,7 +189,7 @@ describe('a follower in whose session the partition is idle', () => {
       await new Promise<void>((resolve) => void world.schedule(200, 'slow read', resolve))
       return slow.fetchForFollower(...call)
     })
-    slow.replica.markChanged()
+    slow.replica.invalidateFetchSessions()
     await pass(2_000)
     expect(cluster.broker(3).partition().highWatermark).toBe(1)
   })
@@ -225,7 +227,7 @@ describe('a follower in whose session the partition is idle', () => {
     for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
     await pass(2_000)
     await produce()
-    expect(cluster.broker(1).partition().replica.followerFetches.count).toBe(0)
+    expect(cluster.broker(1).partition().replica.followerFetchWaiters.count).toBe(0)
   })
 })
 
@@ -253,7 +255,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     await startAndRest()
     const consumer = new Consumer(true)
     await consumer.poll()
-    cluster.broker(1).partition(3).replica.markChanged()
+    cluster.broker(1).partition(3).replica.invalidateFetchSessions()
     produceDuringSlowRead()
     const startedMs = cluster.world.nowMs
     expect(await consumer.poll(20_000)).toEqual([0])
@@ -266,7 +268,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     await consumer.poll()
     vi.spyOn(Partitions.prototype, 'hasControllerLease', 'get').mockReturnValue(false)
     await consumer.poll()
-    vi.spyOn(Partition.prototype, 'isInDoubt', 'get').mockReturnValue(true)
+    vi.spyOn(Partition.prototype, 'isLeaseExpired', 'get').mockReturnValue(true)
     await consumer.poll()
     expect(consumer.known.get(0)?.errorCode).toBe(errorCodes.OFFSET_NOT_AVAILABLE)
   })
@@ -279,7 +281,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     cluster.world.schedule(200, 'heartbeat', () => void hasControllerLease.mockReturnValue(true))
     await consumer.poll(500)
     hasControllerLease.mockReturnValue(false)
-    vi.spyOn(Partition.prototype, 'isInDoubt', 'get').mockReturnValue(true)
+    vi.spyOn(Partition.prototype, 'isLeaseExpired', 'get').mockReturnValue(true)
     await consumer.poll()
     expect(consumer.known.get(0)?.errorCode).toBe(errorCodes.OFFSET_NOT_AVAILABLE)
   })
@@ -288,12 +290,12 @@ describe('a consumer in whose session the partitions are idle', () => {
     await startAndRest({ partitionCount: 1 })
     const consumer = new Consumer(true)
     // The followers' sessions have nothing to add.
-    const additions = vi.spyOn(SessionPartitions.prototype, 'remember')
+    const additions = vi.spyOn(SessionPartitions.prototype, 'addOrUpdate')
     await consumer.poll()
     const session = additions.mock.contexts[0] as SessionPartitions
     const { world } = cluster
     const startedMs = world.nowMs
-    world.schedule(1_000, 'evict', () => session.forgetAll())
+    world.schedule(1_000, 'evict', () => session.clear())
     await consumer.poll(20_000)
     expect(world.nowMs - startedMs).toBeLessThan(1_100)
   })
@@ -316,7 +318,7 @@ describe('a consumer in whose session the partitions are idle', () => {
     const entry = { id: OTHER_ID, ...acl, operation: 3, permissionType: 2 }
     cluster.controller.commit(metadataRecord('accessControlEntry', entry))
     await pass(20)
-    const reads = vi.spyOn(Partition.prototype, 'fetch')
+    const reads = vi.spyOn(Partition.prototype, 'fetchForConsumer')
     await consumer.poll()
     expect(reads).toHaveBeenCalledTimes(2)
   })

@@ -215,7 +215,7 @@ test('waiting consumers are notified of the new bytes at each advance of the hig
   const [one] = (await start({ properties: { 'replica.fetch.max.bytes': '100' } })) as [TestBroker]
   await pass(100)
   const told: number[] = []
-  one.partition().replica.consumerFetches.add({ notify: (bytes) => told.push(bytes) })
+  one.partition().replica.consumerFetchWaiters.add({ notify: (bytes) => told.push(bytes) })
   const produced = Array.from({ length: 5 }, () => cluster.produce(one, 'x'.repeat(1_000)))
   await cluster.world.settle(Promise.all(produced))
   expect(told).toHaveLength(5)

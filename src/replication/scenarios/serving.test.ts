@@ -254,7 +254,13 @@ describe('a new leader whose high watermark has not reached the start of its epo
   test('does not redirect a consumer to a follower', async () => {
     const bench = await failOver({ racks: ['a', 'b', 'c'], nodeCount: 3, properties: RACKS })
     const { leader } = bench.cluster.broker(2).partition()
-    leader?.fetched({ nodeId: 3, brokerEpoch: -1, fetchOffset: 2, logStart: 0, connection: {} })
+    leader?.onFollowerFetch({
+      nodeId: 3,
+      brokerEpoch: -1,
+      fetchOffset: 2,
+      logStart: 0,
+      connection: {},
+    })
     expect((await bench.fetch(2, { rackId: 'c', offset: 2 })).preferredReadReplica).toBe(-1)
   })
 
@@ -278,7 +284,7 @@ describe('a new leader whose high watermark has not reached the start of its epo
     world.schedule(
       100,
       'fetch',
-      () => void leader?.fetched(follower),
+      () => void leader?.onFollowerFetch(follower),
       bench.cluster.broker(2).process,
     )
     expect(await bench.listOffset(2, -1)).toMatchObject({ errorCode: 0, offset: 3 })

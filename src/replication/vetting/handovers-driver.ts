@@ -5,27 +5,27 @@
 import { AssertionError } from '../../base/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { IsrEnv } from '../leader/isr-driver.ts'
-import type { AlterPartition } from '../messages.ts'
+import type { AlterPartitionEnv } from '../leader/isr-driver.ts'
+import type { AlterPartitionRequestData } from '../messages.ts'
 import type { Partition } from '../partition.ts'
-import { activeEpoch } from './suspect.ts'
+import { activeBrokerEpoch } from './suspect.ts'
 
-type Change = AlterPartition['topics'][number]['partitions'][number]
+type IsrChange = AlterPartitionRequestData['topics'][number]['partitions'][number]
 
-export interface HandoverEnv extends IsrEnv {
+export interface HandoverEnv extends AlterPartitionEnv {
   image(): MetadataImage
 }
 
 export class Handovers {
   readonly #env: HandoverEnv
-  readonly #withdraw: (partition: Partition) => void
+  readonly #withdrawFromElection: (partition: Partition) => void
   /** The changes that the controller has neither refused nor shown in the metadata. */
-  readonly #pending = new Map<Partition, Change>()
+  readonly #pending = new Map<Partition, IsrChange>()
 
-  /** @param withdraw takes the replica out of the ISR by declaring its log dir offline */
-  constructor(env: HandoverEnv, withdraw: (partition: Partition) => void) {
+  /** @param withdrawFromElection takes the replica out of the ISR by declaring its log dir offline */
+  constructor(env: HandoverEnv, withdrawFromElection: (partition: Partition) => void) {
     this.#env = env
-    this.#withdraw = withdraw
+    this.#withdrawFromElection = withdrawFromElection
   }
 
   /**
@@ -50,7 +50,10 @@ export class Handovers {
       leaderEpoch: image.leaderEpoch,
       partitionEpoch: image.partitionEpoch,
       newIsr: isr,
-      newIsrWithEpochs: isr.map((id) => ({ brokerId: id, brokerEpoch: activeEpoch(cluster, id) })),
+      newIsrWithEpochs: isr.map((id) => ({
+        brokerId: id,
+        brokerEpoch: activeBrokerEpoch(cluster, id),
+      })),
       leaderRecoveryState: 0,
     })
   }
@@ -58,22 +61,24 @@ export class Handovers {
   /** Sends the pending changes of these partitions, also those that it has sent before. */
   async send(partitions: readonly Partition[]): Promise<void> {
     for (const partition of this.#pending.keys()) this.isPending(partition)
-    const asked = partitions.filter((partition) => this.#pending.has(partition))
-    if (asked.length === 0) return
-    const byTopic = Map.groupBy(asked, ({ topicId }) => topicId)
-    const topics = Array.from(byTopic, ([topicId, ofTopic]) => ({
+    const toSend = partitions.filter((partition) => this.#pending.has(partition))
+    if (toSend.length === 0) return
+    const byTopic = Map.groupBy(toSend, ({ topicId }) => topicId)
+    const topics = Array.from(byTopic, ([topicId, topicPartitions]) => ({
       topicId,
-      partitions: ofTopic.flatMap((partition) => this.#pending.get(partition) ?? []),
+      partitions: topicPartitions.flatMap((partition) => this.#pending.get(partition) ?? []),
     }))
     const { nodeId: brokerId } = this.#env
     try {
       const request = { brokerId, brokerEpoch: this.#env.brokerEpoch(), topics }
-      for (const { topicId, partitions: answers } of (await this.#env.alterPartition(request))
+      for (const { topicId, partitions: results } of (await this.#env.alterPartition(request))
         .topics) {
-        const byIndex = new Map(byTopic.get(topicId)?.map((one) => [one.index, one]))
-        for (const { partitionIndex, errorCode } of answers) {
+        const byIndex = new Map(
+          byTopic.get(topicId)?.map((partition) => [partition.index, partition]),
+        )
+        for (const { partitionIndex, errorCode } of results) {
           const partition = byIndex.get(partitionIndex)
-          if (partition !== undefined) this.#answered(partition, errorCode)
+          if (partition !== undefined) this.#handleResponse(partition, errorCode)
         }
       }
     } catch (error) {
@@ -82,12 +87,12 @@ export class Handovers {
     }
   }
 
-  #answered(partition: Partition, errorCode: number): void {
+  #handleResponse(partition: Partition, errorCode: number): void {
     if (errorCode === errorCodes.INELIGIBLE_REPLICA) this.#pending.delete(partition)
     const isLeaving = this.#pending.get(partition)?.newIsr.includes(this.#env.nodeId) === false
     if (errorCode !== errorCodes.INVALID_REQUEST || !isLeaving) return
     // Apache Kafka's controller refuses an ISR without the leader.
     this.#pending.delete(partition)
-    this.#withdraw(partition)
+    this.#withdrawFromElection(partition)
   }
 }

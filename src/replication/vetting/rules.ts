@@ -21,15 +21,15 @@ export interface LogSummary {
 export interface PeerLog extends LogSummary {
   readonly nodeId: number
   /** From this offset on, at the latest, the two logs differ or one of them has ended. */
-  readonly sharedEnd: number
+  readonly commonPrefixEnd: number
 }
 
 export interface Comparison {
-  readonly own: LogSummary
+  readonly localLog: LogSummary
   /** The logs of the replicas that have answered. */
   readonly peerLogs: readonly PeerLog[]
   /** The partition is known to have had records up to here. */
-  readonly knownEnd: number
+  readonly highestKnownEnd: number
   /** The leader epoch in which this process was first elected. */
   readonly electedEpoch: number
   readonly replicaCount: number
@@ -43,21 +43,23 @@ export function betterPeerLog(comparison: Comparison): PeerLog | null {
 }
 
 function isBetter(peer: PeerLog, comparison: Comparison): boolean {
-  const { own, peerLogs, knownEnd, electedEpoch, replicaCount, minIsr } = comparison
-  if (compareLogs(peer, own) <= 0) return false
+  const { localLog, peerLogs, highestKnownEnd, electedEpoch, replicaCount, minIsr } = comparison
+  if (compareLogs(peer, localLog) <= 0) return false
   // An empty log wins only if its log start is past all records of this one.
   if (peer.lastEpoch < 0) return true
-  if (peer.highWatermark > peer.sharedEnd) return true
-  if (own.highWatermark > peer.sharedEnd) return false
+  if (peer.highWatermark > peer.commonPrefixEnd) return true
+  if (localLog.highWatermark > peer.commonPrefixEnd) return false
   // A restart uses up one epoch without a leader. So with at most two epochs in between, nobody has
   // led since the peer's last record.
   if (electedEpoch - peer.lastEpoch <= 2) return true
   // A peer that was down while records were deleted would bring them back.
-  if (peer.sharedEnd >= own.logEnd) return peer.logStart >= own.logStart || own.logEnd < knownEnd
+  if (peer.commonPrefixEnd >= localLog.logEnd)
+    return peer.logStart >= localLog.logStart || localLog.logEnd < highestKnownEnd
   // The later epoch alone proves nothing: a still later leader may have committed this log's tail
   // without writing a record (figure 8 of the Raft paper). That takes `minIsr` replicas.
   const diverged = peerLogs.filter(
-    ({ lastEpoch, sharedEnd }) => lastEpoch > own.lastEpoch && sharedEnd < own.logEnd,
+    ({ lastEpoch, commonPrefixEnd }) =>
+      lastEpoch > localLog.lastEpoch && commonPrefixEnd < localLog.logEnd,
   )
   return replicaCount - diverged.length < minIsr
 }

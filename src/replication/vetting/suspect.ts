@@ -1,15 +1,15 @@
 /** A replica that may have lost records, and what it has learnt since its election. No I/O. */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
-import type { ProbeResult } from './questions.ts'
+import type { ProbeResult } from './probes.ts'
 import { betterPeerLog } from './rules.ts'
 import type { PeerLog, LogSummary } from './rules.ts'
 
 /** The longest wait for a replica that says that it is recovering its log. */
-const OPENING_MS_MAX = 60_000
+const LOG_RECOVERY_WAIT_MS_MAX = 60_000
 /** A withdrawn replica retries after this long, if a broker that did not answer is unfenced. */
-const RETRY_MS = 30_000
+const ELECTION_RETRY_MS = 30_000
 
-export type Verdict =
+export type VettingDecision =
   | { readonly kind: 'lead' }
   | { readonly kind: 'ask' }
   | { readonly kind: 'handOver'; readonly to: PeerLog }
@@ -22,44 +22,44 @@ export type Verdict =
 export interface VettingInput {
   readonly image: PartitionImage
   readonly cluster: ClusterImage
-  readonly own: LogSummary
+  readonly localLog: LogSummary
   readonly minInsyncReplicas: number
   /** `unclean.leader.election.enable`: the topic accepts a loss of records to get a leader. */
   readonly allowsUncleanElection: boolean
   /** The replica may lead in the epoch in which it wrote what it has lost. */
-  readonly mayHaveOldEpoch: boolean
+  readonly mayReuseLeaderEpoch: boolean
   readonly nowMs: number
   /** When this node found a controller. The other brokers have been able to register since then. */
-  readonly sinceMs: number
+  readonly controllerFoundMs: number
   /** How long a replica that has no evidence of a loss waits for another one. */
   readonly responseTimeoutMs: number
 }
 
 interface ReceivedResult {
-  readonly answer: ProbeResult
+  readonly result: ProbeResult
   /** A broker that has restarted since may have another log. */
   readonly brokerEpoch: number
 }
 
-export class Suspect {
+export class SuspectReplica {
   readonly #nodeId: number
   /**
    * An offset that the partition is known to have reached. Infinity if it is only known to have had
    * more records than this log has.
    */
-  knownEnd = 0
+  highestKnownEnd = 0
   /** Records may be missing although no checkpoint shows it, as after a power cut. */
   mayHaveSilentLoss = false
   /** The leader epoch of the running election; -1 before the first. */
   leaderEpoch = -1
-  #firstEpoch = -1
+  #firstElectedEpoch = -1
   #electedMs = 0
   /** An operator or the topic's configuration has forced an unclean election, accepting a loss. */
-  #isForced = false
+  #isForcedElection = false
   readonly #results = new Map<number, ReceivedResult>()
-  /** While it is withdrawn: the replicas that it waits for, with their {@link activeEpoch} then. */
-  #awaited: ReadonlyMap<number, number> | null = null
-  #retryMs = 0
+  /** While it is withdrawn: the replicas that it waits for, with their {@link activeBrokerEpoch} then. */
+  #awaitedBrokers: ReadonlyMap<number, number> | null = null
+  #electionRetryMs = 0
 
   constructor(nodeId: number) {
     this.#nodeId = nodeId
@@ -67,52 +67,58 @@ export class Suspect {
 
   /** True while the replica has told the controller not to elect it. */
   get isWithdrawn(): boolean {
-    return this.#awaited !== null
+    return this.#awaitedBrokers !== null
   }
 
   /** The controller has elected this replica. Answers from earlier epochs are void. */
-  elected({ leaderEpoch, leaderRecovering }: PartitionImage, nowMs: number): void {
+  onElected({ leaderEpoch, leaderRecovering }: PartitionImage, nowMs: number): void {
     // After a crash of all eligible replicas, the election of the last leader is unclean too.
-    this.#isForced = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
-    if (this.#firstEpoch < 0) this.#firstEpoch = leaderEpoch
+    this.#isForcedElection = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
+    if (this.#firstElectedEpoch < 0) this.#firstElectedEpoch = leaderEpoch
     this.leaderEpoch = leaderEpoch
     this.#electedMs = nowMs
     this.#results.clear()
-    this.#awaited = null
+    this.#awaitedBrokers = null
   }
 
-  recordResult(nodeId: number, brokerEpoch: number, answer: ProbeResult): void {
-    this.#results.set(nodeId, { answer, brokerEpoch })
-    if (typeof answer !== 'string') this.knownEnd = Math.max(this.knownEnd, answer.highWatermark)
+  recordResult(nodeId: number, brokerEpoch: number, result: ProbeResult): void {
+    this.#results.set(nodeId, { result, brokerEpoch })
+    if (typeof result !== 'string')
+      this.highestKnownEnd = Math.max(this.highestKnownEnd, result.highWatermark)
   }
 
   /** The other replicas that have not said what they hold. An unregistered broker never will. */
-  unanswered({ replicas }: PartitionImage, cluster: ClusterImage): number[] {
+  peersWithoutResult({ replicas }: PartitionImage, cluster: ClusterImage): number[] {
     const others = replicas.filter((id) => id !== this.#nodeId && cluster.broker(id) !== undefined)
     return others.filter((id) => this.#peerLogOf(id, cluster) === null)
   }
 
-  judge(input: VettingInput): Verdict {
-    const { image, cluster, own, minInsyncReplicas, allowsUncleanElection } = input
+  decide(input: VettingInput): VettingDecision {
+    const { image, cluster, localLog, minInsyncReplicas, allowsUncleanElection } = input
     const better = betterPeerLog({
-      own,
+      localLog,
       peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
-      knownEnd: this.knownEnd,
-      electedEpoch: this.#firstEpoch,
+      highestKnownEnd: this.highestKnownEnd,
+      electedEpoch: this.#firstElectedEpoch,
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, image.replicas.length),
     })
-    const unanswered = this.unanswered(image, cluster)
-    if (unanswered.some((id) => input.nowMs < this.#deadlineMs(id, input))) {
+    const silentPeers = this.peersWithoutResult(image, cluster)
+    if (silentPeers.some((id) => input.nowMs < this.#deadlineMs(id, input))) {
       return { kind: 'ask' }
     }
-    const isShort = (better ?? own).logEnd < this.knownEnd
-    if (isShort && unanswered.length > 0 && !allowsUncleanElection && !this.#isForced) {
-      return { kind: 'withdraw', awaited: unanswered }
+    const lacksRecords = (better ?? localLog).logEnd < this.highestKnownEnd
+    if (
+      lacksRecords &&
+      silentPeers.length > 0 &&
+      !allowsUncleanElection &&
+      !this.#isForcedElection
+    ) {
+      return { kind: 'withdraw', awaited: silentPeers }
     }
     // Clients, groups and the backup can tell new records from lost ones at the same offsets only
     // if the leader epoch differs.
-    if (isShort && input.mayHaveOldEpoch && this.leaderEpoch === this.#firstEpoch) {
+    if (lacksRecords && input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch) {
       return { kind: 'withdraw', awaited: [] }
     }
     return better === null ? { kind: 'lead' } : { kind: 'handOver', to: better }
@@ -124,44 +130,50 @@ export class Suspect {
    * @param cluster null if an awaited broker that is already active counts as being back
    */
   withdraw(awaited: readonly number[], cluster: ClusterImage | null, nowMs: number): void {
-    this.#awaited = new Map(awaited.map((id) => [id, cluster ? activeEpoch(cluster, id) : -1]))
-    this.#retryMs = nowMs + RETRY_MS
+    this.#awaitedBrokers = new Map(
+      awaited.map((id) => [id, cluster ? activeBrokerEpoch(cluster, id) : -1]),
+    )
+    this.#electionRetryMs = nowMs + ELECTION_RETRY_MS
   }
 
   /** True if another election may have a different result than the one from which it withdrew. */
   shouldRetryElection({ replicas }: PartitionImage, cluster: ClusterImage, nowMs: number): boolean {
-    if (this.#awaited?.size === 0) return true
-    return [...(this.#awaited ?? [])].some(([id, epochThen]) => {
+    if (this.#awaitedBrokers?.size === 0) return true
+    return [...(this.#awaitedBrokers ?? [])].some(([id, epochAtWithdrawal]) => {
       if (!replicas.includes(id) || cluster.broker(id) === undefined) return true
-      const epoch = activeEpoch(cluster, id)
-      return epoch >= 0 && (epoch !== epochThen || nowMs >= this.#retryMs)
+      const epoch = activeBrokerEpoch(cluster, id)
+      return epoch >= 0 && (epoch !== epochAtWithdrawal || nowMs >= this.#electionRetryMs)
     })
   }
 
   endWithdrawal(): void {
-    this.#awaited = null
+    this.#awaitedBrokers = null
   }
 
   /** Until when this replica waits for the answer of another. */
-  #deadlineMs(nodeId: number, { cluster, sinceMs, responseTimeoutMs }: VettingInput): number {
+  #deadlineMs(
+    nodeId: number,
+    { cluster, controllerFoundMs, responseTimeoutMs }: VettingInput,
+  ): number {
     if (cluster.isActive(nodeId)) {
-      const isOpening = this.#results.get(nodeId)?.answer === 'opening'
-      return this.#electedMs + (isOpening ? OPENING_MS_MAX : responseTimeoutMs)
+      const isOpening = this.#results.get(nodeId)?.result === 'opening'
+      return this.#electedMs + (isOpening ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
     }
-    if (this.#isForced) return -Infinity
+    if (this.#isForcedElection) return -Infinity
     // A fenced broker that has registered after this one may be about to serve.
-    const isNewer = (cluster.broker(nodeId)?.epoch ?? -1) > activeEpoch(cluster, this.#nodeId)
-    return (isNewer ? this.#electedMs : sinceMs) + responseTimeoutMs
+    const hasRegisteredLater =
+      (cluster.broker(nodeId)?.epoch ?? -1) > activeBrokerEpoch(cluster, this.#nodeId)
+    return (hasRegisteredLater ? this.#electedMs : controllerFoundMs) + responseTimeoutMs
   }
 
   #peerLogOf(nodeId: number, cluster: ClusterImage): PeerLog | null {
-    const heard = this.#results.get(nodeId)
-    if (heard?.brokerEpoch !== activeEpoch(cluster, nodeId)) return null
-    return typeof heard.answer === 'string' ? null : { ...heard.answer, nodeId }
+    const received = this.#results.get(nodeId)
+    if (received?.brokerEpoch !== activeBrokerEpoch(cluster, nodeId)) return null
+    return typeof received.result === 'string' ? null : { ...received.result, nodeId }
   }
 }
 
 /** The epoch of the broker's registration; -1 while it is fenced or shutting down. */
-export function activeEpoch(cluster: ClusterImage, nodeId: number): number {
+export function activeBrokerEpoch(cluster: ClusterImage, nodeId: number): number {
   return cluster.isActive(nodeId) ? (cluster.broker(nodeId)?.epoch ?? -1) : -1
 }

@@ -14,10 +14,10 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import type { Partition } from '../partition.ts'
 import { Handovers } from './handovers-driver.ts'
 import type { HandoverEnv } from './handovers-driver.ts'
-import { probeAll } from './questions.ts'
-import type { ProbeTarget } from './questions.ts'
-import { activeEpoch, Suspect } from './suspect.ts'
-import type { Verdict } from './suspect.ts'
+import { probeAll } from './probes.ts'
+import type { ProbeTarget } from './probes.ts'
+import { activeBrokerEpoch, SuspectReplica } from './suspect.ts'
+import type { VettingDecision } from './suspect.ts'
 
 interface VettingEnv extends HandoverEnv {
   readonly logs: LogManager
@@ -28,27 +28,27 @@ interface VettingEnv extends HandoverEnv {
 /** What vetting needs from `Partitions`. */
 interface PartitionOwner {
   /** The open partition, in the role that the newest metadata gives it. */
-  current(topicId: Uuid, index: number): Partition | undefined
+  getUpToDate(topicId: Uuid, index: number): Partition | undefined
   /** Assigns the partition's role again, from the newest metadata. */
-  refresh(topicId: Uuid, index: number): void
+  refreshRole(topicId: Uuid, index: number): void
   /** Accepts the loss of the replica's missing records, and removes the marker of that loss. */
-  forgetLoss(partition: Partition): void
+  clearLossMarker(partition: Partition): void
   /** Tells the controller not to elect the replica. */
-  withdraw(partition: Partition): void
+  withdrawFromElection(partition: Partition): void
   /** Opens the replica, and tells the controller that it can be elected. */
-  offer(topic: TopicImage, image: PartitionImage): void
+  offerForElection(topic: TopicImage, image: PartitionImage): void
 }
 
 /** A suspect, and the partition of which it is a replica. */
 interface SuspectEntry {
   readonly topicId: Uuid
   readonly index: number
-  readonly suspect: Suspect
+  readonly suspect: SuspectReplica
   /** The last message that was logged for this replica, so that it is not logged twice. */
   lastMessage: string
 }
 
-interface Elected extends ProbeTarget {
+interface ElectedSuspect extends ProbeTarget {
   readonly entry: SuspectEntry
   readonly topic: TopicImage
   readonly image: PartitionImage
@@ -57,7 +57,7 @@ interface Elected extends ProbeTarget {
 /** The initial and the maximum backoff between two rounds. It doubles with each round. */
 const BACKOFF_MS = [5, 250] as const
 /** Keeps the requests of a round small. */
-const PARTITIONS_MAX = 2_000
+const PARTITIONS_PER_ROUND_MAX = 2_000
 
 const OPERATOR_HINT =
   "To go on with the longest log that is here, run 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
@@ -71,7 +71,7 @@ export class Vetting {
   /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
   #isEveryLogSuspect = false
   #wasCleanShutdown = false
-  #sinceMs: number
+  #controllerFoundMs: number
   #backoffMs: number = BACKOFF_MS[0]
   #timer: Timer | null = null
   #round: Promise<void> | null = null
@@ -80,12 +80,12 @@ export class Vetting {
   constructor(env: VettingEnv, owner: PartitionOwner) {
     this.#env = env
     this.#owner = owner
-    this.#handovers = new Handovers(env, (partition) => owner.withdraw(partition))
-    this.#sinceMs = env.clock.monotonicMs()
+    this.#handovers = new Handovers(env, (partition) => owner.withdrawFromElection(partition))
+    this.#controllerFoundMs = env.clock.monotonicMs()
   }
 
   /** True if a replica that can be elected has yet to be vetted. */
-  get hasSuspects(): boolean {
+  get hasUnvettedReplicas(): boolean {
     return this.#isEveryLogSuspect || this.#entries.size > 0
   }
 
@@ -93,7 +93,7 @@ export class Vetting {
   setPreviousShutdown(wasCleanShutdown: boolean): void {
     this.#wasCleanShutdown = wasCleanShutdown
     this.#isEveryLogSuspect = !wasCleanShutdown
-    this.#sinceMs = this.#env.clock.monotonicMs()
+    this.#controllerFoundMs = this.#env.clock.monotonicMs()
   }
 
   /** Finds the suspects among the replicas that can be elected without catching up first. */
@@ -104,15 +104,15 @@ export class Vetting {
       for (const image of topic.partitions) {
         const { index, replicas, isr, elr, lastKnownElr } = image
         if (replicas.length < 2 || ![...isr, ...elr, ...lastKnownElr].includes(nodeId)) continue
-        const isHere = logs.get(topic.name, index) !== null
-        if (!this.#isEveryLogSuspect && isHere && isDirectoryOnline(cluster, image, nodeId))
+        const hasLocalLog = logs.get(topic.name, index) !== null
+        if (!this.#isEveryLogSuspect && hasLocalLog && isDirectoryOnline(cluster, image, nodeId))
           continue
-        const { suspect } = this.#entryOf(topic.id, index)
+        const { suspect } = this.#getOrCreateEntry(topic.id, index)
         suspect.mayHaveSilentLoss = true
-        const isShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
-        if (!isShort && (isHere || isDirectoryOnline(cluster, image, nodeId))) continue
-        suspect.knownEnd = logs.get(topic.name, index)?.persistedEndBeforeLoss || Infinity
-        suspect.withdraw(suspect.unanswered(image, cluster), null, clock.monotonicMs())
+        const isReportedShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
+        if (!isReportedShort && (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))) continue
+        suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedEndBeforeLoss || Infinity
+        suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
       }
     }
     this.#isEveryLogSuspect = false
@@ -121,24 +121,24 @@ export class Vetting {
 
   /** Call it when a replica's metadata has changed. */
   onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
-    const suspect = this.#entries.size === 0 ? undefined : this.#suspect(topicId, index)
+    const suspect = this.#entries.size === 0 ? undefined : this.#findSuspect(topicId, index)
     if (suspect === undefined) return
     if (leader < 0 || leader === this.#env.nodeId) return this.#scheduleRound()
     suspect.endWithdrawal()
     // A replica outside the ISR and the ELR can return only by catching up with a leader, which
     // checks its log. An unclean election accepts the loss. Neither case needs vetting.
-    const isOut = ![...isr, ...elr].includes(this.#env.nodeId)
-    if (isOut || leaderRecovering) this.forget(topicId, index)
+    const isNotElectable = ![...isr, ...elr].includes(this.#env.nodeId)
+    if (isNotElectable || leaderRecovering) this.clearSuspect(topicId, index)
   }
 
   /** The replica is no suspect any more: it has caught up with a leader, or is gone. */
-  forget(topicId: Uuid, index: number): void {
+  clearSuspect(topicId: Uuid, index: number): void {
     if (this.#entries.size > 0) this.#entries.delete(partitionKey(topicId, index))
   }
 
   /** True if the controller must not hear that the replica's log dir is online. */
   isWithdrawn(topicId: Uuid, index: number): boolean {
-    return this.#entries.size > 0 && this.#suspect(topicId, index)?.isWithdrawn === true
+    return this.#entries.size > 0 && this.#findSuspect(topicId, index)?.isWithdrawn === true
   }
 
   /**
@@ -147,30 +147,30 @@ export class Vetting {
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
-    if (leader !== null || partition.vettedEpoch === image.leaderEpoch) return true
+    if (leader !== null || partition.possibleLossEpoch === image.leaderEpoch) return true
     const lostEnd = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
     const isSuspect =
       log.logEnd < lostEnd ||
       image.leaderRecovering ||
-      (this.#entries.size > 0 && this.#suspect(topicId, index) !== undefined)
+      (this.#entries.size > 0 && this.#findSuspect(topicId, index) !== undefined)
     if (!isSuspect) {
       // A single replica has nobody to compare with, so it leads whatever it has lost in an unclean
       // shutdown.
       const isFirstRole = partition.leaderEpoch < 0
       if (isFirstRole && image.replicas.length === 1 && !this.#wasCleanShutdown)
-        partition.vettedEpoch = image.leaderEpoch
+        partition.possibleLossEpoch = image.leaderEpoch
       return true
     }
-    const entry = this.#entryOf(topicId, index)
-    entry.suspect.knownEnd = Math.max(entry.suspect.knownEnd, lostEnd)
+    const entry = this.#getOrCreateEntry(topicId, index)
+    entry.suspect.highestKnownEnd = Math.max(entry.suspect.highestKnownEnd, lostEnd)
     // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
-    const needsNothing = image.replicas.length === 1 && !this.#mayHaveOldEpoch(image)
-    if (needsNothing || policy.isRestoring === true) {
+    const canSkipVetting = image.replicas.length === 1 && !this.#mayReuseLeaderEpoch(image)
+    if (canSkipVetting || policy.isRestoring === true) {
       this.#allowToLead(entry, partition, image.leaderEpoch)
       return true
     }
     if (entry.suspect.leaderEpoch !== image.leaderEpoch) {
-      entry.suspect.elected(image, this.#env.clock.monotonicMs())
+      entry.suspect.onElected(image, this.#env.clock.monotonicMs())
       this.#backoffMs = BACKOFF_MS[0]
       this.#timer?.cancel()
       this.#timer = null
@@ -182,21 +182,21 @@ export class Vetting {
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
-    this.#disconnect()
+    this.#closeConnections()
   }
 
   /** The only broker of a cluster keeps its leader epochs through a clean restart. */
-  #mayHaveOldEpoch({ replicas, leaderRecovering }: PartitionImage): boolean {
+  #mayReuseLeaderEpoch({ replicas, leaderRecovering }: PartitionImage): boolean {
     return this.#wasCleanShutdown && replicas.length === 1 && !leaderRecovering
   }
 
-  #suspect(topicId: Uuid, index: number): Suspect | undefined {
+  #findSuspect(topicId: Uuid, index: number): SuspectReplica | undefined {
     return this.#entries.get(partitionKey(topicId, index))?.suspect
   }
 
-  #entryOf(topicId: Uuid, index: number): SuspectEntry {
+  #getOrCreateEntry(topicId: Uuid, index: number): SuspectEntry {
     const key = partitionKey(topicId, index)
-    const suspect = new Suspect(this.#env.nodeId)
+    const suspect = new SuspectReplica(this.#env.nodeId)
     const entry = this.#entries.get(key) ?? { topicId, index, suspect, lastMessage: '' }
     this.#entries.set(key, entry)
     return entry
@@ -207,7 +207,7 @@ export class Vetting {
     const { topics } = this.#env.image()
     const needsRound = ({ topicId, index }: SuspectEntry): boolean =>
       [-1, this.#env.nodeId].includes(topics.partition(topicId, index)?.leader ?? NaN)
-    if (![...this.#entries.values()].some(needsRound)) return this.#disconnect()
+    if (![...this.#entries.values()].some(needsRound)) return this.#closeConnections()
     this.#timer = this.#env.clock.after(this.#backoffMs, () => {
       this.#timer = null
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS[1])
@@ -220,33 +220,38 @@ export class Vetting {
 
   async #runRound(): Promise<void> {
     const elected = this.#collectElected()
-    if (elected.length === 0) return this.#disconnect()
+    if (elected.length === 0) return this.#closeConnections()
     const { cluster } = this.#env.image()
-    const probes = elected.flatMap((one) =>
-      one.entry.suspect.unanswered(one.image, cluster).map((nodeId) => ({ nodeId, one })),
+    const probes = elected.flatMap((candidate) =>
+      candidate.entry.suspect
+        .peersWithoutResult(candidate.image, cluster)
+        .map((nodeId) => ({ nodeId, candidate })),
     )
     await Promise.all(
       Array.from(
         Map.groupBy(probes, ({ nodeId }) => nodeId),
-        ([nodeId, asked]) =>
-          this.#ask(
+        ([nodeId, brokerProbes]) =>
+          this.#probeBroker(
             nodeId,
-            asked.map(({ one }) => one),
+            brokerProbes.map(({ candidate }) => candidate),
           ),
       ),
     )
     // The metadata may have changed meanwhile.
-    const still = elected.flatMap((one) => this.#electedOf(one.entry) ?? [])
-    for (const one of still) if (!this.#handovers.isPending(one.partition)) this.#decide(one)
-    await this.#handovers.send(still.map(({ partition }) => partition))
+    const stillElected = elected.flatMap(
+      (candidate) => this.#electedSuspectOf(candidate.entry) ?? [],
+    )
+    for (const candidate of stillElected)
+      if (!this.#handovers.isPending(candidate.partition)) this.#decideAndAct(candidate)
+    await this.#handovers.send(stillElected.map(({ partition }) => partition))
   }
 
   /**
    * Returns the suspects that the controller has elected. Also offers a withdrawn replica for
    * election again, if its partition has no leader and an election may now succeed.
    */
-  #collectElected(): Elected[] {
-    const elected: Elected[] = []
+  #collectElected(): ElectedSuspect[] {
+    const elected: ElectedSuspect[] = []
     const { topics } = this.#env.image()
     for (const entry of this.#entries.values()) {
       const topic = topics.byId(entry.topicId)
@@ -254,19 +259,20 @@ export class Vetting {
       if (topic === undefined || image === undefined) continue
       if (image.leader < 0 && this.#shouldEndWithdrawal(entry.suspect, topic, image)) {
         entry.suspect.endWithdrawal()
-        this.#owner.offer(topic, image)
+        this.#owner.offerForElection(topic, image)
       }
-      const one = elected.length < PARTITIONS_MAX ? this.#electedOf(entry) : null
-      if (one !== null) elected.push(one)
+      const candidate =
+        elected.length < PARTITIONS_PER_ROUND_MAX ? this.#electedSuspectOf(entry) : null
+      if (candidate !== null) elected.push(candidate)
     }
     return elected
   }
 
   /** True if the suspect should ask to be elected again. The partition has no leader. */
-  #shouldEndWithdrawal(suspect: Suspect, topic: TopicImage, image: PartitionImage): boolean {
+  #shouldEndWithdrawal(suspect: SuspectReplica, topic: TopicImage, image: PartitionImage): boolean {
     const { nodeId, logs, clock } = this.#env
     const { cluster } = this.#env.image()
-    if (suspect.knownEnd === 0 || !cluster.isActive(nodeId)) return false
+    if (suspect.highestKnownEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
     if (logs.get(topic.name, image.index) !== null) {
       // Apache Kafka's controller elects a replica only when it hears of its log dir a second time.
@@ -286,33 +292,33 @@ export class Vetting {
   /**
    * Null unless the suspect is elected, and its log is open and has no role or truncation running.
    */
-  #electedOf(entry: SuspectEntry): Elected | null {
+  #electedSuspectOf(entry: SuspectEntry): ElectedSuspect | null {
     const { topicId, index, suspect } = entry
     const topic = this.#env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
     if (this.#isClosed || topic === undefined || image?.leader !== this.#env.nodeId) return null
-    const partition = this.#owner.current(topicId, index)
+    const partition = this.#owner.getUpToDate(topicId, index)
     if (partition?.isUsable !== true || !partition.hasNoRole) return null
     const { leaderEpoch } = image
-    if (suspect.leaderEpoch !== leaderEpoch || this.#suspect(topicId, index) !== suspect)
+    if (suspect.leaderEpoch !== leaderEpoch || this.#findSuspect(topicId, index) !== suspect)
       return null
     const { log } = partition
     const { logStart, logEnd, highWatermark } = log
     const lastEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1
-    const own = { lastEpoch, logStart, logEnd, highWatermark }
-    return { entry, topic, image, partition, leaderEpoch, own }
+    const localLog = { lastEpoch, logStart, logEnd, highWatermark }
+    return { entry, topic, image, partition, leaderEpoch, localLog }
   }
 
-  async #ask(nodeId: number, probes: readonly Elected[]): Promise<void> {
-    const brokerEpoch = activeEpoch(this.#env.image().cluster, nodeId)
+  async #probeBroker(nodeId: number, candidates: readonly ElectedSuspect[]): Promise<void> {
+    const brokerEpoch = activeBrokerEpoch(this.#env.image().cluster, nodeId)
     if (brokerEpoch < 0) return
     try {
       const connection = this.#connections.get(nodeId) ?? (await this.#env.connectTo(nodeId))
       this.#connections.set(nodeId, connection)
-      if (this.#isClosed) return this.#disconnect()
-      for (const [{ entry, leaderEpoch }, answer] of await probeAll(connection, probes)) {
+      if (this.#isClosed) return this.#closeConnections()
+      for (const [{ entry, leaderEpoch }, result] of await probeAll(connection, candidates)) {
         if (entry.suspect.leaderEpoch === leaderEpoch)
-          entry.suspect.recordResult(nodeId, brokerEpoch, answer)
+          entry.suspect.recordResult(nodeId, brokerEpoch, result)
       }
     } catch (error) {
       if (!(error instanceof RpcError || error instanceof NetworkError)) throw error
@@ -321,36 +327,36 @@ export class Vetting {
     }
   }
 
-  #decide(elected: Elected): void {
-    const { entry, topic, image, partition, own } = elected
+  #decideAndAct(elected: ElectedSuspect): void {
+    const { entry, topic, image, partition, localLog } = elected
     const { cluster } = this.#env.image()
     const nowMs = this.#env.clock.monotonicMs()
     const { uncleanLeaderElection: allowsUncleanElection, minInsyncReplicas } =
       this.#settingsOf(topic)
-    const verdict = entry.suspect.judge({
+    const decision = entry.suspect.decide({
       image,
       cluster,
-      own,
+      localLog,
       minInsyncReplicas,
       allowsUncleanElection,
-      mayHaveOldEpoch: this.#mayHaveOldEpoch(image),
+      mayReuseLeaderEpoch: this.#mayReuseLeaderEpoch(image),
       nowMs,
-      sinceMs: this.#sinceMs,
+      controllerFoundMs: this.#controllerFoundMs,
       responseTimeoutMs: this.#env.settings().get('broker.session.timeout.ms'),
     })
-    this.#report(elected, verdict)
-    switch (verdict.kind) {
+    this.#logDecision(elected, decision)
+    switch (decision.kind) {
       case 'ask':
         return
       case 'handOver':
         this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
-        return this.#handovers.propose(partition, image, verdict.to.nodeId)
+        return this.#handovers.propose(partition, image, decision.to.nodeId)
       case 'withdraw':
-        entry.suspect.withdraw(verdict.awaited, cluster, nowMs)
-        return this.#owner.withdraw(partition)
+        entry.suspect.withdraw(decision.awaited, cluster, nowMs)
+        return this.#owner.withdrawFromElection(partition)
       case 'lead':
         this.#allowToLead(entry, partition, image.leaderEpoch)
-        return this.#owner.refresh(entry.topicId, entry.index)
+        return this.#owner.refreshRole(entry.topicId, entry.index)
     }
   }
 
@@ -361,37 +367,38 @@ export class Vetting {
   ): void {
     const { replica, log } = partition
     // If the log is gone and its end is unknown, it may have been empty, so no loss is reported.
-    const isCertain = suspect.knownEnd < Infinity || log.logEnd > 0
-    if (isCertain && log.logEnd < suspect.knownEnd)
-      this.#reportLoss(replica.name, log.logEnd, suspect)
-    this.#owner.forgetLoss(partition)
-    partition.vettedEpoch = leaderEpoch
-    this.forget(topicId, index)
+    const isLossCertain = suspect.highestKnownEnd < Infinity || log.logEnd > 0
+    if (isLossCertain && log.logEnd < suspect.highestKnownEnd)
+      this.#logDataLoss(replica.name, log.logEnd, suspect)
+    this.#owner.clearLossMarker(partition)
+    partition.possibleLossEpoch = leaderEpoch
+    this.clearSuspect(topicId, index)
   }
 
-  #report({ entry, topic, own }: Elected, verdict: Verdict): void {
-    if (verdict.kind !== 'handOver' && verdict.kind !== 'withdraw') return
-    if (verdict.kind === 'withdraw' && verdict.awaited.length === 0) return
+  #logDecision({ entry, topic, localLog }: ElectedSuspect, decision: VettingDecision): void {
+    if (decision.kind !== 'handOver' && decision.kind !== 'withdraw') return
+    if (decision.kind === 'withdraw' && decision.awaited.length === 0) return
     const name = partitionName(topic.name, entry.index)
-    const why =
-      verdict.kind === 'handOver'
-        ? `broker ${verdict.to.nodeId} has the offsets from ${verdict.to.logStart} up to ${verdict.to.logEnd}, and takes over`
-        : `${hadReached(entry.suspect)}. The partition waits for broker ${verdict.awaited.join(' or ')}, which may have the rest. ${OPERATOR_HINT}`
-    const message = `This node does not lead ${name}: its log ends at offset ${own.logEnd}, but ${why}`
+    const reason =
+      decision.kind === 'handOver'
+        ? `broker ${decision.to.nodeId} has the offsets from ${decision.to.logStart} up to ${decision.to.logEnd}, and takes over`
+        : `${describeKnownEnd(entry.suspect)}. The partition waits for broker ${decision.awaited.join(' or ')}, which may have the rest. ${OPERATOR_HINT}`
+    const message = `This node does not lead ${name}: its log ends at offset ${localLog.logEnd}, but ${reason}`
     if (message === entry.lastMessage) return
     entry.lastMessage = message
-    const fields = { partition: name, logEnd: own.logEnd }
+    const fields = { partition: name, logEnd: localLog.logEnd }
     const { telemetry } = this.#env
-    if (verdict.kind === 'withdraw')
+    if (decision.kind === 'withdraw')
       return telemetry.log('error', 'partition.waiting', message, fields)
     telemetry.log('warn', 'partition.yielded', message, fields)
-    const { logEnd } = verdict.to
-    const { knownEnd } = entry.suspect
-    if (logEnd < knownEnd && knownEnd < Infinity) this.#reportLoss(name, logEnd, entry.suspect)
+    const { logEnd } = decision.to
+    const { highestKnownEnd } = entry.suspect
+    if (logEnd < highestKnownEnd && highestKnownEnd < Infinity)
+      this.#logDataLoss(name, logEnd, entry.suspect)
   }
 
-  #reportLoss(partition: string, logEnd: number, suspect: Suspect): void {
-    const message = `${partition} has lost records: the longest log that is here ends at offset ${logEnd}, but ${hadReached(suspect)}. New records get the offsets from ${logEnd} on again`
+  #logDataLoss(partition: string, logEnd: number, suspect: SuspectReplica): void {
+    const message = `${partition} has lost records: the longest log that is here ends at offset ${logEnd}, but ${describeKnownEnd(suspect)}. New records get the offsets from ${logEnd} on again`
     this.#env.telemetry.log('error', 'partition.shortened', message, { partition, logEnd })
   }
 
@@ -399,14 +406,14 @@ export class Vetting {
     return topicSettings(this.#env.image().configs.ofTopic(name), this.#env.settings())
   }
 
-  #disconnect(): void {
+  #closeConnections(): void {
     for (const connection of this.#connections.values()) connection.close()
     this.#connections.clear()
   }
 }
 
-function hadReached({ knownEnd }: Suspect): string {
-  return knownEnd === Infinity
+function describeKnownEnd({ highestKnownEnd }: SuspectReplica): string {
+  return highestKnownEnd === Infinity
     ? 'the partition has had more'
-    : `the partition had reached ${knownEnd}`
+    : `the partition had reached ${highestKnownEnd}`
 }

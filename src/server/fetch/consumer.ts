@@ -42,12 +42,12 @@ export const consumerStrategy: FetchStrategy = {
     try {
       read.begin(
         partitionOrError,
-        partitionOrError.replica.consumerFetches,
+        partitionOrError.replica.consumerFetchWaiters,
         partitionOrError.highWatermark,
       )
       read.preferredReplica = preferredReplica(fetch, partitionOrError, target)
       if (read.preferredReplica >= 0) return emptyFetch(partitionOrError.replica)
-      const outcome = partitionOrError.fetch(
+      const outcome = partitionOrError.fetchForConsumer(
         prepareReadSpec(fetch, read, target.fetchOffset < read.endOffsetAtRead),
       )
       if (!(outcome instanceof Promise))
@@ -65,7 +65,7 @@ export const consumerStrategy: FetchStrategy = {
   onResponse(fetch, read, { traffic, replica }) {
     const session = fetch.plan.partitions
     if (session !== null && isUpToDate(fetch, read)) {
-      session.beginIdle(read.target, (listener) => replica.consumerFetches.add(listener))
+      session.beginIdle(read.target, (listener) => replica.consumerFetchWaiters.add(listener))
     }
     const sizeBytes = read.outcome.records.length
     if (sizeBytes === 0) return
@@ -98,7 +98,7 @@ function findFollowerReplica(
   if (context.apiVersion < ANY_REPLICA_SINCE) return NOT_LEADER_OR_FOLLOWER
   const { topicId, topic, partition } = target
   return hideIfRestoring(
-    broker.partitions.followed(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER,
+    broker.partitions.getIfFollower(topicId, topic, partition) ?? NOT_LEADER_OR_FOLLOWER,
   )
 }
 
@@ -110,7 +110,7 @@ function preferredReplica(fetch: FetchState, partition: Partition, target: Fetch
   if (!RACK_AWARE.test(broker.brokerSettings().get('replica.selector.class') ?? '')) return -1
   const { cluster } = broker.image()
   const rackOf = (id: number) => (cluster.isAlive(id) ? (cluster.broker(id)?.rack ?? null) : null)
-  return partition.leader?.nearestFollower(request.rackId, target.fetchOffset, rackOf) ?? -1
+  return partition.leader?.preferredReadReplica(request.rackId, target.fetchOffset, rackOf) ?? -1
 }
 
 /**
@@ -127,7 +127,8 @@ function validateEmptyFetch(
 ): Outcome {
   if (outcome.records.length > 0) return outcome
   const isAtEndOffset = isAtEnd(fetch, target, outcome)
-  if (isAtEndOffset && partition.isEndUnknown) return failedFetch(OFFSET_NOT_AVAILABLE)
+  if (isAtEndOffset && partition.isHighWatermarkUnconfirmed)
+    return failedFetch(OFFSET_NOT_AVAILABLE)
   const { leader } = partition
   const resetsPosition =
     outcome.errorCode === OFFSET_OUT_OF_RANGE || outcome.divergingEpoch !== null
@@ -149,7 +150,7 @@ function validateEmptyFetch(
   // leader.
   const nowMs = broker.io.clock.monotonicMs()
   fetch.confirmDeadlineMs ??= nowMs + CONFIRM_MS_MAX
-  const isConfirmed = leader.lease.confirm(Math.max(0, fetch.confirmDeadlineMs - nowMs))
+  const isConfirmed = leader.lease.confirmLeadership(Math.max(0, fetch.confirmDeadlineMs - nowMs))
   return isConfirmed instanceof Promise ? isConfirmed.then(outcomeIf) : outcomeIf(isConfirmed)
 }
 

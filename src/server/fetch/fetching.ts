@@ -160,9 +160,9 @@ function readAgain(fetch: FetchState): FetchResult {
   const isNewImage = fetch.image !== broker.image()
   fetch.image = broker.image()
   fetch.yielder = new Yielder(context.turns)
-  session?.readAgain(context.session, broker.io.clock.monotonicMs())
+  session?.recordReread(context.session, broker.io.clock.monotonicMs())
   if (session === null) resetReads(fetch, (read) => isNewImage || !strategy.isUpToDate(fetch, read))
-  else fetch.reads = session.takeDue().map((target) => new PartitionRead(target))
+  else fetch.reads = session.takeDirtyPartitions().map((target) => new PartitionRead(target))
   return readPartitionsFrom(fetch, 0)
 }
 

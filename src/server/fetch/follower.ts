@@ -1,7 +1,7 @@
 import { untilTickMs } from '../../base/index.ts'
 import { findLeader } from '../../leading/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { failedFetch, idleFollower } from '../../replication/index.ts'
+import { failedFetch, markFollowerIdle } from '../../replication/index.ts'
 import { topicRefOf } from './request.ts'
 import type { FetchingReplica } from './request.ts'
 import { prepareReadSpec } from './state.ts'
@@ -27,7 +27,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
       if (typeof partitionOrError === 'number') return failedFetch(partitionOrError)
       read.begin(
         partitionOrError,
-        partitionOrError.replica.followerFetches,
+        partitionOrError.replica.followerFetchWaiters,
         partitionOrError.log.logEnd,
       )
       const { fetchOffset, logStartOffset: logStart } = read.target
@@ -45,7 +45,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
       )
     },
     hasNewData: ({ log, leader }, endOffsetAtRead) =>
-      log.logEnd > endOffsetAtRead || leader?.state.awaitsNextFetch(nodeId) === true,
+      log.logEnd > endOffsetAtRead || leader?.state.needsConfirmationFrom(nodeId) === true,
     // Always read again, because each read updates the follower's last caught-up time on the
     // leader.
     isUpToDate: () => false,
@@ -54,7 +54,7 @@ export function followerStrategy({ nodeId, brokerEpoch }: FetchingReplica): Fetc
       // changes.
       if (session === null || !isEmptyAndUnchanged || leader === null) return
       session.beginIdle(target, (listener) =>
-        idleFollower(leader, nodeId, session.fetchTimes, listener),
+        markFollowerIdle(leader, nodeId, session.fetchTimes, listener),
       )
     },
     // Expire at a multiple of `maxWaitMs`, so that the timers of an idle broker share one wake-up.

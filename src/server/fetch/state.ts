@@ -92,7 +92,7 @@ export class PartitionRead {
   get isEmptyAndUnchanged(): boolean {
     const { records, errorCode, divergingEpoch } = this.outcome
     if (records.length > 0 || errorCode !== 0 || divergingEpoch !== null) return false
-    const isUnchanged = this.waiters?.notifications === this.#notificationsAtRead
+    const isUnchanged = this.waiters?.notificationCount === this.#notificationsAtRead
     return isUnchanged && this.preferredReplica < 0 && this.partition?.isUsable === true
   }
 
@@ -101,7 +101,7 @@ export class PartitionRead {
     this.partition = partition
     this.waiters = waiters
     this.endOffsetAtRead = endOffsetAtRead
-    this.#notificationsAtRead = waiters.notifications
+    this.#notificationsAtRead = waiters.notificationCount
   }
 }
 

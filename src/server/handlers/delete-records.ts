@@ -106,7 +106,7 @@ async function deleteUpTo(
   const { cleanupCompact, cleanupDelete } = partitionOrError.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
   if (
-    partitionOrError.isEndUnknown &&
+    partitionOrError.isHighWatermarkUnconfirmed &&
     (offset === HIGH_WATERMARK || offset > partitionOrError.highWatermark)
   ) {
     return refuse(errorCodes.LEADER_NOT_AVAILABLE)

@@ -85,7 +85,7 @@ async function ensureRequestedLogs(
         replicas.length === 1 &&
         replicas[0] === broker.nodeId &&
         !isLogDirUnavailable(broker, directories[0]) &&
-        !broker.partitions.isUnopened(topic, index)
+        !broker.partitions.hasOpenFailed(topic, index)
       if (logDir !== undefined && canStayUncreated)
         uncreated.push({ topic: name, partition: index, logDir })
       else await ensureReplicaLog(broker, id, index)

@@ -59,7 +59,7 @@ function describePartition(
   partitionIndex: number,
 ): PartitionResponse {
   if (typeof partitionOrError === 'number') return errorResponse(partitionIndex, partitionOrError)
-  if (partitionOrError.isInDoubt)
+  if (partitionOrError.isLeaseExpired)
     return errorResponse(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
   const activeProducers = partitionOrError.log
     .activeProducers()

@@ -43,18 +43,18 @@ const partition = {
   highWatermark: 2,
   awaitRecovery: () => null,
   replica: {
-    consumerFetches: {
+    consumerFetchWaiters: {
       add(listener: { notify(newBytes: number, stableBytes: number): void }) {
         wake = (newBytes) => listener.notify(newBytes, newBytes)
       },
       remove: () => {},
     },
   },
-  fetch({
+  fetchForConsumer({
     maxBytes,
     minOneBatch,
     firstBatchBytesMax = Infinity,
-  }: Parameters<Partition['fetch']>[0]) {
+  }: Parameters<Partition['fetchForConsumer']>[0]) {
     allowed.push(maxBytes)
     const fitting = Math.min(2, Math.floor(maxBytes / BATCH_BYTES))
     const neededBytes = minOneBatch && BATCH_BYTES > firstBatchBytesMax ? BATCH_BYTES : undefined

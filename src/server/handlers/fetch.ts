@@ -46,10 +46,10 @@ export const fetch = defineHandler(FetchApi, {
     const { apiVersion, session } = context
     const { clock, entropy } = broker.io
     const follower = fetchingReplica(request, apiVersion)
-    if (follower !== null) broker.partitions.noteFetchFrom(follower.nodeId)
+    if (follower !== null) broker.partitions.recordFetchFrom(follower.nodeId)
     const requestedTargets = fetchTargetsOf(request)
     const nowMs = clock.monotonicMs()
-    const plan = broker.fetchSessions.plan(
+    const plan = broker.fetchSessions.planFetch(
       {
         sessionId: request.sessionId,
         sessionEpoch: request.sessionEpoch,
@@ -66,7 +66,7 @@ export const fetch = defineHandler(FetchApi, {
     )
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
-    plan.partitions?.arrive(
+    plan.partitions?.beginFetch(
       session,
       nowMs,
       sessionInvalidationKey(broker, request, apiVersion, follower),
@@ -82,7 +82,7 @@ export const fetch = defineHandler(FetchApi, {
       strategy: follower === null ? nonFollowerStrategy : followerStrategy(follower),
       yielder: new Yielder(context.turns),
       image: broker.image(),
-      reads: (plan.partitions?.takeDue() ?? requestedTargets).map(
+      reads: (plan.partitions?.takeDirtyPartitions() ?? requestedTargets).map(
         (target) => new PartitionRead(target),
       ),
       readBytes: 0,
@@ -102,7 +102,7 @@ const logEndProbeStrategy: FetchStrategy = {
   ...consumerStrategy,
   read: (state, read, partitionOrError) =>
     partitionOrError === errorCodes.NOT_LEADER_OR_FOLLOWER && isLogEndProbe(read.target)
-      ? state.broker.partitions.answer(read.target)
+      ? state.broker.partitions.answerLogEndProbe(read.target)
       : consumerStrategy.read(state, read, partitionOrError),
 }
 

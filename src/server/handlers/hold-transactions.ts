@@ -50,7 +50,7 @@ function awaitCommits(broker: Broker, { partitions, holdMs }: Request): Promise<
       pending.add({ partition, acks: -1, offsetEnd, done() {} })
     }
   }
-  return pending.settled(broker.io.clock, Math.min(holdMs, HOLD_MS_MAX))
+  return pending.waitForAll(broker.io.clock, Math.min(holdMs, HOLD_MS_MAX))
 }
 
 async function highWatermarkOf(broker: Broker, requested: Request['partitions'][number]) {
@@ -58,8 +58,10 @@ async function highWatermarkOf(broker: Broker, requested: Request['partitions'][
   const partitionOrError = await findLeaderAfterRecovery(broker, TOPIC, partitionIndex, undefined)
   if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
   const errorCode =
-    partitionOrError.checkEpoch(currentLeaderEpoch) ||
-    (partitionOrError.isEndUnknown ? errorCodes.OFFSET_NOT_AVAILABLE : errorCodes.NONE)
+    partitionOrError.checkLeaderEpoch(currentLeaderEpoch) ||
+    (partitionOrError.isHighWatermarkUnconfirmed
+      ? errorCodes.OFFSET_NOT_AVAILABLE
+      : errorCodes.NONE)
   return {
     partitionIndex,
     errorCode,

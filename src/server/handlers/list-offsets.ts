@@ -117,9 +117,9 @@ function lookUpOffset(
 ): PartitionResponse | Promise<PartitionResponse> {
   const { partitionIndex, timestamp } = requested
   if (typeof partitionOrError === 'number') return { partitionIndex, errorCode: partitionOrError }
-  const epochError = partitionOrError.checkEpoch(requested.currentLeaderEpoch)
+  const epochError = partitionOrError.checkLeaderEpoch(requested.currentLeaderEpoch)
   if (epochError !== 0) return { partitionIndex, errorCode: epochError }
-  if (partitionOrError.isEndUnknown && needsHighWatermark(visibility, timestamp)) {
+  if (partitionOrError.isHighWatermarkUnconfirmed && needsHighWatermark(visibility, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
     const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
     return { partitionIndex, errorCode }

@@ -55,7 +55,7 @@ function lookUpEpochEnd(
   const errorCode =
     typeof partitionOrError === 'number'
       ? partitionOrError
-      : partitionOrError.checkEpoch(currentLeaderEpoch)
+      : partitionOrError.checkLeaderEpoch(currentLeaderEpoch)
   if (typeof partitionOrError === 'number' || errorCode !== 0) return { partition, errorCode }
   try {
     return { partition, errorCode: 0, ...partitionOrError.log.epochEndOffset(leaderEpoch) }

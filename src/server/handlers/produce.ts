@@ -255,8 +255,8 @@ class ProduceCall {
     context.order.markApplied()
     if (this.#request.acks === 0) return null
     if (pending === null) return this.#buildResponse()
-    const removeCloseListener = context.onDisconnect(() => pending.giveUp())
-    return pending.settled(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
+    const removeCloseListener = context.onDisconnect(() => pending.cancel())
+    return pending.waitForAll(this.#broker.io.clock, this.#request.timeoutMs).then(() => {
       removeCloseListener()
       if (this.#hasTimedOutUnconfirmed) throw new LeadershipUnconfirmedError()
       return this.#buildResponse()
@@ -329,7 +329,7 @@ class ProduceCall {
     )
       return
     const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
-    this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0), errorCode)
+    this.#broker.refusedBatches.recordRefusal(topic, index, readBatchHeader(records, 0), errorCode)
   }
 
   #appendAndRecordStats(
@@ -369,7 +369,7 @@ class ProduceCall {
     const { replica } = partitionOrError
     // Backpressure: records of timed-out acks=all requests no longer count against the memory
     // budget, so limit how many of them may be unreplicated.
-    if (acks === -1 && replica.abandoned?.isOverLimit(replica.highWatermark) === true) {
+    if (acks === -1 && replica.abandonedAppends?.isOverLimit(replica.highWatermark) === true) {
       const message = `Cannot append to ${replica.name}: its followers have yet to copy what producers have given up waiting for`
       return this.#setError(result, errorCodes.NOT_ENOUGH_REPLICAS, message)
     }
@@ -423,10 +423,10 @@ class ProduceCall {
   #onAckFailed(append: UnackedAppend, errorCode: number): void {
     const { partition, acks, offsetEnd, topic, data, result } = append
     if (acks === -1 && errorCode === errorCodes.REQUEST_TIMED_OUT) {
-      this.#hasTimedOutUnconfirmed ||= partition.isInDoubt
+      this.#hasTimedOutUnconfirmed ||= partition.isLeaseExpired
       const { replica } = partition
-      replica.abandoned ??= new AbandonedAppends()
-      replica.abandoned.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
+      replica.abandonedAppends ??= new AbandonedAppends()
+      replica.abandonedAppends.add(offsetEnd, data.records?.length ?? 0, replica.highWatermark)
     }
     this.#setError(result, errorCode)
     this.#rememberRejectedBatch(topic, data, errorCode)

@@ -83,8 +83,8 @@ class RestoreCall {
   }
 
   async respond(): Promise<Draft<typeof RestoreAppendResponse>> {
-    const removeCloseListener = this.#context.onDisconnect(() => this.#pendingAcks.giveUp())
-    await this.#pendingAcks.settled(this.#broker.io.clock, this.#request.timeoutMs)
+    const removeCloseListener = this.#context.onDisconnect(() => this.#pendingAcks.cancel())
+    await this.#pendingAcks.waitForAll(this.#broker.io.clock, this.#request.timeoutMs)
     removeCloseListener()
     const logStartUpdates = this.#pendingLogStarts.map(async ({ partition, start, result }) => {
       if (result.errorCode === 0) setError(result, await this.#advanceLogStart(partition, start))
@@ -99,7 +99,7 @@ class RestoreCall {
     this.#results.push(result)
     if (typeof partition === 'number') return setError(result, partition)
     if (!partition.isUsable) return setError(result, errorCodes.KAFKA_STORAGE_ERROR)
-    const appended = partition.restore(data)
+    const appended = partition.appendFromBackup(data)
     if (!appended.ok) return setError(result, appended.errorCode, appended.message)
     const { offsetEnd } = appended
     result.logEnd = offsetEnd

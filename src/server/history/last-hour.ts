@@ -148,11 +148,15 @@ export class HourlyHistory {
   }
 
   *#sampleHighWatermarks(slot: number): Generator<void> {
-    for (const partition of this.#broker.partitions.active()) {
-      if (partition.isUsable && partition.leader !== null && !partition.isEndUnknown) {
-        const { topic, index, highWatermark, endWhileClosed } = partition
+    for (const partition of this.#broker.partitions.openPartitions()) {
+      if (
+        partition.isUsable &&
+        partition.leader !== null &&
+        !partition.isHighWatermarkUnconfirmed
+      ) {
+        const { topic, index, highWatermark, logEndAtOpen } = partition
         const key = partitionName(topic, index)
-        if (highWatermark !== endWhileClosed || this.#highWatermarks.has(key))
+        if (highWatermark !== logEndAtOpen || this.#highWatermarks.has(key))
           this.#highWatermarks.record(key, slot, highWatermark)
       }
       yield
@@ -193,14 +197,14 @@ export class HourlyHistory {
    */
   #highWatermarkReader(topic: TopicImage, image: PartitionImage): (slot: number) => SampledValue {
     const key = partitionName(topic.name, image.index)
-    const openPartition = this.#broker.partitions.peek(topic.id, image.index)
+    const openPartition = this.#broker.partitions.getIfOpen(topic.id, image.index)
     if (openPartition === undefined) {
       const end = leaderOffsets(this.#broker, topic, image)?.highWatermark ?? null
       return (slot) => this.#highWatermarks.valueAt(key, slot) ?? end
     }
     return (slot) => {
       const end = this.#highWatermarks.valueAt(key, slot)
-      return end === undefined ? openPartition.endWhileClosed : end
+      return end === undefined ? openPartition.logEndAtOpen : end
     }
   }
 }

@@ -36,7 +36,7 @@ export function byPartition(
   valueOf: (partition: Partition) => number | null,
 ): Samples {
   return byReplica(broker, ({ index }, { id }) => {
-    const partition = broker.partitions.peek(id, index)
+    const partition = broker.partitions.getIfOpen(id, index)
     return partition?.isUsable === true ? valueOf(partition) : null
   })
 }

@@ -5,7 +5,7 @@
 import type { Samples } from '../../io/index.ts'
 import { isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
-import { recordsLost, recordsOnFewerDisks } from '../../replication/index.ts'
+import { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
 import { byReplica, countPartitions } from './collecting.ts'
@@ -202,9 +202,9 @@ function minIsr({ replicas }: PartitionImage, { name }: TopicImage, broker: Brok
 /** For a replica that is not open, the metadata tells whether its log dir has failed. */
 function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
   const { partitions, nodeId } = broker
-  const openPartition = partitions.peek(topic.id, partition.index)
+  const openPartition = partitions.getIfOpen(topic.id, partition.index)
   if (openPartition !== undefined) return !openPartition.isUsable
-  if (partitions.isUnopened(topic, partition.index)) return true
+  if (partitions.hasOpenFailed(topic, partition.index)) return true
   return !isDirectoryOnline(broker.image().cluster, partition, nodeId)
 }
 
@@ -215,7 +215,7 @@ function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker)
 function* visitUsable(broker: Broker, visit: (partition: Partition) => Samples | void): Samples {
   for (const { id, partitions } of broker.image().topics) {
     for (const { index } of partitions) {
-      const partition = broker.partitions.peek(id, index)
+      const partition = broker.partitions.getIfOpen(id, index)
       if (partition?.isUsable === true) yield* visit(partition) ?? []
       yield null
     }
@@ -242,10 +242,10 @@ function followerLags(broker: Broker): Samples {
 function atRiskByPartition(broker: Broker): Samples {
   return visitUsable(broker, ({ leader, log, topic, index, highWatermark }) => {
     if (leader === null) return []
-    const ends = leader.replicaEnds()
+    const ends = leader.isrOffsets()
     return (leader.state.followers.length === 0 ? [1] : [1, 2]).map((disks) => ({
       labels: { topic, partition: String(index), fewer_than_disks: String(disks) },
-      value: recordsOnFewerDisks(ends, disks, log.logStart, highWatermark),
+      value: countRecordsOnFewerDisks(ends, disks, log.logStart, highWatermark),
     }))
   })
 }
@@ -257,10 +257,13 @@ function* atRiskByRack(broker: Broker): Samples {
   for (const { id } of cluster.brokers.values()) lost.set(rackOf(id), 0)
   yield* visitUsable(broker, ({ leader, log, highWatermark }) => {
     if (leader === null) return
-    const ends = leader.replicaEnds()
+    const ends = leader.isrOffsets()
     for (const [rack, before] of lost) {
       const losesPower = (id: number): boolean => rackOf(id) === rack
-      lost.set(rack, before + recordsLost(ends, losesPower, log.logStart, highWatermark))
+      lost.set(
+        rack,
+        before + countRecordsLostOnPowerLoss(ends, losesPower, log.logStart, highWatermark),
+      )
     }
   })
   for (const [rack, value] of lost) yield { labels: { rack }, value }

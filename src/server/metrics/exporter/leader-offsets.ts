@@ -23,9 +23,13 @@ export function leaderOffsets(
   { index, leader, replicas }: PartitionImage,
 ): LeaderOffsets | null {
   if (leader !== nodeId) return null
-  const openPartition = partitions.peek(topic.id, index)
+  const openPartition = partitions.getIfOpen(topic.id, index)
   if (openPartition !== undefined) {
-    if (!openPartition.isUsable || openPartition.leader === null || openPartition.isEndUnknown)
+    if (
+      !openPartition.isUsable ||
+      openPartition.leader === null ||
+      openPartition.isHighWatermarkUnconfirmed
+    )
       return null
     return { logStart: openPartition.log.logStart, highWatermark: openPartition.highWatermark }
   }

@@ -12,9 +12,9 @@ import type { Uuid } from '../../base/index.ts'
 import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { truncationOffset } from '../follower/follower-rules.ts'
-import type { Fetched } from '../messages.ts'
+import type { FetchResponseData } from '../messages.ts'
 import type { Partition } from '../partition.ts'
-import { divergence, emptyFetch, failedFetch } from '../requests/partition-read.ts'
+import { findDivergingEpoch, emptyFetch, failedFetch } from '../requests/partition-read.ts'
 import type { FetchOutcome } from '../requests/partition-read.ts'
 import type { PeerLog, LogSummary } from './rules.ts'
 
@@ -25,14 +25,14 @@ export interface ProbeTarget {
   readonly partition: Partition
   /** The epoch of the election. A replica answers only in it, so no older leader changes its log. */
   readonly leaderEpoch: number
-  readonly own: LogSummary
+  readonly localLog: LogSummary
 }
 
 interface Probe {
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
 }
-type ProbeResponse = Fetched['responses'][number]['partitions'][number]
+type ProbeResponse = FetchResponseData['responses'][number]['partitions'][number]
 type ProbeSequence = Generator<Probe, ProbeResult, ProbeResponse>
 
 const TIMEOUT_MS = 5_000
@@ -50,9 +50,9 @@ export function answerProbe(
   partition: Partition,
   { currentLeaderEpoch, lastFetchedEpoch }: Probe & { readonly currentLeaderEpoch: number },
 ): FetchOutcome {
-  const errorCode = partition.checkEpoch(currentLeaderEpoch)
+  const errorCode = partition.checkLeaderEpoch(currentLeaderEpoch)
   if (errorCode !== 0) return failedFetch(errorCode)
-  const end = divergence(partition.log, { lastFetchedEpoch, offset: INT64_MAX })
+  const end = findDivergingEpoch(partition.log, { lastFetchedEpoch, offset: INT64_MAX })
   if (end !== 'unknown') return emptyFetch(partition.replica, end)
   return { ...emptyFetch(partition.replica), errorCode: errorCodes.OFFSET_OUT_OF_RANGE }
 }
@@ -60,60 +60,71 @@ export function answerProbe(
 /**
  * Probes all the partitions on one broker, with one request for each step. Rejects with RpcError.
  */
-export async function probeAll<Asked extends ProbeTarget>(
+export async function probeAll<Target extends ProbeTarget>(
   connection: NodeConnection,
-  targets: readonly Asked[],
-): Promise<Map<Asked, ProbeResult>> {
-  const answers = new Map<Asked, ProbeResult>()
-  let open = targets.map((target) => {
+  targets: readonly Target[],
+): Promise<Map<Target, ProbeResult>> {
+  const results = new Map<Target, ProbeResult>()
+  let searches = targets.map((target) => {
     const sequence = probeLog(target)
     return { target, sequence, step: sequence.next() }
   })
-  while (open.length > 0) {
-    const probed = await send(
+  while (searches.length > 0) {
+    const responses = await sendProbes(
       connection,
-      open.flatMap(({ target, step }) => (step.done === true ? [] : [[target, step.value]])),
+      searches.flatMap(({ target, step }) => (step.done === true ? [] : [[target, step.value]])),
     )
-    open = open.filter((one) => {
-      const { topicId, index } = one.target.partition
-      const found = probed.get(partitionKey(topicId, index))
-      if (found === undefined) return false
-      one.step = one.sequence.next(found)
-      if (one.step.done === true) answers.set(one.target, one.step.value)
-      return one.step.done !== true
+    searches = searches.filter((search) => {
+      const { topicId, index } = search.target.partition
+      const response = responses.get(partitionKey(topicId, index))
+      if (response === undefined) return false
+      search.step = search.sequence.next(response)
+      if (search.step.done === true) results.set(search.target, search.step.value)
+      return search.step.done !== true
     })
   }
-  return answers
+  return results
 }
 
-function* probeLog({ partition, leaderEpoch, own }: ProbeTarget): ProbeSequence {
+function* probeLog({ partition, leaderEpoch, localLog }: ProbeTarget): ProbeSequence {
   // Binary search: the peer's log has reached the epoch `reached`, but not `unreached`.
-  let [reached, unreached] = [-1, leaderEpoch]
-  let peerLog = { lastEpoch: -1, logStart: 0, logEnd: 0, highWatermark: 0, sharedEnd: own.logEnd }
-  for (let epoch = Math.max(0, own.lastEpoch); ; epoch = Math.floor((reached + unreached) / 2)) {
-    const found = yield { fetchOffset: INT64_MAX, lastFetchedEpoch: epoch }
-    const { errorCode, divergingEpoch } = found
+  let [reachedEpoch, unreachedEpoch] = [-1, leaderEpoch]
+  let peerLog = {
+    lastEpoch: -1,
+    logStart: 0,
+    logEnd: 0,
+    highWatermark: 0,
+    commonPrefixEnd: localLog.logEnd,
+  }
+  for (
+    let epoch = Math.max(0, localLog.lastEpoch);
+    ;
+    epoch = Math.floor((reachedEpoch + unreachedEpoch) / 2)
+  ) {
+    const response = yield { fetchOffset: INT64_MAX, lastFetchedEpoch: epoch }
+    const { errorCode, divergingEpoch } = response
     if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
-      unreached = epoch
+      unreachedEpoch = epoch
       // Apache Kafka sends no offsets with an error.
-      const logStart = Math.max(0, found.logStartOffset)
-      if (reached < 0) peerLog = { ...peerLog, logStart, logEnd: logStart }
+      const logStart = Math.max(0, response.logStartOffset)
+      if (reachedEpoch < 0) peerLog = { ...peerLog, logStart, logEnd: logStart }
     } else if (errorCode === errorCodes.NONE && divergingEpoch.epoch >= 0) {
-      reached = epoch
-      const { highWatermark, logStartOffset: logStart } = found
+      reachedEpoch = epoch
+      const { highWatermark, logStartOffset: logStart } = response
       const { epoch: lastEpoch, endOffset: logEnd } = divergingEpoch
       peerLog = { ...peerLog, lastEpoch, logStart, logEnd, highWatermark }
-      if (epoch === own.lastEpoch && partition.isUsable) {
-        const ownEnd = partition.log.epochEndOffset(lastEpoch)
-        peerLog.sharedEnd = truncationOffset(divergingEpoch, ownEnd, own.logEnd)
+      if (epoch === localLog.lastEpoch && partition.isUsable) {
+        const localEpochEnd = partition.log.epochEndOffset(lastEpoch)
+        peerLog.commonPrefixEnd = truncationOffset(divergingEpoch, localEpochEnd, localLog.logEnd)
       }
-    } else if (errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER) return yield* probeAsConsumer(own)
-    else return IS_OPENING.has(errorCode) ? 'opening' : 'refused'
-    if (unreached - reached <= 1) return peerLog
+    } else if (errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER)
+      return yield* probeAsConsumer(localLog)
+    else return LOG_OPENING_ERRORS.has(errorCode) ? 'opening' : 'refused'
+    if (unreachedEpoch - reachedEpoch <= 1) return peerLog
   }
 }
 
-const IS_OPENING: ReadonlySet<number> = new Set([
+const LOG_OPENING_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.OFFSET_NOT_AVAILABLE,
   errorCodes.UNKNOWN_LEADER_EPOCH,
 ])
@@ -122,23 +133,24 @@ const IS_OPENING: ReadonlySet<number> = new Set([
  * The fallback for an older Highwater, which refuses probes while it is outside the ISR. It only
  * serves the records that it knows to be committed.
  */
-function* probeAsConsumer({ lastEpoch, logEnd: sharedEnd }: LogSummary): ProbeSequence {
-  const found = yield { fetchOffset: sharedEnd, lastFetchedEpoch: lastEpoch }
-  const { errorCode, divergingEpoch, highWatermark, logStartOffset: logStart } = found
-  if (errorCode !== 0 || divergingEpoch.epoch >= 0 || highWatermark <= sharedEnd) return 'refused'
+function* probeAsConsumer({ lastEpoch, logEnd: commonPrefixEnd }: LogSummary): ProbeSequence {
+  const response = yield { fetchOffset: commonPrefixEnd, lastFetchedEpoch: lastEpoch }
+  const { errorCode, divergingEpoch, highWatermark, logStartOffset: logStart } = response
+  if (errorCode !== 0 || divergingEpoch.epoch >= 0 || highWatermark <= commonPrefixEnd)
+    return 'refused'
   const logEnd = highWatermark
-  return { lastEpoch: Math.max(0, lastEpoch), logStart, logEnd, highWatermark, sharedEnd }
+  return { lastEpoch: Math.max(0, lastEpoch), logStart, logEnd, highWatermark, commonPrefixEnd }
 }
 
 /** Returns the answers by topic id and index. */
-async function send(
+async function sendProbes(
   connection: NodeConnection,
   probes: ReadonlyArray<readonly [ProbeTarget, Probe]>,
 ): Promise<Map<string, ProbeResponse>> {
   const byTopic = Map.groupBy(probes, ([{ partition }]): Uuid => partition.topicId)
-  const topics = Array.from(byTopic, ([topicId, ofTopic]) => ({
+  const topics = Array.from(byTopic, ([topicId, topicProbes]) => ({
     topicId,
-    partitions: ofTopic.map(([{ partition, leaderEpoch }, probe]) => ({
+    partitions: topicProbes.map(([{ partition, leaderEpoch }, probe]) => ({
       ...probe,
       partition: partition.index,
       currentLeaderEpoch: leaderEpoch,
@@ -150,7 +162,9 @@ async function send(
   const { responses } = await connection.send(FetchRequest, FetchResponse, request, options)
   return new Map(
     responses.flatMap(({ topicId, partitions }) =>
-      partitions.map((found) => [partitionKey(topicId, found.partitionIndex), found] as const),
+      partitions.map(
+        (response) => [partitionKey(topicId, response.partitionIndex), response] as const,
+      ),
     ),
   )
 }
