@@ -4,9 +4,12 @@ import type { TopicPartition } from '../base/index.ts'
 /** The file that holds the metadata. */
 export const METADATA_FILE = 'metadata'
 
+/** An empty file, which says that the point has those of {@link noRetentionFileOf}. Older ones do not. */
+export const NO_RETENTION_FOLDER = 'no-retention/'
+
 /** An empty file, which says that the topic had no retention when the point was made. */
 export function noRetentionFileOf(topicId: string): string {
-  return `no-retention/${topicId}`
+  return NO_RETENTION_FOLDER + topicId
 }
 
 export interface ArchivedPartition extends TopicPartition {

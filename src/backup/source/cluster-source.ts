@@ -14,7 +14,7 @@ import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../proto
 import type { BatchHeader } from '../../records/index.ts'
 import { CLIENT_SOFTWARE } from '../../rpc/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
-import { METADATA_FILE, noRetentionFileOf } from '../names.ts'
+import { METADATA_FILE, NO_RETENTION_FOLDER, noRetentionFileOf } from '../names.ts'
 import { readBounds } from './bounds.ts'
 import { Brokers, refusalBy } from './brokers.ts'
 import type { Reason } from './brokers.ts'
@@ -73,7 +73,10 @@ export class ClusterSource implements Source {
     // The later metadata has all that the records rely on, such as the blocks of producer ids.
     const { version } = typeof confirmed === 'string' ? view : confirmed
     const file = { version: String(version), read: () => this.#metadataFile(version) }
-    const files = new Map<string, SourceFile>([[METADATA_FILE, file]])
+    const files = new Map<string, SourceFile>([
+      [METADATA_FILE, file],
+      [NO_RETENTION_FOLDER, EMPTY_FILE],
+    ])
     for (const [topicId, { hasRetention }] of view.topics) {
       if (!hasRetention) files.set(noRetentionFileOf(topicId), EMPTY_FILE)
     }
@@ -115,7 +118,8 @@ export class ClusterSource implements Source {
     const { view, partitions } = present(this.#layout, 'A reading comes before a point')
     const hasLostRetention = ({ log, topicId }: LedPartition): boolean =>
       view.topics.get(topicId)?.hasRetention === false &&
-      lastExact?.logs.has(log) === true &&
+      lastExact?.files.has(NO_RETENTION_FOLDER) === true &&
+      lastExact.logs.has(log) &&
       !lastExact.files.has(noRetentionFileOf(topicId))
     const known = logs
       .flatMap((log) => partitions.get(log) ?? [])
