@@ -200,7 +200,7 @@ export class ClusterClient {
    * True if the cluster has never had a group, or a transactional id. Asking for a coordinator would
    * then create the internal topic, and fix its partitions and replicas, which a mere look must not.
    */
-  async hasNone(kind: keyof typeof COORDINATORS): Promise<boolean> {
+  async hasNeverHad(kind: keyof typeof COORDINATORS): Promise<boolean> {
     const { topics } = await this.metadata([COORDINATORS[kind].name])
     return topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   }

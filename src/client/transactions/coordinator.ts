@@ -93,7 +93,7 @@ export async function describeTransaction(
   transactionalId: string,
 ): Promise<TransactionDescription> {
   const action = `describe transactional id '${transactionalId}'`
-  if (await client.hasNone('transactional id'))
+  if (await client.hasNeverHad('transactional id'))
     throw new KafkaError(errorCodes.TRANSACTIONAL_ID_NOT_FOUND, action)
   return withRetries(client, async () => {
     const node = await client.transactionCoordinator(transactionalId)

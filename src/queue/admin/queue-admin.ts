@@ -1,6 +1,6 @@
 /**
- * What a program, the command line and the console can see of one queue and do to it. Reading creates
- * nothing. Every method throws QueueError and the client's errors.
+ * Inspects and administers one queue, for the library, the CLI and the console. Reading creates no
+ * topic. Every method throws QueueError and the client's errors.
  */
 import { findGroup } from '../../client/admin/index.ts'
 import { orMissing } from '../../client/index.ts'
@@ -24,7 +24,7 @@ import { countDeadLetters } from '../storage/dead-letters.ts'
 import type { Layout } from '../storage/layout.ts'
 import { checkQueueExists } from './queues.ts'
 
-/** A null figure is unknown. Cancelled jobs and duplicates do not count. */
+/** A null value is unknown. Cancelled jobs and duplicates are not counted. */
 export interface QueueStatus {
   /** Those that wait for a worker, or run. */
   readonly waiting: number | null
@@ -44,10 +44,10 @@ export type ScheduleEntry = Timing & {
 
 /** Every worker keeps all schedules in memory. */
 const SCHEDULE_BYTES_MAX = 16 * 1024
-/** Longer than a group keeps a member that has died. */
+/** How long to wait for all workers to enrol (state/gate.ts). Longer than the session timeout. */
 const ENROLLING_MS = 60_000
 const ENROLLING_POLL_MS = 250
-/** A worker commits the offset of a delayed job right after it has moved the job on. */
+/** How long a worker may take to commit a delayed job's offset after it has moved the job. */
 const MOVING_MS = 1_000
 
 export class QueueAdmin {
@@ -62,7 +62,10 @@ export class QueueAdmin {
     this.#shared = shared
   }
 
-  /** @param onMissing is told why a figure is unknown. Without it, that error is thrown */
+  /**
+   * @param onMissing called with the reason why a value is unknown. Without it, that error is
+   * thrown
+   */
   async status(onMissing?: (error: Error) => void): Promise<QueueStatus> {
     const [client, layout] = [this.#client, this.#layout]
     const [waiting, delayed, dead, isKnown] = await Promise.all([
@@ -171,28 +174,28 @@ export class QueueAdmin {
     return state !== null && isDiscarded(state, job)
   }
 
-  /** Without what workers have reported as taken. */
+  /** The unconsumed ranges, without the offsets that workers have recorded as taken. */
   async #backlogs(jobState: JobState, isExact = true): Promise<Backlog[]> {
     const backlogs = await findBacklogs(this.#client, this.#layout, jobState, isExact)
     const state = this.#shared.current
     return backlogs.map((it) => ({
       ...it,
-      from: Math.max(it.from, state?.takenEnds.get(it.place) ?? 0),
+      from: Math.max(it.from, state?.takenEnds.get(it.partitionLabel) ?? 0),
     }))
   }
 
-  /** Follows the way of a job, so that it cannot slip through: first the delayed ones. */
+  /** Searches the delayed jobs first, so that a job which becomes due meanwhile is not missed. */
   async #findWaiting(id: string): Promise<StoredJob[]> {
     const delayed = await this.#find(id, await this.#backlogs('delayed'))
     return [...delayed, ...(await this.#find(id, await this.#backlogs('waiting')))]
   }
 
   async #isStillWaiting(id: string, copies: readonly StoredJob[]): Promise<boolean> {
-    const hasCopy = ({ place, from }: Backlog): boolean =>
-      copies.some((it) => it.place === place && it.offset >= from)
+    const hasCopy = ({ partitionLabel, from }: Backlog): boolean =>
+      copies.some((it) => it.partitionLabel === partitionLabel && it.offset >= from)
     const [delayed, waiting] = [await this.#backlogs('delayed'), await this.#backlogs('waiting')]
     if (waiting.some(hasCopy)) return true
-    // A delayed copy stays until its successor is stored, and a worker may have taken that already.
+    // A delayed copy stays until the next copy is stored, and a worker may have taken that already.
     const taken = waiting.map((it) => ({ ...it, from: it.start, to: Math.min(it.from, it.to) }))
     if (delayed.some(hasCopy) && (await this.#find(id, taken)).length === 0) return true
     await this.#client.pause(MOVING_MS)
@@ -208,7 +211,9 @@ export class QueueAdmin {
     return found
   }
 
-  /** Resolves when each member of the share group asks before every job (state/gate.ts). */
+  /**
+   * Resolves when each member of the share group checks the state before every job (state/gate.ts).
+   */
   async #awaitWorkers(action: string): Promise<void> {
     const client = this.#client
     const { name, state } = this.#layout
@@ -223,7 +228,7 @@ export class QueueAdmin {
   }
 }
 
-/** A discarded job stays in the topics until a worker meets it. */
+/** Subtracts cancelled jobs and duplicates, which stay in the topics until a worker drops them. */
 function withoutDiscards(
   state: Readonly<QueueState> | null,
   waiting: number | null,
@@ -236,7 +241,7 @@ function withoutDiscards(
     if (dueMs > nowMs) laterCount += 1
     else dueCount += 1
   }
-  // While no worker runs, delayed jobs stay where they are beyond their time.
+  // While no worker runs, jobs that are already due remain in the topic of delayed jobs.
   const overdueCount = Math.max(0, dueCount - (waiting ?? Infinity))
   return {
     waiting: waiting === null ? null : waiting - dueCount + overdueCount,

@@ -1,10 +1,12 @@
 /**
- * Decides whether a worker may start a job. While a queue has no shared state, or nobody has ever
- * paused it or cancelled a job, a job without a claim passes at once and costs no request.
+ * Decides whether a worker may start a job, or must drop it (cancelled, or a duplicate) or requeue
+ * it (the queue is paused). The check is a commit to the queue's shared state. A job without a
+ * deduplication claim skips it, unless the queue was ever paused or a job cancelled.
  *
- * Whoever pauses or cancels first waits until each member of the share group has enrolled, that is,
- * has promised to ask before every job. A member that joins later reads the state before its first.
- * One without a recent heartbeat may be out of the group, so it reads the state before each.
+ * The first `pause` or `cancel` sets `asksForAll`, and waits until each member of the share group
+ * has enrolled: it has recorded that it checks every job from now on. A member that joins later
+ * reads the state before its first job. One without a recent heartbeat may have been removed from
+ * the group, so it reads the state before each job.
  */
 import { partitionName } from '../../base/index.ts'
 import type { AssignedPartition, Membership } from '../../client/consumer/index.ts'
@@ -19,21 +21,21 @@ import { finishedRefOf, isFinished, refOf, WINNERS_MAX } from './machine.ts'
 import type { JobRef, TakenEnds, Verdict } from './machine.ts'
 import type { SharedState } from './shared-state.ts'
 
-/** How often a worker checks whether the queue has got shared state. */
+/** How often a worker checks whether the queue's shared state has been created. */
 const REFRESH_INTERVAL_MS = 5_000
-/** The same for a user without the right to see it, because a broker logs each denial. */
+/** The interval if ACLs deny that check, because a broker logs each denial. */
 const DENIED_INTERVAL_MS = 300_000
-/** The same while it is paused, because nothing else tells it that the queue was made anew. */
+/** The interval while the queue is paused: nothing else shows that it was deleted and recreated. */
 const PAUSED_INTERVAL_MS = 1_000
 /** A worker that has not refreshed the state for this long may have been dropped from its group meanwhile. */
 const STALE_MS = 20_000
 /**
- * For so long after a heartbeat a member is surely in its group. Highwater can remove it after 2 s
- * without its knowledge, as when the group has got a new coordinator.
+ * For this long after a heartbeat a member is certainly in its group. Highwater can remove it after
+ * 2 s without its knowledge, as when the group's coordinator has changed.
  */
 const MEMBERSHIP_MS = 1_800
 
-interface Place {
+interface DeliveryPosition {
   readonly partition: AssignedPartition
   readonly record: { readonly offset: number }
 }
@@ -47,14 +49,16 @@ export class AdmissionGate {
   readonly #requests: Batcher<JobRef, Verdict[] | null>
   /** By topic: the worker's current members. */
   readonly #members = new Map<string, Membership>()
-  /** By the index of a partition of the queue's own topic: the last job that it has taken. */
+  /** By partition of the queue's own topic: the offset after the last job that this worker took. */
   readonly #taken = new Map<
     number,
     { readonly topicId: AssignedPartition['topicId']; end: number }
   >()
-  /** When the last refresh began that has succeeded. */
+  /** When the last successful refresh began. */
   #refreshedMs = -Infinity
-  /** The same for one that has asked all brokers. Null if none has since the state was dropped. */
+  /**
+   * The same for a refresh that asked all brokers. Null if none has since the state was unloaded.
+   */
   #refreshedFromAllMs: number | null = null
   #refreshing: Promise<void> | null = null
   #isDenied = false
@@ -78,7 +82,7 @@ export class AdmissionGate {
     return this.#isPaused
   }
 
-  /** Call it for each member of the share group that the worker makes. */
+  /** Call it for each share group member that the worker creates. */
   readonly addMember = (topic: string, member: Membership): void => {
     this.#members.set(topic, member)
     if (this.#unenrolled().length > 0) this.#wakeup.wake()
@@ -92,30 +96,33 @@ export class AdmissionGate {
     // Another worker of this program may have opened the state already.
     this.#isPaused = this.#shared.current?.isPaused ?? false
     stopping.addEventListener('abort', this.#wakeup.wake)
-    for (let refreshedTurn = -1; !stopping.aborted;) {
+    for (let refreshedRound = -1; !stopping.aborted;) {
       // All queues of a process refresh at the same moment, and so share a request.
       const intervalMs = this.#refreshIntervalMs()
-      const turn = Math.floor(client.nowMs() / intervalMs)
+      const round = Math.floor(client.nowMs() / intervalMs)
       try {
-        if (turn !== refreshedTurn) await this.#refresh(turn)
+        if (round !== refreshedRound) await this.#refresh(round)
         await this.#enrol()
       } catch (error) {
-        // This only reports: the next turn is soon enough. The worker's other parts tell of outages.
+        // Only report the error: the next refresh is the retry. The worker's other loops report
+        // outages.
         if (!stopping.aborted && !isRetriable(error)) this.#retries.onFailure(error)
       }
-      refreshedTurn = turn
-      await this.#wakeup.sleep(Math.max(1, (turn + 1) * intervalMs - client.nowMs()))
+      refreshedRound = round
+      await this.#wakeup.sleep(Math.max(1, (round + 1) * intervalMs - client.nowMs()))
     }
     listeners.delete(this.#onChange)
   }
 
-  /** Waits through outages, and never rejects. Most jobs of most queues get no promise. */
-  admit(job: JobRecord, place: Place): Verdict | Promise<Verdict> {
-    this.#noteTaken(place)
-    this.#renewMembership(place)
+  /**
+   * Retries through outages, and never rejects. Returns synchronously if the job needs no check.
+   */
+  admit(job: JobRecord, position: DeliveryPosition): Verdict | Promise<Verdict> {
+    this.#noteTaken(position)
+    this.#renewMembership(position)
     const mustAsk =
-      job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(place)
-    return mustAsk ? this.#askWithRetries(job, place) : 'run'
+      job.claim !== null || this.#shared.current?.asksForAll || this.#mustRefresh(position)
+    return mustAsk ? this.#askWithRetries(job, position) : 'run'
   }
 
   /** Tells the other workers that a job is done. Never rejects: at worst they run it again. */
@@ -131,11 +138,11 @@ export class AdmissionGate {
     return state !== null && isFinished(state, job)
   }
 
-  async #askWithRetries(job: JobRecord, place: Place): Promise<Verdict> {
+  async #askWithRetries(job: JobRecord, position: DeliveryPosition): Promise<Verdict> {
     const { stopping } = this.#context
     while (!stopping.aborted) {
       try {
-        const verdict = await this.#ask(job, place)
+        const verdict = await this.#ask(job, position)
         if (verdict !== null) return verdict
       } catch (error) {
         if (stopping.aborted) break
@@ -145,10 +152,11 @@ export class AdmissionGate {
     return 'return'
   }
 
-  /** Null if the state was dropped meanwhile. */
-  async #ask(job: JobRecord, place: Place): Promise<Verdict | null> {
+  /** Null if the state was unloaded meanwhile, so that the caller must try again. */
+  async #ask(job: JobRecord, position: DeliveryPosition): Promise<Verdict | null> {
     const missesState = job.claim !== null && this.#shared.current === null
-    if (this.#mustRefresh(place) || (missesState && !this.#isDenied)) await this.#refreshFromAll()
+    if (this.#mustRefresh(position) || (missesState && !this.#isDenied))
+      await this.#refreshFromAll()
     const state = this.#shared.current
     if (state === null && this.#isDenied && job.claim?.key === job.id) this.#reportDenied(job)
     if (state === null) return this.#isFresh() ? 'run' : null
@@ -162,8 +170,11 @@ export class AdmissionGate {
     return this.#isPaused ? PAUSED_INTERVAL_MS : REFRESH_INTERVAL_MS
   }
 
-  /** A caller of `pause` or `cancel` waits only for the workers that are in the group at that time. */
-  #mustRefresh({ partition: { topic } }: Place): boolean {
+  /**
+   * True if this worker may have missed a `pause` or `cancel`. Those wait only for the workers that
+   * are in the group at that time.
+   */
+  #mustRefresh({ partition: { topic } }: DeliveryPosition): boolean {
     if (!this.#isFresh()) return true
     if (this.#isDenied || this.#shared.current?.asksForAll) return false
     const member = this.#members.get(topic)
@@ -172,7 +183,7 @@ export class AdmissionGate {
   }
 
   /** A busy worker sends its heartbeats early, so that its jobs need not wait for a refresh. */
-  #renewMembership({ partition: { topic } }: Place): void {
+  #renewMembership({ partition: { topic } }: DeliveryPosition): void {
     if (this.#isDenied || this.#shared.current?.asksForAll) return
     const member = this.#members.get(topic)
     if (member !== undefined && this.#heartbeatAgeMs(member) > MEMBERSHIP_MS / 2) {
@@ -189,22 +200,22 @@ export class AdmissionGate {
     return this.#isDenied || this.#shared.client.nowMs() - this.#refreshedMs < STALE_MS
   }
 
-  /** Callers share a refresh, but only one that begins after their call. */
+  /** Concurrent callers share one refresh, but never one that began before their call. */
   async #refreshFromAll(): Promise<void> {
     const calledMs = this.#shared.client.nowMs()
-    // Its own callers get its failure.
+    // Ignore a failure of the earlier refresh: its own callers handle it.
     await this.#refreshing?.catch(() => {})
     this.#refreshing ??= this.#refresh().finally(() => (this.#refreshing = null))
     await this.#refreshing
     this.#refreshedFromAllMs = Math.max(this.#refreshedFromAllMs ?? calledMs, calledMs)
   }
 
-  async #refresh(turn?: number): Promise<void> {
+  async #refresh(round?: number): Promise<void> {
     const beganMs = this.#shared.client.nowMs()
     try {
-      this.#isDenied = !(await this.#shared.refresh(turn))
+      this.#isDenied = !(await this.#shared.refresh(round))
     } catch (error) {
-      // A worker with the rights for the queue's three topics goes on, as it always did.
+      // A worker whose ACLs cover only the queue's three main topics runs without the shared state.
       if (!(error instanceof QueueError) || error.code !== 'NOT_ALLOWED') throw error
       this.#isDenied = true
     }
@@ -236,7 +247,10 @@ export class AdmissionGate {
     await this.#shared.commitIfOpen('enrol', { members, ends: this.#takenEnds() })
   }
 
-  #noteTaken({ partition: { topic, topicId, partition }, record: { offset } }: Place): void {
+  #noteTaken({
+    partition: { topic, topicId, partition },
+    record: { offset },
+  }: DeliveryPosition): void {
     if (topic !== this.#shared.layout.name) return
     const taken = this.#taken.get(partition)
     if (taken?.topicId === topicId) taken.end = Math.max(taken.end, offset + 1)

@@ -1,4 +1,6 @@
-/** Counts and reads the jobs that wait, as the topics and the groups' offsets show them. */
+/**
+ * Counts and reads the unprocessed jobs: the records between a group's offsets and the log ends.
+ */
 import { partitionName } from '../../base/index.ts'
 import { groupLag, groupOffsets, unreadRecords } from '../../client/admin/index.ts'
 import type { Committed, GroupRef, PartitionLag } from '../../client/admin/index.ts'
@@ -13,27 +15,29 @@ import { pagesOf } from './pages.ts'
 import type { Range } from './pages.ts'
 import { finishedEnd } from './share-state.ts'
 
-/** `waiting`: for a worker. `delayed`: for its time, or for its next attempt. */
+/** A `waiting` job is due and waits for a worker. A `delayed` one is not due yet. */
 export type JobState = 'waiting' | 'delayed'
 
 export interface StoredJob {
   readonly job: JobRecord
   /** When this copy was written. */
   readonly timestampMs: number
-  /** That of its {@link Backlog}. */
-  readonly place: string
+  /** The same as {@link Backlog.partitionLabel}. */
+  readonly partitionLabel: string
   readonly offset: number
 }
 
-/** The part of a partition that its group has yet to take. */
+/** The range of a partition that its group has not consumed yet. */
 export interface Backlog extends Range {
-  /** The log's start. */
+  /** The log start offset. */
   readonly start: number
-  /** Names the partition as workers do, in the ids of other producers' jobs. */
-  readonly place: string
+  /**
+   * Identifies the partition. Workers use the same text in the ids of jobs that have no id header.
+   */
+  readonly partitionLabel: string
 }
 
-/** Includes the jobs that run. A job that is on its way to another topic may count twice. */
+/** Includes running jobs. A job that is being moved to another topic may count twice. */
 export async function countBacklog(
   client: ClusterClient,
   layout: Layout,
@@ -49,7 +53,7 @@ export async function backlogLag(
   state: JobState,
 ): Promise<PartitionLag[]> {
   const group = groupOf(layout, state)
-  // Each group reads the topic of its own name, also before it has an offset there.
+  // Each group consumes the topic of the same name. Include it even without a committed offset.
   const own = { topic: group.group, partition: 0 }
   const partitions = await groupLag(client, [], await offsetsOf(client, group), [own])
   if (partitions.some(({ end }) => end === null)) {
@@ -59,9 +63,11 @@ export async function backlogLag(
 }
 
 /**
- * Reads the group's offsets before the ends, so that a job which moves on meanwhile stays inside.
+ * Reads the group's offsets before the log ends, so that a job which is requeued meanwhile is still
+ * inside the range.
  *
- * @param isExact leaves out every finished job, if the user may know them. That takes more requests.
+ * @param isExact also skips every finished job beyond the share group's start offset, if ACLs allow
+ * reading them. That takes more requests.
  */
 export async function findBacklogs(
   client: ClusterClient,
@@ -80,10 +86,10 @@ export async function findBacklogs(
     const { start = 0, end = 0 } = ends.get(name) ?? {}
     const committed = offsets.find((it) => partitionName(it) === name)
     const taken = committed === undefined ? start : takenEnd(committed, earlier?.get(name)?.end)
-    const place = state === 'waiting' ? partitionName(topicId, partition.partition) : name
+    const partitionLabel = state === 'waiting' ? partitionName(topicId, partition.partition) : name
     const isEstimate = committed !== undefined && taken > committed.offset
     const finished = isExact && isEstimate ? await finishedEnd(client, group.group, partition) : 0
-    return { ...partition, start, from: Math.max(start, taken, finished), to: end, place }
+    return { ...partition, start, from: Math.max(start, taken, finished), to: end, partitionLabel }
   })
   return Promise.all(backlogs)
 }
@@ -94,11 +100,11 @@ export async function* readJobs(
   backlogs: readonly Backlog[],
 ): AsyncGenerator<StoredJob[]> {
   for (const backlog of backlogs) {
-    const { place } = backlog
+    const { partitionLabel } = backlog
     for await (const page of pagesOf(client, backlog, 'read_committed')) {
       const stored = page.map((record) => {
         const { timestampMs, offset } = record
-        return { job: jobOf(record, place), timestampMs, place, offset }
+        return { job: jobOf(record, partitionLabel), timestampMs, partitionLabel, offset }
       })
       yield stored.filter(({ job }) => !isClockProbe(job))
     }
@@ -106,10 +112,11 @@ export async function* readJobs(
 }
 
 /**
- * A share group gives records out in order. So if its lag shows that some are done beyond its start
- * offset, workers have taken at least so many, and the one at that offset.
+ * Estimates the offset below which workers have acquired all records. A share group delivers in
+ * order. So if its lag shows that n records beyond its start offset are done, workers have acquired
+ * at least those and the one at the start offset.
  *
- * @param end from before the lag was read
+ * @param end the log end from before the lag was read
  */
 function takenEnd({ offset, lag }: Committed, end: number | undefined): number {
   const doneCount = lag === undefined || end === undefined ? 0 : end - offset - lag
@@ -122,7 +129,7 @@ function groupOf({ name, delayed }: Layout, state: JobState): GroupRef {
 
 /** A group exists only after the first worker has joined it. */
 async function offsetsOf(client: ClusterClient, group: GroupRef): Promise<Committed[]> {
-  if (await client.hasNone('group')) return []
+  if (await client.hasNeverHad('group')) return []
   try {
     return await groupOffsets(client, group)
   } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * Reads which records a share group has finished beyond its start offset. Only the request with which
- * a leader loads that state tells (KIP-932), and with ACLs it needs CLUSTER_ACTION.
+ * Reads which records a share group has finished beyond its start offset. Only ReadShareGroupState
+ * reveals that. It is meant for partition leaders (KIP-932), so it needs the ACL CLUSTER_ACTION.
  */
 import { present } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
@@ -15,10 +15,15 @@ import {
 /** The delivery state of a record that waits for a member. */
 const AVAILABLE = 0
 
-/** These are not asked again, because a broker logs each denial. */
+/**
+ * Clients that were denied. They do not send the request again, because a broker logs each denial.
+ */
 const deniedClients = new WeakSet<ClusterClient>()
 
-/** The offset after the last finished record; 0 if the user may not know. Throws the client's errors. */
+/**
+ * The offset after the last finished record; 0 if ACLs deny the request. Throws the client's
+ * errors.
+ */
 export async function finishedEnd(
   client: ClusterClient,
   groupId: string,
@@ -47,7 +52,7 @@ async function readState(
   { topic, partition }: TopicPartition,
 ) {
   const { topicId, partitions } = await client.topic(topic)
-  // Apache Kafka wants an epoch. The current one fences only leaders that have been replaced.
+  // Apache Kafka requires a leader epoch. The current one fences only former leaders.
   const leaderEpoch = partitions.find((it) => it.partitionIndex === partition)?.leaderEpoch ?? 0
   const node = await client.shareCoordinator(groupId, topicId, partition)
   const { results } = await node.send(ReadShareGroupStateRequest, ReadShareGroupStateResponse, {

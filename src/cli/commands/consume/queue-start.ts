@@ -29,7 +29,7 @@ export async function startQueue(client: ClusterClient, start: Start): Promise<v
   const group = { group: groupId, kind: 'share' } as const
   const all = await partitionsOf(client, topics, null)
   // Setting an offset makes the queue forget what is done, so never rely on a look that has failed.
-  const isFirst = await client.hasNone('group')
+  const isFirst = await client.hasNeverHad('group')
   const fresh = isFirst ? all : await withoutOffset(client, group, all)
   if (fresh.length === 0) {
     const advice = `'highwater group reset-offsets ${groupId}' moves it`

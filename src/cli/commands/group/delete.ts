@@ -39,7 +39,7 @@ async function deleteGroups(
     return { question, lines: lines.flat() }
   }
   if (!(await confirmed(options, findLoss))) return
-  const hasNone = await client.hasNone('group')
+  const hasNone = await client.hasNeverHad('group')
   const outcomes = await askAboutEach(names, async (name) => {
     const result = hasNone
       ? { errorCode: errorCodes.GROUP_ID_NOT_FOUND, errorMessage: null }
