@@ -6,10 +6,10 @@ export {
   EMBEDDED_IDENTITY,
   EMBEDDED_TOPIC,
   LINEAGE_FILE,
-  LOG_INSIDE,
+  LOG_INTERNALS,
   TRUNCATED_FILE,
 } from './embedded/inside.ts'
-export type { LogInside } from './embedded/inside.ts'
+export type { LogInternals } from './embedded/inside.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
 export {
   decodeSnapshot,

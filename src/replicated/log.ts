@@ -1,7 +1,7 @@
 /** Implements {@link Log}, where the members are documented. */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { LogError, outOfRange, SharedTask } from '../log/embedded/machine/index.ts'
+import { LogError, outOfRangeError, SharedTask } from '../log/embedded/machine/index.ts'
 import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
 import type {
   CallOptions,
@@ -202,6 +202,6 @@ export class ReplicatedLog implements Log {
 
   #checkOffset(offset: number, offsetMin = this.start): void {
     if (Number.isSafeInteger(offset) && offset >= offsetMin && offset <= this.end) return
-    throw outOfRange(offset, this.start, this.end)
+    throw outOfRangeError(offset, this.start, this.end)
   }
 }

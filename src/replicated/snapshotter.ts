@@ -6,14 +6,14 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { LogError, SharedTask } from '../log/embedded/machine/index.ts'
-import type { Definition } from '../log/embedded/machine/index.ts'
+import type { MachineDefinition } from '../log/embedded/machine/index.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'
 
 /** How long a copy waits for another one's snapshot. */
 const PATIENCE_MS = 10_000
 
-type Decoder = Pick<Definition<object, never, unknown>, 'snapshotBytes' | 'decodeSnapshot'>
+type Decoder = Pick<MachineDefinition<object, never, unknown>, 'snapshotBytes' | 'decodeSnapshot'>
 
 export class Snapshotter {
   readonly #store: Store

@@ -6,7 +6,7 @@
  */
 import { assert } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { Definition, LogError } from '../log/embedded/machine/index.ts'
+import { MachineDefinition, LogError } from '../log/embedded/machine/index.ts'
 import type { LogRecord } from '../log/embedded/machine/index.ts'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import type { CallOptions, CommitOptions, MachineSettings, StateMachine } from './api.ts'
@@ -24,7 +24,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
 > {
   readonly log: ReplicatedLog
   readonly #store: Store
-  readonly #definition: Definition<State, Change, Result>
+  readonly #definition: MachineDefinition<State, Change, Result>
   readonly #skip: ReadonlySet<number>
   readonly #snapshotter: Snapshotter
   #state: State
@@ -45,7 +45,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
 
   private constructor(
     store: Store,
-    definition: Definition<State, Change, Result>,
+    definition: MachineDefinition<State, Change, Result>,
     initial: State,
     skip: readonly number[],
   ) {
@@ -66,7 +66,7 @@ export class ReplicatedMachine<State extends object, Change, Result> implements 
     name: string,
     settings: MachineSettings<State, Change, Result>,
   ): Promise<ReplicatedMachine<State, Change, Result>> {
-    const definition = new Definition(`'${name}'`, settings)
+    const definition = new MachineDefinition(`'${name}'`, settings)
     const initial = definition.initial()
     const store = await openStore(client, name, settings)
     const machine = new ReplicatedMachine(store, definition, initial, settings.skip ?? [])

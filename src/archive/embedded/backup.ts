@@ -1,8 +1,8 @@
 /** Implements {@link Backup}, where the members are documented. */
 import type { ObjectStore, Timer } from '../../io/index.ts'
 import type { Log } from '../../log/embedded/index.ts'
-import { LINEAGE_FILE, LOG_INSIDE } from '../../log/index.ts'
-import type { LogInside } from '../../log/index.ts'
+import { LINEAGE_FILE, LOG_INTERNALS } from '../../log/index.ts'
+import type { LogInternals } from '../../log/index.ts'
 import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
 import { ArchiveError } from '../errors.ts'
@@ -32,7 +32,7 @@ const backedUp = new WeakSet<Log>()
  */
 export function startBackup(log: Log, options: BackupOptions): Promise<Backup> {
   return call(async () => {
-    const inside = (log as { [LOG_INSIDE]?: LogInside } | undefined)?.[LOG_INSIDE]
+    const inside = (log as { [LOG_INTERNALS]?: LogInternals } | undefined)?.[LOG_INTERNALS]
     if (inside === undefined) {
       throw invalid('log', 'something else', 'what openLog of this version of Highwater returns')
     }
@@ -73,7 +73,7 @@ function settingsOf(options: BackupOptions) {
 
 interface Parts {
   readonly log: Log
-  readonly inside: LogInside
+  readonly inside: LogInternals
   readonly store: ObjectStore
   readonly lineage: Lineage
   readonly settings: ReturnType<typeof settingsOf>

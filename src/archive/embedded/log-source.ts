@@ -6,7 +6,7 @@ import {
   snapshotOffsetOf,
   TRUNCATED_FILE,
 } from '../../log/index.ts'
-import type { LogInside } from '../../log/index.ts'
+import type { LogInternals } from '../../log/index.ts'
 import { offsetEndOf, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { Ancestry, Fetched, Reading, Source, SourceFile, FetchRange } from '../source.ts'
@@ -18,14 +18,14 @@ const READ_BYTES_MAX = 2 * 1024 * 1024
 export class LogSource implements Source {
   readonly ancestry: Ancestry
   readonly #path: string
-  readonly #log: LogInside
+  readonly #log: LogInternals
   /** The versions of the snapshots that have failed their checksum. */
   readonly #damaged = new Set<string>()
   /** How many truncations there had been at the last reading, and when the archive last agreed. */
   #readCutCount: number
   #agreedCutCount: number
 
-  constructor(path: string, log: LogInside, ancestry: Ancestry) {
+  constructor(path: string, log: LogInternals, ancestry: Ancestry) {
     this.ancestry = ancestry
     this.#path = path
     this.#log = log

@@ -6,47 +6,47 @@ import type { Appended } from './contracts.ts'
 import type { Truncations } from './truncations.ts'
 
 /** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
-const BYTES_MAX = 256 * 1024
+const COMBINED_WRITE_BYTES_MAX = 256 * 1024
 const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
-interface CommitsHost {
+interface CommitTarget {
   /** Writes as many batches as fit one write (at least one), and returns their count. */
   append(batches: readonly Buffer[]): number
   /** Fails the log for good, and returns the error for its callers. */
-  fail(cause: LogError): LogError
+  failLog(cause: LogError): LogError
 }
 
 /** One call of `commit`. Once its batch is written, it waits in the log dir's commit queue. */
-class Commit implements DurabilityWaiter {
+class PendingCommit implements DurabilityWaiter {
   readonly batch: Buffer
-  readonly records: number
+  readonly recordCount: number
   /** -1 until the batch is written. */
   offsetEnd = -1
-  readonly #host: CommitsHost
+  readonly #target: CommitTarget
   readonly #resolve: (offset: number) => void
   readonly #reject: (error: unknown) => void
 
   constructor(
-    host: CommitsHost,
+    target: CommitTarget,
     batch: Buffer,
-    records: number,
+    recordCount: number,
     resolve: (offset: number) => void,
     reject: (error: unknown) => void,
   ) {
     this.batch = batch
-    this.records = records
-    this.#host = host
+    this.recordCount = recordCount
+    this.#target = target
     this.#resolve = resolve
     this.#reject = reject
   }
 
   resolve(): void {
-    this.#resolve(this.offsetEnd - this.records)
+    this.#resolve(this.offsetEnd - this.recordCount)
   }
 
   reject(error: unknown): void {
     // These codes would tell the caller to try again, although its records are in the log.
-    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#host.fail(error) : error)
+    this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#target.failLog(error) : error)
   }
 }
 
@@ -57,23 +57,23 @@ class Commit implements DurabilityWaiter {
  */
 export class UnwrittenCommits {
   readonly #partition: PartitionLog
-  readonly #host: CommitsHost
-  #commits: Commit[] = []
+  readonly #target: CommitTarget
+  #commits: PendingCommit[] = []
 
-  constructor(partition: PartitionLog, host: CommitsHost) {
+  constructor(partition: PartitionLog, target: CommitTarget) {
     this.#partition = partition
-    this.#host = host
+    this.#target = target
   }
 
   /**
    * Resolves with the offset of the first record, when all of them survive a power cut. Rejects
    * with LogError.
    */
-  add(batch: Buffer, records: number): Promise<number> {
+  add(batch: Buffer, recordCount: number): Promise<number> {
     if (this.#commits.length === 0)
       this.#partition.state.env.commitQueue.beforeNextFlush(this.write)
     return new Promise((resolve, reject) => {
-      this.#commits.push(new Commit(this.#host, batch, records, resolve, reject))
+      this.#commits.push(new PendingCommit(this.#target, batch, recordCount, resolve, reject))
     })
   }
 
@@ -87,9 +87,13 @@ export class UnwrittenCommits {
     try {
       while (next < commits.length) {
         let offsetEnd = log.ends.logEnd
-        for (let count = this.#host.append(batchesFrom(commits, next)); count > 0; count--) {
-          const commit = commits[next++] as Commit
-          commit.offsetEnd = offsetEnd += commit.records
+        for (
+          let count = this.#target.append(takeBatchesForOneWrite(commits, next));
+          count > 0;
+          count--
+        ) {
+          const commit = commits[next++] as PendingCommit
+          commit.offsetEnd = offsetEnd += commit.recordCount
           log.env.commitQueue.add(log, commit)
         }
       }
@@ -104,13 +108,13 @@ function isRetriable(error: unknown): error is LogError {
   return error instanceof LogError && RETRIABLE_CODES.has(error.code)
 }
 
-/** The batches from the commit `first` on, up to {@link BYTES_MAX} of them, but at least one. */
-function batchesFrom(commits: readonly Commit[], first: number): Buffer[] {
+/** The batches from the commit `first` on, up to {@link COMBINED_WRITE_BYTES_MAX} of them, but at least one. */
+function takeBatchesForOneWrite(commits: readonly PendingCommit[], first: number): Buffer[] {
   const batches: Buffer[] = []
   for (let index = first, sizeBytes = 0; index < commits.length; index++) {
-    const { batch } = commits[index] as Commit
+    const { batch } = commits[index] as PendingCommit
     sizeBytes += batch.length
-    if (sizeBytes > BYTES_MAX && index > first) break
+    if (sizeBytes > COMBINED_WRITE_BYTES_MAX && index > first) break
     batches.push(batch)
   }
   return batches

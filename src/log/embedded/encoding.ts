@@ -29,7 +29,7 @@ export function encodeRecords(records: readonly RecordInput[], options: EncodeOp
   const { nowMs, codec, bytesMax } = options
   checkArray(records, 'the records')
   if (records.length === 0) throw new LogError('INVALID', 'Cannot append: no record was given')
-  const buffer = build(records.map(draftOf), nowMs, codec)
+  const buffer = buildBatchOrThrow(records.map(toRecordDraft), nowMs, codec)
   if (buffer.length > bytesMax) {
     const message = `Cannot append ${buffer.length} bytes at once: batchBytesMax allows ${bytesMax}`
     throw new LogError('TOO_LARGE', message)
@@ -37,7 +37,11 @@ export function encodeRecords(records: readonly RecordInput[], options: EncodeOp
   return buffer
 }
 
-function build(records: readonly RecordDraft[], timestampMs: number, codec: Codec): Buffer {
+function buildBatchOrThrow(
+  records: readonly RecordDraft[],
+  timestampMs: number,
+  codec: Codec,
+): Buffer {
   try {
     return buildBatch(records, { timestampMs, codec })
   } catch (error) {
@@ -46,22 +50,22 @@ function build(records: readonly RecordDraft[], timestampMs: number, codec: Code
   }
 }
 
-function draftOf(record: RecordInput): RecordDraft {
+function toRecordDraft(record: RecordInput): RecordDraft {
   if (typeof record === 'string' || record instanceof Uint8Array) {
     return { key: null, value: bufferOf(record, 'a record') }
   }
-  if (typeof record !== 'object' || record === null) throw notBytes(record, 'a record')
+  if (typeof record !== 'object' || record === null) throw notBytesError(record, 'a record')
   const { key = null, value, headers, timestampMs } = record
   if (headers !== undefined) checkArray(headers, 'the headers')
   return {
     key: key === null ? null : bufferOf(key, 'a key'),
     value: value === null ? null : bufferOf(value, 'a value'),
-    ...(headers === undefined ? {} : { headers: headers.map(headerOf) }),
-    ...(timestampMs === undefined ? {} : { timestampMs: checkedTime(timestampMs) }),
+    ...(headers === undefined ? {} : { headers: headers.map(toRecordHeader) }),
+    ...(timestampMs === undefined ? {} : { timestampMs: validateTimestamp(timestampMs) }),
   }
 }
 
-function headerOf(header: NonNullable<RecordParts['headers']>[number]): {
+function toRecordHeader(header: NonNullable<RecordParts['headers']>[number]): {
   key: string
   value: Buffer | null
 } {
@@ -72,27 +76,27 @@ function headerOf(header: NonNullable<RecordParts['headers']>[number]): {
   return { key, value: value === null ? null : bufferOf(value, 'a header') }
 }
 
-function bufferOf(bytes: Bytes, what: string): Buffer {
+function bufferOf(bytes: Bytes, description: string): Buffer {
   if (typeof bytes === 'string') return Buffer.from(bytes)
   if (Buffer.isBuffer(bytes)) return bytes
   if (bytes instanceof Uint8Array) {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
-  throw notBytes(bytes, what)
+  throw notBytesError(bytes, description)
 }
 
-function checkArray(found: unknown, what: string): void {
+function checkArray(found: unknown, description: string): void {
   if (Array.isArray(found)) return
-  throw new LogError('INVALID', `Cannot append: ${what} are ${typeof found}, need an array`)
+  throw new LogError('INVALID', `Cannot append: ${description} are ${typeof found}, need an array`)
 }
 
-function checkedTime(timestampMs: number): number {
+function validateTimestamp(timestampMs: number): number {
   if (Number.isSafeInteger(timestampMs) && timestampMs >= 0) return timestampMs
   const message = `Cannot append: timestampMs is ${String(timestampMs)}, need whole milliseconds since 1970`
   throw new LogError('INVALID', message)
 }
 
-function notBytes(found: unknown, what: string): LogError {
-  const message = `Cannot append: ${what} is ${typeof found}, need a string or a Uint8Array`
+function notBytesError(found: unknown, description: string): LogError {
+  const message = `Cannot append: ${description} is ${typeof found}, need a string or a Uint8Array`
   return new LogError('INVALID', message)
 }

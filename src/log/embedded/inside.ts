@@ -30,10 +30,10 @@ export const LINEAGE_FILE = 'backup.json'
  */
 export const TRUNCATED_FILE = 'backup.truncated'
 
-/** The property of an open log that holds its {@link LogInside}. Change the number with that shape. */
-export const LOG_INSIDE: unique symbol = Symbol.for('highwater.log.inside.1')
+/** The property of an open log that holds its {@link LogInternals}. Change the number with that shape. */
+export const LOG_INTERNALS: unique symbol = Symbol.for('highwater.log.inside.1')
 
-export interface LogInside {
+export interface LogInternals {
   readonly io: LogIo
   readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
   readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>

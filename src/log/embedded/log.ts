@@ -23,15 +23,15 @@ import type {
 import { Truncations } from './truncations.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
-import { LINEAGE_FILE, LOG_INSIDE, TRUNCATED_FILE } from './inside.ts'
-import type { LogInside } from './inside.ts'
+import { LINEAGE_FILE, LOG_INTERNALS, TRUNCATED_FILE } from './inside.ts'
+import type { LogInternals } from './inside.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
-import { corrupt, outOfRange, readChunk, validBatchAt } from './reading.ts'
+import { corruptError, outOfRangeError, readChunk, baseOffsetOfValidBatch } from './reading.ts'
 import type { LogRecord } from './reading.ts'
 import { encodeSnapshot, finishRestart, RESTART_OFFSET_MAX } from './snapshot-store.ts'
 import type { SnapshotStore } from './snapshot-store.ts'
-import type { Watchers } from './reader.ts'
+import type { ChangeWaiters } from './reader.ts'
 
 export interface LogParts {
   readonly path: string
@@ -41,7 +41,7 @@ export interface LogParts {
   readonly recovery: Recovery
   readonly io: LogIo
   readonly options: OpenLogOptions
-  readonly watchers: Watchers
+  readonly watchers: ChangeWaiters
 }
 
 const READ_BYTES = 1024 * 1024
@@ -56,15 +56,15 @@ export class OpenedLog implements Log {
   readonly #disk: Disk
   readonly #options: OpenLogOptions
   readonly #batchBytesMax: number
-  readonly #watchers: Watchers
+  readonly #watchers: ChangeWaiters
   readonly #truncations = new Truncations()
   readonly #commits: UnwrittenCommits
-  #truncating = false
+  #isTruncating = false
   #closing: Promise<void> | null = null
   #appendedRecords = 0
   #appendedBytes = 0
   #unsnapshottedBytes = 0
-  #snapshotting: Promise<void> | null = null
+  #runningSnapshot: Promise<void> | null = null
 
   constructor(parts: LogParts) {
     this.path = parts.path
@@ -78,23 +78,23 @@ export class OpenedLog implements Log {
     this.#watchers = parts.watchers
     this.#commits = new UnwrittenCommits(parts.partition, {
       append: (batches) => this.#appendTogether(batches),
-      fail: (cause) => this.#fail(cause),
+      failLog: (cause) => this.#failLog(cause),
     })
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
     this.#unsnapshottedBytes = parts.partition.sizeBytes
     // Retention and front deletion stop at the high watermark. Without replicas, that is the end.
     this.#partition.highWatermark = this.#partition.logEnd
-    const inside: LogInside = {
+    const internals: LogInternals = {
       io: parts.io,
       partition: parts.partition,
       cuts: this.#truncations,
-      state: () => (this.#closing !== null ? 'closed' : this.#truncating ? 'truncating' : 'open'),
+      state: () => (this.#closing !== null ? 'closed' : this.#isTruncating ? 'truncating' : 'open'),
     }
-    Object.defineProperty(this, LOG_INSIDE, { value: inside })
+    Object.defineProperty(this, LOG_INTERNALS, { value: internals })
   }
 
   /** The partition, after the waiting commits have been written to it. */
-  get #written(): PartitionLog {
+  get #partitionAfterCommits(): PartitionLog {
     this.#commits.write()
     return this.#partition
   }
@@ -104,7 +104,7 @@ export class OpenedLog implements Log {
   }
 
   get end(): number {
-    return this.#written.logEnd
+    return this.#partitionAfterCommits.logEnd
   }
 
   get durableEnd(): number {
@@ -117,10 +117,10 @@ export class OpenedLog implements Log {
 
   appendAll(records: readonly RecordInput[]): Appended {
     const buffer = this.#encode(records)
-    const partition = this.#written
+    const partition = this.#partitionAfterCommits
     const { logEnd: offset } = partition
-    partition.append({ buffer, header: readBatchHeader(buffer, 0) }, LEADER)
-    this.#appended(offset, buffer.length)
+    partition.append({ buffer, header: readBatchHeader(buffer, 0) }, APPEND_OPTIONS)
+    this.#onAppended(offset, buffer.length)
     return new AppendedRecords(partition, this.#truncations, offset, partition.logEnd)
   }
 
@@ -138,7 +138,7 @@ export class OpenedLog implements Log {
 
   /** Encodes the records as one batch. Throws if the log takes no appends now. */
   #encode(records: readonly RecordInput[]): Buffer {
-    this.#refuseWhileTruncating('append to')
+    this.#throwIfTruncating('append to')
     return encodeRecords(records, {
       nowMs: this.#clock.wallMs(),
       codec: this.#options.compression ?? 'uncompressed',
@@ -148,31 +148,31 @@ export class OpenedLog implements Log {
 
   #appendTogether(batches: readonly Buffer[]): number {
     const { logEnd: offset } = this.#partition
-    const count = this.#partition.appendTogether(batches, LEADER)
+    const count = this.#partition.appendTogether(batches, APPEND_OPTIONS)
     let sizeBytes = 0
     for (let index = 0; index < count; index++) sizeBytes += batches[index]?.length ?? 0
-    this.#appended(offset, sizeBytes)
+    this.#onAppended(offset, sizeBytes)
     return count
   }
 
   /** Does the bookkeeping for the new records from `offset` to the end. */
-  #appended(offset: number, sizeBytes: number): void {
+  #onAppended(offset: number, sizeBytes: number): void {
     const { logEnd } = this.#partition
     this.#partition.highWatermark = logEnd
     this.#appendedRecords += logEnd - offset
     this.#appendedBytes += sizeBytes
-    this.#noteForSnapshot(sizeBytes)
+    this.#scheduleSnapshotIfDue(sizeBytes)
     this.#watchers.wake()
   }
 
   async flush(): Promise<void> {
-    await this.#written.flush()
+    await this.#partitionAfterCommits.flush()
   }
 
   async read(offset: number, options: ReadOptions = {}): Promise<LogRecord[]> {
     const { maxBytes = READ_BYTES } = options
-    const chunk = await readChunk(this.#written, offset, Infinity, maxBytes)
-    if (chunk.kind === 'damaged') throw corrupt(this.path, chunk.range)
+    const chunk = await readChunk(this.#partitionAfterCommits, offset, Infinity, maxBytes)
+    if (chunk.kind === 'damaged') throw corruptError(this.path, chunk.range)
     return chunk.records
   }
 
@@ -180,20 +180,20 @@ export class OpenedLog implements Log {
     offset: number = this.start,
     options: IterateOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    return this.#iterate(this.#reader(offset, options), options.offsetEnd ?? this.end)
+    return this.#iterate(this.#createReader(offset, options), options.offsetEnd ?? this.end)
   }
 
   async *#iterate(reader: Reader, offsetEnd: number): AsyncGenerator<LogRecord, void, undefined> {
-    this.#checkOffset(reader.next)
-    while (reader.next < offsetEnd) {
-      reader.check()
-      if (reader.next === this.end) return
-      if (this.#truncating) {
+    this.#checkOffset(reader.nextOffset)
+    while (reader.nextOffset < offsetEnd) {
+      reader.throwIfTruncated()
+      if (reader.nextOffset === this.end) return
+      if (this.#isTruncating) {
         await this.#watchers.wait(undefined)
         continue
       }
       for (const record of await reader.read(offsetEnd)) {
-        if (!reader.mayYield(record)) break
+        if (!reader.validateOrRewind(record)) break
         yield record
       }
     }
@@ -203,7 +203,7 @@ export class OpenedLog implements Log {
     offset: number = this.end,
     options: TailOptions = {},
   ): AsyncGenerator<LogRecord, void, undefined> {
-    return this.#tail(this.#reader(offset, options), options)
+    return this.#tail(this.#createReader(offset, options), options)
   }
 
   async *#tail(
@@ -211,40 +211,40 @@ export class OpenedLog implements Log {
     { signal, durable = false }: TailOptions,
   ): AsyncGenerator<LogRecord, void, undefined> {
     while (!isAborted(signal) && this.#closing === null) {
-      reader.check()
+      reader.throwIfTruncated()
       const { end } = this
-      if (reader.next === end || this.#truncating) {
+      if (reader.nextOffset === end || this.#isTruncating) {
         await this.#watchers.wait(signal)
         continue
       }
       if (durable && !(await this.#awaitDurable(end))) continue
       for (const record of await this.#readOrClosed(reader, end)) {
         if (isAborted(signal)) return
-        if (!reader.mayYield(record)) break
+        if (!reader.validateOrRewind(record)) break
         yield record
       }
     }
   }
 
   async truncateBefore(offset: number): Promise<number> {
-    this.#refuseWhileTruncating('truncate the front of')
-    this.#refuseBeyondEnd('truncate before', offset)
+    this.#throwIfTruncating('truncate the front of')
+    this.#throwIfBeyondEnd('truncate before', offset)
     this.#checkOffset(offset)
     return this.#partition.deleteRecordsBefore(offset)
   }
 
   async truncateFrom(offset: number): Promise<void> {
-    this.#refuseWhileTruncating('truncate')
-    this.#truncating = true
+    this.#throwIfTruncating('truncate')
+    this.#isTruncating = true
     try {
       // A snapshot in progress may remove records. No new one can begin now.
-      await this.#snapshotting
+      await this.#runningSnapshot
       this.#checkOffset(offset, this.start)
-      await this.#checkBoundary(offset)
+      await this.#checkBatchBoundary(offset)
       // Remove the snapshots first, so that no failure or crash leaves a snapshot that would hide
       // new records.
       await this.#snapshots.dropAbove(offset)
-      await this.#announceTruncation()
+      await this.#writeTruncationMarker()
       const undo = this.#truncations.add(offset)
       try {
         await this.#partition.truncateTo(offset)
@@ -257,19 +257,19 @@ export class OpenedLog implements Log {
         throw error
       }
     } finally {
-      this.#truncations.ended = this.#truncations.count
-      this.#truncating = false
+      this.#truncations.completedCount = this.#truncations.count
+      this.#isTruncating = false
       this.#watchers.wake()
     }
   }
 
   roll(): void {
-    this.#refuseWhileTruncating('roll')
-    this.#written.roll()
+    this.#throwIfTruncating('roll')
+    this.#partitionAfterCommits.roll()
   }
 
   async retain(): Promise<number> {
-    return applyRetention(this.#written, this.#clock.wallMs())
+    return applyRetention(this.#partitionAfterCommits, this.#clock.wallMs())
   }
 
   async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
@@ -281,11 +281,11 @@ export class OpenedLog implements Log {
     const bytes = encodeSnapshot(state)
     if (options.truncate === true && this.#isBeyondEnd(offset))
       return this.#restartAt(offset, bytes)
-    while (this.#snapshotting !== null) await this.#snapshotting
-    this.#refuseWhileTruncating('save a snapshot of')
-    this.#refuseBeyondEnd('save a snapshot at', offset)
+    while (this.#runningSnapshot !== null) await this.#runningSnapshot
+    this.#throwIfTruncating('save a snapshot of')
+    this.#throwIfBeyondEnd('save a snapshot at', offset)
     this.#checkOffset(offset, this.start)
-    return this.#noteSnapshotting(this.#save(offset, bytes, options))
+    return this.#trackSnapshot(this.#storeSnapshot(offset, bytes, options))
   }
 
   loadSnapshot(): StateAt | null {
@@ -297,16 +297,16 @@ export class OpenedLog implements Log {
   }
 
   stats(): LogStats {
-    const partition = this.#written
+    const partition = this.#partitionAfterCommits
     const { failure } = this
-    const of = (figure: () => number): number => (failure === null ? figure() : -1)
+    const valueOrUnknown = (getValue: () => number): number => (failure === null ? getValue() : -1)
     return {
-      start: of(() => partition.logStart),
-      end: of(() => partition.logEnd),
-      durableEnd: of(() => partition.durableEnd),
-      sizeBytes: of(() => partition.sizeBytes),
+      start: valueOrUnknown(() => partition.logStart),
+      end: valueOrUnknown(() => partition.logEnd),
+      durableEnd: valueOrUnknown(() => partition.durableEnd),
+      sizeBytes: valueOrUnknown(() => partition.sizeBytes),
       dirtyBytes: partition.unflushedBytes,
-      segments: of(() => partition.segmentCount),
+      segments: valueOrUnknown(() => partition.segmentCount),
       appendedRecords: this.#appendedRecords,
       appendedBytes: this.#appendedBytes,
       snapshotOffset: this.#snapshots.latest,
@@ -334,9 +334,9 @@ export class OpenedLog implements Log {
   async #close(): Promise<void> {
     this.#watchers.wake()
     // Wait for queued snapshots too: after the close, another process may own the directory.
-    while (this.#snapshotting !== null) await this.#snapshotting
+    while (this.#runningSnapshot !== null) await this.#runningSnapshot
     try {
-      await this.#written.flush()
+      await this.#partitionAfterCommits.flush()
     } catch (error) {
       // A running truncation may reject the flush. The remaining records are flushed below.
       if (!(error instanceof LogError && error.code === 'TRUNCATED')) throw error
@@ -345,7 +345,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  #fail(cause: LogError): LogError {
+  #failLog(cause: LogError): LogError {
     return this.#manager.failDir(this.#partition.logDir, cause)
   }
 
@@ -353,7 +353,7 @@ export class OpenedLog implements Log {
   #checkOffset(offset: number, offsetMin = -Infinity): void {
     const { start, end } = this
     if (Number.isSafeInteger(offset) && offset >= offsetMin && offset <= end) return
-    throw outOfRange(offset, start, end)
+    throw outOfRangeError(offset, start, end)
   }
 
   #isBeyondEnd(offset: number): boolean {
@@ -361,15 +361,15 @@ export class OpenedLog implements Log {
   }
 
   /** Throws LogError OUT_OF_RANGE, and names the one way to go beyond the end. */
-  #refuseBeyondEnd(action: string, offset: number): void {
+  #throwIfBeyondEnd(action: string, offset: number): void {
     if (!this.#isBeyondEnd(offset)) return
     const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and begin anew there, call saveSnapshot with truncate`
     throw new LogError('OUT_OF_RANGE', message)
   }
 
   /** Throws LogError BUSY while the end is being truncated: no records may be added or removed. */
-  #refuseWhileTruncating(action: string): void {
-    if (!this.#truncating) return
+  #throwIfTruncating(action: string): void {
+    if (!this.#isTruncating) return
     throw new LogError('BUSY', `Cannot ${action} ${this.path}: its end is being truncated`)
   }
 
@@ -396,7 +396,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  #reader(offset: number, { maxBytes = READ_BYTES, onDamage }: IterateOptions): Reader {
+  #createReader(offset: number, { maxBytes = READ_BYTES, onDamage }: IterateOptions): Reader {
     const { path } = this
     return new Reader(offset, {
       path,
@@ -408,25 +408,29 @@ export class OpenedLog implements Log {
   }
 
   /** Throws INSIDE_BATCH when the records before and at `offset` were appended together. */
-  async #checkBoundary(offset: number): Promise<void> {
+  async #checkBatchBoundary(offset: number): Promise<void> {
     if (offset === this.start || offset === this.end) return
-    const found = await validBatchAt(this.#partition, offset)
+    const found = await baseOffsetOfValidBatch(this.#partition, offset)
     if (found === offset) return
-    const what = found === null ? 'the record is damaged' : 'it was appended with the ones before'
-    const message = `Cannot truncate ${this.path} from ${offset}: ${what}`
+    const reason = found === null ? 'the record is damaged' : 'it was appended with the ones before'
+    const message = `Cannot truncate ${this.path} from ${offset}: ${reason}`
     throw new LogError('INSIDE_BATCH', message)
   }
 
-  #noteSnapshotting(work: Promise<void>): Promise<void> {
+  #trackSnapshot(work: Promise<void>): Promise<void> {
     const done = (): void => {
-      this.#snapshotting = null
+      this.#runningSnapshot = null
     }
     // The next snapshot waits for this one, but does not share its failure.
-    this.#snapshotting = work.then(done, done)
+    this.#runningSnapshot = work.then(done, done)
     return work
   }
 
-  async #save(offset: number, bytes: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
+  async #storeSnapshot(
+    offset: number,
+    bytes: Buffer,
+    { truncate }: SaveSnapshotOptions,
+  ): Promise<void> {
     // A flush is not enough: recovery would truncate at a flipped bit below the snapshot, and drop
     // it.
     await checkpointRecoveryPoint(this.#partition, offset)
@@ -442,14 +446,14 @@ export class OpenedLog implements Log {
 
   /** Refuses appends from the call on: they would get old offsets, and be removed at once. */
   async #restartAt(offset: number, bytes: Buffer): Promise<void> {
-    this.#refuseWhileTruncating('save a snapshot of')
-    this.#truncating = true
+    this.#throwIfTruncating('save a snapshot of')
+    this.#isTruncating = true
     const { end } = this
     try {
-      while (this.#snapshotting !== null) await this.#snapshotting
-      await this.#noteSnapshotting(this.#replaceBySnapshot(offset, bytes))
+      while (this.#runningSnapshot !== null) await this.#runningSnapshot
+      await this.#trackSnapshot(this.#replaceBySnapshot(offset, bytes))
     } finally {
-      this.#truncating = false
+      this.#isTruncating = false
       this.#watchers.wake()
     }
     const message = `${this.path} ended at offset ${end}, and begins anew with a snapshot at ${offset}`
@@ -471,12 +475,12 @@ export class OpenedLog implements Log {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error
       // The next startup may finish the work, and would remove whatever was appended until then.
-      throw this.#fail(error)
+      throw this.#failLog(error)
     }
     this.#unsnapshottedBytes = 0
   }
 
-  async #announceTruncation(): Promise<void> {
+  async #writeTruncationMarker(): Promise<void> {
     const disk = this.#disk
     const has = (name: string): boolean => disk.exists(`${this.path}/${name}`)
     if (!has(LINEAGE_FILE) || has(TRUNCATED_FILE)) return
@@ -488,11 +492,11 @@ export class OpenedLog implements Log {
     }
   }
 
-  #noteForSnapshot(sizeBytes: number): void {
+  #scheduleSnapshotIfDue(sizeBytes: number): void {
     const hook = this.#options.snapshot
     this.#unsnapshottedBytes += sizeBytes
     if (hook === undefined || this.#unsnapshottedBytes < hook.everyBytes) return
-    if (this.#snapshotting !== null || this.#closing !== null) return
+    if (this.#runningSnapshot !== null || this.#closing !== null) return
     this.#unsnapshottedBytes = 0
     this.#clock.soon(() => void this.#takeSnapshot(hook))
   }
@@ -500,7 +504,7 @@ export class OpenedLog implements Log {
   async #takeSnapshot({ everyBytes, take }: SnapshotHook): Promise<void> {
     if (this.#closing !== null || this.failure !== null) return
     try {
-      this.#refuseWhileTruncating('take a snapshot of')
+      this.#throwIfTruncating('take a snapshot of')
       const state = take()
       if (state.offset <= this.start) return
       await this.saveSnapshot(state, { truncate: 'toPrevious' })
@@ -516,7 +520,7 @@ export class OpenedLog implements Log {
   }
 }
 
-const LEADER = { leaderEpoch: 0 } as const
+const APPEND_OPTIONS = { leaderEpoch: 0 } as const
 
 function isAborted(signal: AbortSignal | undefined): boolean {
   return signal?.aborted === true

@@ -3,10 +3,10 @@ import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 
-const FILE = 'highwater.move'
+const MOVE_MARKER_FILE = 'highwater.move'
 const STATES = ['leaving', 'left', 'arriving'] as const
 
-export interface MoveMark {
+export interface MoveMarker {
   readonly state: (typeof STATES)[number]
   /** Random. The log's header in the cluster has it too. */
   readonly id: string
@@ -16,12 +16,12 @@ export interface MoveMark {
 }
 
 /** Null if there is none. Throws LogError UNREADABLE, FAILED. */
-export function readMoveMark(disk: Disk, path: string): MoveMark | null {
-  const file = `${path}/${FILE}`
+export function readMoveMarker(disk: Disk, path: string): MoveMarker | null {
+  const file = `${path}/${MOVE_MARKER_FILE}`
   try {
     if (disk.stat(file) === null) return null
-    const mark = Object(JSON.parse(disk.readFile(file).toString())) as MoveMark
-    if (STATES.includes(mark.state)) return mark
+    const marker = Object(JSON.parse(disk.readFile(file).toString())) as MoveMarker
+    if (STATES.includes(marker.state)) return marker
   } catch (error) {
     if (error instanceof DiskError) throw new LogError('FAILED', error.message, error)
     if (!(error instanceof SyntaxError)) throw error
@@ -31,18 +31,19 @@ export function readMoveMark(disk: Disk, path: string): MoveMark | null {
 }
 
 /** Call it while the log is open, and so locked. Null removes the mark. Rejects with DiskError. */
-export async function writeMoveMark(
+export async function writeMoveMarker(
   disk: Disk,
   path: string,
-  mark: MoveMark | null,
+  marker: MoveMarker | null,
 ): Promise<void> {
-  if (mark !== null) return writeDurably(disk, path, FILE, `${JSON.stringify(mark)}\n`)
-  await disk.removeAsync(`${path}/${FILE}`)
+  if (marker !== null)
+    return writeDurably(disk, path, MOVE_MARKER_FILE, `${JSON.stringify(marker)}\n`)
+  await disk.removeAsync(`${path}/${MOVE_MARKER_FILE}`)
   await disk.syncDirectory(path)
 }
 
 /** Says where the log is, and what to do. */
-export function describeMove(path: string, { state, name }: MoveMark): string {
+export function describeMove(path: string, { state, name }: MoveMarker): string {
   if (state === 'left') {
     return `its log has moved to a cluster, as '${name}'. Open it with highwater/log/replicated`
   }
@@ -51,8 +52,8 @@ export function describeMove(path: string, { state, name }: MoveMark): string {
 }
 
 /** Throws LogError UNREADABLE if the directory has a mark. */
-export function refuseMoved(disk: Disk, path: string): void {
-  const mark = readMoveMark(disk, path)
-  if (mark === null) return
-  throw new LogError('UNREADABLE', `Cannot open ${path}: ${describeMove(path, mark)}`)
+export function throwIfMoved(disk: Disk, path: string): void {
+  const marker = readMoveMarker(disk, path)
+  if (marker === null) return
+  throw new LogError('UNREADABLE', `Cannot open ${path}: ${describeMove(path, marker)}`)
 }

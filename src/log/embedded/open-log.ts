@@ -9,13 +9,13 @@ import type { Log } from './contracts.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
-import { refuseMoved } from './move-mark.ts'
+import { throwIfMoved } from './move-mark.ts'
 import { configOf, DEFAULTS, journalOptionsOf, unknownOptionsIn } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
 import type { ReadOnlyLog, ReadOnlyOptions } from './read-only/contracts.ts'
 import { OpenedReadOnlyLog } from './read-only/log.ts'
 import { finishRestart, SnapshotStore } from './snapshot-store.ts'
-import { Watchers } from './reader.ts'
+import { ChangeWaiters } from './reader.ts'
 
 const PARTITION = 0
 /** Reused memory for combined writes and the journal's frames. */
@@ -53,7 +53,7 @@ export async function openLog(
 export function validateOpenArguments(
   path: string,
   options: OpenLogOptions | ReadOnlyOptions,
-  alsoKnown: readonly string[] = [],
+  extraOptionNames: readonly string[] = [],
 ): void {
   if (typeof path !== 'string' || path === '') {
     throw new LogError(
@@ -66,7 +66,9 @@ export function validateOpenArguments(
     const message = `Cannot open a log: readOnly is ${String(readOnly)}, need true or false`
     throw new LogError('INVALID', message)
   }
-  for (const name of unknownOptionsIn(options).filter((it) => !alsoKnown.includes(it))) {
+  for (const name of unknownOptionsIn(options).filter(
+    (option) => !extraOptionNames.includes(option),
+  )) {
     const message = `The option '${name}' has no effect on the log ${path}`
     emitOrWarn({ level: 'warn', event: 'log.option.unknown', message }, options.onEvent)
   }
@@ -77,10 +79,10 @@ export function openForReading(path: string, options: ReadOnlyOptions): Promise<
 }
 
 export async function openForWriting(path: string, options: OpenLogOptions): Promise<Log> {
-  const log = await openDespiteMove(path, options)
+  const log = await openIgnoringMoveMarker(path, options)
   try {
     // Only now that we have the lock, because a move writes its mark under that lock.
-    refuseMoved((options.io ?? machineIo).disk, path)
+    throwIfMoved((options.io ?? machineIo).disk, path)
     return log
   } catch (error) {
     await log.close()
@@ -89,14 +91,14 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
 }
 
 /** For `highwater log move`. */
-export async function openDespiteMove(path: string, options: OpenLogOptions): Promise<Log> {
+export async function openIgnoringMoveMarker(path: string, options: OpenLogOptions): Promise<Log> {
   const io = options.io ?? machineIo
   const config = configOf(options)
   const journalOptions = journalOptionsOf(options)
-  const telemetry = eventsOnly(options.onEvent)
+  const telemetry = telemetryForListener(options.onEvent)
   warnOfWeakFlush(io, options)
   warnOfLargeSegments(config, options)
-  const watchers = new Watchers()
+  const watchers = new ChangeWaiters()
   const snapshots = new SnapshotStore(io.disk, path, options.onEvent)
   const manager = await LogManager.open(
     { ...io, telemetry },
@@ -115,22 +117,23 @@ export async function openDespiteMove(path: string, options: OpenLogOptions): Pr
     },
   )
   try {
-    return await openIn({ manager, path, io, options, watchers, snapshots })
+    return await openPartition({ manager, path, io, options, watchers, snapshots })
   } catch (error) {
     await manager.close()
     throw error
   }
 }
 
-async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<Log> {
+async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<Log> {
   const { manager, io, options, snapshots } = parts
   // List the snapshots first, because recovery may need them.
   snapshots.open()
   const config = configOf(options)
   const newId = (): Uuid => randomUuid((size) => io.entropy.randomBytes(size))
-  const found = manager.get(TOPIC, PARTITION)
-  const clean = found?.isRecovered ?? true
-  const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, newId(), config))
+  const storedLog = manager.get(TOPIC, PARTITION)
+  const clean = storedLog?.isRecovered ?? true
+  const partition = await (storedLog?.open() ??
+    manager.openOrCreate(TOPIC, PARTITION, newId(), config))
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
@@ -167,7 +170,7 @@ function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): vo
 type Listener = OpenLogOptions['onEvent']
 
 /** Passes the engine's log lines to the listener. Has no metrics: see `Log.stats`. */
-function eventsOnly(listener: Listener): Telemetry {
+function telemetryForListener(listener: Listener): Telemetry {
   return {
     log: (level, event, message) => listener?.({ level, event, message }),
     metrics: { register: () => () => undefined, all: () => [] },

@@ -87,7 +87,7 @@ export interface OpenLogOptions {
   readonly readOnly?: false
 }
 
-const KNOWN: Readonly<Record<keyof OpenLogOptions, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof OpenLogOptions, true>> = {
   segmentBytes: true,
   segmentMs: true,
   retentionMs: true,
@@ -106,7 +106,7 @@ const KNOWN: Readonly<Record<keyof OpenLogOptions, true>> = {
 
 export function unknownOptionsIn(options: object): string[] {
   const given = Object.entries(options).filter(([, value]) => value !== undefined)
-  return given.map(([name]) => name).filter((name) => !Object.hasOwn(KNOWN, name))
+  return given.map(([name]) => name).filter((name) => !Object.hasOwn(KNOWN_OPTIONS, name))
 }
 
 const MIB = 1024 * 1024
@@ -131,7 +131,7 @@ export function configOf(options: OpenLogOptions): LogConfig {
   const maxMessageBytes = numberOption(options, 'batchBytesMax', DEFAULTS.batchBytesMax, 128)
   numberOption(options, 'retentionCheckMs', DEFAULTS.retentionCheckMs, 1)
   if (segmentBytes > SEGMENT_BYTES_MAX) {
-    throw invalid('segmentBytes', segmentBytes, `at most ${SEGMENT_BYTES_MAX}`)
+    throw invalidOptionError('segmentBytes', segmentBytes, `at most ${SEGMENT_BYTES_MAX}`)
   }
   return {
     ...LOG_CONFIG_DEFAULTS,
@@ -139,8 +139,8 @@ export function configOf(options: OpenLogOptions): LogConfig {
     maxMessageBytes: Math.min(maxMessageBytes, segmentBytes),
     segmentMs: numberOption(options, 'segmentMs', Infinity, 1),
     flushMs: numberOption(options, 'flushMs', FLUSH_MS_DEFAULT, 1),
-    retentionMs: unlimited(options, 'retentionMs'),
-    retentionBytes: unlimited(options, 'retentionBytes'),
+    retentionMs: retentionOption(options, 'retentionMs'),
+    retentionBytes: retentionOption(options, 'retentionBytes'),
     fileDeleteDelayMs: 0,
     // A segment then keeps a copy of small appends, which the journal would have to read back.
     flushBeforeAck: true,
@@ -154,17 +154,17 @@ export function journalOptionsOf(
   const { blockingFlush = false } = options
   const journalBytes = numberOption(options, 'journalBytes', DEFAULTS.journalBytes, 0)
   if (journalBytes > 0 && (journalBytes < JOURNAL_BYTES_MIN || journalBytes > JOURNAL_BYTES_MAX)) {
-    throw invalid(
+    throw invalidOptionError(
       'journalBytes',
       journalBytes,
       `0, or ${JOURNAL_BYTES_MIN} to ${JOURNAL_BYTES_MAX}`,
     )
   }
   if (typeof blockingFlush !== 'boolean') {
-    throw invalid('blockingFlush', blockingFlush, 'true or false')
+    throw invalidOptionError('blockingFlush', blockingFlush, 'true or false')
   }
   if (blockingFlush && journalBytes === 0) {
-    throw invalid('journalBytes', journalBytes, 'a journal for blockingFlush')
+    throw invalidOptionError('journalBytes', journalBytes, 'a journal for blockingFlush')
   }
   // The ring begins with a quarter of its size, and must hold several entries even then.
   const journalEntryBytesMax = Math.min(JOURNAL_ENTRY_BYTES_MAX, journalBytes / 16)
@@ -184,20 +184,20 @@ type NumberOption =
 function numberOption(
   options: OpenLogOptions,
   name: NumberOption,
-  otherwise: number,
+  defaultValue: number,
   min: number,
 ): number {
-  const value = options[name] ?? otherwise
+  const value = options[name] ?? defaultValue
   if (typeof value === 'number' && value >= min) return value
-  throw invalid(name, value, `a number of at least ${min}`)
+  throw invalidOptionError(name, value, `a number of at least ${min}`)
 }
 
 /** Translates Infinity or an absent option into Kafka's -1. */
-function unlimited(options: OpenLogOptions, name: 'retentionMs' | 'retentionBytes'): number {
+function retentionOption(options: OpenLogOptions, name: 'retentionMs' | 'retentionBytes'): number {
   const value = numberOption(options, name, Infinity, 0)
   return value === Infinity ? -1 : value
 }
 
-function invalid(name: string, found: unknown, wanted: string): LogError {
+function invalidOptionError(name: string, found: unknown, wanted: string): LogError {
   return new LogError('INVALID', `Cannot open a log: ${name} is ${String(found)}, need ${wanted}`)
 }

@@ -1,7 +1,7 @@
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Truncations } from './truncations.ts'
-import { corrupt, readChunk } from './reading.ts'
+import { corruptError, readChunk } from './reading.ts'
 import type { DamagedRange, LogRecord } from './reading.ts'
 
 export interface ReaderOptions {
@@ -19,26 +19,26 @@ export interface ReaderOptions {
  */
 export class Reader {
   /** The offset that is read next. */
-  next: number
+  nextOffset: number
   readonly #options: ReaderOptions
   /** The number of truncations when `next` was last known to be valid. */
   #truncationsSeen: number
 
   constructor(offset: number, options: ReaderOptions) {
-    this.next = offset
+    this.nextOffset = offset
     this.#options = options
     // A running truncation may still remove the records below `offset`.
-    this.#truncationsSeen = options.truncations.ended
+    this.#truncationsSeen = options.truncations.completedCount
   }
 
   /**
    * Call before each {@link read}. Throws LogError OUT_OF_RANGE if the log was truncated below the
    * cursor, even if it has grown again.
    */
-  check(): void {
+  throwIfTruncated(): void {
     const { truncations, path } = this.#options
-    if (truncations.tookBelow(this.next, this.#truncationsSeen)) {
-      const message = `Cannot read on at offset ${this.next} of ${path}: the log was truncated below it`
+    if (truncations.tookBelow(this.nextOffset, this.#truncationsSeen)) {
+      const message = `Cannot read on at offset ${this.nextOffset} of ${path}: the log was truncated below it`
       throw new LogError('OUT_OF_RANGE', message)
     }
     this.#truncationsSeen = truncations.count
@@ -46,14 +46,14 @@ export class Reader {
 
   /**
    * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was
-   * truncated since the {@link check}. Rejects with LogError.
+   * truncated since the {@link throwIfTruncated}. Rejects with LogError.
    *
    * Do not call it at the end of the log, or while a truncation runs: `truncations` counts a
    * truncation before its records are gone, so `check` may have counted it already.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options
-    const chunk = await readChunk(partition, this.next, offsetEnd, maxBytes).catch(
+    const chunk = await readChunk(partition, this.nextOffset, offsetEnd, maxBytes).catch(
       (error: unknown) => {
         if (!this.#wasTruncated) throw error
       },
@@ -61,24 +61,28 @@ export class Reader {
     // After a truncation, the chunk may be incomplete or hold removed records.
     if (chunk === undefined || this.#wasTruncated) return []
     if (chunk.kind === 'damaged') {
-      if (onDamage === undefined) throw corrupt(path, chunk.range)
-      this.next = chunk.range.offsetEnd
+      if (onDamage === undefined) throw corruptError(path, chunk.range)
+      this.nextOffset = chunk.range.offsetEnd
       onDamage(chunk.range)
       return []
     }
-    if (chunk.offsetEnd <= this.next) {
+    if (chunk.offsetEnd <= this.nextOffset) {
       // Recovery accepts a gap if the checkpoint is lost too, so this need not be a bug.
-      throw corrupt(path, { offset: this.next, offsetEnd, reason: 'their segment is missing' })
+      throw corruptError(path, {
+        offset: this.nextOffset,
+        offsetEnd,
+        reason: 'their segment is missing',
+      })
     }
-    this.next = chunk.offsetEnd
+    this.nextOffset = chunk.offsetEnd
     return chunk.records
   }
 
   /**
    * Call before returning each record. False: the log was truncated since the read, so read again.
    */
-  mayYield({ offset }: LogRecord): boolean {
-    if (this.#wasTruncated) this.next = offset
+  validateOrRewind({ offset }: LogRecord): boolean {
+    if (this.#wasTruncated) this.nextOffset = offset
     return !this.#wasTruncated
   }
 
@@ -88,7 +92,7 @@ export class Reader {
 }
 
 /** Lets callers wait for the next append, truncation or close of a log. */
-export class Watchers {
+export class ChangeWaiters {
   readonly #waiting = new Set<() => void>()
 
   /** Resolves at the next {@link wake}, or when the signal fires. */

@@ -26,7 +26,7 @@ export interface DamagedRange {
   readonly reason: string
 }
 
-export type Chunk =
+export type ReadChunk =
   | { readonly kind: 'records'; readonly records: LogRecord[]; readonly offsetEnd: number }
   | { readonly kind: 'damaged'; readonly range: DamagedRange }
 
@@ -45,48 +45,48 @@ export async function readChunk(
   offset: number,
   offsetEnd: number,
   maxBytes: number,
-): Promise<Chunk> {
-  if (!Number.isSafeInteger(offset)) throw outOfRange(offset, log.logStart, log.logEnd)
+): Promise<ReadChunk> {
+  if (!Number.isSafeInteger(offset)) throw outOfRangeError(offset, log.logStart, log.logEnd)
   if (Number.isNaN(Math.trunc(maxBytes))) {
     throw new LogError('INVALID', `Cannot read: maxBytes is ${String(maxBytes)}, need a number`)
   }
   const options = { maxBytes, offsetEndMax: log.logEnd, minOneBatch: true }
   const result = await log.read(offset, options)
-  if (result.kind === 'outOfRange') throw outOfRange(offset, result.logStart, result.logEnd)
-  if (result.kind === 'corrupt') return damage(log, offset, -1, result.message)
+  if (result.kind === 'outOfRange') throw outOfRangeError(offset, result.logStart, result.logEnd)
+  if (result.kind === 'corrupt') return findDamagedRange(log, offset, -1, result.message)
   const records: LogRecord[] = []
-  let reached = offset
+  let nextOffset = offset
   for (const header of wholeBatches(result.buffer)) {
     if (header.baseOffset >= offsetEnd) break
     const problem = verifyBatch(result.buffer, header.position, result.buffer.length)
-    const batch = problem === null ? recordsIn(result.buffer, header) : problem.message
+    const batch = problem === null ? decodeRecords(result.buffer, header) : problem.message
     if (typeof batch === 'string') {
       // Return the records before the damage first. The next call begins at the damage.
-      if (reached > offset) break
-      return damage(log, offset, offsetEndOf(header), batch)
+      if (nextOffset > offset) break
+      return findDamagedRange(log, offset, offsetEndOf(header), batch)
     }
     for (const record of batch) {
       if (record.offset >= offset && record.offset < offsetEnd) records.push(record)
     }
-    reached = Math.min(offsetEndOf(header), offsetEnd)
+    nextOffset = Math.min(offsetEndOf(header), offsetEnd)
   }
-  return { kind: 'records', records, offsetEnd: reached }
+  return { kind: 'records', records, offsetEnd: nextOffset }
 }
 
-export function outOfRange(offset: number, start: number, end: number): LogError {
+export function outOfRangeError(offset: number, start: number, end: number): LogError {
   return new LogError(
     'OUT_OF_RANGE',
     `Cannot read offset ${offset}: the log has ${start} to ${end} (exclusive)`,
   )
 }
 
-export function corrupt(path: string, { offset, offsetEnd, reason }: DamagedRange): LogError {
+export function corruptError(path: string, { offset, offsetEnd, reason }: DamagedRange): LogError {
   const message = `Cannot read offsets ${offset} to ${offsetEnd - 1} of ${path}: ${reason}`
   return new LogError('CORRUPT', message)
 }
 
 /** Decodes the records of a batch. Returns a message instead if the batch is malformed. */
-export function recordsIn(
+export function decodeRecords(
   buffer: Buffer,
   header: ReturnType<typeof readBatchHeader>,
 ): LogRecord[] | string {
@@ -104,35 +104,40 @@ export function recordsIn(
  * Finds out how far the damage reaches. `claimedEnd` is where the damaged batch says that it ends;
  * -1 when even that cannot be read.
  */
-async function damage(
+async function findDamagedRange(
   log: PartitionLog,
   offset: number,
   claimedEnd: number,
   reason: string,
-): Promise<Chunk> {
+): Promise<ReadChunk> {
   const { logEnd } = log
-  const range = (offsetEnd: number): Chunk => ({
+  const range = (offsetEnd: number): ReadChunk => ({
     kind: 'damaged',
     range: { offset, offsetEnd, reason },
   })
   // Before the engine refuses a read it scans the segment for damage, so it usually knows the
   // range.
-  const known = log.damage.find((one) => one.offset <= offset && offset < one.offsetEnd)
+  const known = log.damage.find(
+    (candidate) => candidate.offset <= offset && offset < candidate.offsetEnd,
+  )
   if (known !== undefined) return range(known.offsetEnd)
   if (claimedEnd === logEnd) return range(logEnd)
   if (claimedEnd > offset && claimedEnd < logEnd) {
-    if ((await validBatchAt(log, claimedEnd)) === claimedEnd) return range(claimedEnd)
+    if ((await baseOffsetOfValidBatch(log, claimedEnd)) === claimedEnd) return range(claimedEnd)
   }
   const probesEnd = Math.min(logEnd, offset + PROBES_MAX)
   for (let probe = offset + 1; probe < probesEnd; probe++) {
-    const found = await validBatchAt(log, probe)
+    const found = await baseOffsetOfValidBatch(log, probe)
     if (found !== null && found > offset) return range(found)
   }
   return range(logEnd)
 }
 
 /** Base offset of the batch that is found for `offset`; null when it is damaged. */
-export async function validBatchAt(log: PartitionLog, offset: number): Promise<number | null> {
+export async function baseOffsetOfValidBatch(
+  log: PartitionLog,
+  offset: number,
+): Promise<number | null> {
   const options = { maxBytes: 0, offsetEndMax: log.logEnd, minOneBatch: true }
   const result = await log.read(offset, options)
   if (result.kind !== 'batches' || result.buffer.length === 0) return null

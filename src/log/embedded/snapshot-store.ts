@@ -18,14 +18,14 @@ import type { PartitionLog } from '../partition-log.ts'
 import type { OpenLogOptions, StateAt } from './options.ts'
 
 const PREFIX = 'snapshot-'
-const PENDING = '.pending'
+const PENDING_SUFFIX = '.pending'
 const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
-const CRC_AT = 8
-const OFFSET_AT = 12
-const SIZE_AT = 20
+const CRC_POSITION = 8
+const OFFSET_POSITION = 12
+const SIZE_POSITION = 20
 /** The size of the header, which is enough to tell one snapshot from any other. */
 export const SNAPSHOT_HEADER_BYTES = 28
-const KEPT = 2
+const SNAPSHOTS_RETAINED = 2
 const WRITE_BYTES = 1024 * 1024
 /** A larger file cannot be read at once. */
 const FILE_BYTES_MAX = 2 ** 31 - 1
@@ -48,11 +48,11 @@ export class SnapshotStore {
 
   /** Lists the snapshots and removes those that a crash left half written. Throws LogError. */
   open(): void {
-    attempt(() => {
+    withLogErrors(() => {
       const names = this.#disk.list(this.#path).map(({ name }) => name)
       this.#offsets = offsetsIn(names, '')
-      this.#pending = offsetsIn(names, PENDING)[0] ?? null
-      if (this.#pending !== null) this.#list(this.#pending)
+      this.#pending = offsetsIn(names, PENDING_SUFFIX)[0] ?? null
+      if (this.#pending !== null) this.#register(this.#pending)
       for (const name of names) {
         const isLeftover = name.startsWith(PREFIX) && name.endsWith('.tmp')
         if (isLeftover) this.#disk.removeFile(`${this.#path}/${name}`)
@@ -77,9 +77,9 @@ export class SnapshotStore {
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
       if (offset < offsetMin || offset > offsetMax) continue
-      const state = this.#readOne(offset)
+      const state = this.#readSnapshot(offset)
       if (state !== null) return state
-      const message = `Cannot use ${this.#file(offset)}: it is damaged or missing`
+      const message = `Cannot use ${this.#pathOf(offset)}: it is damaged or missing`
       this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
     }
     return null
@@ -90,17 +90,17 @@ export class SnapshotStore {
    * Rejects with LogError. If {@link pending} is set then, the snapshot may be on disk.
    */
   async write(offset: number, bytes: Buffer, { isPending = false } = {}): Promise<void> {
-    const temporary = this.#file(offset, '.tmp')
+    const temporary = this.#pathOf(offset, '.tmp')
     try {
       await this.#writeFile(temporary, bytes)
       if (isPending) this.#pending = offset
-      this.#disk.rename(temporary, this.#file(offset))
+      this.#disk.rename(temporary, this.#pathOf(offset))
       // List it before the sync, which may fail: a truncation must still find it.
-      this.#list(offset)
+      this.#register(offset)
       await this.sync()
     } catch (error) {
       // Free the space of the partial file. If that fails, the next startup removes it.
-      attempt(() => this.#disk.removeFile(temporary))
+      withLogErrors(() => this.#disk.removeFile(temporary))
       throw asLogError(error)
     }
   }
@@ -108,7 +108,7 @@ export class SnapshotStore {
   /** Durably makes the pending snapshot an ordinary one. Rejects with LogError. */
   async confirmPending(): Promise<void> {
     const offset = present(this.#pending, 'a snapshot is pending')
-    attempt(() => this.#disk.rename(this.#file(offset), this.#file(offset, '')))
+    withLogErrors(() => this.#disk.rename(this.#pathOf(offset), this.#pathOf(offset, '')))
     this.#pending = null
     await this.sync()
   }
@@ -127,37 +127,40 @@ export class SnapshotStore {
    * `logStart` on stays too: a truncation may remove the others. Throws LogError.
    */
   prune(logStart: number): void {
-    const base = logStart > 0 ? this.#offsets.findLast((each) => each >= logStart) : undefined
-    const obsolete = this.#offsets.slice(KEPT).filter((each) => each !== base)
-    attempt(() => this.#remove(obsolete))
+    const oldestCovering =
+      logStart > 0 ? this.#offsets.findLast((candidate) => candidate >= logStart) : undefined
+    const obsolete = this.#offsets
+      .slice(SNAPSHOTS_RETAINED)
+      .filter((candidate) => candidate !== oldestCovering)
+    withLogErrors(() => this.#remove(obsolete))
   }
 
   /** Durably removes the snapshots above `offset`, and returns theirs. Rejects with LogError. */
   async dropAbove(offset: number): Promise<number[]> {
-    const obsolete = this.#offsets.filter((each) => each > offset)
+    const obsolete = this.#offsets.filter((candidate) => candidate > offset)
     if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return obsolete
     this.#hasUnsyncedDrop = true
-    attempt(() => this.#remove(obsolete))
+    withLogErrors(() => this.#remove(obsolete))
     await this.sync()
     this.#hasUnsyncedDrop = false
     return obsolete
   }
 
-  #list(offset: number): void {
+  #register(offset: number): void {
     const others = this.#offsets.filter((other) => other !== offset)
     this.#offsets = [offset, ...others].sort((a, b) => b - a)
   }
 
   #remove(offsets: readonly number[]): void {
     for (const offset of offsets) {
-      this.#disk.removeFile(this.#file(offset))
+      this.#disk.removeFile(this.#pathOf(offset))
       this.#offsets = this.#offsets.filter((other) => other !== offset)
     }
   }
 
-  #readOne(offset: number): StateAt | null {
+  #readSnapshot(offset: number): StateAt | null {
     try {
-      return decodeSnapshot(this.#disk.readFile(this.#file(offset)), offset)
+      return decodeSnapshot(this.#disk.readFile(this.#pathOf(offset)), offset)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'NOT_FOUND' || error.code === 'IO') return null
@@ -169,8 +172,8 @@ export class SnapshotStore {
     const file = this.#disk.open(path, 'create')
     try {
       file.truncate(0)
-      for (let at = 0; at < bytes.length; at += WRITE_BYTES) {
-        await file.writeAsync([bytes.subarray(at, at + WRITE_BYTES)], at)
+      for (let position = 0; position < bytes.length; position += WRITE_BYTES) {
+        await file.writeAsync([bytes.subarray(position, position + WRITE_BYTES)], position)
       }
       await file.sync()
     } finally {
@@ -178,7 +181,7 @@ export class SnapshotStore {
     }
   }
 
-  #file(offset: number, suffix = offset === this.#pending ? PENDING : ''): string {
+  #pathOf(offset: number, suffix = offset === this.#pending ? PENDING_SUFFIX : ''): string {
     return `${this.#path}/${PREFIX}${offsetFileName(offset, suffix)}`
   }
 }
@@ -211,24 +214,25 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   }
   const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)
   MAGIC.copy(header)
-  writeInt64(header, offset, OFFSET_AT)
-  writeInt64(header, data.length, SIZE_AT)
+  writeInt64(header, offset, OFFSET_POSITION)
+  writeInt64(header, data.length, SIZE_POSITION)
   const whole = Buffer.concat([header, data])
-  whole.writeUInt32BE(crc32c(whole, OFFSET_AT), CRC_AT)
+  whole.writeUInt32BE(crc32c(whole, OFFSET_POSITION), CRC_POSITION)
   return whole
 }
 
 /** Returns null if the bytes are incomplete, damaged or belong to another offset. */
 export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
-  if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
-  if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, OFFSET_AT)) return null
+  if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_POSITION).equals(MAGIC))
+    return null
+  if (bytes.readUInt32BE(CRC_POSITION) !== crc32c(bytes, OFFSET_POSITION)) return null
   const matches =
-    readInt64(bytes, OFFSET_AT) === offset &&
-    readInt64(bytes, SIZE_AT) === bytes.length - SNAPSHOT_HEADER_BYTES
+    readInt64(bytes, OFFSET_POSITION) === offset &&
+    readInt64(bytes, SIZE_POSITION) === bytes.length - SNAPSHOT_HEADER_BYTES
   return matches ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
 }
 
-function attempt(work: () => void): void {
+function withLogErrors(work: () => void): void {
   try {
     work()
   } catch (error) {

@@ -4,7 +4,7 @@
  */
 export class Truncations {
   /** The number of truncations that have ended. At most one more is running. */
-  ended = 0
+  completedCount = 0
   readonly #offsets: number[] = []
 
   /** The number of truncations so far. */
@@ -22,6 +22,9 @@ export class Truncations {
 
   /** True if a truncation after the first `count` removed records below `offsetEnd`. */
   tookBelow(offsetEnd: number, count: number): boolean {
-    return this.#offsets.length > count && this.#offsets.slice(count).some((cut) => cut < offsetEnd)
+    return (
+      this.#offsets.length > count &&
+      this.#offsets.slice(count).some((truncatedTo) => truncatedTo < offsetEnd)
+    )
   }
 }

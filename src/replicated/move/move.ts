@@ -9,11 +9,11 @@ import {
   describeMove,
   hasLog,
   LogError,
-  openDespiteMove,
-  readMoveMark,
-  writeMoveMark,
+  openIgnoringMoveMarker,
+  readMoveMarker,
+  writeMoveMarker,
 } from '../../log/embedded/machine/index.ts'
-import type { EmbeddedLog, LogIo, MoveMark } from '../../log/embedded/machine/index.ts'
+import type { EmbeddedLog, LogIo, MoveMarker } from '../../log/embedded/machine/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { describeState } from '../storage/header.ts'
 import { openStore } from '../storage/store.ts'
@@ -46,7 +46,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
     if (mark === null) {
       if (exists) throw nameTaken(options)
       mark = { state: 'leaving', id: newId(io), name, clusterId }
-      await writeMoveMark(io.disk, path, mark)
+      await writeMoveMarker(io.disk, path, mark)
     }
     const { id } = mark
     const store = await openForArrival(client, mark, log)
@@ -59,7 +59,7 @@ export async function moveToCluster(options: MoveOptions): Promise<Copied | null
       copied = await copyLog(directorySide(log, io), clusterSide(store))
       await store.header.change({ state: 'here', id })
     }
-    await writeMoveMark(io.disk, path, { ...mark, state: 'left' })
+    await writeMoveMarker(io.disk, path, { ...mark, state: 'left' })
     return copied
   })
 }
@@ -82,7 +82,7 @@ export async function cancelMoveToCluster(options: MoveOptions): Promise<void> {
       }
       if (header.move?.id === mark.id) await header.change({ state: 'cancelled', id: mark.id })
     }
-    await writeMoveMark(io.disk, path, null)
+    await writeMoveMarker(io.disk, path, null)
   })
 }
 
@@ -100,7 +100,7 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
       throw refusal(options, describeState(name, move))
     }
     mark ??= { state: 'arriving', id: newId(io), name, clusterId }
-    await writeMoveMark(io.disk, path, mark)
+    await writeMoveMarker(io.disk, path, mark)
     if (!hasLeft) {
       const { batchBytesMax } = store.records.topic
       await store.header.change({ state: 'left', id: mark.id, path, batchBytesMax })
@@ -108,7 +108,7 @@ export async function moveToDirectory(options: MoveOptions): Promise<Copied> {
     await stopCommits(store)
     await beginAt(log, io, store.records.start)
     const copied = await copyLog(clusterSide(store), directorySide(log, io))
-    await writeMoveMark(io.disk, path, null)
+    await writeMoveMarker(io.disk, path, null)
     return copied
   })
 }
@@ -146,7 +146,7 @@ async function openExisting(options: MoveOptions) {
 
 function openForArrival(
   client: ClusterClient,
-  { name, id }: MoveMark,
+  { name, id }: MoveMarker,
   { start }: EmbeddedLog,
 ): Promise<Store> {
   return openStore(client, name, {}, { base: start, move: { state: 'arriving', id } })
@@ -157,7 +157,7 @@ async function withDirectory<T>(
   { path, io }: MoveOptions,
   work: (log: EmbeddedLog) => Promise<T>,
 ): Promise<T> {
-  const log = await openDespiteMove(path, { io, batchBytesMax: BATCH_BYTES_MAX })
+  const log = await openIgnoringMoveMarker(path, { io, batchBytesMax: BATCH_BYTES_MAX })
   try {
     return await work(log)
   } finally {
@@ -169,10 +169,10 @@ async function withDirectory<T>(
 function ownMark(
   options: MoveOptions,
   clusterId: string | null,
-  ...states: MoveMark['state'][]
-): MoveMark | null {
+  ...states: MoveMarker['state'][]
+): MoveMarker | null {
   const { name, io, path } = options
-  const mark = readMoveMark(io.disk, path)
+  const mark = readMoveMarker(io.disk, path)
   if (mark === null) return null
   if (mark.name === name && mark.clusterId === clusterId && states.includes(mark.state)) return mark
   const where = mark.clusterId === clusterId ? '' : `. The cluster's id is ${mark.clusterId}`

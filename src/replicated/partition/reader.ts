@@ -1,6 +1,6 @@
 /** A cursor in a partition. It returns each committed record once, in order, and never skips one. */
 import { checkError, KafkaError } from '../../client/index.ts'
-import { LogError, outOfRange } from '../../log/embedded/machine/index.ts'
+import { LogError, outOfRangeError } from '../../log/embedded/machine/index.ts'
 import type { LogRecord } from '../../log/embedded/machine/index.ts'
 import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import {
@@ -129,7 +129,7 @@ export class Reader {
 
   #checkStart(): void {
     const { start, end } = this.#partition
-    if (this.offset < start) throw outOfRange(this.offset, start, end)
+    if (this.offset < start) throw outOfRangeError(this.offset, start, end)
   }
 
   /** Throws every error code but OFFSET_OUT_OF_RANGE. */

@@ -11,11 +11,11 @@ export interface Serializer<Value> {
 }
 
 /** These options of `openLog` would remove records that the state machine needs. */
-export const REMOVING_OPTIONS = ['snapshot', 'retentionMs', 'retentionBytes'] as const
+export const RECORD_DELETING_OPTIONS = ['snapshot', 'retentionMs', 'retentionBytes'] as const
 
 export interface StateMachineOptions<State extends object, Change, Result>
   extends
-    Omit<OpenLogOptions, (typeof REMOVING_OPTIONS)[number]>,
+    Omit<OpenLogOptions, (typeof RECORD_DELETING_OPTIONS)[number]>,
     MachineOptions<State, Change, Result> {}
 
 /** The options that define a state machine, wherever its log is. */

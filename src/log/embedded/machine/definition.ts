@@ -1,49 +1,51 @@
 import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
 import type { Bytes } from '../encoding.ts'
-import { REMOVING_OPTIONS } from './contracts.ts'
+import { RECORD_DELETING_OPTIONS } from './contracts.ts'
 import type { MachineOptions, Serializer } from './contracts.ts'
 
-const SNAPSHOT_BYTES = 4 * 1024 * 1024
+const DEFAULT_SNAPSHOT_BYTES = 4 * 1024 * 1024
 
 /**
  * Validates and calls the functions that define a state machine. Whatever they throw becomes the
  * cause of a LogError.
  */
-export class Definition<State extends object, Change, Result> {
+export class MachineDefinition<State extends object, Change, Result> {
   readonly snapshotBytes: number
   readonly #path: string
   readonly #options: MachineOptions<State, Change, Result>
-  readonly #changes: Serializer<Change>
-  readonly #states: Serializer<State>
+  readonly #changeFormat: Serializer<Change>
+  readonly #stateFormat: Serializer<State>
 
   /** Throws LogError INVALID. */
   constructor(path: string, options: MachineOptions<State, Change, Result>) {
-    const problem = problemOf(options ?? {})
+    const problem = validateOptions(options ?? {})
     if (problem !== null) throw new LogError('INVALID', `Cannot open a state machine: ${problem}`)
-    this.snapshotBytes = options.snapshotBytes ?? SNAPSHOT_BYTES
+    this.snapshotBytes = options.snapshotBytes ?? DEFAULT_SNAPSHOT_BYTES
     this.#path = path
     this.#options = options
-    this.#changes = options.changeFormat ?? exactJson('split')
-    this.#states = options.stateFormat ?? exactJson('refuse')
+    this.#changeFormat = options.changeFormat ?? losslessJson('split')
+    this.#stateFormat = options.stateFormat ?? losslessJson('refuse')
   }
 
   /** Also tries the format on it, so that a wrong one shows now and not at the first snapshot. */
   initial(): State {
-    const state = this.#call('INVALID', 'make the initial state', () =>
-      objectOf(this.#options.initial()),
+    const state = this.#callUserCode('INVALID', 'make the initial state', () =>
+      requireObject(this.#options.initial()),
     )
     const bytes = this.encodeState(state)
-    return this.#call('INVALID', 'decode the initial state', () => this.#decodeState(bytes))
+    return this.#callUserCode('INVALID', 'decode the initial state', () => this.#decodeState(bytes))
   }
 
   encodeState(state: State): Buffer {
-    const encode = (): Buffer => bufferOf(this.#states.encode(state))
-    return this.#call('INVALID', 'encode the state (see stateFormat)', encode)
+    const encode = (): Buffer => bufferOf(this.#stateFormat.encode(state))
+    return this.#callUserCode('INVALID', 'encode the state (see stateFormat)', encode)
   }
 
   decodeSnapshot(bytes: Uint8Array): State {
-    return this.#call('FAILED', 'decode the snapshot', () => this.#decodeState(bufferOf(bytes)))
+    return this.#callUserCode('FAILED', 'decode the snapshot', () =>
+      this.#decodeState(bufferOf(bytes)),
+    )
   }
 
   /**
@@ -51,20 +53,20 @@ export class Definition<State extends object, Change, Result> {
    * decoded never enters the log, and the caller may continue to modify its own object.
    */
   encodeChange(change: Change): { readonly bytes: Buffer; readonly copy: Change } {
-    return this.#call('INVALID', 'encode a change (see changeFormat)', () => {
-      const bytes = bufferOf(this.#changes.encode(change))
-      return { bytes, copy: this.#changes.decode(Buffer.from(bytes)) }
+    return this.#callUserCode('INVALID', 'encode a change (see changeFormat)', () => {
+      const bytes = bufferOf(this.#changeFormat.encode(change))
+      return { bytes, copy: this.#changeFormat.decode(Buffer.from(bytes)) }
     })
   }
 
   decodeChange(bytes: Buffer | null, offset: number): Change {
     // Copy, or a state that keeps the bytes would keep the whole chunk that was read.
-    const decode = (): Change => this.#changes.decode(Buffer.from(bytes ?? []))
-    return this.#call('FAILED', `decode the change at offset ${offset}`, decode)
+    const decode = (): Change => this.#changeFormat.decode(Buffer.from(bytes ?? []))
+    return this.#callUserCode('FAILED', `decode the change at offset ${offset}`, decode)
   }
 
   apply(state: State, change: Change, offset: number): Result {
-    return this.#call('FAILED', `apply the stored change at offset ${offset}`, () => {
+    return this.#callUserCode('FAILED', `apply the stored change at offset ${offset}`, () => {
       const result = this.#options.apply(state, change, offset)
       if (result instanceof Promise) throw new TypeError('apply returned a promise')
       return result
@@ -72,10 +74,10 @@ export class Definition<State extends object, Change, Result> {
   }
 
   #decodeState(bytes: Buffer): State {
-    return objectOf(this.#states.decode(bytes))
+    return requireObject(this.#stateFormat.decode(bytes))
   }
 
-  #call<T>(code: LogErrorCode, action: string, work: () => T): T {
+  #callUserCode<T>(code: LogErrorCode, action: string, work: () => T): T {
     try {
       return work()
     } catch (error) {
@@ -86,7 +88,7 @@ export class Definition<State extends object, Change, Result> {
 }
 
 /** What is wrong with the options that `openLog` does not check; null if nothing is. */
-function problemOf(options: object): string | null {
+function validateOptions(options: object): string | null {
   const given: Readonly<Record<string, unknown>> = { ...options }
   for (const name of ['initial', 'apply']) {
     const value = given[name]
@@ -95,19 +97,20 @@ function problemOf(options: object): string | null {
   }
   for (const name of ['changeFormat', 'stateFormat']) {
     const format = given[name] as Partial<Serializer<unknown>> | null | undefined
-    const isWhole = typeof format?.encode === 'function' && typeof format.decode === 'function'
-    if (format !== undefined && !isWhole) return `${name} needs the functions encode and decode`
+    const isSerializer = typeof format?.encode === 'function' && typeof format.decode === 'function'
+    if (format !== undefined && !isSerializer)
+      return `${name} needs the functions encode and decode`
   }
-  const { snapshotBytes = SNAPSHOT_BYTES } = given
+  const { snapshotBytes = DEFAULT_SNAPSHOT_BYTES } = given
   if (typeof snapshotBytes !== 'number' || !(snapshotBytes >= 1)) {
     return `snapshotBytes is ${String(snapshotBytes)}, need a number of at least 1`
   }
-  const removing = REMOVING_OPTIONS.find((name) => given[name] !== undefined)
-  if (removing === undefined) return null
-  return `${removing} would remove changes that it needs. It takes its own snapshots: see snapshotBytes`
+  const forbiddenOption = RECORD_DELETING_OPTIONS.find((name) => given[name] !== undefined)
+  if (forbiddenOption === undefined) return null
+  return `${forbiddenOption} would remove changes that it needs. It takes its own snapshots: see snapshotBytes`
 }
 
-function objectOf<State>(state: State): State {
+function requireObject<State>(state: State): State {
   if (typeof state === 'object' && state !== null) return state
   throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
 }
@@ -126,16 +129,16 @@ function bufferOf(bytes: Bytes): Buffer {
  * turns a Map into `{}`, and nobody would notice before the next startup. A property that is
  * undefined counts as absent.
  *
- * @param repeats what becomes of an object that the value holds twice. A change may be split, because
+ * @param onSharedObject what becomes of an object that the value holds twice. A change may be split, because
  *   `apply` only ever sees its decoded copy. A state may not: a later change would alter both places
  *   before a restart, and only one after it.
  */
-function exactJson<Value>(repeats: 'split' | 'refuse'): Serializer<Value> {
+function losslessJson<Value>(onSharedObject: 'split' | 'refuse'): Serializer<Value> {
   return {
     encode(value) {
       // First, because it refuses cycles.
       const text = JSON.stringify(value)
-      const found = findNonJsonValue(value, repeats === 'refuse' ? new Set() : null)
+      const found = findNonJsonValue(value, onSharedObject === 'refuse' ? new Set() : null)
       if (found === null) return text
       const where = found.path.length === 0 ? '' : ` at ${found.path.join('.')}`
       throw new TypeError(`JSON cannot hold the ${found.kind}${where}`)
@@ -156,7 +159,7 @@ function findNonJsonValue(value: unknown, seen: Set<object> | null): NonJsonValu
   }
   if (typeof value !== 'object') return { kind: `${typeof value} value`, path: [] }
   const isArray = Array.isArray(value)
-  if (!isArray && !isPlain(value)) {
+  if (!isArray && !isPlainObject(value)) {
     return { kind: value.constructor?.name ?? 'object without a prototype', path: [] }
   }
   if (seen?.has(value)) return { kind: 'second reference to an object', path: [] }
@@ -169,7 +172,7 @@ function findNonJsonValue(value: unknown, seen: Set<object> | null): NonJsonValu
 }
 
 /** Not a comparison with `Object.prototype`: test runners have several realms. */
-function isPlain(value: object): boolean {
+function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype !== null && Object.getPrototypeOf(prototype) === null
 }

@@ -14,7 +14,7 @@ import type { OpenLogOptions } from '../options.ts'
 import type { ReadOnlyMachineOptions, ReadOnlyStateMachine } from '../read-only/contracts.ts'
 import { ReadOnlyMachine } from '../read-only/state-machine.ts'
 import type { StateMachine, StateMachineOptions } from './contracts.ts'
-import { Definition } from './definition.ts'
+import { MachineDefinition } from './definition.ts'
 
 const MACHINE_OPTIONS = ['initial', 'apply', 'changeFormat', 'stateFormat', 'snapshotBytes']
 
@@ -40,7 +40,7 @@ export async function openStateMachine<State extends object, Change, Result>(
     | StateMachineOptions<State, Change, Result>
     | ReadOnlyMachineOptions<State, Change, Result>,
 ): Promise<StateMachine<State, Change, Result> | ReadOnlyStateMachine<State>> {
-  const definition = new Definition(path, options)
+  const definition = new MachineDefinition(path, options)
   const initial = definition.initial()
   validateOpenArguments(path, options, MACHINE_OPTIONS)
   if (options.readOnly === true) {
@@ -66,21 +66,21 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   Result
 > {
   readonly log: Log
-  readonly #definition: Definition<State, Change, Result>
+  readonly #definition: MachineDefinition<State, Change, Result>
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #state: State
   #appliedEnd: number
-  readonly #snapshots = new SharedTask(() => this.#saveSnapshot())
+  readonly #snapshotTask = new SharedTask(() => this.#saveSnapshot())
   /** The size of the last snapshot, and about that of the records after it. */
-  #snapshotBytes: number
-  #laterBytes = 0
+  #lastSnapshotBytes: number
+  #bytesSinceSnapshot = 0
   /** Why the state may differ from what a replay would give; null while it does not. */
   #failure: LogError | null = null
   #closing: Promise<void> | null = null
 
   constructor(
     log: Log,
-    definition: Definition<State, Change, Result>,
+    definition: MachineDefinition<State, Change, Result>,
     initial: State,
     onEvent: OpenLogOptions['onEvent'],
   ) {
@@ -90,7 +90,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     const snapshot = log.loadSnapshot()
     this.#state = snapshot === null ? initial : definition.decodeSnapshot(snapshot.data)
     this.#appliedEnd = snapshot?.offset ?? 0
-    this.#snapshotBytes = snapshot?.data.length ?? 0
+    this.#lastSnapshotBytes = snapshot?.data.length ?? 0
   }
 
   get state(): Readonly<State> {
@@ -119,11 +119,11 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
 
   async snapshot(): Promise<void> {
     this.#checkOpen('take a snapshot of')
-    await this.#snapshots.request()
+    await this.#snapshotTask.request()
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#snapshots.idle().then(() => this.log.close()))
+    return (this.#closing ??= this.#snapshotTask.idle().then(() => this.log.close()))
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -147,7 +147,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     try {
       const result = this.#definition.apply(this.#state, change, offset)
       this.#appliedEnd = offset + 1
-      this.#laterBytes += BATCH_HEADER_SIZE + sizeBytes
+      this.#bytesSinceSnapshot += BATCH_HEADER_SIZE + sizeBytes
       return result
     } catch (error) {
       if (error instanceof LogError) this.#failure = error
@@ -157,10 +157,10 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
 
   /** Waits for as many bytes as the last snapshot had, so that a large state is rarely written. */
   #snapshotIfDue(): void {
-    const dueBytes = Math.max(this.#definition.snapshotBytes, this.#snapshotBytes)
-    if (this.#laterBytes < dueBytes || this.#closing !== null) return
-    this.#laterBytes = 0
-    this.#snapshots.request().catch((error: unknown) => {
+    const thresholdBytes = Math.max(this.#definition.snapshotBytes, this.#lastSnapshotBytes)
+    if (this.#bytesSinceSnapshot < thresholdBytes || this.#closing !== null) return
+    this.#bytesSinceSnapshot = 0
+    this.#snapshotTask.request().catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       // No event is needed: every later commit reports that the log or the machine has failed.
       if (error.code === 'FAILED') return
@@ -173,8 +173,8 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     // If `apply` itself has requested the snapshot, let it finish.
     await Promise.resolve()
     const data = this.#definition.encodeState(this.state)
-    this.#snapshotBytes = data.length
-    this.#laterBytes = 0
+    this.#lastSnapshotBytes = data.length
+    this.#bytesSinceSnapshot = 0
     await this.log.saveSnapshot({ offset: this.#appliedEnd, data }, { truncate: 'toPrevious' })
   }
 }

@@ -56,18 +56,23 @@ export class LogFiles {
     this.#path = path
   }
 
-  start(): number {
-    return Math.max(this.#checkpoint(LOG_START_CHECKPOINT_FILE), this.#segments()[0] ?? 0)
+  logStart(): number {
+    return Math.max(
+      this.#readCheckpoint(LOG_START_CHECKPOINT_FILE),
+      this.#segmentBaseOffsets()[0] ?? 0,
+    )
   }
 
   /** The records below it were flushed, so a batch that cannot be read there is damaged. */
   recoveryPoint(): number {
-    return this.#checkpoint(RECOVERY_POINT_CHECKPOINT_FILE)
+    return this.#readCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE)
   }
 
   /** The beginning of the segment that has this offset. */
-  cursorBefore(offset: number): Cursor {
-    return beginningOf(this.#segments().findLast((base) => base <= offset) ?? offset)
+  cursorAtSegmentOf(offset: number): Cursor {
+    return cursorAtSegmentStart(
+      this.#segmentBaseOffsets().findLast((base) => base <= offset) ?? offset,
+    )
   }
 
   /**
@@ -76,13 +81,14 @@ export class LogFiles {
    */
   async read(cursor: Cursor, maxBytes: number, offsetEnd = Infinity): Promise<Batches | null> {
     const { segment, position, previous } = cursor
-    let buffer = await this.#bytes(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
+    let buffer = await this.#readSegment(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
     const firstBytes = buffer.length < BATCH_HEADER_SIZE ? 0 : readBatchHeader(buffer, 0).sizeBytes
-    if (firstBytes > buffer.length) buffer = await this.#bytes(segment, position, firstBytes)
+    if (firstBytes > buffer.length) buffer = await this.#readSegment(segment, position, firstBytes)
     // After the read, so that it also finds a truncation during it.
     if (previous !== null) {
-      const header = await this.#bytes(segment, previous.position, BATCH_HEADER_SIZE)
-      if (!header.equals(previous.header) && segment >= (this.#segments()[0] ?? 0)) return null
+      const header = await this.#readSegment(segment, previous.position, BATCH_HEADER_SIZE)
+      if (!header.equals(previous.header) && segment >= (this.#segmentBaseOffsets()[0] ?? 0))
+        return null
     }
     const headers: BatchHeader[] = []
     let { offset } = cursor
@@ -94,13 +100,13 @@ export class LogFiles {
     }
     const last = headers.at(-1)
     if (last !== undefined) {
-      const at = position + last.position
+      const lastPosition = position + last.position
       const header = Buffer.from(buffer.subarray(last.position, last.position + BATCH_HEADER_SIZE))
-      const next = { offset, segment, position: at + last.sizeBytes }
-      return { buffer, headers, next: { ...next, previous: { position: at, header } } }
+      const next = { offset, segment, position: lastPosition + last.sizeBytes }
+      return { buffer, headers, next: { ...next, previous: { position: lastPosition, header } } }
     }
     const following =
-      offset > segment && (await this.read(beginningOf(offset), maxBytes, offsetEnd))
+      offset > segment && (await this.read(cursorAtSegmentStart(offset), maxBytes, offsetEnd))
     // The cursor stays behind a batch, so that it can notice a truncation.
     return following && following.headers.length > 0 ? following : { buffer, headers, next: cursor }
   }
@@ -112,8 +118,8 @@ export class LogFiles {
   }
 
   /** Null if it is damaged, or has just been removed. */
-  snapshot(offset: number): StateAt | null {
-    const bytes = this.#file(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
+  readSnapshot(offset: number): StateAt | null {
+    const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
     return bytes && decodeSnapshot(bytes, offset)
   }
 
@@ -124,22 +130,28 @@ export class LogFiles {
   async checkRecovered(): Promise<void> {
     const isRestarting = this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
     // A running writer may truncate between our reads of the journal and the segment. So look twice.
-    if (!isRestarting && ((await this.#hasJournaledBytes()) || (await this.#hasJournaledBytes())))
+    if (
+      !isRestarting &&
+      ((await this.#segmentsMatchJournal()) || (await this.#segmentsMatchJournal()))
+    )
       return
     const message = `Cannot read ${this.#path} yet: a writer must first finish what a crash has interrupted. Open it once without readOnly, or try again`
     throw new LogError('BUSY', message)
   }
 
-  async #hasJournaledBytes(): Promise<boolean> {
-    const journal = this.#file(journalPath(this.#path))
-    const reading = journal && decodeHeader(journal)
-    if (journal === null || reading?.kind !== 'header') return reading?.kind !== 'version'
-    const { writes } = planReplay(readFrames(journal, reading.header))
-    const bySegment = Map.groupBy(writes.get(PARTITION_DIR) ?? [], (it) => it.segmentBaseOffset)
+  async #segmentsMatchJournal(): Promise<boolean> {
+    const journal = this.#readFileOrNull(journalPath(this.#path))
+    const decoded = journal && decodeHeader(journal)
+    if (journal === null || decoded?.kind !== 'header') return decoded?.kind !== 'version'
+    const { writes } = planReplay(readFrames(journal, decoded.header))
+    const bySegment = Map.groupBy(
+      writes.get(PARTITION_DIR) ?? [],
+      (entry) => entry.segmentBaseOffset,
+    )
     for (const [segment, entries] of bySegment) {
       for (const { position, bytes } of entries) {
-        if (bytes.equals(await this.#bytes(segment, position, bytes.length))) continue
-        if (this.#segments().includes(segment)) return false
+        if (bytes.equals(await this.#readSegment(segment, position, bytes.length))) continue
+        if (this.#segmentBaseOffsets().includes(segment)) return false
         break
       }
     }
@@ -147,25 +159,25 @@ export class LogFiles {
   }
 
   /** Their base offsets, ascending. */
-  #segments(): number[] {
+  #segmentBaseOffsets(): number[] {
     const entries = this.#disk.list(`${this.#path}/${PARTITION_DIR}`)
     const offsets = entries.map(({ name }) => offsetOfFileName(name, LOG_SUFFIX))
     return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
   }
 
-  #checkpoint(name: string): number {
-    const text = this.#file(`${this.#path}/${name}`)?.toString() ?? ''
+  #readCheckpoint(name: string): number {
+    const text = this.#readFileOrNull(`${this.#path}/${name}`)?.toString() ?? ''
     return decodeOffsets(text)?.get(PARTITION_DIR) ?? 0
   }
 
-  #file(path: string): Buffer | null {
-    return unlessMissing(() => this.#disk.readFile(path))
+  #readFileOrNull(path: string): Buffer | null {
+    return nullIfMissing(() => this.#disk.readFile(path))
   }
 
   /** Fewer at the end of the segment, and none if it is missing. */
-  async #bytes(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
+  async #readSegment(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
-    const file = unlessMissing(() => this.#disk.open(path, 'read'))
+    const file = nullIfMissing(() => this.#disk.open(path, 'read'))
     if (file === null) return Buffer.alloc(0)
     try {
       const buffer = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
@@ -178,11 +190,11 @@ export class LogFiles {
   }
 }
 
-function beginningOf(segment: number): Cursor {
+function cursorAtSegmentStart(segment: number): Cursor {
   return { offset: segment, segment, position: 0, previous: null }
 }
 
-function unlessMissing<T>(work: () => T): T | null {
+function nullIfMissing<T>(work: () => T): T | null {
   try {
     return work()
   } catch (error) {

@@ -6,9 +6,9 @@ import { refuseUnfinishedRestore } from '../../restore/log-dir.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
 import type { ReadOptions } from '../contracts.ts'
 import { hasLog } from '../inside.ts'
-import { refuseMoved } from '../move-mark.ts'
+import { throwIfMoved } from '../move-mark.ts'
 import type { LogIo, OpenLogOptions, StateAt } from '../options.ts'
-import { corrupt, outOfRange, recordsIn } from '../reading.ts'
+import { corruptError, outOfRangeError, decodeRecords } from '../reading.ts'
 import type { LogRecord } from '../reading.ts'
 import type { ReadOnlyLog } from './contracts.ts'
 import { LogFiles } from './files.ts'
@@ -16,7 +16,7 @@ import type { Cursor } from './files.ts'
 
 const READ_BYTES = 1024 * 1024
 const POLL_MS = 50
-const WRITES = [
+const WRITE_METHODS = [
   'append',
   'appendAll',
   'commit',
@@ -34,7 +34,9 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #files: LogFiles
-  readonly #syncs = new SharedTask(() => this.#call(() => this.#findEnds()))
+  readonly #syncTask = new SharedTask(() =>
+    this.#withErrorHandling(() => this.#refreshStartAndEnd()),
+  )
   #start = 0
   #end: Cursor | null = null
   /** Where the last read has ended. The next one mostly begins there, and need not search its segment. */
@@ -47,7 +49,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     this.#io = io
     this.#onEvent = onEvent
     this.#files = new LogFiles(io.disk, path)
-    refuseWrites(this, WRITES)
+    disableWriteMethods(this, WRITE_METHODS)
   }
 
   /** Rejects with LogError NOT_FOUND, UNREADABLE, BUSY, CORRUPT, FAILED. */
@@ -57,7 +59,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     onEvent: OpenLogOptions['onEvent'],
   ): Promise<OpenedReadOnlyLog> {
     const log = new OpenedReadOnlyLog(path, io, onEvent)
-    await log.#call(async () => {
+    await log.#withErrorHandling(async () => {
       refuseUnfinishedRestore(io.disk, path)
       if (!hasLog(io.disk, path))
         throw new LogError('NOT_FOUND', `Cannot read ${path}: it has no log`)
@@ -76,7 +78,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   sync(): Promise<void> {
-    return this.#syncs.request()
+    return this.#syncTask.request()
   }
 
   async read(offset: number, { maxBytes }: ReadOptions = {}): Promise<LogRecord[]> {
@@ -111,27 +113,29 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     offset: number,
     { signal, ...options }: ReadOptions & { readonly signal?: AbortSignal },
   ): AsyncGenerator<LogRecord, void, undefined> {
-    const isOver = (): boolean => signal?.aborted === true || this.#failure?.code === 'CLOSED'
-    for (let next = offset; !isOver();) {
+    const shouldStop = (): boolean => signal?.aborted === true || this.#failure?.code === 'CLOSED'
+    for (let next = offset; !shouldStop();) {
       const records = await this.read(next, options).catch((error: unknown) => {
-        if (isOver()) return []
+        if (shouldStop()) return []
         throw error
       })
       next += records.length
-      for (const record of records) if (!isOver()) yield record
+      for (const record of records) if (!shouldStop()) yield record
       if (records.length === 0) await keepingAlive(() => sleep(this.#io.clock, POLL_MS))
     }
   }
 
   loadSnapshot(): Promise<StateAt | null> {
-    return this.#call(async () => {
+    return this.#withErrorHandling(async () => {
       const files = this.#files
       for (;;) {
         // List the snapshots first, so that no snapshot of the list lies beyond the end.
         const offsets = files.snapshotOffsets()
         await this.sync()
-        for (const offset of offsets.filter((it) => it >= this.start && it <= this.end)) {
-          const state = files.snapshot(offset)
+        for (const offset of offsets.filter(
+          (candidate) => candidate >= this.start && candidate <= this.end,
+        )) {
+          const state = files.readSnapshot(offset)
           if (state !== null) return state
           if (!files.snapshotOffsets().includes(offset)) continue
           const message = `Cannot use the snapshot of ${this.path} at offset ${offset}: it is damaged`
@@ -148,7 +152,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   async close(): Promise<void> {
     this.#failure = new LogError('CLOSED', `Cannot read ${this.path}: it is closed`)
-    await this.#syncs.idle()
+    await this.#syncTask.idle()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -156,23 +160,24 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 
   /** The log ends where recovery would truncate it: at the first batch that is not whole. */
-  async #findEnds(): Promise<void> {
+  async #refreshStartAndEnd(): Promise<void> {
     const files = this.#files
-    refuseMoved(this.#io.disk, this.path)
-    for (let start = files.start(); ; start = files.start()) {
+    throwIfMoved(this.#io.disk, this.path)
+    for (let start = files.logStart(); ; start = files.logStart()) {
       const flushedEnd = files.recoveryPoint()
       let end = this.#end
       if (end === null || end.offset < start)
-        end = files.cursorBefore(Math.max(start, flushedEnd - 1))
+        end = files.cursorAtSegmentOf(Math.max(start, flushedEnd - 1))
       for (;;) {
         const batches = await files.read(end, READ_BYTES)
-        if (batches === null) throw this.#truncated()
+        if (batches === null) throw this.#failAsTruncated()
         if (batches.headers.length === 0) break
         end = batches.next
       }
       // The writer may have removed the segments that we were about to read.
-      if (end.offset < files.start() && files.start() > start) continue
-      if (end.offset < Math.min(flushedEnd, files.recoveryPoint())) throw this.#damaged(end.offset)
+      if (end.offset < files.logStart() && files.logStart() > start) continue
+      if (end.offset < Math.min(flushedEnd, files.recoveryPoint()))
+        throw this.#corruptError(end.offset)
       this.#start = Math.min(start, end.offset)
       this.#end = end
       return
@@ -181,11 +186,11 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   /** At least one record. `offset` must be below `offsetEnd`, and that within the known log. */
   #readBelow(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
-    return this.#call(async () => {
+    return this.#withErrorHandling(async () => {
       if (Number.isNaN(Math.trunc(maxBytes))) {
         throw new LogError('INVALID', `Cannot read: maxBytes is ${String(maxBytes)}, need a number`)
       }
-      let cursor = this.#files.cursorBefore(offset)
+      let cursor = this.#files.cursorAtSegmentOf(offset)
       const last = this.#lastRead
       if (last !== null && last.offset <= offset && last.offset > cursor.offset) cursor = last
       for (;;) {
@@ -195,14 +200,14 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         // The bytes count only if the end that we know is still there.
         await this.sync()
         this.#checkOffset(offset)
-        if (batches === null) throw this.#truncated()
-        if (batches.headers.length === 0) throw this.#damaged(cursor.offset)
+        if (batches === null) throw this.#failAsTruncated()
+        if (batches.headers.length === 0) throw this.#corruptError(cursor.offset)
         this.#lastRead = cursor = batches.next
         if (cursor.offset <= offset) continue
         const wanted = batches.headers.filter((header) => offsetEndOf(header) > offset)
         const records = wanted.flatMap((header) => {
-          const found = recordsIn(batches.buffer, header)
-          if (typeof found === 'string') throw this.#damaged(header.baseOffset)
+          const found = decodeRecords(batches.buffer, header)
+          if (typeof found === 'string') throw this.#corruptError(header.baseOffset)
           return found
         })
         return records.filter((record) => record.offset >= offset && record.offset < offsetEnd)
@@ -210,7 +215,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     })
   }
 
-  async #call<T>(work: () => Promise<T>): Promise<T> {
+  async #withErrorHandling<T>(work: () => Promise<T>): Promise<T> {
     if (this.#failure !== null) throw this.#failure
     try {
       return await work()
@@ -221,16 +226,16 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 
   #checkOffset(offset: number): void {
     if (Number.isSafeInteger(offset) && offset >= this.start && offset <= this.end) return
-    throw outOfRange(offset, this.start, this.end)
+    throw outOfRangeError(offset, this.start, this.end)
   }
 
-  #truncated(): LogError {
+  #failAsTruncated(): LogError {
     const message = `Cannot read on in ${this.path}: the writer has removed records below offset ${this.end}. Open it again`
     return (this.#failure ??= new LogError('OUT_OF_RANGE', message))
   }
 
-  #damaged(offset: number): LogError {
-    return corrupt(this.path, {
+  #corruptError(offset: number): LogError {
+    return corruptError(this.path, {
       offset,
       offsetEnd: offset + 1,
       reason: 'they are damaged or missing',
@@ -239,7 +244,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
 }
 
 /** The types hide these calls. A program without types gets a clear error instead of a TypeError. */
-export function refuseWrites(target: object, names: readonly string[]): void {
+export function disableWriteMethods(target: object, names: readonly string[]): void {
   for (const name of names) {
     const value = (): never => {
       throw new LogError('INVALID', `Cannot call ${name}: the log was opened with readOnly`)

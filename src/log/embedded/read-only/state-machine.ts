@@ -1,9 +1,9 @@
 /** Implements {@link ReadOnlyStateMachine}, where the members are documented. */
 import { LogError } from '../../errors.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
-import type { Definition } from '../machine/definition.ts'
+import type { MachineDefinition } from '../machine/definition.ts'
 import type { ReadOnlyLog, ReadOnlyStateMachine } from './contracts.ts'
-import { refuseWrites } from './log.ts'
+import { disableWriteMethods } from './log.ts'
 
 export class ReadOnlyMachine<
   State extends object,
@@ -11,8 +11,8 @@ export class ReadOnlyMachine<
   Result,
 > implements ReadOnlyStateMachine<State> {
   readonly log: ReadOnlyLog
-  readonly #definition: Definition<State, Change, Result>
-  readonly #syncs = new SharedTask(() => this.#catchUp())
+  readonly #definition: MachineDefinition<State, Change, Result>
+  readonly #syncTask = new SharedTask(() => this.#catchUp())
   #state: State
   #appliedEnd = 0
   #needsSnapshot = true
@@ -20,11 +20,15 @@ export class ReadOnlyMachine<
   #failure: LogError | null = null
 
   /** Call {@link sync} next. */
-  constructor(log: ReadOnlyLog, definition: Definition<State, Change, Result>, initial: State) {
+  constructor(
+    log: ReadOnlyLog,
+    definition: MachineDefinition<State, Change, Result>,
+    initial: State,
+  ) {
     this.log = log
     this.#definition = definition
     this.#state = initial
-    refuseWrites(this, ['commit', 'snapshot'])
+    disableWriteMethods(this, ['commit', 'snapshot'])
   }
 
   get state(): Readonly<State> {
@@ -37,11 +41,11 @@ export class ReadOnlyMachine<
   }
 
   sync(): Promise<void> {
-    return this.#syncs.request()
+    return this.#syncTask.request()
   }
 
   close(): Promise<void> {
-    return this.#syncs.idle().then(() => this.log.close())
+    return this.#syncTask.idle().then(() => this.log.close())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
