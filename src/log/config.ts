@@ -1,32 +1,35 @@
 /**
  * The configuration of one log: Kafka's topic configs, resolved to numbers. -1 or Infinity means
- * "no limit" where Kafka says so. It can be replaced at any time, and applies from the next
- * operation on.
+ * "no limit" where Kafka says so. It can be replaced at any time, and the new configuration applies
+ * from the next operation on.
  */
 export interface LogConfig {
-  /** `segment.bytes`: a segment grows beyond this only by a first batch that is larger. */
+  /** `segment.bytes`: a segment exceeds this size only if its first batch is larger. */
   readonly segmentBytes: number
-  /** `segment.ms`: a segment rolls when it holds records this far apart. */
+  /** `segment.ms`: a segment rolls when its record timestamps span this much time. */
   readonly segmentMs: number
-  /** `segment.jitter.ms`: at most this is taken off `segmentMs`, differently for each segment. */
+  /**
+   * `segment.jitter.ms`: the maximum jitter that is subtracted from `segmentMs` for each segment.
+   */
   readonly segmentJitterMs: number
   /** `index.interval.bytes`: bytes of batches between two index entries. */
   readonly indexIntervalBytes: number
   /** `segment.index.bytes`: a full index rolls the segment. */
   readonly indexSizeMaxBytes: number
-  /** `retention.ms`; -1: for ever. */
+  /** `retention.ms`; -1: forever. */
   readonly retentionMs: number
   /** `retention.bytes`; -1: no limit. */
   readonly retentionBytes: number
   /**
-   * `flush.messages`: the append that makes this many records unflushed is acknowledged after a
-   * flush.
+   * `flush.messages`: an append that brings the number of unflushed records to this value is
+   * acknowledged only after an fsync.
    */
   readonly flushMessages: number
   /** `flush.ms`: the background flusher flushes a log that has been unflushed this long. */
   readonly flushMs: number
   /**
-   * Every append is acknowledged after a flush (`flush.before.ack`, with `auto` already resolved).
+   * Every append is acknowledged only after an fsync. This is Highwater's `flush.before.ack`, with
+   * its value `auto` resolved to true or false.
    */
   readonly flushBeforeAck: boolean
   /** `cleanup.policy` has `delete`: retention by time and size applies. */
@@ -39,11 +42,14 @@ export interface LogConfig {
   readonly deleteRetentionMs: number
   /** `min.compaction.lag.ms`: a segment with a younger record is not compacted. */
   readonly minCompactionLagMs: number
-  /** `max.compaction.lag.ms`: an older dirty record makes the log due for compaction. */
+  /** `max.compaction.lag.ms`: an older dirty record makes the log eligible for compaction. */
   readonly maxCompactionLagMs: number
-  /** `min.cleanable.dirty.ratio`: a larger share of dirty bytes makes the log due. */
+  /**
+   * `min.cleanable.dirty.ratio`: a larger share of dirty bytes makes the log eligible for
+   * compaction.
+   */
   readonly minCleanableDirtyRatio: number
-  /** `file.delete.delay.ms`: between the rename and the removal of a file. */
+  /** `file.delete.delay.ms`: the delay between renaming a deleted file and unlinking it. */
   readonly fileDeleteDelayMs: number
   /** `preallocate`: a new segment file gets its full size at once. */
   readonly preallocate: boolean

@@ -1,10 +1,13 @@
 /**
+ * The errors of the storage engine, which the embedded and the replicated log libraries throw too.
+ */
+/**
  * - FAILED: a write, a flush or an assertion failed. The log dir takes no writes until a restart.
  * - NO_SPACE: the disk is full, or too many bytes wait for a slow device. The refused batch is not
  *   in the log, and a later call may succeed. A truncation may be half done, and must be repeated.
  * - TOO_MANY_FILES: the process has no file descriptor left. A later call may succeed.
- * - CLOSED: the log or file was closed or deleted, or is no replica of this node. Background work
- *   also ends with it when the log has changed meanwhile.
+ * - CLOSED: the log or file was closed or deleted, or is not a replica of this node. Background
+ *   work also ends with it when the log has changed in the meantime.
  * - TRUNCATED: the awaited records were truncated.
  * - LOCKED: another process uses the log dir.
  * - NOT_FORMATTED: `meta.properties` is missing.
@@ -13,15 +16,16 @@
  * - UNREADABLE: an essential file is damaged, records cannot be read or decoded, or another replica
  *   supplied no usable batches.
  * - NOT_FOUND: the path is not one of the log dirs.
- * - EXISTS: never thrown. It stays in this type because programs may name it.
+ * - EXISTS: never thrown. It is kept for backward compatibility of this type.
  * - INVALID: the file system rejects the partition's name.
  * - BUSY: another program holds a partition's directory, so that it cannot be renamed. Or the log
- *   pauses at the end of a move, and the refused batch is not in it.
+ *   pauses at the end of a move between log dirs, and the refused batch is not in it.
  * - TOO_LARGE: a key or a segment is too large for compaction.
  *
  * Only in the embedded log:
  *
- * - FAILED: also that a state machine's `apply` has thrown, or its format cannot read what is stored.
+ * - FAILED: also that a state machine's `apply` has thrown, or its format cannot read what is
+ *   stored.
  * - INVALID: also an invalid option or argument.
  * - TOO_LARGE: also data that exceeds the limit for one append.
  * - NOT_FOUND: also that a directory has no log that could be opened with `readOnly`.
@@ -34,12 +38,13 @@
  * Only in the replicated log:
  *
  * - UNAVAILABLE: the cluster did not answer in time. A later call may succeed.
- * - ABORTED: the call's signal has fired.
+ * - ABORTED: the call's AbortSignal has fired.
  * - CONFLICT: the log does not end at `ifEnd`.
  * - FENCED: another writer has opened the log with `exclusive`.
  * - DIVERGED: this copy's state differs from that of another copy at the same offset.
- * - NOT_ALLOWED: the login has failed, or the user lacks a right.
- * - UNSUITABLE: a topic could lose records or belongs to no log, or the broker lacks a feature.
+ * - NOT_ALLOWED: authentication has failed, or the user lacks an ACL permission.
+ * - UNSUITABLE: the topic's configuration could lose records, the topic was not created for such a
+ *   log, or the broker lacks a feature.
  */
 export type LogErrorCode =
   | 'FAILED'
@@ -78,11 +83,17 @@ export const SILENTLY_SKIPPED_CODES: ReadonlySet<LogErrorCode> = new Set([
   'WRONG_IDENTITY',
 ])
 
-/** An operating error of the log. Refusals that the protocol knows are values instead. */
+/**
+ * An operational error of the log, such as an I/O failure. Errors that have a code in Kafka's
+ * protocol are returned as values instead.
+ */
 export class LogError extends Error {
   override readonly name = 'LogError'
   readonly code: LogErrorCode
-  /** For the error of a commit. False: its records are not in the log, and never will be. */
+  /**
+   * Set on the error of a commit. If false, the commit's records are not in the log, and never will
+   * be.
+   */
   readonly mayBeStored: boolean
 
   constructor(
@@ -108,7 +119,10 @@ export function isDiskFull({ code, cause }: LogError): boolean {
   return code === 'NO_SPACE' && !(cause instanceof Error && cause.cause instanceof SlowDeviceError)
 }
 
-/** Thrown when a read finds damaged bytes. The caller of the read gets it as a result value. */
+/**
+ * Thrown internally when a read finds corrupt bytes. The caller of the read gets a `corrupt` result
+ * instead.
+ */
 export class DamagedLog extends Error {
   override readonly name = 'DamagedLog'
 

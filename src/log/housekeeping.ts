@@ -1,4 +1,7 @@
-/** Background work on all logs: recovery of unused logs, retention and expiry of producers. */
+/**
+ * Scheduled tasks on all logs: crash recovery of the logs that nobody has opened yet, retention,
+ * and producer id expiration.
+ */
 import { partitionName } from '../base/index.ts'
 import { nextTurn } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
@@ -15,8 +18,8 @@ const RECOVERY_DELAY_MS = 2000
 /** As Kafka's `log.initial.task.delay.ms`. */
 const FIRST_RETENTION_MS = 30_000
 /**
- * Retention takes the logs in at most this many groups. Deleting segments rewrites a checkpoint
- * with an entry for every log, and the logs of a group share that write. One write for each log
+ * Retention processes the logs in at most this many groups. Deleting segments rewrites a checkpoint
+ * with an entry forevery log, and the logs of a group share that write. One write for each log
  * would make the work grow with the square of their number.
  */
 const RETENTION_GROUPS_MAX = 256

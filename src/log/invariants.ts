@@ -1,7 +1,7 @@
 /**
  * The invariants of an open log that are too costly to check in production. They hold between any
  * two events, and the simulator checks them after each step. `log-ends.ts` asserts the order of the
- * ends as they move.
+ * log's offsets whenever they move.
  */
 import { assert } from '../base/index.ts'
 import { activeSegment, sizeOfSegments } from './log-state.ts'
@@ -25,7 +25,10 @@ export function checkLogInvariants(log: LogState): void {
   if (!log.flushState.isTruncationIncomplete) checkProducers(log)
 }
 
-/** The lists of segments, epochs and missing ranges are replaced at each change. */
+/**
+ * A fingerprint of the log's state. The arrays in it are copy-on-write, so comparing them by
+ * identity detects every change.
+ */
 function versionOf({ ends, segments, epochs, producers, flushState }: LogState): unknown[] {
   const { logStart, highWatermark, durableEnd, logEnd, truncations } = ends
   const offsets = [logStart, highWatermark, durableEnd, logEnd]
@@ -51,7 +54,9 @@ function checkSegments(log: LogState): void {
   }
 }
 
-/** Fails if somebody has changed a sealed segment without `noteRewrite`. */
+/**
+ * Fails if somebody has changed a rolled segment without calling `invalidateSealedSegmentCache`.
+ */
 function checkSealed(log: LogState): void {
   const { name, segments } = log
   const skipped = segments.slice(0, sealedSegmentsOf(log).countFullySynced())

@@ -1,24 +1,28 @@
+/**
+ * The offsets of a log (start, end, high watermark, recovery point), and the rules for moving them.
+ */
 import type { DirHealth } from './dirs/dir-health.ts'
 
-/** What a flush covers if it begins now. */
+/** The log end offset that a flush covers, captured when the flush begins. */
 export interface FlushTarget {
   readonly logEnd: number
   readonly truncations: number
 }
 
 /**
- * The offsets that bound a log. Each method is one way in which they move. It asserts, before it
- * changes anything, that they keep this order:
+ * The offsets that bound a log. Each method asserts, before it changes anything, that they keep
+ * this order:
  *
  *     logStart ≤ highWatermark ≤ logEnd
  *     recoveryPoint ≤ durableEnd ≤ logEnd
  *
- * The durable end may lie on either side of the log start and of the high watermark. Offsets that
- * come from files or from a leader are clamped instead, because those may be wrong.
+ * `durableEnd` is the offset below which records are fsynced. It may lie on either side of the log
+ * start and of the high watermark. Offsets that come from files or from a leader are clamped
+ * instead of asserted, because those may be wrong.
  *
- * Any log of the log dir may cause a checkpoint write at any time. It records `checkpointStart`,
- * `recoveryPoint` and `highWatermark` as they are then. So move those only to values that are safe
- * on disk at once.
+ * Any log of the log dir may trigger a checkpoint write at any time, which records the current
+ * `checkpointLogStart`, `recoveryPoint` and `highWatermark`. So set those only to values that are
+ * safe to persist immediately.
  */
 export class LogEnds {
   readonly #name: string
@@ -31,7 +35,7 @@ export class LogEnds {
   #logEnd: number
   #truncations = 0
 
-  /** The log counts as empty until it is {@link initFromRecovery}. */
+  /** The log counts as empty until {@link initFromRecovery}. */
   constructor(
     name: string,
     health: Pick<DirHealth, 'failAssertion'>,
@@ -47,7 +51,7 @@ export class LogEnds {
     return this.#logStart
   }
 
-  /** The log start for the checkpoint; null while that is 0. */
+  /** The log start offset to write to the checkpoint; null, for no entry, while that is 0. */
   get checkpointLogStart(): number | null {
     return this.#checkpointLogStart
   }
@@ -89,12 +93,15 @@ export class LogEnds {
     this.#logEnd = logEnd
   }
 
-  /** Take this before the sync, which may miss records that are appended while it runs. */
+  /** Capture this before the fsync, which may not cover records that are appended while it runs. */
   flushTarget(): FlushTarget {
     return { logEnd: this.#logEnd, truncations: this.#truncations }
   }
 
-  /** Moves the durable end. After a truncation the target's offsets would name other records. */
+  /**
+   * Call it after the fsync. The log must not have been truncated since `flushTarget`, because the
+   * target's offsets would then refer to other records.
+   */
   advanceDurableEnd({ logEnd, truncations }: FlushTarget): void {
     if (truncations !== this.#truncations || logEnd > this.#logEnd) {
       throw this.failAssertion(
@@ -118,7 +125,10 @@ export class LogEnds {
     this.#recoveryPoint = Math.min(this.#recoveryPoint, offset)
   }
 
-  /** Moves the high watermark. A leader's may lie below this replica's log start. */
+  /**
+   * Clamps the offset to the log start: the leader's high watermark may lie below this replica's
+   * log start.
+   */
   setHighWatermark(offset: number): void {
     if (!(offset <= this.#logEnd)) throw this.failAssertion(`move the high watermark to ${offset}`)
     this.#highWatermark = Math.max(offset, this.#logStart)
@@ -178,7 +188,8 @@ interface QueuedAppend {
 }
 
 /**
- * Tracks up to which offset a log is in the page cache, and so survives the death of the process.
+ * Tracks the offset up to which a log has left the write queue and reached the page cache. Those
+ * records survive a crash of the process.
  */
 export class PageCacheEnd {
   readonly #queue: QueueProgress
@@ -207,7 +218,10 @@ export class PageCacheEnd {
   }
 }
 
-/** Drops the appends whose jobs are done. Not a private method, which costs each log 8 bytes. */
+/**
+ * Drops the appends whose jobs are done. It is a free function because a private method would cost
+ * each instance 8 bytes.
+ */
 function dropWritten(queued: QueuedAppend[] | null, doneCount: number): QueuedAppend[] | null {
   if (queued === null) return null
   while ((queued[0]?.job ?? Infinity) <= doneCount) queued.shift()

@@ -34,7 +34,7 @@ const CONCURRENT_CLOSES_MAX = 8
 const DEFAULT_MOVE_SETTINGS = { concurrentMovesMax: 1, bytesPerSecond: Infinity }
 
 export class LogManager {
-  /** Called when new damage is found in a listed log. */
+  /** Called when new damage is found (flushed bytes that fail validation) in a partition's log. */
   onDamage: (log: PartitionLog) => void = () => {}
   /** The log cleaner; null if the options do not enable it. */
   readonly cleaner: Cleaner | null
@@ -97,7 +97,7 @@ export class LogManager {
     return this.#dirs.reduce((sum, { writer }) => sum + writer.files.openCount, 0)
   }
 
-  /** The broker epoch of the last clean shutdown; null unless all log dirs name the same one. */
+  /** The broker epoch of the last clean shutdown; null unless all log dirs have the same epoch. */
   get previousBrokerEpoch(): number | null {
     const epochs = new Set(this.#dirs.map((dir) => dir.lastShutdown.brokerEpoch))
     const [epoch] = epochs
@@ -122,7 +122,10 @@ export class LogManager {
     return this.#dirAt(path).health.takeOffline(cause)
   }
 
-  /** The disk for other files in a log dir, so that its writer knows of every sync there. */
+  /**
+   * The disk through which other modules must write their files in a log dir, so that the log dir
+   * can track every fsync on its device.
+   */
   diskOf(path: string): AsyncDisk {
     return this.#dirAt(path).disk
   }
@@ -158,9 +161,10 @@ export class LogManager {
   }
 
   /**
-   * Opens the log of this topic's partition, or creates it in the emptiest log dir. Anything else
-   * with its name is renamed and kept. Rejects with LogError CLOSED, NO_SPACE, INVALID, UNREADABLE,
-   * or FAILED, which includes the case that a failed log dir may hold the partition.
+   * Opens the log of this topic's partition, or creates it in the log dir with the fewest
+   * partitions. A directory with the same name but another topic id is renamed to `…-stray`.
+   * Rejects with LogError CLOSED, NO_SPACE, INVALID, UNREADABLE, or FAILED, which includes the case
+   * that a failed log dir may hold the partition.
    */
   openOrCreate(
     topic: string,
@@ -195,7 +199,7 @@ export class LogManager {
 
   /**
    * The partitions that have no directory in any log dir, although startup found checkpoint entries
-   * that show records for them, or a directory that a move left behind.
+   * that show records for them, or a directory that a move between log dirs left behind.
    */
   missing(): MissingLog[] {
     return this.#catalog.missing()
@@ -212,8 +216,8 @@ export class LogManager {
   }
 
   /**
-   * Opens or creates a log outside checkpoints and retention: `__cluster_metadata-0`. Opening
-   * verifies all of it. Rejects with LogError.
+   * Opens or creates the KRaft metadata log, `__cluster_metadata-0`. It has no checkpoint entries
+   * and no retention, so opening it verifies all of it. Rejects with LogError.
    */
   async openMetadataLog(
     logDir: string,
@@ -233,8 +237,8 @@ export class LogManager {
   }
 
   /**
-   * Flushes and closes all logs. Then marks each log dir as cleanly stopped, unless it has failed,
-   * or one of its logs could not be closed or was never recovered.
+   * Flushes and closes all logs. Then writes the clean-shutdown marker in each log dir, unless that
+   * log dir is offline, or one of its logs could not be closed or was never recovered.
    */
   async close(options: { readonly brokerEpoch?: number } = {}): Promise<void> {
     if (this.#isClosed) return

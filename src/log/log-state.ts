@@ -22,10 +22,10 @@ import type { Segment } from './segments/segment.ts'
 import type { LogLock } from './write/log-lock.ts'
 
 /**
- * The functions that append, read, flush and truncate all work on this record.
+ * The mutable state of one open log, shared by the functions that append, read, flush and truncate.
  *
- * Like some of the `ends`, `compaction.cleanEnd` may get into a checkpoint at any time. So change it
- * only to a value that is safe on disk at once.
+ * Like some offsets in `ends`, `compaction.firstDirtyOffset` may be checkpointed at any time. So
+ * set it only to a value that is safe to persist immediately.
  */
 export interface LogState {
   readonly env: LogEnv
@@ -33,7 +33,10 @@ export interface LogState {
   readonly path: string
   /** `topic-partition` */
   readonly name: string
-  /** False for the metadata log, which takes no part in checkpoints, retention or the journal. */
+  /**
+   * False for the KRaft metadata log, which has no checkpoint entries, no retention, and does not
+   * use the commit journal.
+   */
   readonly isDataLog: boolean
   config: LogConfig
   /** A `closing` log takes no new work from outside, but still flushes. */
@@ -41,13 +44,16 @@ export interface LogState {
   /**
    * Ascending by base offset, never empty; appends go to the last one. The first ones may lie
    * wholly below the log start until their deletion is committed. A log may have thousands, so a
-   * request must not visit each: see sealed-segments.ts.
+   * request must not iterate over them: see sealed-segments.ts.
    */
   segments: readonly Segment[]
   readonly ends: LogEnds
-  /** Called when the log start moves. The change is still under way, so it must not use the log. */
+  /**
+   * Called when the log start offset changes. The change is still in progress, so the callback must
+   * not use the log.
+   */
   onLogStartChange: (() => void) | null
-  /** Where retention has last moved the log start to since the log opened; 0 if it has not. */
+  /** The log start offset that retention last set; 0 if it has set none since the log opened. */
   logStartAfterRetention: number
   /**
    * The range that the latest DeleteRecords requests have deleted, with no other deletion in
@@ -64,11 +70,14 @@ export interface LogState {
   readonly flushState: Backlog
   readonly lock: LogLock
   /**
-   * The newest offsets, still in the page cache. Null until the first append, and after a
-   * truncation.
+   * The newest offsets, which are assumed to be still in the page cache. Null until the first
+   * append, and after a truncation.
    */
   pageCacheRange: HotRange | null
-  /** Where recent reads have ended. Null until the first read, and after a truncation. */
+  /**
+   * The file positions at which recent reads ended, which save sequential readers an index lookup.
+   * Null until the first read, and after a truncation.
+   */
   readHints: ReadHints | null
   /** Gets a copy of each append, while readers wait at the end of the log. */
   tailCache: TailCache | null
@@ -77,7 +86,7 @@ export interface LogState {
 
 /** What an append needs from the `ReadCache`. */
 interface TailCache {
-  /** These batches, from `offset` on, have just become the end of the log. */
+  /** Called with the batches that were just appended, which begin at `offset`. */
   onAppend(log: LogState, batches: Buffer, offset: number): void
 }
 
@@ -86,7 +95,7 @@ export interface LogEnv {
   readonly path: string
   /** For changes that the log does not wait for. */
   readonly writer: DirWriter
-  /** For looking at files, and for changes that the log awaits. */
+  /** For listing and reading files, and for changes that the log awaits. */
   readonly disk: AsyncDisk
   readonly clock: Clock
   readonly entropy: Entropy
@@ -95,25 +104,40 @@ export interface LogEnv {
   readonly checkpoints: Checkpoints
   readonly trash: Trash
   readonly commitQueue: DurabilityWaiters
-  /** Null when the journal is disabled. */
+  /**
+   * The commit journal: a write-ahead file in which one fsync covers small appends to many
+   * partitions. Null when it is disabled.
+   */
   readonly journal: CommitJournal | null
-  /** Null when the log dir keeps no reserve for a full disk. */
+  /**
+   * Disk space set aside so that data can still be deleted on a full disk. Null if there is none.
+   */
   readonly reserve: Pick<DiskReserve, 'isDiskNearlyFull'> | null
   /** `producer.id.expiration.ms` */
   producerExpirationMs(): number
-  /** A log's share of the node's stale producers: see producers/stale-producers.ts. */
+  /**
+   * How many producers whose timestamps look expired a log may keep in memory: its share of a
+   * node-wide limit.
+   */
   staleProducersKept(): number
   /**
-   * Tells the background flusher that the log needs a full flush. Set `backlog.dirtySinceMs` first.
+   * Asks the background flusher for a full flush: an fsync of the log's records, indexes, leader
+   * epochs and producer snapshots, which advances the recovery point. Set `flushState.dirtySinceMs`
+   * first.
    */
   enqueueFullFlush(log: LogState): void
-  /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
+  /**
+   * Records a successful flush that began at `startedMs` (monotonic). Returns the wall-clock time.
+   */
   recordFlush(startedMs: number): number
-  /** Reports newly found damage in the log with this name. */
+  /** Reports newly found damage (flushed bytes that fail validation) in the log with this name. */
   notifyDamage(name: string): void
-  /** Makes the names of the partition directories durable. Rejects with DiskError. */
+  /**
+   * Fsyncs the log dir itself, so that created and renamed partition directories are durable.
+   * Rejects with DiskError.
+   */
   syncLogDirectory(): Promise<void>
-  /** Records a directory that is no replica of this node, and logs `message` once. */
+  /** Records a directory that is not a replica of this node, and logs `message` once. */
   addStray(name: string, message?: string): void
 }
 
@@ -131,7 +155,10 @@ export interface DurabilityWaiter {
 export interface DurabilityWaiters {
   /** Flushes the log if necessary, and then resolves or rejects the waiter. */
   add(log: LogState, waiter: DurabilityWaiter): void
-  /** Calls `append` at the end of this turn of the event loop, in time for that turn's flush. */
+  /**
+   * Calls `append` at the end of this event loop iteration, just before the group commit of that
+   * iteration.
+   */
   beforeNextFlush(append: () => void): void
   /** Rejects the log's waiters that need a record at or above `offset`. */
   rejectFrom(log: LogState, offset: number, error: LogError): void
@@ -139,13 +166,16 @@ export interface DurabilityWaiters {
 
 /** What a log needs from the commit journal of its log dir. Promises reject with LogError. */
 export interface CommitJournal {
-  /** True while the journal takes commits. */
+  /** True while the journal accepts commits. */
   readonly isReady: boolean
   /** True if the journal would take a commit of the log now, provided that it has room. */
   wouldAcceptCommit(log: LogState): boolean
-  /** Makes the log independent of the journal, so that a replay cannot undo a truncation. */
+  /**
+   * Makes the log independent of its journal entries, so that replaying the journal after a crash
+   * cannot undo a truncation.
+   */
   release(log: LogState): Promise<void>
-  /** The log is deleted or is no replica any more, so its entries may be overwritten. */
+  /** The log is deleted or is not a replica any more, so its entries may be overwritten. */
   forget(log: LogState): void
 }
 
@@ -156,9 +186,10 @@ export function checkUsable(log: LogState): void {
 }
 
 /**
- * For work that waits for the disk or a peer while the log continues. Call it before the work, and
- * its result after each wait. The result returns false once the log was truncated or closed, or one
- * of the given segments was removed. Appends do not count as changes.
+ * An optimistic check for work that awaits the disk or a peer without holding the log's lock. Call
+ * this before the work, and the returned function after each await. That function returns false
+ * once the log was truncated or closed, or one of the given segments was removed. Appends do not
+ * count as changes.
  */
 export function watchChanges(log: LogState): IsUnchanged {
   const { truncations } = log.ends
@@ -221,7 +252,7 @@ export function sizeOfSegments({ segments }: Pick<LogState, 'segments'>): number
   return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
-/** Bytes that no sync of their segment covers. The journal may still hold them. */
+/** Bytes that no fsync of their segment covers. The commit journal may still hold them. */
 export function unsyncedBytesOf(log: LogState): number {
   return log.segments.reduce(
     (sum, segment) => sum + segment.sizeBytes - segment.durability.syncedBytes,
@@ -229,22 +260,23 @@ export function unsyncedBytesOf(log: LogState): number {
   )
 }
 
-/** What an open log remembers about its compaction. */
+/** The log cleaner's state for one open log. A round is one compaction of the log. */
 export class CompactionState {
   /**
    * The log is compacted below this offset: its entry in `cleaner-offset-checkpoint`. Any number
    * tells recovery and reads to accept gaps.
    *
    * - null: the log was never compacted and has never copied a gap from its leader.
-   * - 0: the log may have gaps, but no part of it is known to be compacted. That is so until the
-   *   first round ends, after copying another replica's gaps, and after an older copy was restored.
+   * - 0: the log may have gaps, but no part of it is known to be compacted. This is the case until
+   *   the first round ends, after copying another replica's gaps, and after an older copy was
+   *   restored.
    */
   firstDirtyOffset: number | null
-  /** The wall time when the last round ended; null if there was none since the log opened. */
+  /** The wall-clock time when the last round ended; null if there was none since the log opened. */
   cleanedAtMs: number | null = null
   /**
-   * The wall time from which a round would remove all tombstones and markers that have a delete
-   * horizon.
+   * The latest delete horizon of the log's tombstones and transaction markers. From this wall-clock
+   * time on, a round would remove them all.
    */
   latestDeleteHorizonMs: number
   /** Why the last round failed, and when (monotonic); null if it did not. */

@@ -1,6 +1,7 @@
 /**
- * What a node does to an open log besides serving it: retention, compaction, scrubbing, copying
- * records to a stray directory, and closing. `partition-log.ts` has what requests do.
+ * The background operations on an open log: retention, compaction, the scrub (a periodic check for
+ * corruption), copying records to a `…-stray` directory, and closing. `partition-log.ts` has the
+ * operations that serve requests.
  *
  * If the log is paused for a move to another log dir, work that changes files waits until it
  * resumes. Functions reject with LogError.
@@ -19,7 +20,8 @@ import { retain } from './write/retain.ts'
 /**
  * Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted.
  *
- * @param clockJumpMs see retention-clock.ts
+ * @param clockJumpMs how much of `nowMs` comes from forward jumps of the wall clock
+ *   (retention-clock.ts)
  */
 export async function applyRetention(
   log: PartitionLog,
@@ -32,7 +34,7 @@ export async function applyRetention(
   })
 }
 
-/** Runs one round of compaction. Also rejects with RecordsError. */
+/** Compacts the log once. Also rejects with RecordsError. */
 export async function runCompaction(
   log: PartitionLog,
   options: RoundOptions,
@@ -40,7 +42,10 @@ export async function runCompaction(
   return log.whenUnpaused((state) => compact(state, options))
 }
 
-/** Checks the whole log as fast as `mayRead` allows. Returns what was wrong with its indexes. */
+/**
+ * Validates the whole log, awaiting `throttle` before each read. Returns a message for each wrong
+ * index that it rebuilt.
+ */
 export async function scrub(
   log: PartitionLog,
   throttle: (sizeBytes: number) => Promise<void>,

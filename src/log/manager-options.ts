@@ -17,7 +17,10 @@ export interface LogManagerOptions {
   readonly dirs: readonly string[]
   /** `metadata.log.dir`. Unless it is one of `dirs`, it gets no new partitions. */
   readonly metadataDir?: string
-  /** The entries of `dirs` that get a new partition only if no other one works. Default: none. */
+  /**
+   * The cordoned entries of `dirs` (KIP-1066). They get a new partition only if all other log dirs
+   * are offline. Default: none.
+   */
   readonly cordonedDirs?: () => readonly string[]
   /**
    * Called before recovery truncates a metadata log that was closed cleanly. If true, opening that
@@ -25,8 +28,9 @@ export interface LogManagerOptions {
    */
   readonly isOnlyMetadataCopy?: () => boolean
   /**
-   * Called when a log has lost the flushed records from `offset` up to `offsetEnd`. Returns how far
-   * a snapshot of the log's user covers them, or null. The log then continues from there.
+   * Called when recovery finds that a log has lost the flushed records from `offset` up to
+   * `offsetEnd`. Returns the offset of an application snapshot within that range, or null. The log
+   * then continues from that offset.
    */
   readonly snapshotWithin?: (offset: number, offsetEnd: number) => number | null
   readonly clusterId: string
@@ -38,7 +42,7 @@ export interface LogManagerOptions {
    * compaction.
    */
   readonly configOf: (topic: string) => LogConfig
-  /** All background work waits for this, because it needs `configOf`. */
+  /** Resolves when `configOf` can be called. All background work waits for it. */
   readonly whenConfigsLoaded?: Promise<void>
   /**
    * The topic's id if this node has a replica of the partition, else null. Other directories are
@@ -52,24 +56,31 @@ export interface LogManagerOptions {
   /** `producer.id.expiration.ms`, which may change while the node runs; default one day. */
   readonly producerExpirationMs?: () => number
   /**
-   * `log.flush.journal.bytes`: maximum size of each log dir's commit journal; 0 (default) disables
-   * it.
+   * `log.flush.journal.bytes`: maximum size of each log dir's commit journal, a write-ahead file in
+   * which one fsync covers small appends to many partitions. 0 (default) disables it.
    */
   readonly journalBytes?: number
   /** A log with more unflushed bytes than this bypasses the journal. Default 64 KiB. */
   readonly journalEntryBytesMax?: number
-  /** The event loop itself waits for the journal's flushes. Needs `writesNow`. Default false. */
+  /**
+   * Fsync the journal synchronously, blocking the event loop. Needs `synchronousWrites`. Default
+   * false.
+   */
   readonly blockingFlush?: boolean
   /**
-   * `log.dir.reserve.bytes`: maximum size of each log dir's reserve for a full disk; 0 removes it.
-   * By default the manager neither keeps nor touches one.
+   * `log.dir.reserve.bytes`: maximum size of each log dir's ballast file, which holds space for
+   * deleting data on a full disk. 0 removes the file. By default the manager neither creates nor
+   * touches it.
    */
   readonly reserveBytes?: number
   /** Without this, no log is compacted. */
   readonly cleaner?: CleanerOptions
   /** For moves between log dirs. By default they run one at a time, without a throttle. */
   readonly moveSettings?: () => MoveSettings
-  /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */
+  /**
+   * `log.scrub.interval.ms`: the interval of the scrub, a background check of all logs for
+   * corruption. -1 (default) disables it.
+   */
   readonly scrubIntervalMs?: number
   /** `log.scrub.bytes.per.second`; default 8 MiB. */
   readonly scrubBytesPerSecond?: number
@@ -78,7 +89,7 @@ export interface LogManagerOptions {
    * false.
    */
   readonly synchronousWrites?: boolean
-  /** Memory for queued writes. By default it is not reused. */
+  /** The buffer pool for queued writes. By default buffers are not pooled. */
   readonly buffers?: BufferPool
   /** Maximum number of open files. Default 500, or fewer if the process has a low limit. */
   readonly openFilesMax?: number
@@ -91,7 +102,7 @@ export function producerExpirationMsOf(options: LogManagerOptions): number {
 }
 
 export interface CleanerOptions {
-  /** They may change while the node runs. */
+  /** Returns the current settings, which may change while the node runs. */
   readonly settings: () => CleanerSettings
   /** True if all replicas of the partition are in sync. */
   readonly isFullyReplicated: (topic: string, partition: number) => boolean
@@ -123,12 +134,15 @@ export interface MoveSettings {
 export interface FutureLog extends TopicPartition {
   readonly logDir: string
   readonly sizeBytes: number
-  /** About how many offsets it lacks. */
+  /** Approximately how many offsets it lags behind the current log. */
   readonly offsetLag: number
 }
 
 export interface MissingLog extends TopicPartition {
-  /** Set if a move has left a directory of the partition; null if that names no topic. */
+  /**
+   * Set if a move between log dirs has left a directory of the partition behind; null if that
+   * directory has no readable topic id.
+   */
   readonly topicId?: Uuid | null
 }
 
@@ -154,15 +168,15 @@ export interface LogDirStatus {
   readonly flushTimes: FlushStats
   /** Null when the commit journal is disabled. */
   readonly journalStats: JournalStats | null
-  /** Names of directories that look like partitions but are no replicas of this node. */
+  /** Names of directories that look like partitions but are not replicas of this node. */
   readonly strays: readonly string[]
 }
 
 /** Statistics of one log dir's journal since the process started. */
 export interface JournalStats {
-  /** Size of the ring; 0 while there is none. */
+  /** Size of the journal's ring buffer file; 0 while the file does not exist. */
   readonly sizeBytes: number
-  /** The part of the ring that a replay would need now. */
+  /** The bytes of the ring buffer that crash recovery would have to replay now. */
   readonly usedBytes: number
   /** Flushes of the journal, and how long they took together. */
   readonly flushes: number

@@ -12,7 +12,7 @@ export const TIME_INDEX_SUFFIX = '.timeindex'
 export const TXN_INDEX_SUFFIX = '.txnindex'
 export const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX]
 export const SNAPSHOT_SUFFIX = '.snapshot'
-/** Renamed out of the way, to be removed later. */
+/** A deleted file that waits for `file.delete.delay.ms`. */
 export const DELETED_SUFFIX = '.deleted'
 /** Compaction's unfinished output, and its finished output that only waits for its rename. */
 export const CLEANED_SUFFIX = '.cleaned'
@@ -29,30 +29,36 @@ export const LOG_START_CHECKPOINT_FILE = 'log-start-offset-checkpoint'
 export const HIGH_WATERMARK_CHECKPOINT_FILE = 'replication-offset-checkpoint'
 export const CLEANER_CHECKPOINT_FILE = 'cleaner-offset-checkpoint'
 /**
- * Highwater's own file, present while the node runs and after a crash. Apache Kafka ignores it,
- * because it loads only folders (`LogManager.loadLogs`).
+ * The commit journal: a write-ahead file for small appends, present while the node runs and after a
+ * crash. Apache Kafka ignores it, because it loads only directories (`LogManager.loadLogs`).
  */
 export const JOURNAL_FILE = 'highwater.journal'
-/** Also Highwater's own. Marks a log dir whose unflushed segments have no gaps between them. */
+/** Marks a log dir whose unflushed segments have no offset gaps between them. */
 export const CONTIGUOUS_MARKER_FILE = 'highwater.contiguous'
 /**
- * Also Highwater's own. Holds the disk space that a node needs to delete data on a full disk, and
- * outlives a clean shutdown.
+ * A ballast file that holds the disk space a node needs to delete data on a full disk. It is kept
+ * at shutdown.
  */
 export const RESERVE_FILE = 'highwater.reserve'
 /** Exists in a partition's directory while its log lacks records that another replica may have. */
 export const LOST_MARKER_FILE = 'highwater.lost'
-/** A restore from a backup writes this first. Nothing starts on a log dir that has it. */
+/**
+ * Written at the start of a restore from a backup. A node refuses to start on a log dir that has
+ * it.
+ */
 export const RESTORING_MARKER_FILE = 'highwater.restoring'
-/** The name of that file from the end of the restore until the node has first run. */
+/**
+ * Replaces `highwater.restoring` when the restore is complete, and stays until the node has first
+ * run.
+ */
 export const RESTORED_MARKER_FILE = 'highwater.restored'
-/** Begins the name of a folder with what the log dir held before a restore. It is made only on request. */
+/**
+ * The prefix of the directory to which a restore moves the log dir's previous contents, if the
+ * operator asks for that.
+ */
 export const BEFORE_RESTORE_PREFIX = 'highwater.before.'
 
-/**
- * The longest file name that common file systems take, and the one that encrypted directories of
- * eCryptfs take.
- */
+/** The maximum file name length of common file systems, and the lower limit of eCryptfs. */
 const NAME_LENGTH_MAX = 255
 export const SHORT_NAME_LENGTH_MAX = 143
 
@@ -78,15 +84,16 @@ export function offsetsOfFileNames(names: readonly string[], suffix: string): nu
 
 /**
  * - `delete`: the partition was deleted, and its files are removed soon.
- * - `stray`: not a replica of this node. It was renamed to make way for one, and is kept.
+ * - `stray`: not a replica of this node. It was renamed to free its name for a replica, and is
+ *   kept.
  * - `future`: the copy of a replica that moves here from another log dir.
  */
 export type DirSuffix = 'delete' | 'stray' | 'future'
 
 /**
- * What a partition's directory is renamed to when it has to leave its place:
- * `topic-partition.id-fate`, as Apache Kafka names it (LocalLog.java, `logDeleteDirName`,
- * `logStrayDirName`); a long topic name is shortened.
+ * The name of a deleted, stray or future partition directory: `topic-partition.id-suffix`, as
+ * Apache Kafka names it (LocalLog.java, `logDeleteDirName`, `logStrayDirName`); a long topic name
+ * is shortened.
  *
  * @param id 32 hex digits
  * @param lengthMax the longest name that the file system takes
@@ -102,8 +109,8 @@ export function suffixedDirName(
 }
 
 /**
- * Topic (the beginning of a long name), partition and fate in a name made by {@link suffixedDirName};
- * null for any other name.
+ * Parses a name made by {@link suffixedDirName}; null for any other name. A long topic name may
+ * have been shortened.
  */
 export function parseSuffixedDirName(
   name: string,
@@ -113,10 +120,13 @@ export function parseSuffixedDirName(
   return parsed === null ? null : { ...parsed, suffix: match?.[2] as DirSuffix }
 }
 
-/** "move" in ASCII. Apache Kafka reads no meaning into the ids of these names. */
+/** "move" in ASCII, as hex. Apache Kafka treats the id in a directory name as opaque. */
 const MOVE_ID_PREFIX = '6d6f7665'
 
-/** The id that a move gives to its `-future` directory, and at its commit to the source's. */
+/**
+ * A new id for a move between log dirs. The move uses it in the name of its `-future` directory,
+ * and when it commits, also in the `-delete` name of the source directory.
+ */
 export function newMoveId(random: Buffer): string {
   return MOVE_ID_PREFIX + random.toString('hex').slice(MOVE_ID_PREFIX.length)
 }
@@ -134,7 +144,10 @@ export function canMoveBetweenLogDirs(topicPartition: TopicPartition): boolean {
   )
 }
 
-/** Returns a test for the partition directories from which {@link suffixedDirName} makes these names. */
+/**
+ * Returns a predicate that tells whether a `topic-partition` name is the original of one of these
+ * suffixed names. It allows for shortened topic names.
+ */
 export function originalNameMatcher(suffixedNames: readonly string[]): (name: string) => boolean {
   const wholeNames = new Set<string>()
   const shortenedNames = new Set<string>()

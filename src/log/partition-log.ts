@@ -51,10 +51,11 @@ type ConfigOf = (topic: string) => LogConfig
  * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
  * LogError FAILED or CLOSED.
  *
- * It stays the same object when the log moves to another log dir. In the {@link movePause} before that,
- * appends fail with LogError BUSY, and all other changes wait.
+ * It stays the same object when the log moves to another log dir. During the {@link movePause} that
+ * ends such a move, appends fail with LogError BUSY, and all other changes wait.
  *
- * This is what requests and replication do with a log. `maintenance.ts` has the background work.
+ * This class has the operations of requests and replication, like Kafka's UnifiedLog.
+ * `maintenance.ts` has the background work.
  */
 export class PartitionLog {
   readonly topic: string
@@ -63,9 +64,14 @@ export class PartitionLog {
   readonly recovery: RecoveryOutcome
   #state: LogState
   #movePause: MovePause | null = null
-  /** Null once the log has a configuration of its own. */
+  /**
+   * Looks up the topic's current configuration. Null once {@link configure} has set it explicitly.
+   */
   #configOf: ConfigOf | null
-  /** The number of running repairs and rescans, which may still complete the producer state. */
+  /**
+   * The number of running repairs of corrupt batches, including the producer state rebuilds that
+   * follow them.
+   */
   #runningRepairs = 0
   #producerRescan: SharedTask | null = null
 
@@ -79,7 +85,7 @@ export class PartitionLog {
     this.recovery = outcome
     this.#state = log
     this.#configOf = configOf
-    // There is nothing to repair: this only rescans the producers.
+    // Recovery skipped corrupt batches. Rebuild the producer state if they are readable now.
     if (needsProducerRescan(log)) void this.#rescanProducersAfter(Promise.resolve())
   }
 
@@ -100,7 +106,7 @@ export class PartitionLog {
 
   /**
    * Appends are paused at the end of a move between log dirs. This resolves when they may continue,
-   * or when the wait of requests times out. Null if there is nothing to wait for.
+   * or when requests have waited for the maximum time. Null if there is nothing to wait for.
    */
   get movePause(): Promise<void> | null {
     return this.#movePause?.requestWait ?? null
@@ -147,8 +153,8 @@ export class PartitionLog {
   }
 
   /**
-   * Resolves at the end of this turn of the event loop, if the log has appends that are written
-   * only then. Otherwise null. See {@link AppendOptions.mayGather}.
+   * Resolves at the end of this event loop iteration, if the log has coalesced appends that are
+   * written only then. Otherwise null.
    */
   get coalescedWrite(): Promise<void> | null {
     const log = this.#state
@@ -158,7 +164,10 @@ export class PartitionLog {
       : null
   }
 
-  /** Set by replication, at most to the log end. Starts as the checkpoint has it, clamped. */
+  /**
+   * Set by replication, at most to the log end. Initially the checkpointed value, clamped to the
+   * log's range.
+   */
   get highWatermark(): number {
     return this.#usableState.ends.highWatermark
   }
@@ -196,7 +205,9 @@ export class PartitionLog {
     return unflushedBytesOf(this.#state)
   }
 
-  /** The wall time of the last successful flush; null if there was none since the log opened. */
+  /**
+   * The wall-clock time of the last successful flush; null if there was none since the log opened.
+   */
   get flushedAtMs(): number | null {
     return this.#state.flushState.flushedAtMs
   }
@@ -220,8 +231,9 @@ export class PartitionLog {
   }
 
   /**
-   * Appends as follower: checks the fetched batches and keeps their offsets and epochs. Those from
-   * the leader's high watermark on are new, so their producers are remembered in any case.
+   * Appends as follower: checks the fetched batches and keeps their offsets and epochs. Batches at
+   * or above the leader's high watermark were produced recently, so their producer state is kept
+   * whatever their timestamps say.
    */
   appendFollower(batches: Buffer, leaderHighWatermark = Infinity): FollowerAppendResult {
     return appendFollower(this.#writableState, batches, leaderHighWatermark)
@@ -233,8 +245,8 @@ export class PartitionLog {
   }
 
   /**
-   * True if the producer state lacks damaged batches that may still be repaired. The log may then
-   * fail to detect a duplicate.
+   * True if the producer state was built without some corrupt batches that may still be repaired.
+   * The log may then fail to detect a duplicate.
    */
   get mayMissDuplicates(): boolean {
     const { producers, ends } = this.#usableState
@@ -248,8 +260,8 @@ export class PartitionLog {
   }
 
   /**
-   * Reads whole batches from the one that holds `offset`. Synchronous for fresh or cached records,
-   * and when there is nothing to read.
+   * Reads whole batches from the one that holds `offset`. Returns synchronously for recently
+   * appended or cached records, and when there is nothing to read.
    */
   read(offset: number, options: CachedReadOptions): ReadResult | Promise<ReadResult> {
     const log = this.#usableState
@@ -262,12 +274,18 @@ export class PartitionLog {
     return readBatches(this, offset, options)
   }
 
-  /** The first record at or after the time, or null. Rejects with LogError UNREADABLE at damage. */
+  /**
+   * The first record at or after the time, or null. Rejects with LogError UNREADABLE at a corrupt
+   * batch.
+   */
   offsetForTimestamp(timestampMs: number): Promise<TimestampedOffset | null> {
     return this.#runSearch((log) => findTimestamp(log, timestampMs))
   }
 
-  /** The first record with the largest timestamp, or null. Rejects with UNREADABLE at damage. */
+  /**
+   * The first record with the largest timestamp, or null. Rejects with UNREADABLE at a corrupt
+   * batch.
+   */
   offsetOfMaxTimestamp(): Promise<TimestampedOffset | null> {
     return this.#runSearch(findMaxTimestamp)
   }
@@ -337,8 +355,9 @@ export class PartitionLog {
   }
 
   /**
-   * Makes both ends of a newly opened log durable: its first segment, which an empty log gets only
-   * now, and a truncation that a killed process may have left in the page cache only.
+   * Fsyncs what a newly opened log may not have on disk yet: its first segment, which is created
+   * now if the log is empty, and a truncation that a killed process may have left in the page cache
+   * only.
    */
   syncStartAndEnd(): Promise<void> {
     return this.whenUnpaused(syncStartAndEnd)
@@ -352,7 +371,10 @@ export class PartitionLog {
     return this.whenUnpaused((log) => deleteBefore(log, Math.min(offset, this.highWatermark)))
   }
 
-  /** Like {@link deleteRecordsBefore}, for a client's DeleteRecords. */
+  /**
+   * Like {@link deleteRecordsBefore}, for a DeleteRecords request. It also records that retention
+   * was not the cause: see {@link retentionDeletedEnd}.
+   */
   deleteRecordsForClient(offset: number): Promise<number> {
     return this.whenUnpaused((log) => trimBefore(log, Math.min(offset, this.highWatermark)))
   }
@@ -370,7 +392,9 @@ export class PartitionLog {
     rollUnlessEmpty(this.#writableState)
   }
 
-  /** The known damaged ranges. The log serves everything but these. */
+  /**
+   * The known damage: ranges of flushed bytes that fail validation. The log serves everything else.
+   */
   get damage(): readonly LogDamage[] {
     return this.#state.segments.flatMap((segment) =>
       segment.damage.map((damage) => ({ ...damage, file: segment.log.path })),
@@ -393,9 +417,9 @@ export class PartitionLog {
   }
 
   /**
-   * Records below this offset may have replaced older ones; 0 if the log was never compacted. A
-   * follower that truncates below it must copy the whole log again, because the replaced records
-   * are gone.
+   * Records below this offset may have superseded older records in a compaction; 0 if the log was
+   * never compacted. A follower that truncates below it must copy the whole log again, because the
+   * superseded records are gone.
    */
   get compactionUpperBound(): number {
     return compactionUpperBoundOf(this.#usableState)
@@ -406,11 +430,12 @@ export class PartitionLog {
     this.#state.env.health.takeOffline(bug)
   }
 
-  /** Forgets the producers that have been silent since `seenMsMin` (monotonic). */
+  /** Expires the producers that have not written since `lastSeenMsMin` (monotonic). */
   expireProducers(lastSeenMsMin: number): void {
     const { producers, env } = this.#state
     producers.expire(lastSeenMsMin)
-    // The log's share shrinks when the node gets more logs.
+    // The limit on seemingly expired producers is shared by all logs of the node, so this log's
+    // share shrinks when logs are added.
     producers.trim(env.staleProducersKept())
   }
 
@@ -453,7 +478,8 @@ export class PartitionLog {
     const pause = this.#movePause
     this.#movePause = null
     pause?.end()
-    // Closing the files has ended a running repair or rescan.
+    // The move has closed the old files, which aborted any running repair or producer state
+    // rebuild. Start them again.
     if (pause?.isRenaming !== true || !this.isUsable) return
     if (needsProducerRescan(this.#state)) void this.#rescanProducersAfter(Promise.resolve())
     if (this.damage.length > 0) this.#state.env.notifyDamage(this.#state.name)

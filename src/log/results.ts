@@ -32,8 +32,8 @@ export interface RefusedAppend {
 
 /**
  * Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
- * TRANSACTION_COORDINATOR_FENCED. After `searchingProducer` the same batch may come again: the log
- * has to find the producer's earlier batches first.
+ * TRANSACTION_COORDINATOR_FENCED. `searchingProducer` is retriable: the producer's state was
+ * evicted from memory, and the log is searching its segments for the producer's earlier batches.
  */
 export type AppendRefusal =
   | 'outOfOrderSequence'
@@ -57,15 +57,21 @@ export interface ReadOptions {
   readonly offsetEndMax: number
   /** Return the first batch with a record even if it is larger than `maxBytes` (KIP-74). */
   readonly minOneBatch: boolean
-  /** At least `maxBytes`. If that first batch is larger still, only its size is returned. */
+  /**
+   * A hard limit for {@link minOneBatch}, not below `maxBytes`. If the first batch exceeds it, only
+   * that batch's size is returned.
+   */
   readonly firstBatchBytesMax?: number | undefined
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean
-  /** A large read from the disk then waits in a queue of its own, and holds up no other. */
+  /**
+   * The reader is a consumer. Its large disk reads have their own concurrency limit, so that they
+   * do not delay other reads.
+   */
   readonly isConsumer?: boolean
   /**
-   * For a reader that uses only so many of `maxBytes` now, and comes back for the rest. The cache
-   * keeps the result of such a read, and may answer it with as few bytes as this.
+   * For a reader that uses only this many of `maxBytes` now, and reads the rest later. The read
+   * cache keeps the result of such a read, and may serve it with as few bytes as this.
    */
   readonly enoughBytes?: number | undefined
   /** The pool for the result's buffer. The caller returns the buffer to it after use. */
@@ -79,15 +85,15 @@ export interface ReadBatches {
   /** The size of a first batch that was not read, because of `firstBatchBytesMax`. */
   readonly oversizedBatchBytes?: number | undefined
   /**
-   * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when there
-   * is nothing up to the bound, or nothing that fits.
+   * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when
+   * there is nothing below `offsetEndMax`, or nothing that fits.
    */
   readonly buffer: Buffer
-  /** Offset after the last batch of `buffer`; the offset asked for when it is empty. */
+  /** Offset after the last batch of `buffer`; the requested offset when it is empty. */
   readonly offsetEnd: number
   /** True if it is known that no batch belongs to a transaction. */
   readonly isNonTransactional?: boolean | undefined
-  /** Null unless asked for. */
+  /** Null unless `ReadOptions.abortedTransactions` is set. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null
 }
 
@@ -120,8 +126,8 @@ export interface TimestampedOffset {
 
 export interface EpochEnd {
   /**
-   * The largest epoch at or below the one asked for. If all epochs are higher, it is the one asked
-   * for; if all are lower, -1.
+   * The largest epoch at or below the requested epoch. If all epochs of the log are higher, it is
+   * the requested epoch; if all are lower, -1.
    */
   readonly leaderEpoch: number
   /** Where that epoch ends (exclusive), -1 when unknown. */
@@ -159,9 +165,9 @@ export interface CutTail {
   readonly reason: string
 }
 
-/** A damaged range of a `.log` file. */
+/** A range of a `.log` file whose flushed bytes are corrupt or missing. */
 export interface Damage {
-  /** First byte, where a valid batch ends. */
+  /** The first corrupt byte, which is where the preceding valid batch ends. */
   readonly position: number
   /**
    * Where the next valid batch begins, or the segment ends. The same as `position` where bytes are
@@ -185,7 +191,10 @@ export interface CompactionStatus {
   readonly cleanBytes: number
   /** Bytes that were never compacted, including the active segment. */
   readonly dirtyBytes: number
-  /** The wall time when the last round ended; null if there was none since the log opened. */
+  /**
+   * The wall-clock time when the last compaction ended; null if there was none since the log
+   * opened.
+   */
   readonly cleanedAtMs: number | null
   /** Why the log is uncleanable; null if it is not. */
   readonly problem: string | null

@@ -1,16 +1,19 @@
 /**
- * The time for decisions that remove records by their age.
+ * The clock for retention and compaction, which guards against forward jumps of the wall clock.
  *
- * When the wall clock jumps ahead of the monotonic one, either the machine has slept or the clock
- * is wrong, and a process cannot tell which. So a jump alone makes nothing older: it counts only as
- * far as the monotonic clock confirms an age. Records that are written after a jump then expire on
- * time, and those from before it expire as if the clock had not jumped.
+ * When the wall clock jumps ahead of the monotonic clock, either the machine was suspended or the
+ * clock is wrong, and a process cannot tell which. So a jump alone does not age any record: it
+ * counts only as far as elapsed monotonic time confirms the age. Records that are written after a
+ * jump then expire on time, and older records expire as if the clock had not jumped.
  */
 import type { Clock } from '../io/index.ts'
 
 /** The wall clock may run this far ahead of the monotonic one without counting as a jump. */
 const DRIFT_TOLERANCE_MS = 60_000
-/** Beyond this many, the oldest jump counts as part of the next, and so takes effect later. */
+/**
+ * At most this many jumps are remembered. The oldest is then merged into the next, and so takes
+ * effect later.
+ */
 const JUMPS_MAX = 1000
 
 export interface WallTime {
@@ -20,9 +23,10 @@ export interface WallTime {
 }
 
 /**
- * The age of a segment's records, whose timestamps producers have chosen.
+ * The age of a segment's records, from their timestamp. The part of the age that comes from clock
+ * jumps counts only up to `msSinceLastAppend`.
  *
- * @param msSinceLastAppend how long this process has not appended to the segment (monotonic)
+ * @param msSinceLastAppend the monotonic time since this process last appended to the segment
  */
 export function ageOf(timestampMs: number, msSinceLastAppend: number, now: WallTime): number {
   const wallAgeMs = now.nowMs - timestampMs
@@ -31,9 +35,9 @@ export function ageOf(timestampMs: number, msSinceLastAppend: number, now: WallT
 
 export class RetentionClock {
   readonly #clock: Clock
-  /** The wall time minus the monotonic time at startup. */
+  /** The wall-clock time minus the monotonic time at startup. */
   readonly #offsetMs: number
-  /** When `jumpedMs` was seen to change (monotonic), oldest first. */
+  /** When `clockJumpMs` was seen to change (monotonic), oldest first. */
   readonly #jumps: { readonly atMs: number; readonly clockJumpMs: number }[] = []
 
   constructor(clock: Clock) {
@@ -48,8 +52,9 @@ export class RetentionClock {
   }
 
   /**
-   * The time to compare with a deadline that a node has set `waitMs` ahead of its wall clock. It
-   * leaves out the jumps of the last `waitMs`, because the deadline may be older than those.
+   * The time to compare with a deadline that was computed as the wall-clock time plus `waitMs`,
+   * such as a delete horizon. It excludes the jumps of the last `waitMs`, because the deadline may
+   * have been set before them.
    */
   nowMsForDeadline(waitMs: number): number {
     const { nowMs, clockJumpMs } = this.now()

@@ -1,6 +1,6 @@
 /**
  * Cached totals and lookups over a log's sealed segments (all but the active one), so that no
- * request has to visit each of them. They are computed at first use, and again after the segments
+ * request has to iterate over them. They are computed at first use, and again after the segments
  * have changed.
  */
 import { countWhile } from '../base/index.ts'
@@ -18,7 +18,8 @@ export function sealedSegmentsOf({ segments }: LogState): SealedSegments {
   let sealed = cache.get(segments)
   if (sealed === undefined) {
     sealed = new SealedSegments(segments)
-    // Most idle logs have one segment, and must stay small.
+    // Do not cache for a single segment: most idle logs have only one, and their memory footprint
+    // must stay small.
     if (segments.length > 1) cache.set(segments, sealed)
   }
   return sealed
@@ -51,14 +52,18 @@ export function unflushedBytesOf(log: LogState): number {
 class SealedSegments {
   readonly sizeBytes: number
   /**
-   * The array of producer snapshots after it was last pruned. The same array needs no second pass.
+   * The array of producer snapshots as of the last pruning. That array is copy-on-write, so pruning
+   * is skipped while it is the identical object.
    */
   prunedSnapshots: unknown = null
   readonly #sealed: readonly Segment[]
   #fullySyncedCount = 0
-  /** Has at least the segments that list an aborted transaction. */
+  /** A superset of the segments whose transaction index lists an aborted transaction. */
   #segmentsWithAborts: readonly Segment[]
-  /** For each of the first segments, the largest timestamp in it or before it. */
+  /**
+   * Entry `i` is the largest timestamp in segments 0 to `i`. It covers only the leading segments
+   * whose largest timestamp is known.
+   */
   readonly #runningMaxTimestamps: number[] = []
 
   constructor(segments: readonly Segment[]) {
@@ -89,8 +94,8 @@ class SealedSegments {
   }
 
   /**
-   * How many segments at the front have a known largest timestamp, and the first of them with the
-   * largest of all. Null if there are none.
+   * Considers the leading segments whose largest timestamp is known. Returns their count, and the
+   * first of them that has the overall maximum. Null if there are none.
    */
   findMaxTimestampSegment(): { readonly count: number; readonly segment: Segment } | null {
     const timestamps = this.#timestamps()
@@ -100,7 +105,10 @@ class SealedSegments {
     return segment === undefined ? null : { count: timestamps.length, segment }
   }
 
-  /** Adds the timestamps that searches have read and checked since the last call. */
+  /**
+   * Returns the running maxima, after extending them with the segments whose largest timestamp a
+   * search has read and validated since the last call.
+   */
   #timestamps(): readonly number[] {
     const list = this.#runningMaxTimestamps
     for (;;) {

@@ -1,4 +1,7 @@
-/** Writes the `.cleaned` files of one new segment. Methods reject with DiskError or LogError. */
+/**
+ * Writes one output segment of a compaction or repair: its log and index files, under the
+ * `.cleaned` suffix, until they are swapped in. Methods reject with DiskError or LogError.
+ */
 import { INT32_MAX, present } from '../../base/index.ts'
 import { writeWholeFile } from '../../io/index.ts'
 import type { AsyncFile } from '../../io/index.ts'
@@ -23,14 +26,17 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { IoLimits } from './reader.ts'
 import type { OpenTransactions } from './transactions.ts'
 
-/** One sync of a whole gigabyte would delay the flushes that producers wait for. */
+/**
+ * Fsync after this many bytes: one fsync of a whole segment would delay the flushes that producers
+ * wait for.
+ */
 const UNSYNCED_BYTES_MAX = 32 * 1024 * 1024
-/** The copy leaves this much of the disk to appends, or one segment if that is less. */
+/** The cleaner leaves this much disk space free for appends, or `segment.bytes` if that is less. */
 const SPARE_BYTES = 64 * 1024 * 1024
 
 export class CleanedSegment {
   readonly baseOffset: number
-  /** The final names of the files that it has written. */
+  /** The names of the files written so far, without the `.cleaned` suffix. */
   readonly fileNames: string[]
   sizeBytes = 0
   readonly #log: LogState
@@ -38,13 +44,15 @@ export class CleanedSegment {
   readonly #transactions: OpenTransactions
   readonly #indexes: IndexBuilder
   readonly #abortedTxns: AbortedTxn[] = []
-  /** The ranges that the next {@link write} takes. */
+  /** The buffer ranges that were added since the last {@link write}. */
   readonly #pendingRanges: { buffer: Buffer; start: number; end: number }[] = []
   #file: AsyncFile | null = null
   #writtenBytes = 0
   #syncedBytes = 0
 
-  /** @param transactions those that are open at `baseOffset`; the segment keeps them up to date */
+  /**
+   * @param transactions the transactions that are open at `baseOffset`; {@link add} updates them
+   */
   constructor(
     log: LogState,
     baseOffset: number,
@@ -107,14 +115,17 @@ export class CleanedSegment {
     if (this.sizeBytes - this.#syncedBytes >= UNSYNCED_BYTES_MAX) await this.#sync()
   }
 
-  /** Makes the batches durable, and closes their file. */
+  /** Writes the remaining batches, then fsyncs and closes the log file. */
   async finish(): Promise<void> {
     await this.write()
     await this.#sync()
     this.close()
   }
 
-  /** Durably writes the indexes. Returns the segment, which is usable after the swap. */
+  /**
+   * Writes and fsyncs the indexes. Returns the Segment, which is usable once the files have their
+   * final names.
+   */
   async writeIndexes(): Promise<Segment> {
     const { baseOffset } = this
     const { env, path } = this.#log

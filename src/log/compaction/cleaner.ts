@@ -1,4 +1,7 @@
-/** Compacts the logs of a node in the background, the dirtiest first (`log.cleaner.*`). */
+/**
+ * The log cleaner (Kafka's LogCleaner, `log.cleaner.*`): compacts the logs of a node in the
+ * background, highest dirty ratio first. A round is one compaction of one log.
+ */
 import { AssertionError, partitionName } from '../../base/index.ts'
 import { Budget } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -31,7 +34,7 @@ export interface CleanerStats {
   bytesBefore: number
   bytesAfter: number
   lastRound: (RoundResult & { readonly tookMs: number }) | null
-  /** When the cleaner last looked at all logs (monotonic), and the worst values that it saw. */
+  /** When the cleaner last scanned all logs (monotonic), and the maxima that the scan found. */
   lastScan: {
     readonly atMs: number
     readonly dirtyRatio: number
@@ -42,7 +45,7 @@ export interface CleanerStats {
 export class Cleaner {
   readonly stats: CleanerStats
   readonly #deps: CleanerDeps
-  /** One for each running worker. */
+  /** One throttler for each running worker. */
   readonly #throttlers = new Set<Throttler>()
   #scheduledScan: { readonly timer: Timer; readonly backoffMs: number } | null = null
   #runningPass: Promise<void> = Promise.resolve()
@@ -54,7 +57,7 @@ export class Cleaner {
     this.stats = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastScan }
   }
 
-  /** Looks for work after `log.cleaner.backoff.ms`. */
+  /** Schedules the next scan for dirty logs, after `log.cleaner.backoff.ms`. */
   start(): void {
     if (this.#isStopped) return
     const backoffMs = this.#backoffMs
@@ -115,7 +118,7 @@ export class Cleaner {
     return logsToClean.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ log }) => log)
   }
 
-  /** Null if the log cannot be compacted now. */
+  /** Returns null if planning fails, or if the log is still backing off after a failure. */
   async #planOrSkip(log: PartitionLog): Promise<CompactionPlan | null> {
     const failedAtMs = log.state.compaction.failure?.atMs ?? -Infinity
     if (this.#deps.clock.monotonicMs() < failedAtMs + UNCLEANABLE_RETRY_BACKOFFS * this.#backoffMs)
@@ -130,7 +133,10 @@ export class Cleaner {
     }
   }
 
-  /** Takes logs from the shared list. The workers share the rate limit and the memory equally. */
+  /**
+   * Compacts logs from the shared list until it is empty. The workers share the I/O quota and the
+   * buffers equally.
+   */
   async #runWorker(logsToClean: PartitionLog[], threads: number): Promise<void> {
     const { clock, settings } = this.#deps
     const throttler = new Throttler(clock, () => settings().bytesPerSecond / this.#throttlers.size)
@@ -189,8 +195,8 @@ export class Cleaner {
   }
 
   /**
-   * Marks the log as uncleanable, also after an error of the runtime such as a failed allocation.
-   * The cleaner continues with the other logs. Only a failed assertion is rethrown.
+   * Marks the log as uncleanable, whatever the error (even a failed allocation), so that the
+   * cleaner continues with the other logs. Only an AssertionError is rethrown.
    */
   #markUncleanable(log: PartitionLog, error: unknown): void {
     if (error instanceof AssertionError || !(error instanceof Error)) throw error
@@ -207,7 +213,10 @@ export class Cleaner {
   }
 }
 
-/** Housekeeping reports a log that cannot be opened. */
+/**
+ * The cleaner skips a log that cannot be opened: the retention task (housekeeping.ts) logs that
+ * error.
+ */
 function ignoreLogError(error: unknown): null {
   if (!(error instanceof LogError)) throw error
   return null

@@ -1,18 +1,25 @@
 /**
- * Maps each key to the offset of its newest record, in a fixed amount of memory.
+ * The cleaner's dedupe buffer: maps each key to the offset of its latest record, in a fixed amount
+ * of memory.
  *
- * Apache Kafka stores the MD5 of each key, so one of two keys with the same hash is lost. This map
- * stores the keys themselves. That is exact, and needs only a cheap hash.
+ * Apache Kafka's SkimpyOffsetMap stores the MD5 of each key, so a hash collision loses a key. This
+ * map stores the keys themselves, so it is exact and needs only a cheap hash.
  */
 
-/** A slot is two uint32: the key's hash, and the position of the key in the entries (0: free). */
+/**
+ * A hash table slot is two uint32: the key's hash, and the key's position in the entries buffer (0
+ * for a free slot).
+ */
 const SLOT_BYTES = 8
 /** An entry is the offset (float64), the key's length (uint32), and then the key. */
 const ENTRY_HEADER_BYTES = 12
 const LENGTH_BYTES = 4
 /** The share of the memory for slots. With keys of 16 bytes, slots and entries run out together. */
 const SLOT_SHARE = 0.25
-/** The largest share of the memory for {@link OffsetMap.latestOffsets}: 16 million offsets by default. */
+/**
+ * The largest share of the memory for the bitmap {@link OffsetMap.latestOffsets}. With the default
+ * buffer size it covers 16 million offsets.
+ */
 const BITMAP_SHARE = 1 / 64
 const SIZE_BYTES_MAX = 2 ** 31
 /** Up to this length a loop is faster than a call into Buffer's native code. */
@@ -43,8 +50,8 @@ export interface OffsetMapOptions {
 
 export class OffsetMap {
   /**
-   * The offsets that the map holds, as far as the set covers them. Asking it is much cheaper than
-   * {@link get}, which misses the processor's cache twice for each key.
+   * A bitmap of the offsets that the map holds, within the range that the bitmap covers. A lookup
+   * in it is much cheaper than {@link get}, which causes two CPU cache misses for each key.
    */
   readonly latestOffsets: OffsetBitmap
   readonly #slots: Uint32Array
@@ -62,7 +69,7 @@ export class OffsetMap {
     const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
     const bitmapBytes = Math.ceil(Math.min(Math.max(0, keysMax) / 8, sizeBytes * BITMAP_SHARE))
     this.latestOffsets = new OffsetBitmap(offsetMin, bitmapBytes)
-    // The operating system provides the pages of both only when they are first used.
+    // The OS commits the pages of these two allocations lazily, at their first use.
     this.#slots = new Uint32Array(2 * slotCount)
     this.#entries = Buffer.allocUnsafeSlow(
       Math.max(0, sizeBytes - this.#slots.byteLength - bitmapBytes),
@@ -82,7 +89,10 @@ export class OffsetMap {
     return (this.#usedBytes + this.#count * SLOT_BYTES) / sizeBytes
   }
 
-  /** Sets the offsets of the keys, in order. Stops at a new key that does not fit, and returns it. */
+  /**
+   * Inserts or updates the keys, in order. Stops at the first new key that does not fit and returns
+   * it; returns undefined if all fit.
+   */
   putAll(bytes: Buffer, keys: readonly KeyRef[]): KeyRef | undefined {
     for (let first = 0; first < keys.length; first += GROUP_KEYS) {
       const count = Math.min(GROUP_KEYS, keys.length - first)
@@ -100,8 +110,9 @@ export class OffsetMap {
   }
 
   /**
-   * Reads the slot and the entry for each hash, only to bring them into the processor's cache. In
-   * such short loops the processor waits for many reads at once, which halves the time to fill the map.
+   * Software prefetch: reads the slot and the entry for each hash, only to bring them into the CPU
+   * cache. In such short loops the CPU overlaps the cache misses, which halves the time to build
+   * the map.
    */
   #prefetch(count: number): void {
     const slots = this.#slots
@@ -112,7 +123,7 @@ export class OffsetMap {
     for (let i = 0; i < count; i++) {
       const position = PREFETCHED[i] as number
       const header = Math.max(0, position - ENTRY_HEADER_BYTES)
-      // V8 would remove a read whose value goes nowhere.
+      // Store the result, or V8 would eliminate the reads as dead code.
       PREFETCHED[i] = (entries[header] as number) + (entries[position] as number)
     }
   }
@@ -173,7 +184,10 @@ export class OffsetMap {
   }
 }
 
-/** A multiply-and-shift hash of 30 bits, which V8 holds without allocating. */
+/**
+ * A multiply-and-shift hash. It has 30 bits, so that V8 keeps it as a small integer (Smi) and
+ * allocates nothing.
+ */
 function hashOf(bytes: Buffer, start: number, length: number, seed: number): number {
   let hash = seed
   for (let position = start; position < start + length; position++) {
@@ -183,7 +197,7 @@ function hashOf(bytes: Buffer, start: number, length: number, seed: number): num
   return hash >>> 2
 }
 
-/** A set of offsets with one bit for each. It ignores offsets outside its range. */
+/** A bitmap with one bit for each offset of a range. It ignores offsets outside that range. */
 class OffsetBitmap {
   readonly #start: number
   readonly #end: number
@@ -209,13 +223,16 @@ class OffsetBitmap {
     this.#bits[index >>> 3] = isMember ? byte | bit : byte & ~bit
   }
 
-  /** The set must cover the offset. */
+  /** The offset must be within the bitmap's range: see {@link covers}. */
   has(offset: number): boolean {
     const index = offset - this.#start
     return ((this.#bits[index >>> 3] as number) & (1 << (index & 7))) !== 0
   }
 
-  /** The set must cover `[offset, offsetEnd)`. */
+  /**
+   * True if any bit in `[offset, offsetEnd)` is set. These offsets must be within the bitmap's
+   * range.
+   */
   hasAny(offset: number, offsetEnd: number): boolean {
     for (let position = offset; position < offsetEnd; position++)
       if (this.has(position)) return true

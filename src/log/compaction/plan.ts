@@ -13,7 +13,10 @@ import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
 
 export interface CompactionContext {
-  /** The wall time for delete horizons. It may lag, which only keeps tombstones for longer. */
+  /**
+   * The wall-clock time to compare with delete horizons. It may lag, which only retains tombstones
+   * for longer.
+   */
   readonly nowMs: number
   /** The time for `min.compaction.lag.ms` and `max.compaction.lag.ms`. Default: `nowMs`. */
   readonly wallTime?: WallTime
@@ -23,11 +26,11 @@ export interface CompactionContext {
 
 export interface CompactionPlan {
   readonly needsCompaction: boolean
-  /** A round may compact the segments below this offset. */
+  /** The first uncleanable offset: the cleaner may compact the segments below it. */
   readonly offsetEnd: number
-  /** The share of their bytes that was never compacted. */
+  /** The share of the bytes below `offsetEnd` that was never compacted. */
   readonly dirtyRatio: number
-  /** By how much their oldest dirty record has exceeded `max.compaction.lag.ms`. */
+  /** By how much the oldest dirty record below `offsetEnd` has exceeded `max.compaction.lag.ms`. */
   readonly compactionDelayMs: number
 }
 
@@ -56,7 +59,8 @@ export function* planCompaction(
   const dirtyBytes = sizeOfSegments({ segments: dirty })
   const dirtyRatio =
     dirtyBytes === 0 ? 0 : dirtyBytes / (dirtyBytes + sizeOfSegments({ segments: clean }))
-  // Without this, tombstones would stay for ever in a log that nobody writes to (KAFKA-8522).
+  // Expired tombstones trigger a compaction too, or they would stay forever in an idle log
+  // (KAFKA-8522).
   const hasExpiredTombstones =
     context.isFullyReplicated && context.nowMs >= compaction.latestDeleteHorizonMs
   const isTriggered =
@@ -71,16 +75,19 @@ export function* planCompaction(
 }
 
 /**
- * Only records below this offset may replace older ones. A new leader may truncate what lies above
- * the high watermark, an open transaction may abort, and a power cut may lose what lies above the
- * recovery point.
+ * The offset below which records may supersede older records with the same key. Later records may
+ * still disappear: a new leader may truncate above the high watermark, an open transaction may
+ * abort, and a power cut may lose records above the recovery point.
  */
 export function firstUncleanableOffsetOf(log: LogState): number {
   const stableEnd = Math.min(log.ends.highWatermark, log.producers.firstUnstableOffset ?? Infinity)
   return Math.min(stableEnd, log.ends.recoveryPoint, activeSegment(log).baseOffset)
 }
 
-/** Splits segments into runs of neighbours that fit into one segment. */
+/**
+ * Groups consecutive segments so that each group fits into one segment (Kafka's
+ * `groupSegmentsBySize`).
+ */
 export function groupSegments(log: LogState, segments: readonly Segment[]): Segment[][] {
   const { segmentBytes, indexSizeMaxBytes, indexIntervalBytes } = log.config
   // The time index has the larger entries, of 12 bytes.
@@ -108,12 +115,15 @@ export function compactionStatus(log: LogState): CompactionStatus {
   return { cleanBytes, dirtyBytes, cleanedAtMs, problem: failure?.message ?? null }
 }
 
-/** Records below this offset may have replaced older ones. */
+/**
+ * An upper bound for the offsets of records that may have superseded older records in a compaction.
+ */
 export function compactionUpperBoundOf(log: LogState): number {
   const { firstDirtyOffset } = log.compaction
   if (firstDirtyOffset === null) return 0
-  // With 0 it is unknown how far the log is compacted, here or by its leader. Any other clean end
-  // moves only after a round, so take the cleaner's own limit: the active segment.
+  // A first dirty offset of 0 means that it is unknown how far this replica or its leader has
+  // compacted the log. Any other value advances only when a compaction completes, so it may lag:
+  // use the cleaner's own limit, the base offset of the active segment.
   const end = firstDirtyOffset === 0 ? Infinity : activeSegment(log).baseOffset
   return Math.min(end, log.ends.highWatermark)
 }

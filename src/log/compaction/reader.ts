@@ -1,4 +1,7 @@
-/** Reads segments for the cleaner: verified, throttled, and without holding the event loop. */
+/**
+ * Reads segments for the log cleaner. It validates each batch, obeys the I/O throttle, and yields
+ * to the event loop regularly.
+ */
 import { Budget } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -10,11 +13,14 @@ import { offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** The clock is read only after this much work. A record counts as its size plus a fixed cost. */
+/**
+ * The reader checks its time slice only after this much work, because reading the clock is costly.
+ * A record counts as its size plus a fixed cost.
+ */
 const CLOCK_CHECK_INTERVAL_BYTES = 32 * 1024
 const RECORD_COST_BYTES = 128
 
-/** Whole, valid batches. The buffer is valid until the reader continues. */
+/** Complete, validated batches. The reader reuses the buffer for the next chunk. */
 export interface BatchChunk {
   readonly buffer: Buffer
   readonly headers: readonly BatchHeader[]
@@ -23,7 +29,9 @@ export interface BatchChunk {
 export interface IoLimits {
   /** The size of one read or write. A larger batch gets a buffer of its own. */
   readonly chunkBytes: number
-  /** Waits until the rate limit allows this much I/O. Rejects with LogError to end the work. */
+  /**
+   * Waits until the rate limit allows this much I/O. Rejects with LogError to abort the compaction.
+   */
   readonly throttle: (sizeBytes: number) => Promise<void>
 }
 
@@ -39,12 +47,18 @@ export class SegmentReader {
     this.#budget = new Budget(log.env.clock, 'background')
   }
 
-  /** Rejects with DamagedLog: a rewritten batch gets a new CRC, which would hide the damage. */
+  /**
+   * Rejects with DamagedLog at a corrupt batch. The cleaner must not copy such a batch: it would
+   * get a new CRC, which would hide the corruption.
+   */
   async *chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for (const segment of segments) yield* this.#chunksOf(segment)
   }
 
-  /** Counts the work on one record or batch. True: the caller must {@link yieldToEventLoop} now. */
+  /**
+   * Accounts for the work on one record or batch. Returns true if the time slice is used up, and
+   * the caller must await {@link yieldToEventLoop}.
+   */
   shouldYield(sizeBytes: number): boolean {
     this.#bytesSinceClockCheck += sizeBytes + RECORD_COST_BYTES
     if (this.#bytesSinceClockCheck < CLOCK_CHECK_INTERVAL_BYTES) return false
@@ -52,7 +66,7 @@ export class SegmentReader {
     return this.#budget.isSpent()
   }
 
-  /** Gives the event loop a turn. */
+  /** Lets other tasks run, and begins a new time slice. */
   yieldToEventLoop(): Promise<void> {
     return this.#budget.yield()
   }
@@ -89,7 +103,7 @@ export class SegmentReader {
         if (this.shouldYield(header.sizeBytes)) await this.yieldToEventLoop()
       }
       if (problem !== undefined) {
-        // This reports the damage, which starts its repair.
+        // The scan reports the corrupt range, which triggers its repair from another replica.
         await runReadsAsync(checkAndReindex(this.#log, segment))
         throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
       }

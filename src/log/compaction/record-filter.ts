@@ -1,4 +1,4 @@
-/** Decides what is left of each batch in one round (Cleaner.cleanInto in Apache Kafka). */
+/** Decides which records of each batch a compaction retains (Cleaner.cleanInto in Apache Kafka). */
 import {
   BatchFilter,
   deleteHorizonOf,
@@ -15,15 +15,22 @@ import type { CompactionContext } from './plan.ts'
 import type { SegmentReader } from './reader.ts'
 import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
-/** What a round knows about the log. Only `kept` changes while the round copies. */
+/**
+ * What one compaction knows about the log. Only `retainedTransactions` changes while it copies
+ * segments.
+ */
 export interface FilterContext extends CompactionContext {
   readonly offsetMap: OffsetMap
-  /** The map has the dirty records below this offset. Later records stay as they are. */
+  /**
+   * The offset map covers the dirty records below this offset. Later records are retained
+   * unchanged.
+   */
   readonly offsetMapEnd: number
   readonly abortedTransactions: AbortedTransactions
   /**
-   * The transactions of which the round has kept a batch, and not yet met the marker. The caller
-   * must apply each kept batch to it (`CleanedSegment.add` does) before it asks about the next.
+   * The transactions that have a retained batch, and whose marker the cleaner has not reached yet.
+   * The caller must apply each retained batch to this (`CleanedSegment.add` does) before it filters
+   * the next batch.
    */
   readonly retainedTransactions: OpenTransactions
 }
@@ -56,10 +63,10 @@ export class RecordFilter {
   }
 
   /**
-   * Returns what is left of the log's next batch: `same`, a new batch, or null for nothing.
-   * Rejects with RecordsError.
+   * Filters the log's next batch. Returns `'unchanged'` to retain it as it is, a rebuilt batch, or
+   * null to discard it. Rejects with RecordsError.
    *
-   * @param isLast it is the last batch of the new segment
+   * @param isLast the batch is the last of the new segment
    */
   async filterBatch(
     buffer: Buffer,
@@ -78,13 +85,14 @@ export class RecordFilter {
   }
 
   /**
-   * Some batches stay even without records, because others learn from their headers:
+   * Some batches are retained even without records (Kafka's RETAIN_EMPTY), because their headers
+   * are needed:
    *
-   * - the last one of a segment tells recovery which old segments a `.swap` file replaces;
-   * - the first one of a leader epoch tells a new follower where that epoch begins;
-   * - the last one of a producer tells a new follower its epoch and sequence number;
-   * - those of a forgotten producer let this log find its sequence numbers again
-   *   (find-forgotten.ts).
+   * - the last batch of a segment tells recovery which old segments a `.swap` file replaces;
+   * - the first batch of a leader epoch tells a new follower where that epoch begins;
+   * - the last batch of a producer tells a new follower the producer's epoch and sequence number;
+   * - the batches of a producer whose state was evicted from memory let this log reload its
+   *   sequence numbers.
    */
   #mustRetainEmptyBatch(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#epochStarts.has(header.baseOffset)) return true
@@ -95,7 +103,10 @@ export class RecordFilter {
     return this.#producerLastOffsets.has(lastOffsetOf(header))
   }
 
-  /** A marker stays while its transaction has a batch, and then as long as a tombstone would. */
+  /**
+   * A transaction marker is retained while its transaction has a batch in the log, and then for
+   * `delete.retention.ms`, like a tombstone.
+   */
   async #filterMarker(
     buffer: Buffer,
     header: BatchHeader,
@@ -115,8 +126,8 @@ export class RecordFilter {
     header: BatchHeader,
   ): Promise<Buffer | 'unchanged' | null> {
     const { offsetMap, offsetMapEnd } = this.#context
-    // A tombstone may be removed only after it was in the map, because only then are the older
-    // values of its key gone.
+    // A tombstone may be removed only if the offset map covers it, because only then are the older
+    // values of its key removed too.
     const isInOffsetMap = offsetEndOf(header) <= offsetMapEnd
     const dropsTombstones = isInOffsetMap && this.#isPastDeleteHorizon(header)
     const isInBitmap =

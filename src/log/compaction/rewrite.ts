@@ -1,9 +1,10 @@
 /**
- * Replaces segments below the recovery point of an open log with new ones. The cleaner and the
- * repair of a compacted log use it.
+ * Replaces segments below the recovery point of an open log with new segments. The log cleaner and
+ * the repair of a compacted log use it.
  *
- * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each step
- * that uses a file name takes the lock, and gives up with LogError CLOSED if the log has changed.
+ * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each
+ * step that creates or renames a file takes the log's lock, and aborts with LogError CLOSED if the
+ * log has changed.
  */
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -58,7 +59,7 @@ export class SegmentRewrite {
     }
   }
 
-  /** Throws LogError if the log was closed or truncated, or has lost one of these segments. */
+  /** Throws LogError if the log was closed or truncated, or one of these segments was deleted. */
   checkUnchanged(segments: readonly Segment[] = []): void {
     const { env, flushState, name } = this.#log
     env.health.throwIfFailed()
@@ -66,7 +67,7 @@ export class SegmentRewrite {
     throw new LogError('CLOSED', `${name} has changed while its segments were copied`)
   }
 
-  /** Begins the next new segment. */
+  /** Finishes the current output segment, and creates the next. */
   async addSegment(baseOffset: number): Promise<CleanedSegment> {
     await this.#outputs.at(-1)?.finish()
     const output = new CleanedSegment(this.#log, baseOffset, this.transactions, this.#throttle)
@@ -76,8 +77,9 @@ export class SegmentRewrite {
   }
 
   /**
-   * Atomically puts the new segments in the place of `old`. Their batches must reach into the last
-   * old segment, because recovery learns from them which segments they replace.
+   * Atomically replaces `oldSegments` with the output segments. Their batches must extend into the
+   * offset range of the last old segment, because recovery derives from their offsets which
+   * segments they replace.
    */
   async replace(oldSegments: readonly Segment[]): Promise<void> {
     const log = this.#log
@@ -86,7 +88,8 @@ export class SegmentRewrite {
       this.checkUnchanged(oldSegments)
       const newSegments: Segment[] = []
       for (const output of this.#outputs) newSegments.push(await output.writeIndexes())
-      // An old snapshot may list a transaction as open whose marker is about to go.
+      // Delete older producer snapshots: they may list a transaction as open whose marker this swap
+      // removes.
       const offsetEnd = offsetEndOfSegment(log, oldSegments.at(-1) as Segment)
       log.snapshots.remove((offset) => offset < offsetEnd)
       await log.env.health.awaitOrFailDir(log.env.writer.syncDirectory(log.path))
@@ -94,14 +97,14 @@ export class SegmentRewrite {
     })
   }
 
-  /** Removes the new segments that are not part of the log. */
+  /** Deletes the output segments that were not swapped in. */
   async discard(): Promise<void> {
     const outputs = this.#outputs.splice(0)
     for (const output of outputs) output.close()
     if (outputs.length > 0) await this.#removeCleanedFiles()
   }
 
-  /** Durably records that the log is compacted below `offset`. */
+  /** Writes to the cleaner checkpoint that the log is compacted below `offset`. */
   saveFirstDirtyOffset(offset: number): Promise<void> {
     return this.#withLock('flush', () => {
       this.#log.compaction.firstDirtyOffset = offset
@@ -109,14 +112,18 @@ export class SegmentRewrite {
     })
   }
 
-  /** Makes sure that recovery after a crash would leave the new segments alone. */
+  /**
+   * Flushes and checkpoints the log, so that crash recovery would neither truncate nor overwrite
+   * the new segments.
+   */
   async #prepare(): Promise<void> {
     const log = this.#log
     const { checkpoints, journal } = log.env
-    // A leftover of a failed attempt would make recovery drop a committed swap.
+    // A `.cleaned` file from a failed attempt would make recovery roll back a committed swap.
     await this.#removeCleanedFiles()
     await this.#withLock('flush', async () => {
-      // Markers in later segments decide which records stay, so they must be durable too.
+      // Transaction markers in later segments decide which records are retained, so they must be
+      // durable too.
       await syncSegments(log)
       await log.env.health.awaitOrFailDir(log.directorySync.sync())
       // Above the recovery point, recovery would mistake an offset gap for lost records.
@@ -128,7 +135,8 @@ export class SegmentRewrite {
     // Give the log an entry in the cleaner checkpoint before it has a gap, so that recovery accepts
     // gaps.
     await this.saveFirstDirtyOffset(log.compaction.firstDirtyOffset ?? 0)
-    // A replay of the journal would write old batches into the new files.
+    // Detach the log from the commit journal (the log dir's write-ahead file): replaying it would
+    // write old batches into the new files.
     if (journal !== null) await this.#withLock('end', () => journal.release(log))
   }
 
@@ -163,7 +171,8 @@ export class SegmentRewrite {
       // The files no longer match the log in memory. The next startup finishes or undoes the swap.
       if (error instanceof DiskError) throw env.health.takeOffline(error)
       if (error instanceof LogError) throw error
-      // The cleaner survives any other error, but this log must not be used any more.
+      // The cleaner would catch any other error and continue. Throw an AssertionError, because this
+      // log must not be used any more.
       const message = `Cannot swap segments of ${log.name}: ${String(error)}`
       throw new AssertionError(message, { cause: error })
     } finally {
@@ -176,7 +185,7 @@ export class SegmentRewrite {
     const log = this.#log
     const { disk, health } = log.env
     return log.lock.run('flush', async () => {
-      // The path of a closed log may belong to another one by now.
+      // The directory of a closed log may belong to a new log by now.
       if (log.phase === 'closed' || health.failure !== null) return
       for (const { name } of disk.list(log.path)) {
         const isCleanedSegmentFile = name.endsWith(CLEANED_SUFFIX) && /^\d{20}\./.test(name)

@@ -1,9 +1,10 @@
 /**
- * One round of compaction. It first maps each key of the dirty segments to its newest offset. Then
- * it copies the log from its start, without the records that newer ones replace.
+ * One compaction ("round") of one log, like Cleaner.doClean in Apache Kafka. It first builds the
+ * offset map, which maps each key of the dirty segments to its latest offset. Then it copies the
+ * log from its start, without the records that later records supersede.
  *
- * Segments are swapped in ascending order. So wherever a round stops, no tombstone or marker has
- * been removed before the records that it deletes or aborts.
+ * Segments are swapped in ascending order. So wherever a round is interrupted, no tombstone or
+ * transaction marker has been removed before the records that it deletes or aborts.
  */
 import { BatchFilter, isControl, isTransactional } from '../../records/index.ts'
 import { DamagedLog, LogError } from '../errors.ts'
@@ -21,11 +22,11 @@ import { SegmentRewrite } from './rewrite.ts'
 import { RecordFilter } from './record-filter.ts'
 import { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
-/** The map gets the keys of about this many bytes of records at a time. */
+/** Keys are inserted into the offset map in groups, each from about this many bytes of records. */
 const KEY_GROUP_BYTES = 8 * 1024
 
 export interface RoundOptions extends CompactionContext, IoLimits {
-  /** From the plan. */
+  /** The first uncleanable offset, from the CompactionPlan. */
   readonly offsetEnd: number
   readonly dedupeBufferBytes: number
   readonly dedupeBufferLoadFactor: number
@@ -37,7 +38,7 @@ export interface RoundResult {
   /** The size of the compacted segments before and after the round. */
   readonly bytesBefore: number
   readonly bytesAfter: number
-  /** From 0 to 1. */
+  /** The share of the dedupe buffer that was used, from 0 to 1. */
   readonly mapUtilization: number
 }
 
@@ -122,8 +123,8 @@ class CompactionRound {
   }
 
   /**
-   * Adds the keys of the dirty records to the map until it is full. Returns the offset where it
-   * stopped.
+   * Adds the keys of the dirty records to the offset map until it is full. Returns the first offset
+   * that the map does not cover.
    */
   async #buildOffsetMap(offsetMap: OffsetMap, firstDirtyOffset: number): Promise<number> {
     const reader = this.#reader
@@ -167,7 +168,10 @@ class CompactionRound {
     return output.sizeBytes
   }
 
-  /** Reads segments. Before the first transactional batch, finds the aborted transactions. */
+  /**
+   * Reads the segments in chunks. Collects the aborted transactions before it yields the first
+   * transactional batch.
+   */
   async *#chunks(segments: readonly Segment[]): AsyncGenerator<BatchChunk> {
     for await (const chunk of this.#reader.chunks(segments)) {
       this.#rewrite.checkUnchanged(segments)
@@ -178,8 +182,9 @@ class CompactionRound {
   }
 
   /**
-   * Reads the markers themselves. The transaction index would be quicker, but it has no checksum,
-   * and one missing entry would let aborted records replace committed ones for good.
+   * Scans the log for abort markers. The transaction index would be quicker, but it has no
+   * checksum, and one missing entry would let aborted records permanently supersede committed
+   * records.
    */
   async #collectAbortedTransactions(): Promise<void> {
     const open = new OpenTransactions()

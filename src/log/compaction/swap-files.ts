@@ -1,6 +1,7 @@
 /**
- * The file operations that swap segments, with Apache Kafka's names (LocalLog.replaceSegments), so
- * that either broker can finish what the other began.
+ * The file operations that swap segments, with Apache Kafka's file names
+ * (LocalLog.replaceSegments), so that Highwater and Kafka can each recover a swap that the other
+ * began.
  *
  * New segments are written as `.cleaned` files, renamed to `.swap` (`commit`), and then take the
  * place of the old ones (`complete`). After a crash, recovery does this:
@@ -8,10 +9,10 @@
  * 1. It removes each `.swap` file at or above the offset of the lowest `.cleaned` file, and all
  *    `.cleaned` files. So the commit point is the rename of the lowest file, which comes last.
  * 2. If `.log.swap` files remain, it treats all files with final names in their offset range as old
- *    ones, and calls `complete`. So the logs get their final names in ascending order, and the
- *    indexes after them.
+ *    ones, and calls `complete`. So the `.log` files get their final names in ascending order, and
+ *    the indexes after them.
  *
- * A power cut may keep any subset of unsynced changes, so a sync follows each step that the next
+ * A power cut may keep any subset of unsynced changes, so an fsync follows each step that the next
  * one relies on. All methods reject with DiskError.
  */
 import { DiskError, sleep } from '../../io/index.ts'
@@ -24,7 +25,10 @@ import {
   SWAP_SUFFIX,
 } from '../names.ts'
 
-/** A step that lacks disk space or a file descriptor is retried for 30 seconds. */
+/**
+ * A rename that fails with ENOSPC, or a directory fsync that fails with EMFILE, is retried for 30
+ * seconds.
+ */
 const RETRIES = 300
 const RETRY_MS = 100
 
@@ -38,7 +42,12 @@ export class SwapFiles {
     this.#path = path
   }
 
-  /** @param names the final names of the durable `.cleaned` files, the lowest segment's first */
+  /**
+   * Renames the `.cleaned` files to `.swap`.
+   *
+   * @param names the final names of the fsynced `.cleaned` files, beginning with the `.log` file of
+   *   the lowest segment
+   */
   async commit(names: readonly string[]): Promise<void> {
     for (const [index, name] of [...names.entries()].toReversed()) {
       if (index === 0) await this.syncDirectory()
@@ -69,7 +78,7 @@ export class SwapFiles {
     await this.syncDirectory()
   }
 
-  /** Durably removes those of the files that exist. */
+  /** Removes the files, ignoring missing ones, and fsyncs the directory. */
   async remove(names: readonly string[]): Promise<void> {
     for (const name of names) await this.#env.disk.removeAsync(`${this.#path}/${name}`)
     await this.syncDirectory()

@@ -1,4 +1,7 @@
-/** Follows the transactions in a sequence of batches. Pure. */
+/**
+ * Tracks open and aborted transactions while the log cleaner scans batches (like Kafka's
+ * CleanedTransactionMetadata). Does no I/O.
+ */
 import { isAbortMarker, isControl, isTransactional } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
@@ -8,7 +11,7 @@ export class OpenTransactions {
   /** Producer id -> first offset, in ascending order of the offsets. */
   readonly #firstOffsets = new Map<number, number>()
 
-  /** Where the oldest one begins; Infinity if none is open. */
+  /** The first offset of the oldest open transaction; Infinity if none is open. */
   get firstOffset(): number {
     return this.#firstOffsets.values().next().value ?? Infinity
   }
@@ -17,7 +20,10 @@ export class OpenTransactions {
     return this.#firstOffsets.has(producerId)
   }
 
-  /** Applies the next batch. Returns the transaction that it aborts. Throws RecordsError. */
+  /**
+   * Applies the next batch. If it is an abort marker, returns the aborted transaction. Throws
+   * RecordsError.
+   */
   apply(buffer: Buffer, header: BatchHeader): AbortedTxn | null {
     if (!isTransactional(header)) return null
     const { producerId, baseOffset } = header
@@ -27,7 +33,7 @@ export class OpenTransactions {
       return null
     }
     if (firstOffset === undefined) return null
-    // Apache Kafka's cleaner leaves control batches without a record. They end nothing.
+    // Apache Kafka's cleaner leaves empty control batches behind. They do not end a transaction.
     if (header.recordCount === 0) return null
     this.#firstOffsets.delete(producerId)
     if (!isAbortMarker(buffer, header)) return null
@@ -38,7 +44,10 @@ export class OpenTransactions {
 
 /** Tells which batches belong to aborted transactions. */
 export class AbortedTransactions {
-  /** For each producer id: first offset, marker, first offset, marker … in ascending order. */
+  /**
+   * Producer id -> a flat, ascending list with two offsets for each aborted transaction: its first
+   * offset, and that of its marker.
+   */
   readonly #bounds = new Map<number, number[]>()
 
   add({ producerId, firstOffset, lastOffset }: AbortedTxn): void {

@@ -1,4 +1,8 @@
-/** Checks a whole segment, after a read found a problem in it or as part of the scrub. */
+/**
+ * Scans a whole segment for damage (flushed bytes that fail validation) and checks its indexes.
+ * This runs after a read has found a problem in the segment, and as part of the scrub, the periodic
+ * background check of all logs.
+ */
 import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
@@ -21,8 +25,8 @@ import { scheduleFullFlush } from '../flush/log-flush.ts'
  * Scans the segment for damage, records it, and rebuilds its indexes so that reads find the batches
  * after it.
  *
- * @returns false if the segment was truncated, repaired or removed meanwhile, so that the result
- *   was discarded
+ * @returns false if the segment was truncated, repaired or removed in the meantime, so that the
+ *   result was discarded
  */
 export function* checkAndReindex(log: LogState, segment: Segment): ReadSteps<boolean> {
   const end = segment.sizeBytes
@@ -35,7 +39,10 @@ export function* checkAndReindex(log: LogState, segment: Segment): ReadSteps<boo
   return isScanValid
 }
 
-/** Scrubs all segments as fast as `mayRead` allows. Returns what was wrong with their indexes. */
+/**
+ * Scrubs all segments, awaiting `throttle` before each read. Returns a message for each wrong index
+ * that it rebuilt.
+ */
 export async function scrubLog(
   log: LogState,
   throttle: (sizeBytes: number) => Promise<void>,
@@ -90,7 +97,7 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   const problems: string[] = []
   if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
-  // An index that is only suspect is rebuilt without a report.
+  // An index that may have a bit flip, but is not provably wrong, is rebuilt without a report.
   if (problems.length > 0 || indexCheck.mayHaveBitFlip) yield* reindex(log, segment, builder, end)
   const entries = yield* segment.indexes.txns.entries(false)
   const txnIndexProblem = txnCheck?.findMismatch(entries) ?? null
@@ -102,14 +109,17 @@ function* scrubSegment(log: LogState, segment: Segment): ReadSteps<string[]> {
   return [...problems, `transaction index: ${txnIndexProblem}`]
 }
 
-/** The open transactions at the start of the segment; null if there is no snapshot for it. */
+/**
+ * The producers with open transactions at the segment's base offset; null if there is no producer
+ * snapshot at that offset.
+ */
 function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
   return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, affectsTransactions)
 }
 
 /**
  * Scans the segment and records its damage. Returns false if the segment was truncated, repaired or
- * removed meanwhile.
+ * removed in the meantime.
  */
 export function* scanAndRecordDamage(
   log: LogState,
@@ -134,7 +144,8 @@ export function* scanAndRecordDamage(
 }
 
 /**
- * Catches up with batches that are appended during the reads, then swaps the indexes in one step.
+ * Adds the batches that were appended since the scan, from position `from` on, and then replaces
+ * the indexes in one synchronous step.
  */
 function* reindex(
   log: LogState,

@@ -1,6 +1,6 @@
 /**
- * Finds all damage in a segment. `scanBatches` stops at the first bad batch; this scan skips it and
- * continues.
+ * Finds all damage (corrupt or missing batches) in a segment. `scanBatches` stops at the first
+ * invalid batch; this scan skips it and continues.
  */
 import {
   baseOffsetAt,
@@ -26,8 +26,9 @@ export interface DamageScanRange {
   /** The offset after the last record that the range should hold. */
   readonly offsetEnd: number
   /**
-   * The log is compacted, so offsets may be missing at the end too. A gap before a batch that fits
-   * below the next one is no damage in any log.
+   * The log is compacted, so offsets may be missing at the end of the range too. An offset gap
+   * between batches is accepted in any log, provided that the batch after the gap does not overlap
+   * its successor.
    */
   readonly mayHaveGaps: boolean
   /** If absent, the scan does not compare leader epochs. */
@@ -41,7 +42,7 @@ export function* scanForDamage(range: DamageScanRange, visit: VisitAll): ReadSte
   const damage: Damage[] = []
   /** The offset after the last valid batch. */
   let offset = range.baseOffset
-  /** Damage that has begun. The next valid batch ends it. */
+  /** The start of a damaged range whose end is not known yet. The next valid batch ends it. */
   let unclosedDamage: Pick<Damage, 'position' | 'problem'> | null = null
 
   const endDamage = (positionEnd: number, offsetEnd: number): void => {
@@ -90,8 +91,9 @@ function* skipBadBatch(
       return { ...range, from: next, offsetMin: offsetEnd }
     }
   }
-  // Search for the next batch, and mark it as unproven: the search can also find a batch that a
-  // user stored as the value of a record.
+  // The length field cannot be trusted, so search the bytes for the next valid batch. Set
+  // `isStartUnproven`, because the match may be a batch that a user stored as the value of a
+  // record.
   const found = yield* findNextBatch({ ...range, from: from + 1 })
   return { ...range, from: found ?? end, isStartUnproven: true }
 }

@@ -1,13 +1,14 @@
 /**
- * The known damage of a segment: which bytes are bad, and which offsets they hide. This is kept
- * only in memory. After a restart a read or a scrub finds the damage again, because bytes that may
- * have left the page cache are checked before they are served (log/read/read.ts).
+ * Keeps track of the damage in a segment: the ranges of flushed bytes that fail validation, and the
+ * offsets in them. This is kept only in memory. After a restart, a read or the periodic background
+ * check finds the damage again, because bytes that may have left the page cache are validated
+ * before they are served (log/read/read.ts).
  */
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** The damage that holds `offset`; null when there is none known. */
+/** The known damaged range that contains `offset`, or null. */
 export function damageAt(segment: Segment, offset: number): Damage | null {
   for (const damage of segment.damage) {
     if (damage.offset <= offset && offset < damage.offsetEnd) return damage

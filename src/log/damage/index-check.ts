@@ -1,4 +1,6 @@
-/** Compares a segment's indexes with its valid batches, one batch at a time. */
+/**
+ * Verifies a segment's offset index and time index against its valid batches, one batch at a time.
+ */
 import { lastOffsetOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
@@ -16,7 +18,7 @@ export class IndexCheck {
   /** How many entries of each index have been matched. */
   #offsetsMatched = 0
   #timesMatched = 0
-  /** The entry whose position has been reached, but whose offset has not. */
+  /** The offset index entry whose position the scan has reached, but whose offset it has not. */
   #pendingEntry: OffsetPosition | null = null
   #indexedPosition = 0
   #mayHaveBitFlip = false
@@ -63,17 +65,17 @@ export class IndexCheck {
   }
 
   /**
-   * True if an entry has the last offset of a later batch than the one it points to. That is
-   * correct if both were appended together, but a flipped bit looks the same. Reads work in both
-   * cases.
+   * True if an offset index entry has the last offset of a later batch than the batch at its
+   * position. That is correct if both batches were appended together, but a bit flip looks the
+   * same. Reads work in both cases.
    */
   get mayHaveBitFlip(): boolean {
     return this.#mayHaveBitFlip
   }
 
   /**
-   * An entry holds the first position and the last offset of one append, which may span several
-   * batches. A leader appends one batch at a time.
+   * An offset index entry holds the first position and the last offset of one append. A follower's
+   * append may span several batches; a leader appends one batch at a time.
    */
   #checkOffsetIndex(lastOffset: number, position: number): void {
     const next = this.#offsets[this.#offsetsMatched]

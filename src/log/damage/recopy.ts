@@ -1,8 +1,9 @@
 /**
- * Repair for compacted logs. Each replica compacts for itself, so another one may hold more or
- * fewer records in the damaged range. Mixing the two logs would be wrong: the other one may still
- * have a value whose tombstone is gone here, or lack a tombstone whose value is still here. So
- * unless the range is the same on both, the whole log is replaced by the other replica's.
+ * Repairs a corrupt range of a compacted log. Each replica compacts independently, so another
+ * replica may hold more or fewer records in that range. Mixing the two logs would be wrong: the
+ * other replica may still have a value whose tombstone is gone here, or lack a tombstone whose
+ * value is still here. So unless the range is identical on both, the whole log is replaced with a
+ * copy of the other replica's.
  *
  * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
  * supply usable batches.
@@ -28,15 +29,17 @@ import { rollTo, segmentsBelow } from '../write/roll.ts'
 import { REPAIR_FETCH_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
 
-/** A range is compared in memory, so a larger one counts as different. */
+/**
+ * A range is buffered in memory for the comparison, so a larger range is never repaired in place.
+ */
 const IN_PLACE_BYTES_MAX = 16 * REPAIR_FETCH_BYTES
 const FLUSH_POLLS = 30
 const FLUSH_POLL_MS = 100
 
 /**
- * The other replica's batches in the damaged range; null unless they have exactly its size. The
- * damaged bytes cannot be compared, so an equal size has to serve as proof that the records are the
- * same.
+ * Fetches the other replica's batches for the corrupt range. Returns null unless they have exactly
+ * its size in bytes. The corrupt bytes cannot be compared, so an equal size has to serve as proof
+ * that the records are the same.
  */
 export async function fetchRangeIfSameSize(
   log: LogState,
@@ -84,8 +87,8 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
       const empty = buildBatch([], { baseOffset, leaderEpoch: log.epochs.epochAt(baseOffset) })
       await add(empty, readBatchHeader(empty, 0))
     }
-    // It is unknown how far the other replica has compacted. A clean end of 0 allows gaps, and
-    // makes the cleaner start over.
+    // It is unknown how far the other replica has compacted. A first dirty offset of 0 allows
+    // offset gaps, and makes the cleaner start from the beginning.
     await rewrite.saveFirstDirtyOffset(0)
     await rewrite.replace(oldSegments)
     return sizeBytes
@@ -93,8 +96,8 @@ export async function replaceLogFromReplica(log: LogState, fetch: FetchBatches):
 }
 
 /**
- * Rolls the log, and waits until the recovery point has passed all older segments. Returns where
- * they end.
+ * Rolls the log, and waits until the recovery point has reached the new active segment. Returns
+ * that segment's base offset.
  */
 async function rollAndFlush(log: LogState): Promise<number> {
   const { clock } = log.env
@@ -115,14 +118,14 @@ async function rollAndFlush(log: LogState): Promise<number> {
   throw new LogError('CLOSED', `${log.name} has changed, or is not flushed yet`)
 }
 
-/** Fetches and verifies the batches from the one with `offset` on that lie below `offsetEnd`. */
+/** Fetches and validates batches, from the batch that contains `offset` up to `offsetEnd`. */
 async function* fetchRange(
   log: LogState,
   offset: number,
   offsetEnd: number,
   fetch: FetchBatches,
 ): AsyncGenerator<BatchChunk> {
-  // The log may start inside its first batch.
+  // The log start offset may lie in the middle of the first batch.
   let offsetMin = (log.segments[0] as Segment).baseOffset
   while (offset < offsetEnd) {
     const bytes = await fetch(offset, REPAIR_FETCH_BYTES)

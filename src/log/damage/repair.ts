@@ -1,7 +1,8 @@
 /**
- * Overwrites damaged bytes in place with those of another replica. The range is not served until
- * the segment has been checked again. If a crash interrupts the repair, the CRCs show the next
- * reader which batches are still bad. A compacted log may need more than that: see recopy.ts.
+ * Repairs damage (flushed bytes that fail validation) by overwriting it in place with batches from
+ * another replica. The range is not served until the segment has been scanned again. If a crash
+ * interrupts the repair, the CRCs show the next reader which batches are still corrupt. A compacted
+ * log may have to be copied in full instead: see recopy.ts.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
@@ -34,7 +35,7 @@ export async function repairDamage(
   fetch: FetchBatches,
 ): Promise<RepairOutcome> {
   const segment = log.segments.find((candidate) => candidate.log.path === requested.file)
-  // Take the range as it is now: a truncation may have shortened it since the caller saw it.
+  // Look up the current range: a truncation may have shortened it since the caller saw it.
   const damage = segment?.damage.find(({ position }) => position === requested.position)
   if (segment === undefined || damage === undefined || damage.offsetEnd <= log.ends.logStart) {
     return { kind: 'gone' }
@@ -66,7 +67,7 @@ class Repair {
   readonly #segment: Segment
   readonly #damage: Damage
   readonly #isUnchanged: IsUnchanged
-  /** The range is at the end of a sealed segment. Only there may the replacement differ in size. */
+  /** The range is at the end of a rolled segment. Only there may the replacement differ in size. */
   readonly #isAtSegmentEnd: boolean
   #position: number
 
@@ -125,7 +126,10 @@ class Repair {
     return null
   }
 
-  /** For a compacted log. Returns false if the other replica has other records in the range. */
+  /**
+   * For a compacted log. Returns false, without writing, if the other replica's batches for the
+   * range differ in size.
+   */
   async overwriteRangeIfSameSize(fetch: FetchBatches): Promise<boolean> {
     const bytes = await fetchRangeIfSameSize(this.#log, this.#damage, fetch)
     if (!this.isStillValid) return true
@@ -134,7 +138,7 @@ class Repair {
     return true
   }
 
-  /** Syncs the written bytes and scans the segment for damage again. */
+  /** Fsyncs the written bytes and scans the segment for damage again. */
   async syncAndRecheck(): Promise<void> {
     if (this.sizeBytes === 0 || !this.isStillValid) return
     const { health } = this.#log.env

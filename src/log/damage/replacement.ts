@@ -1,4 +1,6 @@
-/** Decides whether batches from another replica may replace damaged ones. */
+/**
+ * Decides whether batches fetched from another replica may replace a corrupt range of a segment.
+ */
 import { BatchWalker, readBatchHeader } from '../../records/index.ts'
 
 /** A repair fetches this much at a time. */
@@ -15,29 +17,32 @@ export interface FetchFailure {
 }
 
 export interface RangeToReplace {
-  /** Offsets that the batches must fill, without a gap. */
+  /** The batches must cover `[offset, offsetEnd)` with consecutive offsets. */
   readonly offset: number
   readonly offsetEnd: number
-  /** The space that the file has for them. */
+  /** The space that the segment file has for the batches. */
   readonly availableBytes: number
-  /** Valid batches follow the gap, so the replacement must fill the space exactly. */
+  /** Valid batches follow the range, so the replacement must fill `availableBytes` exactly. */
   readonly mustFillExactly: boolean
 }
 
 export type ReplacementCheck =
   | {
       readonly kind: 'fits'
-      /** The size of the leading whole batches that belong in the gap. */
+      /**
+       * The size of the complete batches, at the start of the fetched bytes, that belong in the
+       * range.
+       */
       readonly sizeBytes: number
       readonly offsetEnd: number
     }
   | { readonly kind: 'refused'; readonly message: string }
 
 /**
- * Validates fetched bytes, which may hold less or more than the gap needs. A repair overwrites
- * data, so valid batches are not enough: they must have consecutive offsets and epochs that this
- * log knows. Offset and epoch identify a record on all replicas, so such a batch is the one that
- * was here.
+ * Validates fetched bytes, which may cover less or more than the range. A repair overwrites data,
+ * so a valid CRC is not enough: the batches must have consecutive offsets, and leader epochs that
+ * match this log's epoch cache. Offset and leader epoch identify a record on all replicas, so such
+ * a batch is identical to the original.
  *
  * @param epochAt leader epoch of the record at an offset; -1 when unknown
  */

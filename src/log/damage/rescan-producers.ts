@@ -1,10 +1,11 @@
 /**
- * Completes a producer state that lacks ranges of the log, because recovery could not read them.
+ * Rebuilds the producer state after a repair. Recovery skips corrupt ranges of the log, and lists
+ * them in `producers.missing`.
  *
- * A missing batch can open or end a transaction, so everything that was derived after it may be
- * wrong too: the open transactions, the transaction indexes and the snapshots. Once such a range is
- * readable again, all three are rebuilt from a snapshot before it. The log takes reads and appends
- * meanwhile.
+ * A skipped batch can open or end a transaction, so everything that was derived after it may be
+ * wrong too: the open transactions, the transaction indexes and the producer snapshots. Once such a
+ * range is readable again, all three are rebuilt from a snapshot before it. The log serves reads
+ * and appends during the rebuild.
  */
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -39,8 +40,9 @@ export function needsProducerRescan(log: LogState): boolean {
 }
 
 /**
- * Call it after each repair, and when a log opens that {@link needsProducerRescan}; one call at a time per
- * log. Also reports the ranges that are still damaged, which starts their repair. Never rejects.
+ * Call it after each repair, and when a log opens for which {@link needsProducerRescan} is true;
+ * one call at a time per log. Also reports the ranges that are still damaged, which starts their
+ * repair. Never rejects.
  */
 export async function rescanProducers(log: LogState): Promise<void> {
   for (let attempts = 0; attempts < ATTEMPTS_MAX && log.phase === 'open'; attempts++) {
@@ -49,8 +51,8 @@ export async function rescanProducers(log: LogState): Promise<void> {
       if (first === null) return
       await new ProducerStateRebuild(log).runFrom(first)
     } catch (error) {
-      // Try again only after CLOSED, which means that the log changed meanwhile. A failed log dir
-      // logs its own error.
+      // Try again only after CLOSED, which means that the log changed in the meantime. A failed log
+      // dir logs its own error.
       if (log.env.health.handleError(error).code !== 'CLOSED') return
       await log.compaction.runningSwap?.done
     }
@@ -78,7 +80,10 @@ function missingRangesIn(log: LogState, segment: Segment): OffsetRange[] {
   })
 }
 
-/** Builds a second producer state beside the live one, and swaps it in at the log end. */
+/**
+ * Replays the log into a second producer state, which replaces the live state when the replay
+ * reaches the log end.
+ */
 class ProducerStateRebuild {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
@@ -107,7 +112,10 @@ class ProducerStateRebuild {
     }
   }
 
-  /** Syncs the segment's index, then replaces its snapshots. Until then a restart replays again. */
+  /**
+   * Fsyncs the segment's transaction index, and only then replaces its producer snapshots. After a
+   * crash before that, the old snapshots trigger the rebuild again.
+   */
   async #persistSegmentState(segment: Segment): Promise<void> {
     const log = this.#log
     const { env, directorySync, snapshots } = log
@@ -127,8 +135,8 @@ class ProducerStateRebuild {
   }
 
   /**
-   * Applies the segment's batches to the new state, and corrects its index. False if the log has
-   * changed.
+   * Applies the segment's batches to the new state, and corrects its transaction index. False if
+   * the log has changed.
    */
   *#replaySegment(segment: Segment): ReadSteps<boolean> {
     const log = this.#log
@@ -172,12 +180,14 @@ class ProducerStateRebuild {
     const { producerId, baseOffset } = header
     const { highWatermark } = this.#log.ends
     if (producerId < 0 || baseOffset < this.#snapshotOffset) return null
-    // The replay must not forget a producer that the live state knows, whose entry it has to correct.
+    // `replay` may evict a producer. Use `apply` for a producer that the live state has, because
+    // the rebuild must correct its entry.
     const aborted =
       this.#log.producers.find(producerId) === undefined
         ? this.#producers.replay(header, buffer, this.#now)
         : this.#producers.apply(header, baseOffset, buffer, this.#log.env.clock.monotonicMs())
-    // Forget markers below the high watermark at once, so that memory does not grow with the log.
+    // Drop completed transactions below the high watermark immediately, so that memory does not
+    // grow with the log.
     if (isControl(header) && baseOffset < highWatermark)
       this.#producers.onHighWatermark(highWatermark)
     return aborted

@@ -103,7 +103,7 @@ export class Scrubber {
       this.#status = { ...this.#status, indexesRebuilt: indexesRebuilt + problems.length }
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      // A deleted log needs no scrub; a failed log dir has been reported already.
+      // A deleted log needs no scrub, and the failure of a log dir has been logged already.
       if (SILENTLY_SKIPPED_CODES.has(error.code)) return
       this.#telemetry.log('warn', 'log.scrub.failed', error.message, { code: error.code })
     }

@@ -1,3 +1,6 @@
+/**
+ * Verifies a segment's transaction index (`.txnindex`) against the abort markers in the segment.
+ */
 import type { BatchHeader } from '../../records/index.ts'
 import { STALE_PRODUCERS_KEPT } from '../producers/stale-producers.ts'
 import type { ProducerTime } from '../producers/stale-producers.ts'
@@ -5,7 +8,10 @@ import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
-/** Only open transactions matter here, so all producers count as expired, and few are kept. */
+/**
+ * An expiration time at which every producer counts as expired. Only open transactions matter here,
+ * and this keeps the producer state small.
+ */
 const ALL_PRODUCERS_EXPIRED: ProducerTime = {
   monotonicMs: 0,
   wallMs: Infinity,
@@ -27,11 +33,15 @@ export class TxnIndexCheck {
     const stored = producers.map((entry) => ({ entry, seenAtMs: null }))
     this.#producers.load(stored, ALL_PRODUCERS_EXPIRED)
     this.#isPartial = isCompacted || this.#producers.missing.length > 0
-    // A state that lacks a marker merges two transactions into one, so use none of it.
+    // A producer state that has missed a marker would merge two transactions into one, so discard
+    // it.
     if (this.#isPartial) this.#producers.clear()
   }
 
-  /** Null if the check needs the producer state, and that is unknown. */
+  /**
+   * Returns null if the segment cannot be checked: it is not compacted, and the producer state at
+   * its start is unknown.
+   */
   static of(
     producers: readonly ProducerEntry[] | null,
     isCompacted: boolean,
@@ -49,8 +59,9 @@ export class TxnIndexCheck {
   }
 
   /**
-   * What the index should hold in place of `entries`. With partial knowledge, a transaction may have
-   * begun before its first known batch. It is then enough that the entries cover this segment's data.
+   * The entries that the index should hold, given its current `entries`. If earlier batches are
+   * unknown, a transaction may have begun before its first known batch. An existing entry is then
+   * accepted if it covers the transaction's batches in this segment.
    */
   expectedEntries(entries: readonly AbortedTxn[]): AbortedTxn[] {
     if (!this.#isPartial) return this.#aborted
@@ -66,8 +77,8 @@ export class TxnIndexCheck {
   }
 
   /**
-   * What is wrong with the entries; null when nothing is. Their last stable offsets are hints, and
-   * not compared.
+   * Describes the first wrong entry; null if all are right. Last stable offsets are only hints, and
+   * are not compared.
    */
   findMismatch(entries: readonly AbortedTxn[]): string | null {
     const aborted = this.expectedEntries(entries)

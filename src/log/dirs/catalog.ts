@@ -1,12 +1,13 @@
 /**
- * Knows which log dir holds which partition, and creates and deletes their directories, or renames
- * them to strays.
+ * The registry of a node's logs. It knows which log dir holds which partition, and creates and
+ * deletes partition directories. It also renames strays: directories that are not replicas of this
+ * node.
  *
- * Operations on one name run one after another, each to its end. So a new log never meets the
- * files, checkpoint entries or unfinished work of an older log with the same name. Names that
- * differ only in letter case count as one here, because many file systems are case-insensitive. The
- * commit point of a deletion is the rename to `…-delete`: the next startup removes all directories
- * with that suffix, except for the source directories of unconfirmed moves (`moves/traces.ts`).
+ * Operations on one partition name are serialized. So a new log never sees the files, checkpoint
+ * entries or in-flight work of an older log with the same name. Names that differ only in letter
+ * case share a queue, because many file systems are case-insensitive. The commit point of a
+ * deletion is the rename to `…-delete`: the next startup removes all directories with that suffix,
+ * except for the source directories of unconfirmed moves between log dirs (see `moves/`).
  *
  * All promises reject with LogError.
  */
@@ -25,7 +26,7 @@ import type { PartitionLog } from '../partition-log.ts'
 import { writePartitionMetadata } from './partition-metadata.ts'
 import { StoredLog } from './stored-log.ts'
 
-/** The blocks that a partition's directory and its small files take. */
+/** The disk space that a new partition's directory and its small files take. */
 const NEW_PARTITION_BYTES = 16 * 1024
 /**
  * Limits the preferred log dirs, because requests may name partitions that are never created. The
@@ -34,6 +35,7 @@ const NEW_PARTITION_BYTES = 16 * 1024
 const PREFERRED_MAX = 100_000
 
 export class Catalog {
+  /** The `…-future` and `…-delete` directories that moves between log dirs have left behind. */
   readonly moveLeftovers = new MoveTraces()
   /** Called when a log is deleted, or turns out to be no replica. */
   onLogRemoved: (stored: StoredLog) => void = () => {}
@@ -44,16 +46,16 @@ export class Catalog {
   /** Directories that are not replicas of this node but still have a partition's name. */
   readonly #strays = new Map<string, StoredLog>()
   /**
-   * The names that each log dir has, is about to get, or could get back after a power cut. The
-   * catalog never creates such a name in another log dir, because two logs would then have
-   * different records at the same offsets.
+   * The partition names that each log dir has, is about to get, or could get back if a power cut
+   * undid a rename. The catalog never creates such a partition in another log dir, because two logs
+   * would then have different records at the same offsets.
    */
   readonly #namesByDir = new Map<LogDir, Set<string>>()
   /** Partitions whose directories are gone, with the log dir that has their checkpoint entries. */
   readonly #missingLogs = new Map<string, LogDir>()
   /** The `…-delete` directories that startup has found, until {@link finishInterruptedChanges}. */
   readonly #dirsToDelete = new Map<LogDir, string[]>()
-  /** Where logs that do not exist yet are to be created. */
+  /** The preferred log dir of partitions that do not exist yet (AlterReplicaLogDirs). */
   readonly #preferredDirs = new Map<string, LogDir>()
   /** A failed log dir could not be listed, so it may hold any partition. */
   #hasUnreadableDir = false
@@ -125,8 +127,9 @@ export class Catalog {
   }
 
   /**
-   * Call it after {@link finishInterruptedChanges}. The entries of a missing partition are the only evidence
-   * of the loss, so they stay until the node has dealt with it.
+   * Call it after {@link finishInterruptedChanges}. Finds the partitions that have checkpoint
+   * entries but no directory. Those entries are the only evidence of the loss, so they are retained
+   * until {@link forgetMissing}.
    */
   findMissing(): void {
     for (const dir of this.#namesByDir.keys()) {
@@ -151,7 +154,10 @@ export class Catalog {
     return this.#runSerialized(topicPartition, (name) => this.#forgetMissing(name))
   }
 
-  /** Removes the logs of a failed log dir from the catalog, and rejects their waiting callers. */
+  /**
+   * Removes the logs of a failed log dir from the catalog, and rejects the callers that wait for
+   * their flushes.
+   */
   dropDir(dir: LogDir, error: LogError): void {
     for (const stored of this.#logs.values()) {
       if (stored.parentDir !== dir) continue
@@ -160,7 +166,10 @@ export class Catalog {
     }
   }
 
-  /** Opens the topic's log, or creates it. Anything else with its name is renamed and kept. */
+  /**
+   * Opens the partition's log, or creates it. A directory with the same name but another topic id
+   * is renamed to `…-stray`.
+   */
   openOrCreate(
     topicPartition: TopicPartition,
     topicId: Uuid,
@@ -209,7 +218,7 @@ export class Catalog {
     })
   }
 
-  /** Renames a stray now if it has the name of this topic's partition but is not its log. */
+  /** Renames a stray to `…-stray` if it has this partition's name but another topic id. */
   async renameConflictingStray(topicPartition: TopicPartition, topicId: Uuid): Promise<void> {
     if (!this.#strays.has(partitionName(topicPartition.topic, topicPartition.partition))) return
     await this.#runSerialized(topicPartition, async (name) => {
@@ -227,7 +236,10 @@ export class Catalog {
     if (this.#preferredDirs.size > PREFERRED_MAX) this.#preferredDirs.delete(oldest)
   }
 
-  /** Runs the switch of a move while the log can be neither deleted nor marked as a stray. */
+  /**
+   * Runs `work`, the final step of a move between log dirs, while the log can be neither deleted
+   * nor marked as a stray.
+   */
   runExclusively<T>(stored: StoredLog, work: () => Promise<T>): Promise<T> {
     return this.#runSerialized(stored, (name) => {
       stored.parentDir.health.throwIfFailed()
@@ -236,7 +248,10 @@ export class Catalog {
     })
   }
 
-  /** Removes the entries of a move's copy, unless a new log with this name has taken them over. */
+  /**
+   * Removes the checkpoint entries of a future log from `dir`, unless `dir` now holds a log with
+   * this name.
+   */
   removeFutureLogCheckpoints(name: string, dir: LogDir): Promise<void> {
     return this.#operations.run(name.toLowerCase(), async () => {
       if (this.#logDirOf(name) !== dir) await dir.checkpoints.remove(name)
@@ -244,8 +259,10 @@ export class Catalog {
   }
 
   /**
-   * Assigns a log to the target log dir of its move. Call it in {@link runExclusively}, when the
-   * commit is durable.
+   * Assigns a log to the target log dir of its move. Call it in {@link runExclusively}, once the
+   * move is durably committed.
+   *
+   * @param marker the name of the source directory after its rename to `…-delete`
    */
   changeLogDir(stored: StoredLog, target: LogDir, marker: string): void {
     const { parentDir: source, name } = stored
@@ -315,8 +332,8 @@ export class Catalog {
   }
 
   /**
-   * A crash may have left checkpoint entries, which would be mistaken for those of a lost
-   * partition.
+   * Completes the deletions that a crash interrupted. Their checkpoint entries must be removed too,
+   * or they would be mistaken for those of a lost partition.
    */
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
     const wasDeleted = originalNameMatcher(deleted)
@@ -377,7 +394,7 @@ export class Catalog {
     return stored
   }
 
-  /** Creates the directory and its topic id file without a sync. The first flush syncs both. */
+  /** Creates the directory and its topic id file without an fsync. The first flush fsyncs both. */
   async #makeDirectory({ parentDir, name, dir: path }: StoredLog, topicId: Uuid): Promise<void> {
     parentDir.health.throwIfFailed()
     if (this.#isClosed) throw closedError(name)
@@ -413,8 +430,8 @@ export class Catalog {
   }
 
   /**
-   * Lists a stray as a replica again if it has this topic id. The metadata may have been out of
-   * date when the log was marked as a stray.
+   * Registers a stray as a replica again if it has this topic id. The cluster metadata may have
+   * been stale when the log was marked as a stray.
    */
   #restoreStrayAsReplica(name: string, topicId: Uuid): StoredLog | null {
     const stray = this.#strays.get(name)
@@ -435,8 +452,8 @@ export class Catalog {
   }
 
   /**
-   * Renames everything with this name to a stray, including what somebody copied here since
-   * startup.
+   * Renames every directory with this name to `…-stray`, including any that an operator has copied
+   * into a log dir since startup.
    */
   async #renameConflicting(name: string): Promise<void> {
     for (const dir of this.#namesByDir.keys()) {
@@ -465,7 +482,7 @@ export class Catalog {
    */
   async #renameToStray(dir: LogDir, topicPartition: TopicPartition, name: string): Promise<string> {
     this.#namesByDir.get(dir)?.add(name)
-    // First remove checkpoint entries that show records. Without their directory they would look
+    // First remove checkpoint entries with offsets above 0. Without their directory they would look
     // like a lost partition.
     if (dir.checkpoints.highestOffsetOf(name) > 0) await dir.checkpoints.remove(name)
     const newName = await renamePartitionDir(dir, topicPartition, 'stray')
@@ -478,8 +495,8 @@ export class Catalog {
   }
 
   /**
-   * Syncs the log dir after the partition's directory was renamed or removed. Only then may another
-   * log dir use the name.
+   * Fsyncs the log dir after the partition's directory was renamed or removed. Only then may
+   * another log dir use the name.
    */
   async #releaseName(dir: LogDir, name: string): Promise<void> {
     await dir.health.awaitOrFailDir(dir.syncLogDirectory())
@@ -497,8 +514,9 @@ export class Catalog {
   }
 
   /**
-   * The working log dir with the fewest partitions. A stalled one comes later, and a cordoned one
-   * last: the controller may have assigned the replica just before the cordon.
+   * The online log dir with the fewest partitions. A log dir whose device has stalled ranks lower,
+   * and a cordoned log dir (KIP-1066) lowest. It is still eligible, because the controller may have
+   * assigned the replica just before the cordon.
    */
   #leastLoadedDir(): LogDir {
     const load = (dir: LogDir): number =>
@@ -517,7 +535,10 @@ function closedError(name: string): LogError {
   return new LogError('CLOSED', `Cannot change ${name}: the logs are closed`)
 }
 
-/** How the directory spells an entry that exists: as asked, unless the file system ignores case. */
+/**
+ * The name of an existing directory entry as it is stored. On a case-insensitive file system it may
+ * differ from `name` in letter case.
+ */
 function nameOnDisk({ disk, path }: LogDir, name: string): string {
   const names = disk.list(path).map((entry) => entry.name)
   if (names.includes(name)) return name

@@ -1,7 +1,7 @@
 /**
  * The text format of Apache Kafka's checkpoint files
- * (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. The
- * decoders return null for a file that differs from this format.
+ * (org.apache.kafka.server.common.CheckpointFile): a version line, a line with the entry count, and
+ * then one line for each entry. The decoders return null for a file that differs from this format.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
@@ -13,16 +13,16 @@ export function encodeCheckpoint(lines: readonly string[]): string {
 }
 
 /**
- * Apache Kafka creates each checkpoint file empty, and fills it when it first has something to
- * record. Such a file is treated like a missing one.
+ * Apache Kafka creates each checkpoint file empty, and fills it at the first checkpoint. Such a
+ * file is treated like a missing one.
  */
 export function isEmptyCheckpoint(text: string): boolean {
   return text === ''
 }
 
 /**
- * The words of each entry; null when the text is not a whole checkpoint with `words` words to a
- * line.
+ * Splits each entry into its fields. Returns null unless the text is a complete checkpoint with
+ * `fieldCount` fields on each line.
  */
 function decodeCheckpoint(text: string, fieldCount: number): string[][] | null {
   const lines = text.split('\n')
@@ -35,7 +35,10 @@ function decodeCheckpoint(text: string, fieldCount: number): string[][] | null {
   return entries.every((entry) => entry.length === fieldCount) ? entries : null
 }
 
-/** `leader-epoch-checkpoint`: an epoch and its first offset a line; both ascend. */
+/**
+ * Decodes `leader-epoch-checkpoint`. Each line has an epoch and its start offset, and both must be
+ * strictly increasing.
+ */
 export function decodeEpochs(text: string): EpochEntry[] | null {
   const rows = decodeCheckpoint(text, 2)
   if (rows === null) return null
@@ -58,8 +61,8 @@ export function encodeEpochs(entries: readonly EpochEntry[]): string {
 }
 
 /**
- * An offset checkpoint: topic, partition and offset a line. Keys are names of partition
- * directories.
+ * Decodes an offset checkpoint, whose lines have topic, partition and offset. The result is keyed
+ * by `topic-partition`.
  */
 export function decodeOffsets(text: string): Map<string, number> | null {
   const rows = decodeCheckpoint(text, 3)

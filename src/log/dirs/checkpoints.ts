@@ -1,12 +1,13 @@
 /**
- * The four offset checkpoints of a log dir, in Apache Kafka's format.
+ * The four offset checkpoint files of a log dir, in Apache Kafka's format: recovery points, log
+ * start offsets, high watermarks, and the cleaner's first dirty offsets.
  *
- * They are the log dir's commit point: a change that spans several files first writes its intent
- * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
- * and callers that ask at the same time share one write.
+ * They serve as commit points: a change that spans several files first writes its new offset here,
+ * and crash recovery completes the change from that offset. Each file is replaced atomically, and
+ * concurrent callers share one write.
  *
- * Startup calls `load`, and then `keep` for each partition directory that exists or should exist.
- * Opening a log calls `track`. A write drops the entries of all other names.
+ * Startup calls `load`, and then `retainEntries` for each partition directory that exists or should
+ * exist. Opening a log calls `track`. A write drops the entries of all other partitions.
  */
 import { Budget, writeDurably } from '../../io/index.ts'
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -32,7 +33,10 @@ const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
 
 /** Minimum time between two background writes of the recovery points. */
 const RECOVERY_POINT_INTERVAL_MS = 1000
-/** With many logs that time grows, because a write takes about 2 microseconds for each. */
+/**
+ * With many logs that interval grows by this much for each log, because a write takes about 2
+ * microseconds for each entry.
+ */
 const RECOVERY_POINT_MS_PER_LOG = 0.25
 /** The backoff between attempts to remove entries from the files while the disk is full. */
 const REMOVAL_RETRY_MS = 5000
@@ -65,9 +69,9 @@ export class Checkpoints {
   readonly #logDir: CheckpointsEnv
   readonly #highWatermarkIntervalMs: number
   readonly #files: Record<CheckpointKind, CheckpointFile>
-  /** The partitions that have a directory here; null for those that nobody has opened. */
+  /** The open log of each partition that has a directory here; null until the log is opened. */
   readonly #logs = new Map<string, CheckpointedLog | null>()
-  /** Removed partitions that a file on disk may still name. */
+  /** Removed partitions that may still have an entry in a file on disk. */
   readonly #removed = new Set<string>()
   /** The callbacks that wait for {@link retryRemoval}. The timer runs while there are any. */
   readonly #onRemoved: Array<() => void> = []
@@ -92,8 +96,8 @@ export class Checkpoints {
   }
 
   /**
-   * True if startup found this checkpoint. A partition without an entry was then never fully
-   * flushed.
+   * True if startup found the recovery point checkpoint. A partition without an entry in it has
+   * then never advanced its recovery point.
    */
   get hasRecoveryPoints(): boolean {
     return this.#files.recoveryPoint.loaded !== null
@@ -133,7 +137,10 @@ export class Checkpoints {
     return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].loaded?.keys() ?? [])]))
   }
 
-  /** The offset that a partition's log is known to have reached; 0 if it has no entries. */
+  /**
+   * The highest of a partition's recovery point, high watermark and log start offset; 0 if it has
+   * no entries.
+   */
   highestOffsetOf(name: string): number {
     const kinds = ['recoveryPoint', 'highWatermark', 'logStart'] as const
     return Math.max(...kinds.map((kind) => this.offsetOf(name, kind) ?? 0))
@@ -144,13 +151,16 @@ export class Checkpoints {
     this.#logs.set(name, null)
   }
 
-  /** Gives a kept partition the recovery point 0, unless it has one. */
+  /**
+   * Gives a partition whose log is not open the recovery point 0, unless it already has a recovery
+   * point.
+   */
   ensureRecoveryPoint(name: string): void {
     const found = (this.#files.recoveryPoint.loaded ??= new Map())
     if (!found.has(name)) found.set(name, 0)
   }
 
-  /** Takes the partition's offsets from its open log from now on. Returns how to undo that. */
+  /** Takes the partition's offsets from its open log from now on. Returns an undo function. */
   track(log: CheckpointedLog): () => void {
     const before = this.#logs.get(log.name) ?? null
     this.#logs.set(log.name, log)
@@ -179,8 +189,8 @@ export class Checkpoints {
   }
 
   /**
-   * After a {@link remove} has failed, writes the files again until that works. Never calls
-   * `onRemoved` if the log dir fails or stops first.
+   * After a {@link remove} has failed, writes the files again with a backoff until that succeeds.
+   * Never calls `onRemoved` if the log dir fails or stops first.
    */
   retryRemoval(onRemoved: () => void): void {
     if (this.#isStopped || this.#onRemoved.push(onRemoved) > 1) return
@@ -252,7 +262,8 @@ export class Checkpoints {
   }
 
   /**
-   * An offset that changes after its entry was collected gets into the file with the next write.
+   * Rewrites one file. An offset that changes after its entry was collected is left to the next
+   * write.
    */
   async #write(kind: CheckpointKind): Promise<void> {
     const { disk, path, health, clock } = this.#logDir

@@ -3,9 +3,10 @@ import { DiskError } from '../../io/index.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 
 /**
- * Decides what a disk error means for a log dir. A failed write or sync fails the log dir for good,
- * because the page cache may then show data that the device does not have ("fsyncgate"). So does a
- * failed assertion, because the state in memory may then be wrong.
+ * Decides whether an error takes a log dir offline (compare Kafka's LogDirFailureChannel). An I/O
+ * error from a write or fsync does so until the next restart, because the page cache may then show
+ * data that the device does not have ("fsyncgate"). So does a failed assertion, because the state
+ * in memory may then be wrong.
  */
 export class DirHealth {
   /** The first failure; null while the log dir works. */
@@ -24,9 +25,9 @@ export class DirHealth {
   }
 
   /**
-   * Returns the LogError to throw for a caught error, and rethrows bugs. A disk error takes the log
-   * dir offline, unless it is a lack of space or descriptors, or a name that is too long. So does
-   * an AssertionError.
+   * Converts a caught error to the LogError to throw. A DiskError takes the log dir offline, except
+   * for ENOSPC, EMFILE and ENAMETOOLONG. An AssertionError takes it offline and is rethrown. Any
+   * other unexpected error is only rethrown.
    */
   handleError(error: unknown): LogError {
     if (error instanceof LogError) return error
@@ -42,23 +43,26 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link handleError}, for background work that others wait for. They must get an answer even
-   * after a failed assertion, so this method returns that error instead of rethrowing it.
+   * Like {@link handleError}, for background work that has waiters. They must be rejected even
+   * after a failed assertion, so this method returns a LogError for it instead of rethrowing.
    */
   handleBackgroundError(error: unknown): LogError {
     return error instanceof AssertionError ? this.takeOffline(error) : this.handleError(error)
   }
 
   /**
-   * Like {@link handleError}, for a sync: a full disk also fails the log dir, because that sync has lost
-   * data.
+   * Like {@link handleError}, for an error from fsync. Here ENOSPC also takes the log dir offline,
+   * because it means that written data was lost.
    */
   handleSyncError(error: unknown): LogError {
     if (error instanceof DiskError && error.code === 'NO_SPACE') return this.takeOffline(error)
     return this.handleError(error)
   }
 
-  /** Awaits a sync. Rejects with LogError, also if another file failed the log dir meanwhile. */
+  /**
+   * Awaits an fsync or queued writes, and passes an error to {@link handleSyncError}. Rejects with
+   * LogError, also if the log dir went offline for another reason during the wait.
+   */
   async awaitOrFailDir(sync: Promise<unknown>): Promise<void> {
     try {
       await sync
@@ -69,8 +73,8 @@ export class DirHealth {
   }
 
   /**
-   * Like {@link awaitOrFailDir}, for syncs that run concurrently. It waits for all of them, so that an
-   * early retriable error cannot hide a later one that has lost data.
+   * Like {@link awaitOrFailDir}, for concurrent fsyncs. It waits for all of them, so that an early
+   * retriable error cannot hide a later error that means data loss.
    */
   async awaitAllOrFailDir(syncs: readonly Promise<unknown>[]): Promise<void> {
     const watched = syncs.map((sync) => this.awaitOrFailDir(sync))
@@ -89,8 +93,8 @@ export class DirHealth {
   }
 
   /**
-   * Returns the error to throw for a failed assertion. The log dir is offline by then, so whoever
-   * catches the error cannot write or acknowledge anything more.
+   * Takes the log dir offline, and returns the AssertionError to throw. So code that catches the
+   * error cannot write or acknowledge anything more.
    */
   failAssertion(message: string): AssertionError {
     const error = new AssertionError(message)

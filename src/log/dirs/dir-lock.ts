@@ -1,5 +1,6 @@
 /**
- * A process locks a log dir before it writes to it, and relies only on what it has read after that.
+ * The `.lock` file of a log dir. A process must hold this lock before it writes to the log dir, and
+ * must not rely on anything that it read before it got the lock.
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -22,8 +23,8 @@ export function lockLogDir(disk: Disk, path: string): () => void {
 }
 
 /**
- * Runs `work` while it holds the locks of all these directories. The first is released last, so of
- * two processes with the same list, one gets all locks.
+ * Runs `work` while holding the locks of all these directories. They are released in reverse order,
+ * so if two processes compete with the same list, one of them gets all the locks.
  *
  * @throws LogError LOCKED, DiskError
  */

@@ -1,4 +1,7 @@
-/** One of `log.dirs`: its lock and identity, and the services that its logs share. */
+/**
+ * One directory of `log.dirs`: its lock, its `meta.properties`, and the services that its logs
+ * share.
+ */
 import { dirname } from 'node:path'
 import { randomUuid, Semaphore } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -67,20 +70,28 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly health: DirHealth
   readonly checkpoints: Checkpoints
   readonly trash: Trash
+  /**
+   * The commit journal: a write-ahead file in which one fsync covers small appends to many
+   * partitions. Null if it is disabled.
+   */
   readonly journal: Journal | null
   readonly commitQueue: CommitQueue
+  /** A file that holds disk space, so that the node can still delete data on a full disk. */
   readonly reserve: DiskReserve | null
   readonly flushTimes = new FlushTimes()
-  /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
+  /**
+   * Limits concurrent partition creations and opens, so that thousands of them cannot starve the
+   * node's other disk I/O.
+   */
   readonly partitionOpenPermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   /**
-   * The same for renames. On Windows a rename may wait for a file that another program holds open,
-   * and must not keep logs from opening.
+   * A separate limit for renames. On Windows a rename may block on a file that another program
+   * holds open, and must not keep logs from opening.
    */
   readonly partitionRenamePermits = new Semaphore(CONCURRENT_PARTITIONS_MAX)
   directoryId: Uuid | null = null
   holdsPartitions: boolean
-  /** How the previous process left the log dir. */
+  /** Whether the previous process shut down cleanly. */
   lastShutdown: CleanShutdown = { clean: false, brokerEpoch: null }
   readonly #options: LogDirOptions
   readonly #rawDisk: Disk
@@ -136,8 +147,9 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.reserve?.open()
       this.directoryId = await this.#checkOrWriteMetaProperties()
       const lastShutdown = readCleanShutdown(disk, this.path)
-      // The mark lets recovery treat a gap between unflushed segments of a compacted log as a lost
-      // tail. A manager without a cleaner compacts nothing, so it writes none.
+      // This marker file lets recovery treat an offset gap between unflushed segments of a
+      // compacted log as data loss instead of compaction. Without a log cleaner nothing is
+      // compacted, so no marker is needed.
       if (this.#options.cleaner !== undefined && (lastShutdown.clean || !this.#hasPartitions())) {
         await writeContiguousMarker(disk, this.path)
       }
@@ -164,7 +176,10 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.health.failure
   }
 
-  /** A log dir outside `dirs` may hold old partitions, and is cordoned when all others are. */
+  /**
+   * A cordoned log dir gets no new partitions (KIP-1066). The metadata log dir may hold old
+   * partitions without being in `log.dirs`; it counts as cordoned when all of `log.dirs` are.
+   */
   get isCordoned(): boolean {
     const { dirs, cordonedDirs } = this.#options
     const cordoned = cordonedDirs?.() ?? []
@@ -179,7 +194,10 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.journal?.stats ?? null
   }
 
-  /** Only the strays that still exist: operators move them away while the node runs. */
+  /**
+   * The directories that are not replicas of this node. Each is checked to still exist, because
+   * operators may remove them while the node runs.
+   */
   get strays(): readonly string[] {
     if (this.failure !== null) return []
     return [...this.#strays].filter((name) => this.disk.exists(`${this.path}/${name}`)).sort()
@@ -226,7 +244,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.#directorySync.request()
   }
 
-  /** Stops all background work and waits for what has begun. */
+  /** Stops all background work and waits for the work in flight. */
   async quiesce(): Promise<void> {
     this.#flusher.close()
     await Promise.all([
@@ -253,7 +271,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     })
   }
 
-  /** Undoes {@link open} after a refused startup. The checkpoints stay as they were found. */
+  /** Undoes {@link open} after a failed startup. The checkpoints stay as they were found. */
   undoOpen(): Promise<void> {
     const { clean, brokerEpoch } = this.lastShutdown
     return this.#unlockAfter(async () => {
@@ -290,8 +308,9 @@ export class LogDir implements LogEnv, LogDirStatus {
       checkIdentity(path, meta, { clusterId, nodeId })
       if (meta.directoryId !== null) return meta.directoryId
     } else if (format) {
-      // Start with an empty checkpoint. Nothing says that an older one belongs to these logs, so
-      // recovery verifies them in full after a crash. After a clean shutdown it trusts them.
+      // Overwrite the recovery point checkpoint with an empty file: without `meta.properties`,
+      // nothing proves that an existing checkpoint belongs to these logs. Recovery then verifies
+      // them in full after a crash, and trusts them after a clean shutdown.
       await this.checkpoints.write('recoveryPoint')
     } else {
       throw new LogError(
@@ -308,8 +327,8 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /**
    * An unused log dir gets an empty checkpoint before its first partition. Recovery then knows that
-   * a partition without an entry was never fully flushed, and that compaction cannot have left a
-   * gap in it.
+   * a partition without an entry has never advanced its recovery point, and that compaction cannot
+   * have left a gap in it.
    */
   #isUnused(): boolean {
     return (
@@ -325,9 +344,9 @@ export class LogDir implements LogEnv, LogDirStatus {
 }
 
 /**
- * Syncs all parents of a directory, so that its whole path survives a power cut. Goes up to the
+ * Fsyncs all parents of a directory, so that its whole path survives a power cut. Goes up to the
  * root, because an earlier process may have created part of the path and died. A parent that we may
- * not open needs no sync: we did not create it.
+ * not open needs no fsync: we did not create it.
  */
 export async function syncAncestors(disk: AsyncDisk, path: string): Promise<void> {
   for (

@@ -1,11 +1,14 @@
-/** The marker files by which a process tells the next one what it may rely on at startup. */
+/**
+ * Reads and writes the marker files that carry state across a restart: the clean-shutdown marker,
+ * `highwater.contiguous` and `highwater.lost`.
+ */
 import { DiskError, writeDurably, writeWholeFile } from '../../io/index.ts'
 import type { AsyncDisk } from '../../io/index.ts'
 import { CLEAN_SHUTDOWN_FILE, CONTIGUOUS_MARKER_FILE, LOST_MARKER_FILE } from '../names.ts'
 
 // `.kafka_cleanshutdown`: the log dir was closed cleanly
-// (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). The stop counts as clean if
-// the file exists, whatever it contains.
+// (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). The shutdown counts as clean
+// if the file exists, whatever it contains.
 
 export interface CleanShutdown {
   readonly clean: boolean
@@ -42,8 +45,8 @@ export async function writeCleanShutdown(
 
 // `highwater.contiguous` is an empty file. It says that every unflushed segment in the log dir
 // begins where the previous one ends, even in a compacted log. Recovery then knows that a gap
-// between such segments is a lost tail. Apache Kafka gives no such guarantee, because it also
-// compacts above the recovery point in its checkpoint.
+// between such segments means that the end of the earlier segment was lost. Apache Kafka gives no
+// such guarantee, because it also compacts above the recovery point in its checkpoint.
 
 export function hasContiguousMarker(disk: AsyncDisk, dirPath: string): boolean {
   return disk.exists(`${dirPath}/${CONTIGUOUS_MARKER_FILE}`)
@@ -66,17 +69,21 @@ export async function removeContiguousMarker(disk: AsyncDisk, dirPath: string): 
     await disk.removeAsync(`${dirPath}/${CONTIGUOUS_MARKER_FILE}`)
 }
 
-// A file in a partition's directory that says how far the log had reached before it lost records. The
-// checkpoints say that only until they are written again, and the loss must outlive a restart.
+// `highwater.lost`, in a partition's directory, holds the end offset that the log had reached
+// before it lost records. The checkpoints show that only until their next write, and the loss must
+// still be known after a restart.
 
-/** 0 if there is no mark, or it cannot be understood. Throws DiskError. */
+/**
+ * Returns the end offset before the loss; 0 if the marker is missing or malformed. Throws
+ * DiskError.
+ */
 export function readLostMarker(disk: AsyncDisk, dir: string): number {
   const path = `${dir}/${LOST_MARKER_FILE}`
   const text = disk.exists(path) ? disk.readFile(path).toString('latin1') : ''
   return /^\d{1,15}\n$/.test(text) ? Number(text) : 0
 }
 
-/** @param endBeforeLoss 0 removes the mark */
+/** @param endBeforeLoss 0 removes the marker */
 export async function writeLostMarker(
   disk: AsyncDisk,
   dir: string,

@@ -58,13 +58,13 @@ export function parseMetaProperties(text: string): MetaProperties | string {
   return { version: Number(version), clusterId, nodeId: Number(nodeId), directoryId }
 }
 
-/** The reason for refusing a log dir that has version 0 and no metadata log. */
+/** The error text for a log dir that has `version=0` and no metadata log. */
 export const ZOOKEEPER_LOG_DIR_MESSAGE =
   'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
 
 /**
- * Adds the id that a directory from before Apache Kafka 3.7 lacks; all else in the file stays
- * (KafkaRaftServer.scala, `initializeLogDirs`).
+ * Adds the `directory.id` that a log dir from before Apache Kafka 3.7 lacks, and keeps the rest of
+ * the file (KafkaRaftServer.scala, `initializeLogDirs`).
  */
 export async function addDirectoryId(disk: AsyncDisk, dirPath: string, id: Uuid): Promise<void> {
   const text = disk.readFile(`${dirPath}/${META_PROPERTIES}`).toString('latin1')

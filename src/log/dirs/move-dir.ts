@@ -1,4 +1,7 @@
-/** Renames the directory of a partition, and removes it after a deletion. */
+/**
+ * Renames partition directories to `…-delete`, `…-stray` or `…-future`, and removes them after a
+ * deletion.
+ */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -8,9 +11,11 @@ import { suffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
 import type { DirSuffix } from '../names.ts'
 
 /**
- * Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError.
+ * Renames a partition's directory to `topic-partition.id-suffix`, without an fsync. Returns the new
+ * name. Rejects with LogError.
  *
- * @param moveId makes it the marker of that move, whose name must not be shortened
+ * @param moveId the id of a move between log dirs, used instead of a random id. Startup matches the
+ *   move's directories by name, so the name is then never shortened.
  */
 export function renamePartitionDir(
   dir: LogDir,
@@ -29,7 +34,7 @@ export function renamePartitionDir(
   return dir.partitionRenamePermits.run(() => dir.health.withErrorHandling(renameWithFallback))
 }
 
-/** Renames a directory of the log dir, without a sync. Rejects with LogError. */
+/** Renames a directory of the log dir, without an fsync. Rejects with LogError. */
 export async function renameInLogDir(dir: LogDir, from: string, to: string): Promise<void> {
   await dir.health.withErrorHandling(() => rename(dir, from, to))
 }
@@ -39,8 +44,8 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
   await dir.disk.renameAsync(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
     if (!dir.openFilesBlockRenames || !(error instanceof DiskError) || error.code !== 'DENIED')
       throw error
-    // A shell whose working directory is in there is enough to cause this. The log dir itself is
-    // healthy.
+    // On Windows, any process that uses the directory causes this, even a shell that has it as its
+    // working directory. The log dir itself is healthy.
     const message = `${error.message}. A program seems to use the directory, so it stays for now`
     dir.telemetry.log('warn', 'log.remove.failed', message)
     throw new LogError('BUSY', message, error)
@@ -50,9 +55,10 @@ async function rename(dir: LogDir, from: string, to: string): Promise<string> {
 
 /**
  * Removes the checkpoint entries of deleted partitions, and then their `…-delete` directories.
- * While the entries exist, only the directory shows that the partition was deleted and not lost. So
- * a failed log dir keeps the directory for the next startup. A full log dir needs the space: it
- * empties the directory, and removes it once the entries are gone.
+ * While the entries exist, only that directory shows that the partition was deleted and not lost.
+ * So an offline log dir keeps the directory for the next startup. If the checkpoints cannot be
+ * written because the disk is full, the directory is emptied to free space, and removed once a
+ * retry has removed the entries.
  */
 export async function finishDeletion(
   dir: LogDir,

@@ -1,6 +1,6 @@
 /**
- * Looks into a log dir without locking it, for the start of a node and for tools that work without
- * a LogManager.
+ * Inspects a log dir without locking it, for node startup and for offline tools that have no
+ * LogManager.
  */
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -24,14 +24,17 @@ import { readPartitionMetadata } from './partition-metadata.ts'
 export interface PartitionDir extends TopicPartition {
   readonly logDir: string
   readonly name: string
-  /** Null if the directory has the plain name of its partition. */
+  /** The suffix of a `…-stray` or `…-future` directory; null for a plain `topic-partition` name. */
   readonly suffix: Exclude<DirSuffix, 'delete'> | null
   readonly topicId: Uuid | null
   readonly content: DirContent
   readonly sizeBytes: number
 }
 
-/** Sorted by name. Skips what a running node is deleting. Throws DiskError. */
+/**
+ * Lists the partition directories, sorted by name. Skips `…-delete` directories, and those that a
+ * running node removes during the call. Throws DiskError.
+ */
 export function listPartitionDirs(disk: AsyncDisk, logDir: string): PartitionDir[] {
   const names = disk.list(logDir).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
   return names.sort().flatMap((name) => {
@@ -73,7 +76,7 @@ export async function removePartitionDir(
   await disk.removeAsync(deletePath)
 }
 
-/** The bytes of the files directly in the directory. A log has no others. */
+/** The total size of the files in the directory. Not recursive: a log has no subdirectories. */
 function sizeOf(disk: AsyncDisk, path: string): number {
   const files = disk.list(path).filter(({ kind }) => kind === 'file')
   return files.reduce((sum, { name }) => sum + (disk.stat(`${path}/${name}`)?.sizeBytes ?? 0), 0)
@@ -89,7 +92,7 @@ export interface LogDirContents {
   readonly lastShutdown: CleanShutdown
 }
 
-/** Looks at a log dir without locking or changing it. All functions throw DiskError. */
+/** Summarizes a log dir without locking or changing it. Throws DiskError. */
 export function inspectLogDir(disk: AsyncDisk, path: string): LogDirContents {
   const entries = disk.stat(path) === null ? [] : disk.list(path)
   const checkpoints = entries

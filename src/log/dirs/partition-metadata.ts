@@ -1,5 +1,5 @@
 /**
- * `partition.metadata` names the topic that a directory belongs to
+ * Reads and writes `partition.metadata`, which holds the topic id of a partition directory
  * (org.apache.kafka.storage.internals.log.PartitionMetadata). All functions fail with DiskError.
  */
 import { isUuid } from '../../base/index.ts'
@@ -13,7 +13,7 @@ export function encodePartitionMetadata(topicId: Uuid): Buffer {
   return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
 }
 
-/** Writes the file without syncing it. */
+/** Writes the file without fsyncing it. */
 export function writePartitionMetadata(
   disk: AsyncDisk,
   dirPath: string,
@@ -30,8 +30,8 @@ export async function syncPartitionMetadata(writer: DirWriter, dirPath: string):
     if (!disk.exists(path)) return
     const file = disk.open(path, 'write')
     try {
-      // Write the content again before the sync. If an earlier process failed to sync the page, the
-      // kernel has marked it as clean, and a sync alone would skip it.
+      // Write the content again before the fsync. If an earlier process failed to fsync the page,
+      // the kernel has marked it as clean, and an fsync alone would skip it.
       await file.writeAsync([disk.readFile(path)], 0)
       await file.sync()
     } finally {

@@ -19,15 +19,18 @@ import {
   writePartitionMetadata,
 } from './partition-metadata.ts'
 
-/** `found` on disk, `created` by this process, or `unlisted`: the metadata log. */
+/**
+ * How a log came to be registered: `found` on disk at startup, `created` by this process, or opened
+ * as the KRaft `metadataLog`.
+ */
 export type Origin = 'found' | 'created' | 'metadataLog'
 
 const NO_PENDING_WRITES = Promise.resolve()
 
 /**
- * A partition's directory. It has a name and a topic id, but no offsets: those belong to the
- * PartitionLog that {@link StoredLog.open} returns. So a starting node can list ten thousand
- * partitions without reading their logs.
+ * A handle on a partition's directory, whose log is opened lazily. It has a name and a topic id;
+ * {@link StoredLog.open} recovers the log and returns the PartitionLog. So a starting node can list
+ * ten thousand partitions without reading their logs.
  */
 export class StoredLog {
   readonly topic: string
@@ -39,15 +42,15 @@ export class StoredLog {
   /** The log, once it is open. */
   opened: PartitionLog | null = null
   /**
-   * If the log has lost records: the end that the checkpoints had recorded for it. 0 otherwise, and
-   * after {@link clearLoss}.
+   * If the log has lost records: the end offset that the checkpoints had recorded for it. 0
+   * otherwise, and after {@link clearLoss}.
    */
   endBeforeLoss = 0
   readonly #options: LogManagerOptions
   readonly #origin: Origin
   #topicId: Uuid | null = null
   #opening: Promise<PartitionLog> | null = null
-  /** Kept until the log opens, because nothing changes its files before. */
+  /** Cached until the log opens, because its files do not change before that. */
   #offsetsAndSizeWhileClosed: LogOffsetsAndSize | null = null
   #isClosed = false
   #lostMarkerWrites: Promise<void> = NO_PENDING_WRITES
@@ -80,7 +83,10 @@ export class StoredLog {
     return (this.#topicId ??= readPartitionMetadata(this.parentDir.disk, this.dir))
   }
 
-  /** The {@link endBeforeLoss} that is on disk, also while the log is closed. 0 if it cannot be read. */
+  /**
+   * The {@link endBeforeLoss} in the `highwater.lost` file, available without opening the log. 0 if
+   * it cannot be read.
+   */
   get persistedEndBeforeLoss(): number {
     try {
       return readLostMarker(this.parentDir.disk, this.dir)
@@ -111,26 +117,29 @@ export class StoredLog {
     return this.#offsetsAndSizeWhileClosed
   }
 
-  /** True if the checkpoints show that a node has had a log with this name open here. */
+  /** True if the checkpoints show that a log with this name has had records in this log dir. */
   get hasCheckpointedRecords(): boolean {
-    // Not the high watermark: Apache Kafka leaves that line when it deletes a log dir's last log.
+    // The high watermark proves nothing: Apache Kafka leaves that entry behind when it deletes a
+    // log dir's last log.
     return this.#hasRecoveryPoint
   }
 
   /**
-   * False while a crash may have left something that this process has to recover. True for a stray,
-   * which this process never recovers.
+   * False while the log still needs recovery after an unclean shutdown. True for a stray (a
+   * directory that is not a replica of this node), which is never recovered.
    */
   get isRecovered(): boolean {
     return this.opened !== null || this.#needsNoRecovery || this.parentDir.hasStray(this.name)
   }
 
   /**
-   * Returns false if a clean-shutdown marker would hide what a crash did to this log.
+   * Returns false if the clean-shutdown marker must not be written, because this log still needs
+   * crash recovery.
    *
-   * Nobody recovers a stray, but a later process may use it as a replica again. A recovery point
-   * makes that process verify it despite the marker. Only a stray without a topic id forbids the
-   * marker, because the marker would let it be accepted as the log of any topic with its name.
+   * A stray is never recovered, but a later process may use it as a replica again. So it gets a
+   * recovery point, which makes that process verify it despite the marker. Only a stray without a
+   * topic id forbids the marker, because {@link belongsTo} would then accept it for any topic with
+   * its name.
    */
   prepareCleanShutdown(): boolean {
     const { parentDir, name } = this
@@ -149,8 +158,8 @@ export class StoredLog {
 
   /**
    * True when this is the log of that topic. A log without a topic id is accepted only if it was
-   * ever fully flushed. Otherwise it may be left over, after a power cut, from an older topic with
-   * the same name. Throws LogError.
+   * closed cleanly or has a recovery point above 0. Otherwise it may be left over, after a power
+   * cut, from an older topic with the same name. Throws LogError.
    */
   belongsTo(topicId: Uuid): boolean {
     try {
@@ -205,7 +214,10 @@ export class StoredLog {
     return this.#origin === 'created' || this.parentDir.lastShutdown.clean
   }
 
-  /** True only above 0, because the checkpoint also lists logs that were never fully flushed. */
+  /**
+   * True only above 0, because the checkpoint also lists logs whose recovery point has never
+   * advanced.
+   */
   get #hasRecoveryPoint(): boolean {
     return (this.parentDir.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
   }
@@ -222,8 +234,8 @@ export class StoredLog {
     const { topicIdOf } = this.#options
     if (topicIdOf === undefined) {
       if (this.topicId !== null || this.#wasFullyFlushed) return this.topicId
-      // Give the log a random id. Once it is fully flushed, `belongsTo` would accept a log without
-      // an id for any later topic with the same name.
+      // Give the log a random id. Once its recovery point has advanced, `belongsTo` would accept a
+      // log without an id for any later topic with the same name.
       return randomUuid((size) => this.parentDir.entropy.randomBytes(size))
     }
     const topicId = topicIdOf(this.topic, this.partition)
@@ -257,7 +269,8 @@ export class StoredLog {
     await nextTurn(parentDir.clock)
     this.#checkUsable()
     if (topicId !== null && this.topicId === null) await this.#writeMissingTopicId(topicId)
-    // Keep the caller's string, which all partitions of the topic share.
+    // The ids are equal. Keep the caller's string instance to save memory: all partitions of the
+    // topic share it.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
     const persistedEnd = readLostMarker(parentDir.disk, path)
@@ -285,7 +298,10 @@ export class StoredLog {
     return this.opened
   }
 
-  /** The missing records are back, or were given up. */
+  /**
+   * Clears {@link endBeforeLoss}, because the lost records were replicated again or their loss was
+   * accepted.
+   */
   clearLoss(): void {
     this.endBeforeLoss = 0
     if (!this.#isClosed) void this.#persistLostMarker()
@@ -306,7 +322,7 @@ export class StoredLog {
    * as long as this process lives.
    */
   #persistLostMarker(): Promise<void> {
-    // Only a broker's partitions have other replicas to compare with.
+    // The marker only serves replication, so an embedded log and the metadata log have none.
     if (this.#options.topicIdOf === undefined || this.#origin === 'metadataLog')
       return this.#lostMarkerWrites
     return (this.#lostMarkerWrites = this.#lostMarkerWrites
@@ -314,10 +330,11 @@ export class StoredLog {
       .catch((error: unknown) => void this.parentDir.health.handleError(error)))
   }
 
-  /** How far the checkpoints say that the log has reached. */
+  /** The offset that the log had reached according to the checkpoints. */
   get #checkpointedEnd(): number {
     const { checkpoints } = this.parentDir
-    // An embedded log truncates below its high watermark at will, and checkpoints that only later.
+    // An embedded log (the library, without a cluster) may truncate below its high watermark, and
+    // checkpoints that only later. So only its recovery point is reliable.
     const isEmbedded = this.#options.topicIdOf === undefined
     if (isEmbedded) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
     return checkpoints.highestOffsetOf(this.name)
@@ -334,8 +351,8 @@ export class StoredLog {
   }
 
   /**
-   * Writes a missing topic id. Syncs it now only if the log was flushed before; otherwise the log's
-   * first flush does that.
+   * Writes a missing topic id. Fsyncs it now only if the log was flushed before; otherwise the
+   * log's first flush does that.
    */
   async #writeMissingTopicId(topicId: Uuid): Promise<void> {
     const { disk, writer, health } = this.parentDir
@@ -352,7 +369,8 @@ export class StoredLog {
   }
 }
 
-// The offsets and the size of a log that is not open, from its checkpoints and file names.
+// The start offset, end offset and size of a log. For a log that is not open, they are derived from
+// its checkpoints and file names.
 
 export interface LogOffsetsAndSize {
   readonly logStart: number
@@ -361,8 +379,9 @@ export interface LogOffsetsAndSize {
 }
 
 /**
- * Only for a log that was closed cleanly, because its checkpoints then name its end. Reads no file.
- * Returns null if the directory cannot be listed, or has records that the checkpoints do not know.
+ * Only for a log that was closed cleanly, because only then do the checkpoints have its end offset.
+ * Reads no file. Returns null if the directory cannot be listed, or has records that the
+ * checkpoints do not know.
  */
 function offsetsAndSizeOfClosedLog(
   { disk, checkpoints, path }: LogDir,

@@ -1,3 +1,4 @@
+/** The delayed deletion of segment files and partition directories. */
 import type { AsyncDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 
 export interface TrashEnv {
@@ -9,14 +10,17 @@ export interface TrashEnv {
 
 interface PendingRemoval {
   readonly paths: readonly string[]
-  /** The paths are directories, which stay. */
+  /** The paths are directories: remove their contents, but not the directories themselves. */
   readonly onlyContents: boolean
   readonly dueMs: number
-  /** Resolves when the rename to these paths has left the write queue. */
+  /** Resolves when the log dir's write queue has performed the rename to these paths. */
   readonly renamed: Promise<void>
 }
 
-/** Removes renamed files and directories after `file.delete.delay.ms`, one at a time. */
+/**
+ * Removes files and directories that were renamed for deletion, after `file.delete.delay.ms`, one
+ * at a time.
+ */
 export class Trash {
   readonly #logDir: TrashEnv
   /** Ordered by due time. */

@@ -1,20 +1,21 @@
 /**
- * Decides whether the event loop may write to the device of a log dir right now.
+ * Tracks the I/O in flight on the storage device of a log dir, to decide whether a synchronous
+ * write on the event loop is safe right now.
  *
- * Even a write into the page cache can block. It updates the file's modification time, and while
- * the file system commits its journal, that update waits for the device (ext4:
- * `do_get_write_access`). If the device stops at that moment, the event loop stops with it. So the
- * event loop writes nothing while one of our syncs is under way, unless that sync needs no such
- * commit and is not late (see {@link SyncKind}). We cannot foresee the commits that the file system
- * starts by itself or for other processes. A writer with `writesNow` (the embedded log) does not
- * ask.
+ * Even a write into the page cache can block. It updates the file's mtime, and while the file
+ * system commits its journal, that update waits for the device (ext4: `do_get_write_access`). If
+ * the device stalls at that moment, so does the event loop. So the event loop does not write while
+ * one of our fsyncs is in flight, unless that fsync needs no journal commit and has only just begun
+ * (see {@link SyncKind}). We cannot foresee the journal commits that the file system starts by
+ * itself or for other processes. A DirWriter with `synchronousWrites` (the embedded log) skips this
+ * check.
  */
 import { Semaphore } from '../../base/index.ts'
 import type { AsyncDisk, AsyncFile, Clock, Disk, DiskFile } from '../../io/index.ts'
 
-/** An in-place sync makes the device busy only after it has run this long. */
+/** An in-place fsync makes the device busy only after it has run this long. */
 const IN_PLACE_SYNC_GRACE_MS = 8
-/** A sync that runs this long means that the device has stalled. */
+/** An fsync that runs this long means that the device has stalled. */
 const STALLED_MS = 500
 /** A page cache write that takes this much longer than its copying was throttled by the kernel. */
 const THROTTLED_WRITE_MS = 30
@@ -24,7 +25,7 @@ const THROTTLED_FOR_MS = 1000
 
 /**
  * `inPlace`: the file kept its size and its blocks, so the file system needs no journal commit.
- * `full`: every other sync.
+ * `full`: every other fsync.
  */
 type SyncKind = 'full' | 'inPlace'
 
@@ -34,13 +35,14 @@ interface RunningSync {
 }
 
 export class Device {
-  // Each waiting call holds a pool thread. These limits leave threads for the other devices.
+  // Each blocked call occupies a thread of the libuv pool. These limits leave threads for the other
+  // devices.
   readonly readPermits = new Semaphore(4)
   readonly writePermits = new Semaphore(2)
   /**
-   * Consumers' large reads leave one permit of {@link readPermits}, so that followers and small reads
-   * never queue behind them. This also bounds how much one turn of the event loop has to check and
-   * send for them.
+   * Consumers' large reads take one of these permits first. That leaves one of {@link readPermits}
+   * free, so that followers and small reads never queue behind them. It also bounds how many of
+   * their bytes one event loop iteration has to validate and send.
    */
   readonly bulkReadPermits = new Semaphore(3)
   readonly #syncPermits = new Semaphore(4)
@@ -72,8 +74,8 @@ export class Device {
   }
 
   /**
-   * Runs an fsync or fdatasync. Every sync in the log dir must pass through here, or call
-   * `noteSync`.
+   * Runs an fsync or fdatasync. Every fsync in the log dir must pass through here, or call
+   * `beginSync`.
    */
   sync(call: () => Promise<void>): Promise<void> {
     return this.#syncPermits.run(async () => {
@@ -86,7 +88,10 @@ export class Device {
     })
   }
 
-  /** Records that a sync begins now, without waiting for a permit. Call the result at its end. */
+  /**
+   * Records that an fsync begins now, without waiting for a permit. Call the returned function when
+   * the fsync ends.
+   */
   beginSync(kind: SyncKind): () => void {
     const startedMs = this.#clock.monotonicMs()
     const sync = {
@@ -98,11 +103,13 @@ export class Device {
   }
 }
 
-/** Wraps `disk` so that `device` sees every sync and limits the calls that wait for it. */
+/**
+ * Wraps `disk` so that `device` sees every fsync and limits the concurrency of asynchronous calls.
+ */
 export function withDeviceLimits(disk: Disk, device: Device): AsyncDisk {
   const { writePermits } = device
-  // A call that waits for a file which another program holds open would block all other changes, so
-  // it takes no permit.
+  // On Windows (`holdsFiles`), a rename or removal blocks while another program has the file open.
+  // It takes no permit there, or it would block all other writes.
   const renameOrRemove = (change: () => Promise<void>): Promise<void> =>
     disk.holdsFiles === true ? change() : writePermits.run(change)
   const wrapFile = (file: DiskFile): AsyncFile => ({

@@ -1,17 +1,19 @@
 /**
- * The one writer of a log dir, for the changes that an open log makes without waiting: appends,
- * rolls, index entries.
+ * Performs the file changes of a log dir that an open log does not await: appends, segment rolls,
+ * index entries.
  *
- * While the device is idle, a change happens at once, on the event loop. Otherwise it joins a
- * queue, and so do all changes after it. A killed process therefore leaves what it would have left
- * a moment earlier, except that an append may join an earlier queued write to its file.
+ * While the device is idle, a change is made synchronously, on the event loop. Otherwise it is
+ * queued, and so are all later changes. Changes thus reach the page cache in order, and a killed
+ * process leaves a prefix of them. The exception is that an append may be merged into an earlier
+ * queued write to the same file.
  *
- * Small appends are gathered (write coalescing): a segment that gets several in one turn of the
- * event loop uses the queue too, so that they share one write at the end of the turn. Only the
- * batches of other segments may overtake such a write.
+ * Small appends are coalesced: if a segment gets several in one turn (one iteration of the event
+ * loop), they are queued too, and share one write at the end of the turn. Only appends to other
+ * segments may overtake such a write.
  *
- * The file system does not show a queued change. Read segment files through `LogFile`, which serves
- * queued bytes from memory. Await {@link DirWriter.whenWritten} before you list or look up files.
+ * A queued change is not yet visible in the file system. Read segment files through `LogFile`,
+ * which serves queued bytes from memory. Await {@link DirWriter.whenWritten} before you list or
+ * stat files.
  */
 import { BufferPool } from '../../base/index.ts'
 import { DiskError, nextTurn, writeWholeFile } from '../../io/index.ts'
@@ -32,11 +34,14 @@ export interface DirWriterOptions {
    * Never queue: every change has reached the page cache on return, even if the event loop blocks.
    */
   readonly synchronousWrites?: boolean | undefined
-  /** Memory for queued bytes. By default it is not reused. */
+  /** The buffer pool for queued bytes. By default buffers are not pooled. */
   readonly buffers?: BufferPool | undefined
-  /** The reserve that `disk` draws on. */
+  /** The reserved disk space that `disk` releases when a write fails with ENOSPC. */
   readonly reserve?: DiskReserve | null
-  /** A queued change failed for good. The files no longer match what the logs believe. */
+  /**
+   * Called when a queued change has failed permanently. The files then no longer match the logs'
+   * state in memory.
+   */
   readonly onFailure: (error: DiskError) => void
 }
 
@@ -47,9 +52,15 @@ export interface DirWriterOptions {
 export interface FileChange {
   readonly runSync: () => unknown
   readonly runAsync: () => Promise<unknown>
-  /** Set when the change creates this path, so that the writer checks for room first. */
+  /**
+   * Set when the change creates this path, so that the writer checks for free space and inodes
+   * first.
+   */
   readonly createsPath?: string
-  /** It is queued only so that the other appends of this turn can join it. */
+  /**
+   * The change is an append that is queued only to be coalesced with the other appends of this
+   * turn.
+   */
   readonly isCoalesced?: boolean
 }
 
@@ -62,7 +73,7 @@ export class DirWriter {
   readonly clock: Clock
   readonly #disk: Disk
   readonly #synchronousWrites: boolean
-  /** How many of the queued changes are gathered appends. */
+  /** How many of the queued changes are coalesced appends. */
   #coalescedCount = 0
   #coalescedWrite: Promise<void> | null = null
   #turn = 0
@@ -81,7 +92,7 @@ export class DirWriter {
     this.#synchronousWrites = options.synchronousWrites ?? false
   }
 
-  /** True when a change must join the queue instead of happening now. */
+  /** True when a change must be queued instead of being made synchronously. */
   mustQueue(nowMs = this.clock.monotonicMs()): boolean {
     return !this.#synchronousWrites && (!this.queue.isEmpty || this.device.isBusy(nowMs))
   }
@@ -95,15 +106,18 @@ export class DirWriter {
     )
   }
 
-  /** True if an append of this size may wait for the end of the turn. */
+  /**
+   * True if an append of this size may be deferred to the end of the turn, because it cannot fail
+   * with ENOSPC then.
+   */
   mayCoalesce(sizeBytes: number): boolean {
     return !this.#synchronousWrites && this.budget.fitsInReserve(sizeBytes)
   }
 
   /**
-   * A number that is the same for all calls in one turn of the event loop. Detecting the end of a
-   * turn takes a macrotask. The first call after an idle time does without it, so its number stays
-   * the same until the event loop is idle again, or until the end of the next call's turn.
+   * An id of the current event loop iteration. Detecting the end of an iteration costs a macrotask.
+   * The first call after the event loop was idle skips that macrotask, so its id stays current
+   * until the event loop is idle again, or until the end of the iteration of the next call.
    */
   currentTurn(): number {
     if (this.#turnState === 'ending') return this.#turn
@@ -117,8 +131,8 @@ export class DirWriter {
   }
 
   /**
-   * Resolves after the queue's next run, which writes the gathered appends unless the device is too
-   * slow for that. Null if this turn has gathered none.
+   * Resolves after the queue's next run, which writes the coalesced appends unless the device is
+   * too slow for that. Null if this turn has no coalesced appends.
    */
   get coalescedWrite(): Promise<void> | null {
     return this.#coalescedWrite
@@ -132,8 +146,8 @@ export class DirWriter {
     const { queue, device, clock } = this
     if (createsPath !== undefined)
       this.budget.checkNewFile(createsPath, queue.addedCount - queue.doneCount)
-    // Write on the event loop again as soon as possible: under load, the slower thread pool never
-    // catches up.
+    // Return to synchronous writes as soon as the device is idle: under load, the slower thread
+    // pool would never drain the queue.
     const run = (): unknown => (device.isBusy(clock.monotonicMs()) ? runAsync() : runSync())
     queue.add(run, () => {
       if (isCoalesced) this.#coalescedCount -= 1
@@ -185,22 +199,24 @@ export class DirWriter {
     })
   }
 
-  /** Makes all earlier changes to the names in a directory durable. Rejects with DiskError. */
+  /** Waits for the queued changes, and then fsyncs the directory. Rejects with DiskError. */
   async syncDirectory(path: string): Promise<void> {
     await this.whenWritten()
     await this.device.sync(() => this.#disk.syncDirectory(path))
   }
 
   /**
-   * Holds all later changes back until the earlier changes to the names in a directory are durable.
-   * Does nothing if this writer never queues: its user must sync those names in advance.
+   * Queues a directory fsync as a barrier: later changes run only after it. Does nothing with
+   * `synchronousWrites`, where there is no queue, and the caller must fsync the directory in
+   * advance.
    */
   enqueueDirectorySyncBarrier(path: string): void {
     if (this.#synchronousWrites) return
     const sync = (): Promise<void> => this.device.sync(() => this.#disk.syncDirectory(path))
     this.queue.add(() =>
       sync().catch((error: unknown) => {
-        // The queue would try again after a full disk, but a failed sync must never be repeated.
+        // Report ENOSPC as an I/O error: the queue retries ENOSPC, but a failed fsync must never be
+        // retried.
         const isNoSpace = error instanceof DiskError && error.code === 'NO_SPACE'
         throw isNoSpace ? new DiskError('IO', 'sync', path, error.cause) : error
       }),
@@ -225,8 +241,8 @@ export class DirWriter {
   }
 
   /**
-   * A rename or removal that may have to wait for a file that another program holds open never
-   * happens on the event loop.
+   * On Windows (`holdsFiles`), a rename or removal blocks while another program has the file open.
+   * So there it is queued for the thread pool, unless `synchronousWrites` is set.
    */
   #renameOrRemove(change: FileChange): void {
     if (this.#disk.holdsFiles === true && !this.#synchronousWrites) this.queue.add(change.runAsync)

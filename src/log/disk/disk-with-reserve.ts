@@ -1,3 +1,6 @@
+/**
+ * Retries writes that fail with ENOSPC, after releasing some of the log dir's reserved disk space.
+ */
 import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import type { DiskReserve } from './reserve.ts'
@@ -6,8 +9,9 @@ import type { DiskReserve } from './reserve.ts'
 const FIRST_RELEASE_BYTES = 8 * 1024
 
 /**
- * Wraps `disk` so that a change which finds it full draws on `reserve` and is repeated. That is
- * safe, because each write names its position. A sync is never repeated: its failure has lost data.
+ * Wraps `disk` so that an operation which fails with ENOSPC shrinks the reserve file and is
+ * retried. That is safe, because positional writes are idempotent. An fsync is never retried: its
+ * failure means that data was lost.
  */
 export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
   function withRetry<T>(change: () => T): T {
@@ -40,7 +44,7 @@ export function diskWithReserve(disk: Disk, reserve: DiskReserve): Disk {
     sync: () => file.sync(),
     syncNow: () => file.syncNow(),
     close: () => file.close(),
-    // A direct write is a sync too.
+    // Not retried: a direct (O_DIRECT) write also acts as an fsync.
     openDirect: async () => file.openDirect?.() ?? null,
   })
   return {

@@ -1,7 +1,7 @@
 /**
- * A bounded set of open files. Ten thousand partitions have tens of thousands of files, and a
- * process often gets only a few thousand descriptors. So a file opens when it is used, and the
- * cache closes files that were not used lately.
+ * A bounded cache of open file descriptors. Ten thousand partitions have tens of thousands of
+ * files, and a process often gets only a few thousand descriptors. So a file is opened on demand,
+ * and the cache closes files that were not used recently.
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk, DiskFile } from '../../io/index.ts'
@@ -13,7 +13,7 @@ const EMERGENCY_EVICTIONS = 64
 export interface CachedFile {
   readonly path: string
   handle: DiskFile | null
-  /** The file was used since the cache last looked for one to close. */
+  /** The reference bit: the file was used since the last eviction pass. */
   wasRecentlyUsed: boolean
   /** Number of unfinished calls that need the file to stay open. */
   pins: number
@@ -42,7 +42,7 @@ export class FileCache {
     try {
       cached.handle = this.disk.open(cached.path, mode)
     } catch (error) {
-      // Sockets use descriptors too: give some back and try once more.
+      // EMFILE. Sockets use descriptors too, so close some files and retry once.
       if (!(error instanceof DiskError) || error.code !== 'TOO_MANY_FILES') throw error
       for (let i = 0; i < EMERGENCY_EVICTIONS && this.#evictOne(); i++);
       cached.handle = this.disk.open(cached.path, mode)

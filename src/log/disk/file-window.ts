@@ -1,7 +1,8 @@
+/** Buffered reading of segment files, for sequential scans. */
 import type { LogFile } from './log-file.ts'
 import type { ReadableFile, ReadSteps } from './steps.ts'
 
-/** A part of a file in memory, so that a walk over many small batches needs few reads. */
+/** A sliding read buffer over a file, so that a scan over many small batches needs few reads. */
 export class FileWindow {
   /** Valid until the next {@link FileWindow.load}. */
   bytes: Buffer = Buffer.alloc(0)
@@ -45,11 +46,11 @@ export class FileWindow {
 }
 
 /**
- * A window that writes the bytes back to the file when a scan has moved past them. Recovery must
- * write the batches that it keeps again: if a sync failed in the last process, the kernel has marked
- * the unwritten pages as clean, and no later sync would store them. The window makes one write for
- * each read, however small the batches are. The scan must skip nothing, because only bytes that it
- * has read are written back.
+ * A window that writes the bytes back to the file once the scan has passed them. Recovery must
+ * rewrite the batches that it keeps: if an fsync failed in the previous process, the kernel has
+ * marked the unwritten pages as clean, and no later fsync would store them. The window makes one
+ * write for each read, however small the batches are. The scan must skip nothing, because only
+ * bytes that it has read are written back.
  */
 export class RewritingWindow extends FileWindow {
   rewrittenBytes = 0

@@ -8,17 +8,21 @@ import { QueuedTail } from './tail.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** A longer append gains less from sharing a write than its copy costs. */
+/** Larger appends are not coalesced: copying them costs more than the saved system call. */
 const COALESCED_BYTES_MAX = 32 * 1024
-/** Gathered appends are copied side by side, into blocks of at least this size. */
+/** Coalesced appends are copied contiguously into blocks of at least this size. */
 const COALESCING_BLOCK_BYTES = 8 * 1024
 
-/** `repeated`: the file has these bytes already. `gathered`: it waits only for others to join it. */
+/**
+ * `rewrite`: the file already has these bytes, so the write needs no disk space. `coalesced`: the
+ * write is queued only so that later appends can be merged into it.
+ */
 type WriteKind = 'normal' | 'rewrite' | 'coalesced'
 
 /**
- * A file that an open log changes without waiting: a segment or an index. Changes go
- * through the log dir's writer. While some are queued, reads get the file's end from memory.
+ * A segment or index file of an open log, with write-behind. Changes return synchronously; the log
+ * dir's DirWriter makes them immediately, or queues them while the device is busy. While changes
+ * are queued, reads get the end of the file from memory.
  *
  * Only one LogFile at a time may use a path. All methods throw DiskError.
  */
@@ -34,7 +38,10 @@ export class LogFile {
   #queuedChanges = 0
   /** Null while the page cache has the whole file. */
   #tail: QueuedTail | null = null
-  /** The newest queued change, if it is a write that has not begun. An adjacent write joins it. */
+  /**
+   * The newest queued change, if it is a write that has not begun. An adjacent write is merged into
+   * it.
+   */
   #mergeableWrite: QueuedWrite | null = null
   #isClosed = false
 
@@ -83,19 +90,19 @@ export class LogFile {
   }
 
   /**
-   * Like {@link append}, for a segment's batches. They depend on no other segment's, so they need
-   * not queue behind those.
+   * Like {@link append}, for a segment's batches. Appends to different segments are independent, so
+   * they need not queue behind other segments' coalesced writes.
    *
    * @param nowMs the monotonic time, just read
-   * @param expectsMore more appends are likely in this turn of the event loop, and may share the
+   * @param expectsMore more appends are likely in this event loop iteration, and may share the
    *   write
    */
   appendBatches(bytes: Buffer, position: number, nowMs: number, expectsMore: boolean): void {
     this.#beginChange(position)
     const writer = this.#writer
     if (writer.mustQueueBatches(nowMs)) return this.#enqueueAppend(bytes, position, false)
-    // Only an immediate write can refuse its batch, so gather only if the write cannot run out of
-    // descriptors or disk space.
+    // Only an immediate write can report its error to the producer. So coalesce only if the
+    // deferred write cannot fail with EMFILE or ENOSPC.
     const shouldCoalesce =
       expectsMore &&
       bytes.length <= COALESCED_BYTES_MAX &&
@@ -111,7 +118,10 @@ export class LogFile {
     if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'normal')
   }
 
-  /** Like {@link overwrite}, for bytes that the file has already. So a full disk has room for them. */
+  /**
+   * Like {@link overwrite}, for bytes that the file has already. So the write needs no free disk
+   * space.
+   */
   rewrite(bytes: Buffer, position: number): void {
     if (!this.#tryWriteSync(bytes, position)) this.#enqueueWrite(bytes, position, 'rewrite')
   }
@@ -134,7 +144,8 @@ export class LogFile {
     const { readPermits } = this.#writer.device
     const file = this.#file
     this.#cached.pins += 1
-    // No `async`: every Fetch of old records comes through here, and would pay for six promises.
+    // Not an async function: every Fetch of old records comes through here, and would allocate six
+    // promises.
     const succeed = (count: number): number => {
       readPermits.release()
       this.#unpin()
@@ -153,7 +164,7 @@ export class LogFile {
   async sync(): Promise<void> {
     const { queue, device } = this.#writer
     if (!queue.isEmpty) await queue.drained()
-    // The file is opened only when the sync begins, so that thousands of waiting syncs hold no
+    // The file is opened only when the fsync begins, so that thousands of waiting fsyncs hold no
     // descriptors.
     await device.sync(() => {
       this.#checkOpen()
@@ -162,8 +173,8 @@ export class LogFile {
   }
 
   /**
-   * Closes the file for good: from now on its path may be missing or belong to another file. Queued
-   * changes still happen. Later calls throw LogError CLOSED, which does not take the log dir
+   * Closes the file permanently: from now on its path may be missing or belong to another file.
+   * Queued changes still happen. Later calls throw LogError CLOSED, which does not take the log dir
    * offline.
    */
   close(): void {
@@ -202,7 +213,10 @@ export class LogFile {
     this.#tail.end = position + bytes.length
   }
 
-  /** Queues a copy of `bytes`. Returns the block that begins with it, or null if it joins one. */
+  /**
+   * Queues a copy of `bytes`. Returns the newly allocated block that holds the copy, or null if it
+   * fit into the previous block.
+   */
   #enqueueWrite(bytes: Buffer, position: number, kind: WriteKind): Buffer | null {
     const { budget, buffers } = this.#writer
     const needsSpace = kind !== 'rewrite'
@@ -240,7 +254,9 @@ export class LogFile {
     }
   }
 
-  /** Makes a change after which the content ends at `end`. */
+  /**
+   * Makes or queues a change of the file's size, after which its content ends at position `end`.
+   */
   #resize(end: number, change: FileChange): void {
     this.#beginChange(end)
     if (!this.#writer.mustQueue()) {
@@ -297,7 +313,7 @@ export class LogFile {
 /** The bytes of one write that waits in the queue. They are copies, in blocks from a pool. */
 class QueuedWrite {
   readonly position: number
-  /** False if the file has these bytes already, so that a full disk has room for them. */
+  /** False if the write only rewrites existing bytes, and so needs no free disk space. */
   readonly needsSpace: boolean
   /** Where in the file the bytes end. */
   end: number
@@ -312,7 +328,10 @@ class QueuedWrite {
     this.needsSpace = needsSpace
   }
 
-  /** Copies `bytes` to the end. Returns the block that this has begun, or null if they fit the last. */
+  /**
+   * Appends a copy of `bytes`. Returns the newly allocated block, or null if the bytes fit into the
+   * last block.
+   */
   add(bytes: Buffer, pool: BufferPool, blockBytesMin: number): Buffer | null {
     this.end += bytes.length
     const last = this.blocks.at(-1)

@@ -1,16 +1,18 @@
 /**
- * The *reserve* of a log dir lets a node recover from a full disk. Starting a node and deleting
- * data both need to write: metadata records, checkpoints, an empty segment. The file
- * `highwater.reserve` holds space for that, which no other program can take.
+ * Reserved disk space that lets a node recover from a full disk. Starting a node and deleting data
+ * both need to write: metadata records, checkpoints, an empty segment. The ballast file
+ * `highwater.reserve` in each log dir ("the reserve") holds space for that, which no other program
+ * can take.
  *
- * - A write that finds the disk full draws on the reserve: the file shrinks a little, and the write
- *   is repeated (`disk-with-reserve.ts`). A program that keeps filling the disk gets only the small
- *   part that was freed and not used.
- * - Records and new partitions ask {@link DiskReserve.checkFreeSpace} first, so they stop before that point.
- * - The file grows back as soon as there is room.
+ * - When a write fails with ENOSPC, the file is shrunk a little and the write is retried
+ *   (`disk-with-reserve.ts`). Another program that keeps filling the disk gets only the small part
+ *   that was released and not used.
+ * - Appends and partition creations call {@link DiskReserve.checkFreeSpace} first, so they are
+ *   rejected before they would need the reserve.
+ * - The file grows back as soon as there is free space.
  *
- * Its content means nothing, so it is never synced. It outlives a clean shutdown, because a disk
- * can also fill up while the node is down.
+ * Its content is meaningless, so it is never fsynced. It is kept at shutdown, because a disk can
+ * also fill up while the node is down.
  */
 import { DiskError, sleep } from '../../io/index.ts'
 import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
@@ -18,9 +20,12 @@ import { RESERVE_FILE } from '../names.ts'
 
 /** The reserve takes at most this share of its file system. */
 const SHARE_MAX = 1 / 16
-/** Records leave this much free, so that routine writes need not draw on the reserve. */
+/**
+ * Appends must leave this much free, so that routine writes such as checkpoints do not need the
+ * reserve.
+ */
 const SPARE_BYTES = 128 * 1024
-/** With less room for records than this, the next large fetch of a follower may not fit. */
+/** With less free space than this, the next large fetch response of a follower may not fit. */
 const NEARLY_FULL_BYTES = 16 * 1024 * 1024
 /** A new reserve grows by one step per interval, so that a startup does not pay for all of it. */
 const STEP_BYTES = 1024 * 1024
@@ -42,20 +47,25 @@ export interface ReserveOptions {
 }
 
 export class DiskReserve {
-  /** The current size of the file, which writes can still draw on. */
+  /** The current size of the file: the space that can still be released. */
   reservedBytes = 0
   readonly #options: ReserveOptions
   readonly #path: string
   readonly #freeSpace: FreeSpace
   #targetBytes = 0
-  /** A write has drawn on the reserve, and the file has not grown back yet. */
+  /** Space was released for a write, and the file has not grown back yet. */
   #needsRefill = false
   #isStarted = false
   #inodeWaits = 0
   #timer: Timer | null = null
-  /** Kept while the file grows: an idle node would be slow to collect a new buffer for each step. */
+  /**
+   * The bytes to write, reused while the file grows: an idle node would be slow to garbage-collect
+   * a new buffer for each step.
+   */
   #filler: Buffer | null = null
-  /** The last change of the file off the event loop. These run one at a time. Never rejects. */
+  /**
+   * The tail of the promise chain that serializes asynchronous changes of the file. Never rejects.
+   */
   #lastChange: Promise<unknown> = Promise.resolve()
 
   constructor(options: ReserveOptions) {
@@ -64,7 +74,10 @@ export class DiskReserve {
     this.#freeSpace = new FreeSpace(options.disk, options.clock, options.path)
   }
 
-  /** Finds the file, and changes nothing. Call it under the log dir's lock. Throws DiskError. */
+  /**
+   * Reads the file's size and computes the target size, without writing. Call it under the log
+   * dir's lock. Throws DiskError.
+   */
   open(): void {
     const { disk, path, sizeBytesMax } = this.#options
     this.reservedBytes = this.#fileBytes()
@@ -72,13 +85,13 @@ export class DiskReserve {
     this.#targetBytes = Math.min(sizeBytesMax, Math.floor(disk.space(path).totalBytes * SHARE_MAX))
   }
 
-  /** From now on, brings the file to its size in the background. */
+  /** Starts resizing the file to its target size in the background. */
   start(): void {
     this.#isStarted = true
     this.#scheduleResize(0)
   }
 
-  /** Ends the background work. Writes can still draw. */
+  /** Stops the background resizing. Space can still be released. */
   async stop(): Promise<void> {
     this.#isStarted = false
     this.#timer?.cancel()
@@ -92,12 +105,15 @@ export class DiskReserve {
     throw noSpaceError(path, reason)
   }
 
-  /** True if records are refused, or will be soon. Throws DiskError. */
+  /** True if appends are rejected for lack of space, or will be soon. Throws DiskError. */
   get isDiskNearlyFull(): boolean {
     return !this.#hasFreeSpace(NEARLY_FULL_BYTES)
   }
 
-  /** Frees `sizeBytes`, or what is left. Returns false if that cannot help. Throws DiskError. */
+  /**
+   * Shrinks the file by `sizeBytes`, or to 0. Returns false if releasing space cannot help the
+   * failed write. Throws DiskError.
+   */
   releaseSpace(sizeBytes: number): boolean {
     if (!this.#canReleaseSpace()) return false
     this.#markUsed()
@@ -123,8 +139,8 @@ export class DiskReserve {
 
   #hasFreeSpace(sizeBytes: number): boolean {
     if (this.#targetBytes === 0) return true
-    // Under a quota, the file system reports free space that it does not give. So after a draw,
-    // only the regrown file proves that there is room.
+    // Under a disk quota, statfs reports free space that writes cannot use. So after an ENOSPC,
+    // only regrowing the file proves that there is space.
     if (this.#needsRefill) return false
     const missingBytes = Math.max(0, this.#targetBytes - this.reservedBytes)
     return this.#freeSpace.bytes() >= sizeBytes + missingBytes + SPARE_BYTES
@@ -151,8 +167,8 @@ export class DiskReserve {
   }
 
   /**
-   * Startup replaces several files concurrently, and each gives the inode back when it is done.
-   * Returns false if a wait cannot help.
+   * Waits briefly for a free inode. Startup replaces several files concurrently, and each
+   * replacement frees an inode when it completes. Returns false if waiting cannot help.
    */
   async #waitForInode(): Promise<boolean> {
     const { disk, clock, path } = this.#options
@@ -178,7 +194,7 @@ export class DiskReserve {
     this.#timer = this.#options.clock.after(delayMs, () => void this.#runResize())
   }
 
-  /** Takes one step towards the wanted size. */
+  /** Resizes the file by one step towards the target size, and schedules the next step. */
   async #runResize(): Promise<void> {
     const { path, telemetry, onError } = this.#options
     const hasChanged = await this.#serialize(() => this.#resizeOneStep()).catch(
@@ -213,7 +229,8 @@ export class DiskReserve {
     try {
       const file = await disk.openAsync(this.#path, 'create')
       await file.writeAsync([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
-      // After a draw on the event loop meanwhile, the write has left a hole.
+      // If a synchronous `releaseSpace` truncated the file during the write, the file is now
+      // sparse, and is truncated again below.
       if (this.reservedBytes === position) {
         this.reservedBytes += sizeBytes
         return true
@@ -240,7 +257,7 @@ export class DiskReserve {
     if (sizeBytes === 0) return disk.removeAsync(this.#path)
     const file = await disk.openAsync(this.#path, 'write')
     try {
-      // A draw on the event loop may lower `heldBytes` meanwhile.
+      // A synchronous `releaseSpace` may lower `reservedBytes` during the await.
       while (file.size() > this.reservedBytes) await file.truncateAsync(this.reservedBytes)
     } finally {
       file.close()
@@ -258,7 +275,10 @@ export class DiskReserve {
 const AMPLE_FREE_BYTES = 1024 * 1024 * 1024
 const FREE_SPACE_CACHE_MS = 100
 
-/** Tells the free space of a log dir's file system, cheaply enough to ask before each write. */
+/**
+ * Reports the free space of a log dir's file system. It caches the value, so that it is cheap
+ * enough to call before each write.
+ */
 export class FreeSpace {
   readonly #disk: Disk
   readonly #clock: Clock

@@ -1,7 +1,7 @@
 /**
- * Lets the same code read files either on the event loop or off it. Code that reads several places
- * of a log (an index search, a walk over batches, recovery) is a generator that yields read
- * requests. The caller chooses a `run…` function, which performs the reads.
+ * Lets the same code read files either synchronously or in the thread pool. Code that needs a
+ * sequence of reads (an index search, a scan over batches, recovery) is a generator that yields
+ * read requests ("steps"). The caller chooses a `runReads…` function, which performs the reads.
  */
 import type { BufferPool, Semaphore } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -24,24 +24,25 @@ export interface ReadStep {
   readonly into?: Buffer
   /** The pool that supplies the buffer if `into` is absent. */
   readonly buffers?: BufferPool | undefined
-  /** Off the event loop, the read first waits here. */
+  /** An asynchronous read first acquires a permit from this semaphore. */
   readonly permits?: Semaphore | undefined
 }
 
 /**
- * Yields read requests and receives their bytes. It gets fewer only at the end of the file.
+ * A generator that yields read requests and receives their bytes. A read is short only at the end
+ * of the file.
  *
- * Many such generators take an argument `hot`. True says that the bytes are in the page cache, so
- * that they may be read on the event loop. False sends the reads to the thread pool.
+ * Many such generators take a flag that they pass on as {@link ReadStep.inPageCache}. If it is
+ * true, the reads may be done on the event loop. False sends them to the thread pool.
  */
 export type ReadSteps<T> = Generator<ReadStep, T, Buffer>
 
 /**
- * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
- * remaining reads off the event loop and returns a promise.
+ * Reads synchronously as long as the steps are `inPageCache`. From the first step that is not, it
+ * does all remaining reads asynchronously and returns a promise.
  *
- * @param restart is called after each read off the event loop. If it returns a result, the steps
- *   are dropped, and that result is returned instead of theirs.
+ * @param restart is called after each asynchronous read. If it returns a result, the generator is
+ *   abandoned, and that result is returned instead.
  */
 export function runReads<T>(steps: ReadSteps<T>, restart?: Restart<T>): T | Promise<T> {
   let current = steps.next()
@@ -66,7 +67,10 @@ export function runReadsAsync<T>(steps: ReadSteps<T>): Promise<T> {
   return continueAsync(steps, steps.next())
 }
 
-/** Uses callbacks, so that a step costs no promise besides those of its file. */
+/**
+ * Uses callbacks instead of `await`, so that a step allocates no promise besides those of the file
+ * read itself.
+ */
 function continueAsync<T>(
   steps: ReadSteps<T>,
   start: StepResult<T>,
@@ -88,7 +92,7 @@ function continueAsync<T>(
   })
 }
 
-/** Like {@link runReadsAsync}, but awaits `mayRead` before each read, so the caller sets the pace. */
+/** Like {@link runReadsAsync}, but awaits `throttle` before each read. */
 export async function runReadsThrottled<T>(
   steps: ReadSteps<T>,
   throttle: (sizeBytes: number) => Promise<void>,
@@ -103,8 +107,9 @@ export async function runReadsThrottled<T>(
 }
 
 /**
- * Runs the steps that `begin` makes. If the log is truncated while they wait for a read, drops them
- * and begins again: the positions and index entries that they have found may be gone.
+ * Runs the generator that `createSteps` returns. If the log is truncated during one of its reads,
+ * abandons it and starts a new generator: the positions and index entries found so far may be
+ * stale.
  */
 export function* restartOnTruncation<T>(
   { ends }: { readonly ends: { readonly truncations: number } },
@@ -172,7 +177,7 @@ function readAsync(step: ReadStep, callback: (outcome: ReadOutcome) => void): vo
 }
 
 /**
- * Turns an I/O error of a read into UNREADABLE, so that callers treat those bytes as damaged. The
+ * Turns an I/O error of a read into UNREADABLE, so that callers treat those bytes as corrupt. The
  * log dir stays online, because a failed read does not mean that any write was lost.
  */
 function readError(error: unknown): unknown {

@@ -1,14 +1,15 @@
+/** Serves reads of appended bytes that are still in the write queue. */
 interface QueuedBlock {
   readonly position: number
   readonly bytes: Buffer
 }
 
 /**
- * The end of a file while changes to it are queued. The file's content is what the page cache has
- * before the first queued block, followed by the blocks held here.
+ * The in-memory end of a file that has queued writes. The file's logical content is what the page
+ * cache has before the first queued block, followed by the blocks held here.
  */
 export class QueuedTail {
-  /** Where the content ends. */
+  /** The logical size of the file. */
   end: number
   /** Ascending. A block is valid up to the next one's position, the last one up to {@link end}. */
   readonly #blocks: QueuedBlock[] = []
@@ -17,7 +18,10 @@ export class QueuedTail {
     this.end = end
   }
 
-  /** Holds on to `bytes` until {@link release}. If they are not filled yet, set {@link end} too. */
+  /**
+   * Adds a block, and references it until {@link release}. If the block is only partly filled, the
+   * caller must then correct {@link end}.
+   */
   append(bytes: Buffer, position: number): void {
     this.truncate(position)
     this.#blocks.push({ position, bytes })
@@ -29,7 +33,10 @@ export class QueuedTail {
     this.end = sizeBytes
   }
 
-  /** The oldest appends have reached the page cache. A truncation may have dropped some already. */
+  /**
+   * Drops the oldest blocks, which have been written to the page cache. A truncation may have
+   * dropped some of them already.
+   */
   release(written: readonly Buffer[]): void {
     let count = 0
     for (const bytes of written) if (this.#blocks[count]?.bytes === bytes) count += 1
@@ -37,9 +44,11 @@ export class QueuedTail {
   }
 
   /**
-   * Copies the tail's share of a read at `position` to its place in `target`.
+   * Serves a read at `position`: copies the bytes that are queued here into their place in
+   * `target`.
    *
-   * @returns the front of `target` that the file must fill, and the length of the whole read
+   * @returns the leading part of `target` that the caller must read from the file, and the length
+   *   of the whole read
    */
   read(target: Uint8Array, position: number): { filePart: Uint8Array; sizeBytes: number } {
     const readEnd = Math.min(position + target.length, this.end)

@@ -1,3 +1,4 @@
+/** Admission control for the write queue of a log dir. */
 import { DiskError } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { SlowDeviceError } from '../errors.ts'
@@ -11,12 +12,13 @@ const SPARE_BYTES = 64 * 1024
 const SPARE_FILES = 16
 
 /**
- * Refuses a write before it is queued if memory or disk have no room for it. The caller can handle
- * that refusal; a queued write that fails takes the whole log dir offline.
+ * Rejects a write before it is queued if there is no memory or disk space for it. The caller can
+ * handle that error, whereas a queued write that fails takes the whole log dir offline.
  */
 export class WriteBudget {
   readonly #disk: Disk
   readonly #freeSpace: FreeSpace
+  /** Disk space held in a ballast file, which is released when a write fails with ENOSPC. */
   readonly #reserve: DiskReserve | null
   readonly #dirPath: string
   #queuedBytes = 0
@@ -31,16 +33,16 @@ export class WriteBudget {
   }
 
   /**
-   * Call before writing records or creating a partition, which may not use the reserve. Throws
-   * DiskError NO_SPACE.
+   * Call before appending records or creating a partition, which must not use the reserved disk
+   * space. Throws DiskError NO_SPACE.
    */
   checkSpaceForData(sizeBytes: number, path: string): void {
     this.#reserve?.checkFreeSpace(this.#pendingDiskBytes + sizeBytes, path)
   }
 
   /**
-   * True if the reserve could take this write and all queued ones. They then succeed even if the
-   * disk turns out to be full.
+   * True if the reserved disk space covers this write and all queued writes. They then succeed even
+   * if the disk turns out to be full.
    */
   fitsInReserve(sizeBytes: number): boolean {
     const coveredBytes = Math.min(this.#reserve?.reservedBytes ?? 0, QUEUED_BYTES_MAX)
@@ -69,7 +71,7 @@ export class WriteBudget {
     this.#queuedBytes += sizeBytes
   }
 
-  /** Like {@link admit}, for bytes of which {@link fitsInReserve} is true. */
+  /** Like {@link admit}, without the checks. Use it only if {@link fitsInReserve} is true. */
   admitUnchecked(sizeBytes: number): void {
     this.#pendingDiskBytes += sizeBytes
     this.#queuedBytes += sizeBytes

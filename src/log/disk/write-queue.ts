@@ -1,7 +1,8 @@
+/** The FIFO queue for the deferred file operations of a log dir. */
 import { Budget, DiskError, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
-/** A job that lacks disk space or a file descriptor is retried for this long. */
+/** A job that fails with ENOSPC or EMFILE is retried for this long. */
 const RETRY_TIMEOUT_MS = 30_000
 const RETRY_MS = 50
 
@@ -13,8 +14,9 @@ interface Job {
 }
 
 /**
- * Runs jobs one at a time, in order. It starts at the end of the current turn of the event loop, so
- * that the appends of one turn can share a write. After the first failure it runs nothing more.
+ * Runs jobs one at a time, in order. It starts at the end of the current event loop iteration, so
+ * that the appends of one iteration can share a write. After a job has failed permanently, it runs
+ * no more jobs.
  */
 export class WriteQueue {
   /** Number of jobs added so far. */
@@ -36,8 +38,8 @@ export class WriteQueue {
   }
 
   /**
-   * `run` may return a promise. `onDone` is called in the step that counts the job as done. Throws
-   * the DiskError that stopped the queue, if one did.
+   * `run` may return a promise. `onDone` is called synchronously, just before `doneCount` is
+   * incremented. Throws the DiskError that stopped the queue, if one did.
    */
   add(run: () => unknown, onDone?: () => void): void {
     if (this.#failure !== null) throw this.#failure
@@ -70,7 +72,8 @@ export class WriteQueue {
       if (!(error instanceof DiskError)) throw error
       this.#failure = error
       for (const { completion } of this.#jobs.splice(0)) {
-        // The caller may have lost interest. `onFailure` reports the error in any case.
+        // Avoid an unhandled rejection if nobody awaits the promise any more. `onFailure` reports
+        // the error in any case.
         completion?.promise.catch(() => undefined)
         completion?.reject(error)
       }
@@ -78,7 +81,7 @@ export class WriteQueue {
     }
   }
 
-  /** Returns null if the job is done at once. */
+  /** Returns null if the job completed synchronously. */
   #runWithRetries(job: Job, deadlineMs: number): Promise<unknown> | null {
     try {
       const result = job.run()

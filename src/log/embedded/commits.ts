@@ -1,3 +1,7 @@
+/**
+ * Group commit for the embedded log: batches the writes of `commit` calls, and provides the result
+ * of `append`.
+ */
 import { LogError } from '../errors.ts'
 import type { LogErrorCode } from '../errors.ts'
 import type { DurabilityWaiter } from '../log-state.ts'
@@ -12,7 +16,7 @@ const RETRIABLE_CODES: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MAN
 interface CommitTarget {
   /** Writes as many batches as fit one write (at least one), and returns their count. */
   append(batches: readonly Buffer[]): number
-  /** Fails the log for good, and returns the error for its callers. */
+  /** Fails the log permanently, and returns the error for its callers. */
   failLog(cause: LogError): LogError
 }
 
@@ -45,15 +49,16 @@ class PendingCommit implements DurabilityWaiter {
   }
 
   reject(error: unknown): void {
-    // These codes would tell the caller to try again, although its records are in the log.
+    // ENOSPC and EMFILE tell the caller to retry. If the records are already in the log, a retry
+    // would duplicate them, so fail the log instead.
     this.#reject(this.offsetEnd >= 0 && isRetriable(error) ? this.#target.failLog(error) : error)
   }
 }
 
 /**
- * Holds the batches of `commit` until the commit queue's next round, so that they share one write as
- * well as one flush. The delay is safe because a commit promises nothing until it resolves. For a
- * small record, a write of its own would cost more than all other work.
+ * Buffers the batches of `commit` until just before the log dir's next flush, so that they share
+ * one write as well as one fsync. The delay is safe because a commit promises nothing until it
+ * resolves. For a small record, a write system call of its own would cost more than all other work.
  */
 export class UnwrittenCommits {
   readonly #partition: PartitionLog
@@ -108,7 +113,10 @@ function isRetriable(error: unknown): error is LogError {
   return error instanceof LogError && RETRIABLE_CODES.has(error.code)
 }
 
-/** The batches from the commit `first` on, up to {@link COMBINED_WRITE_BYTES_MAX} of them, but at least one. */
+/**
+ * The batches of the commits from index `first` on, up to {@link COMBINED_WRITE_BYTES_MAX} in
+ * total, but at least one batch.
+ */
 function takeBatchesForOneWrite(commits: readonly PendingCommit[], first: number): Buffer[] {
   const batches: Buffer[] = []
   for (let index = first, sizeBytes = 0; index < commits.length; index++) {
@@ -120,7 +128,7 @@ function takeBatchesForOneWrite(commits: readonly PendingCommit[], first: number
   return batches
 }
 
-/** The result of an append. Only reading `durable` requests a flush. */
+/** The result of an append. The flush is lazy: only reading the `durable` property requests it. */
 export class AppendedRecords implements Appended {
   readonly offset: number
   readonly offsetEnd: number

@@ -1,4 +1,4 @@
-/** The embedded log, as a program sees it. */
+/** The public API of the embedded log (`highwater/log`). */
 import type { LogError } from '../errors.ts'
 import type { CutTail } from '../results.ts'
 import type { RecordInput } from './encoding.ts'
@@ -10,24 +10,24 @@ import type { DamagedRange, LogRecord } from './reading.ts'
  *
  * An append goes to the page cache and survives a crash of the process (`kill -9` too) when the
  * call returns, and a power cut when its `durable` has resolved. After a failed write or flush the
- * log is failed for good (FAILED): close it, and open it again to see what is left.
+ * log is failed permanently (FAILED): close it, and open it again to see what is left.
  *
  * Every error is a LogError with a stable `code`. BUSY means that {@link Log.truncateFrom} is
- * running, or that {@link Log.saveSnapshot} is beginning the log anew.
+ * running, or that {@link Log.saveSnapshot} is restarting the log at a snapshot beyond its end.
  */
 export interface Log extends AsyncDisposable {
   /** As given to `openLog`. */
   readonly path: string
   readonly recovery: Recovery
-  /** Offset of the first record that is there. */
+  /** The log start offset: that of the first record that was not removed. */
   readonly start: number
   /** The offset that the next record gets. */
   readonly end: number
   /** All records below survive a power cut. */
   readonly durableEnd: number
   /**
-   * The first failure of a write or flush, after which nothing can be written; null while all is
-   * well.
+   * The first failure of a write or flush, after which nothing can be written; null while the log
+   * is healthy.
    */
   readonly failure: LogError | null
   /**
@@ -43,9 +43,10 @@ export interface Log extends AsyncDisposable {
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
    * promised before that. Many concurrent commits are faster than {@link append}, because those of
-   * one turn of the loop share a write. Offsets follow the order of the calls, including calls of
-   * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
-   * and TRUNCATED. Only after FAILED or CLOSED may the record be in the log all the same.
+   * one event loop iteration share a write. Offsets follow the order of the calls, including calls
+   * of {@link append}, and commits resolve in offset order. Rejects with the errors of
+   * {@link append}, and TRUNCATED. Only after FAILED or CLOSED may the record be in the log
+   * nevertheless.
    */
   commit(record: RecordInput): Promise<number>
   /**
@@ -109,29 +110,30 @@ export interface Log extends AsyncDisposable {
    * records.
    *
    * The offset is the one after the last record that the state includes. That is not {@link end}
-   * while commits are under way. `openStateMachine` keeps track of it for you.
+   * while commits are in flight. `openStateMachine` keeps track of it for you.
    *
-   * With `truncate: true`, the offset may lie beyond the end, up to 2^52. The log then begins anew:
+   * With `truncate: true`, the offset may lie beyond the end, up to 2^52. The log then restarts:
    * all records are removed, and the next one gets that offset. A crash leaves the old log, or the
    * new one with this snapshot. Earlier commits resolve first. Appends, snapshots and truncations
    * are refused until it is done, and readers of the old log get OUT_OF_RANGE.
    *
-   * Rejects with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (also if that began while
-   * this waited for another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE, FAILED,
-   * CLOSED.
+   * Rejects with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (also if such a restart
+   * began while this waited for another snapshot), SNAPSHOT_FAILED (the log is as before),
+   * NO_SPACE, FAILED, CLOSED.
    */
   saveSnapshot(state: StateAt, options?: SaveSnapshotOptions): Promise<void>
   /**
    * The newest undamaged snapshot from which the log continues. Null if there is none: replay the
-   * whole log. Throws LogError CORRUPT if records were truncated and no sound snapshot covers them.
+   * whole log. Throws LogError CORRUPT if records were truncated and no undamaged snapshot covers
+   * them.
    */
   loadSnapshot(): StateAt | null
-  /** Figures for people and dashboards. Throws LogError CLOSED. */
+  /** Statistics for monitoring. Throws LogError CLOSED. */
   stats(): LogStats
   /**
-   * Flushes everything and marks the stop as clean, so that the next start has nothing to recover.
-   * Ends tails. Harmless when closed. Rejects with LogError FAILED or NO_SPACE when the flush was
-   * not possible; the log is closed all the same.
+   * Flushes everything and writes the clean-shutdown marker, so that the next start has nothing to
+   * recover. Ends all `tail` iterators. Idempotent. Rejects with LogError FAILED or NO_SPACE when
+   * the flush was not possible; the log is closed nevertheless.
    */
   close(): Promise<void>
   /** `await using log = await openLog(...)` closes it. */
@@ -145,8 +147,8 @@ export interface Recovery {
   /** Bytes whose checksums were verified: those after the last flush that was recorded on disk. */
   readonly verifiedBytes: number
   /**
-   * What was cut off at the end, with the reason; null when nothing was. It lay after the last
-   * flush that was recorded on disk. It includes records that were reported durable only if their
+   * What recovery truncated at the end of the log, with the reason; null if nothing. It lay above
+   * the checkpointed recovery point. It includes records that were reported durable only if their
    * bytes were damaged afterwards.
    */
   readonly cut: CutTail | null
@@ -175,7 +177,7 @@ export interface SaveSnapshotOptions {
    * Which records to remove once the snapshot is safe. Default: none.
    *
    * - `'toPrevious'`: those that the previous undamaged snapshot covers. If the new one is ever
-   *   damaged, that one and the remaining records give the same state.
+   *   damaged, the previous snapshot and the remaining records give the same state.
    * - `true`: all that the new one covers. It is then the only copy of the state.
    */
   readonly truncate?: boolean | 'toPrevious'
@@ -205,7 +207,7 @@ export interface TailOptions extends ReadOptions {
   readonly onDamage?: (range: DamagedRange) => void
 }
 
-/** Figures of a log. After a failure its bounds and sizes are unknown: -1. */
+/** Statistics of a log. After a failure, its offsets and sizes are unknown and reported as -1. */
 export interface LogStats {
   readonly start: number
   readonly end: number
@@ -219,6 +221,6 @@ export interface LogStats {
   readonly appendedBytes: number
   /** Offset of the newest snapshot; null when there is none. */
   readonly snapshotOffset: number | null
-  /** Why nothing can be written any more; null while all is well. */
+  /** The failure that has made the log unwritable; null while it is healthy. */
   readonly failure: LogError | null
 }

@@ -1,4 +1,6 @@
-/** Encodes a program's records as a record batch. */
+/**
+ * Encodes the records that an application appends to the embedded log as one Kafka record batch.
+ */
 import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
@@ -6,7 +8,7 @@ import { LogError } from '../errors.ts'
 /** Bytes of a record: text is stored as UTF-8. */
 export type Bytes = Uint8Array | string
 
-/** A record with more than a value. */
+/** A record with an optional key, headers and timestamp. */
 export interface RecordParts {
   readonly key?: Bytes | null
   readonly value: Bytes | null

@@ -1,6 +1,7 @@
 /**
- * What `highwater/log/backup` knows of an embedded log. That is another bundle with its own copy of
- * each class, so it recognizes the errors from here by their `code`, and not by `instanceof`.
+ * The internal interface through which the backup library (`highwater/log/backup`) reads an
+ * embedded log. That library is a separate bundle with its own copy of each class, so it recognizes
+ * errors from here by their `code`, and not by `instanceof`.
  */
 import type { Disk } from '../../io/index.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -10,33 +11,43 @@ import type { LogIo } from './options.ts'
 /** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
 export const EMBEDDED_TOPIC = 'log'
 
-/** Throws DiskError. */
+/** True if the directory holds an embedded log. Throws DiskError. */
 export function hasLog(disk: Disk, path: string): boolean {
   return disk.stat(`${path}/${EMBEDDED_TOPIC}-0`) !== null
 }
 
 /**
- * An embedded log belongs to no cluster. With these ids, it and a broker refuse each other's
- * directories.
+ * An embedded log belongs to no cluster. These fixed ids in its `meta.properties` keep it from
+ * opening a broker's log dir, and a broker from opening its directory.
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
 /** This file exists in the directory of a log that has, or has had, a backup. */
 export const LINEAGE_FILE = 'backup.json'
 /**
- * Such a log writes this empty file before it truncates its end, and the backup removes it once it
- * has applied the truncation. So the backup can tell records that were truncated from records that
- * were lost.
+ * A log that has a backup writes this empty file before it truncates its end, and the backup
+ * removes it once it has applied the truncation. So the backup can tell records that were truncated
+ * from records that were lost.
  */
 export const TRUNCATED_FILE = 'backup.truncated'
 
-/** The property of an open log that holds its {@link LogInternals}. Change the number with that shape. */
+/**
+ * The key of the property of an open log that holds its {@link LogInternals}. The two bundles may
+ * be of different versions, so increment the number whenever that interface changes.
+ */
 export const LOG_INTERNALS: unique symbol = Symbol.for('highwater.log.inside.1')
 
 export interface LogInternals {
   readonly io: LogIo
   readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
+  /**
+   * The log's truncation history. `tookBelow` tells whether a truncation has removed records below
+   * an offset.
+   */
   readonly cuts: Pick<Truncations, 'count' | 'tookBelow'>
-  /** While it is `truncating`, records and snapshots may not fit together. */
+  /**
+   * While the state is `truncating`, the records and the snapshots may be inconsistent with each
+   * other.
+   */
   state(): 'open' | 'truncating' | 'closed'
 }

@@ -1,6 +1,7 @@
 /**
- * Implements {@link Log}, where the members are documented. The file is long because appends, readers,
- * truncations and snapshots must each know which of the others is under way.
+ * The embedded write-ahead log: implements the public interface {@link Log}, which documents the
+ * members, on one PartitionLog. The file is long because appends, readers, truncations and
+ * snapshots must each know which of the others is in flight.
  */
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
@@ -82,7 +83,8 @@ export class OpenedLog implements Log {
     })
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
     this.#unsnapshottedBytes = parts.partition.sizeBytes
-    // Retention and front deletion stop at the high watermark. Without replicas, that is the end.
+    // Retention and `truncateBefore` stop at the high watermark. Without replicas, that is the log
+    // end.
     this.#partition.highWatermark = this.#partition.logEnd
     const internals: LogInternals = {
       io: parts.io,
@@ -93,7 +95,7 @@ export class OpenedLog implements Log {
     Object.defineProperty(this, LOG_INTERNALS, { value: internals })
   }
 
-  /** The partition, after the waiting commits have been written to it. */
+  /** Writes the buffered commits to the partition, and returns the partition. */
   get #partitionAfterCommits(): PartitionLog {
     this.#commits.write()
     return this.#partition
@@ -250,9 +252,9 @@ export class OpenedLog implements Log {
         await this.#partition.truncateTo(offset)
       } catch (error) {
         if (this.failure !== null) throw error
-        // If the records are still there, the truncation was refused. Otherwise it failed after the
-        // cut. Appends may follow even then: this log has no producer state to leave incomplete,
-        // and their flush also syncs the shortened file and the directory.
+        // If the records are still there, the truncation had no effect. Otherwise it failed after
+        // removing them. Appends are safe even then: this log has no producer state that could be
+        // incomplete, and their flush also fsyncs the shortened file and the directory.
         if (this.end > offset) undo()
         throw error
       }
@@ -360,7 +362,10 @@ export class OpenedLog implements Log {
     return Number.isInteger(offset) && offset > this.end && offset <= RESTART_OFFSET_MAX
   }
 
-  /** Throws LogError OUT_OF_RANGE, and names the one way to go beyond the end. */
+  /**
+   * Throws LogError OUT_OF_RANGE, if `offset` is beyond the log end. The message explains how to
+   * restart the log there.
+   */
   #throwIfBeyondEnd(action: string, offset: number): void {
     if (!this.#isBeyondEnd(offset)) return
     const message = `Cannot ${action} offset ${offset}: ${this.path} ends at ${this.end}. To remove all records and begin anew there, call saveSnapshot with truncate`
@@ -373,7 +378,10 @@ export class OpenedLog implements Log {
     throw new LogError('BUSY', `Cannot ${action} ${this.path}: its end is being truncated`)
   }
 
-  /** False when the log was truncated while it waited: look at its end again. */
+  /**
+   * Waits for the flush. Returns false if the log was truncated or closed during the wait, so that
+   * the caller must read the log end again.
+   */
   async #awaitDurable(end: number): Promise<boolean> {
     try {
       await this.#partition.whenDurable(end)
@@ -386,7 +394,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  /** Reads the next records. If the log closes meanwhile, the tail ends without an error. */
+  /** Reads the next records. If the log closes in the meantime, the tail ends without an error. */
   async #readOrClosed(reader: Reader, end: number): Promise<readonly LogRecord[]> {
     try {
       return await reader.read(end)
@@ -431,8 +439,8 @@ export class OpenedLog implements Log {
     bytes: Buffer,
     { truncate }: SaveSnapshotOptions,
   ): Promise<void> {
-    // A flush is not enough: recovery would truncate at a flipped bit below the snapshot, and drop
-    // it.
+    // Advance the recovery point too. With only a flush, a bit flip below the snapshot would make
+    // recovery truncate the log there and drop the snapshot.
     await checkpointRecoveryPoint(this.#partition, offset)
     await this.#snapshots.write(offset, bytes)
     this.#unsnapshottedBytes = 0
@@ -444,7 +452,10 @@ export class OpenedLog implements Log {
     this.#snapshots.prune(this.#partition.logStart)
   }
 
-  /** Refuses appends from the call on: they would get old offsets, and be removed at once. */
+  /**
+   * Empties the log and restarts it at a snapshot beyond its end. Appends are rejected from this
+   * call on: they would get old offsets, and be removed immediately.
+   */
   async #restartAt(offset: number, bytes: Buffer): Promise<void> {
     this.#throwIfTruncating('save a snapshot of')
     this.#isTruncating = true
@@ -461,7 +472,7 @@ export class OpenedLog implements Log {
   }
 
   async #replaceBySnapshot(offset: number, bytes: Buffer): Promise<void> {
-    // Earlier commits resolve as usual, and hold if the old log stays.
+    // Flush first, so that earlier commits resolve as usual, and are durable if the restart fails.
     await this.#partition.flush()
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot,
     // which would be mistaken for new ones.
@@ -474,12 +485,17 @@ export class OpenedLog implements Log {
     } catch (error) {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error
-      // The next startup may finish the work, and would remove whatever was appended until then.
+      // The pending snapshot may be on disk. The next startup would then finish the restart and
+      // remove whatever was appended until then, so fail the log.
       throw this.#failLog(error)
     }
     this.#unsnapshottedBytes = 0
   }
 
+  /**
+   * If the log has a backup, writes the marker file that tells it that records were truncated on
+   * purpose and not lost.
+   */
   async #writeTruncationMarker(): Promise<void> {
     const disk = this.#disk
     const has = (name: string): boolean => disk.exists(`${this.path}/${name}`)
@@ -510,7 +526,7 @@ export class OpenedLog implements Log {
       await this.saveSnapshot(state, { truncate: 'toPrevious' })
     } catch (error) {
       if (error instanceof LogError && error.code === 'BUSY') {
-        // Ask the program again at the next append.
+        // Retry the snapshot at the next append.
         this.#unsnapshottedBytes = everyBytes
         return
       }

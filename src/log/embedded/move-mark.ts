@@ -1,4 +1,7 @@
-/** The file that keeps programs out of a directory whose log is, or may be, in use on a cluster. */
+/**
+ * The marker file of `highwater log move`, which moves an embedded log to or from a cluster. It
+ * keeps applications from opening a directory whose log is, or may be, in use on the cluster.
+ */
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
@@ -7,15 +10,19 @@ const MOVE_MARKER_FILE = 'highwater.move'
 const STATES = ['leaving', 'left', 'arriving'] as const
 
 export interface MoveMarker {
+  /**
+   * `leaving`: a move to the cluster is in progress. `left`: that move is complete. `arriving`: a
+   * move from the cluster is in progress.
+   */
   readonly state: (typeof STATES)[number]
-  /** Random. The log's header in the cluster has it too. */
+  /** A random id of the move. The log's header in the cluster has the same id. */
   readonly id: string
   /** The log's name in the cluster. */
   readonly name: string
   readonly clusterId: string | null
 }
 
-/** Null if there is none. Throws LogError UNREADABLE, FAILED. */
+/** Returns null if the directory has no marker. Throws LogError UNREADABLE, FAILED. */
 export function readMoveMarker(disk: Disk, path: string): MoveMarker | null {
   const file = `${path}/${MOVE_MARKER_FILE}`
   try {
@@ -30,7 +37,10 @@ export function readMoveMarker(disk: Disk, path: string): MoveMarker | null {
   throw new LogError('UNREADABLE', message)
 }
 
-/** Call it while the log is open, and so locked. Null removes the mark. Rejects with DiskError. */
+/**
+ * Writes the marker, or removes it if `marker` is null. Call it while the log is open, so that the
+ * directory is locked. Rejects with DiskError.
+ */
 export async function writeMoveMarker(
   disk: Disk,
   path: string,
@@ -42,7 +52,7 @@ export async function writeMoveMarker(
   await disk.syncDirectory(path)
 }
 
-/** Says where the log is, and what to do. */
+/** The error text that tells the user where the log is and what to do. */
 export function describeMove(path: string, { state, name }: MoveMarker): string {
   if (state === 'left') {
     return `its log has moved to a cluster, as '${name}'. Open it with highwater/log/replicated`
@@ -51,7 +61,7 @@ export function describeMove(path: string, { state, name }: MoveMarker): string 
   return `a move has begun and is not complete. Run '${command}' again, or with --cancel`
 }
 
-/** Throws LogError UNREADABLE if the directory has a mark. */
+/** Throws LogError UNREADABLE if the directory has a move marker. */
 export function throwIfMoved(disk: Disk, path: string): void {
   const marker = readMoveMarker(disk, path)
   if (marker === null) return

@@ -1,3 +1,7 @@
+/**
+ * `openLog`, the entry point of the embedded log: opens a directory as a log dir with one
+ * partition, and recovers it.
+ */
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
@@ -18,7 +22,7 @@ import { finishRestart, SnapshotStore } from './snapshot-store.ts'
 import { ChangeWaiters } from './reader.ts'
 
 const PARTITION = 0
-/** Reused memory for combined writes and the journal's frames. */
+/** The size of the buffer pool for combined writes and for writes to the commit journal. */
 const POOL_BYTES = 1024 * 1024
 
 /** The file system, clock and randomness of this machine. */
@@ -32,10 +36,10 @@ export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nod
  */
 export function openLog(path: string, options: ReadOnlyOptions): Promise<ReadOnlyLog>
 /**
- * Opens the log in the directory `path`, which is made if it is missing, and recovers it: what lies
- * above the last flush is verified, and a torn end is cut off. {@link Log.recovery} reports what it
- * found and did. The remaining records survive a power cut when the promise resolves. One process
- * at a time, and one `Log` in it, may have a directory open.
+ * Opens the log in the directory `path`, which is made if it is missing, and recovers it: the
+ * records above the recovery point are verified, and a torn write at the end is truncated.
+ * {@link Log.recovery} reports what it found and did. The remaining records survive a power cut
+ * when the promise resolves. One process at a time, and one `Log` in it, may have a directory open.
  *
  * Rejects with LogError INVALID (options), LOCKED, WRONG_IDENTITY (a broker's directory),
  * UNREADABLE, FAILED, SNAPSHOT_FAILED, NO_SPACE.
@@ -81,7 +85,8 @@ export function openForReading(path: string, options: ReadOnlyOptions): Promise<
 export async function openForWriting(path: string, options: OpenLogOptions): Promise<Log> {
   const log = await openIgnoringMoveMarker(path, options)
   try {
-    // Only now that we have the lock, because a move writes its mark under that lock.
+    // Check only now that we hold the directory's lock, because `highwater log move` writes its
+    // marker under that lock.
     throwIfMoved((options.io ?? machineIo).disk, path)
     return log
   } catch (error) {
@@ -90,7 +95,10 @@ export async function openForWriting(path: string, options: OpenLogOptions): Pro
   }
 }
 
-/** For `highwater log move`. */
+/**
+ * Opens the log even if it is being moved to or from a cluster. `highwater log move` calls this
+ * directly.
+ */
 export async function openIgnoringMoveMarker(path: string, options: OpenLogOptions): Promise<Log> {
   const io = options.io ?? machineIo
   const config = configOf(options)
@@ -137,7 +145,8 @@ async function openPartition(parts: Omit<LogParts, 'partition' | 'recovery'>): P
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut. An empty log needs its first
-  // segment on disk before a roll, which cannot wait for that here (`syncDirectoryFirst`).
+  // segment on disk before a roll, because with `synchronousWrites` a roll cannot wait for the
+  // directory fsync.
   if (!clean || partition.sizeBytes === 0) await partition.syncStartAndEnd()
   await partition.flush()
   const { pending } = snapshots
@@ -157,7 +166,10 @@ function warnOfWeakFlush({ disk }: LogIo, { onEvent }: OpenLogOptions): void {
   if (message) emitOrWarn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)
 }
 
-/** Only whole segments are deleted. With `segmentMs`, they may be smaller than `segmentBytes`. */
+/**
+ * Warns if `retentionBytes` is below `segmentBytes`, because retention deletes only whole segments.
+ * There is no warning with `segmentMs`, which may roll smaller segments.
+ */
 function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): void {
   const { retentionBytes, segmentBytes, segmentMs } = config
   if (retentionBytes <= 0 || retentionBytes >= segmentBytes || segmentMs < Infinity) return
@@ -165,7 +177,7 @@ function warnOfLargeSegments(config: LogConfig, { onEvent }: OpenLogOptions): vo
   emitOrWarn({ level: 'warn', event: 'config.ignored', message }, onEvent)
 }
 
-// How an embedded log tells its program of events.
+// Delivery of events to the application's `onEvent` listener.
 
 type Listener = OpenLogOptions['onEvent']
 
@@ -177,7 +189,7 @@ function telemetryForListener(listener: Listener): Telemetry {
   }
 }
 
-/** For an event that must not be dropped: without a listener it becomes a warning of the process. */
+/** For an event that must not be dropped: without a listener it goes to `process.emitWarning`. */
 export function emitOrWarn(event: LogEvent, listener: Listener): void {
   if (listener === undefined) process.emitWarning(event.message, 'HighwaterWarning')
   else listener(event)

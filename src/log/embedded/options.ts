@@ -65,14 +65,15 @@ export interface OpenLogOptions {
   readonly flushMs?: number
   /**
    * Commits wait for the disk on the event loop, as the calls of a synchronous database do. That
-   * saves a trip to the thread pool, but nothing else runs meanwhile. Commits of one turn of the loop
-   * still share a flush, and promise the same. Needs the journal. Default false.
+   * saves a round trip to the thread pool, but nothing else runs in the meantime. Commits of one
+   * event loop iteration still share a flush, and have the same durability. Needs the journal.
+   * Default false.
    */
   readonly blockingFlush?: boolean
   /**
-   * The largest size of the commit journal: a file that is written in advance, so that commits of
-   * up to 128 KiB flush faster. It exists from the first few commits until the log is closed. From
-   * 64 KiB to 2 GiB, or 0 for none. Default 4 MiB.
+   * The largest size of the commit journal: a preallocated write-ahead file, so that commits of up
+   * to 128 KiB flush faster. It exists from the first few commits until the log is closed. From 64
+   * KiB to 2 GiB, or 0 for none. Default 4 MiB.
    */
   readonly journalBytes?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */
@@ -113,7 +114,10 @@ const MIB = 1024 * 1024
 const SEGMENT_BYTES_MAX = 2 ** 31 - 1
 const JOURNAL_BYTES_MIN = 64 * 1024
 const JOURNAL_BYTES_MAX = 2 ** 31
-/** More than a broker's: a program waits for each flush, so that time counts more than the CPU's. */
+/**
+ * Appends up to this size go through the journal. The limit is higher than a broker's, because an
+ * application waits for each flush, so latency matters more than CPU time.
+ */
 const JOURNAL_ENTRY_BYTES_MAX = 128 * 1024
 /** The background flusher flushes a log after this long anyway. */
 const FLUSH_MS_DEFAULT = 5000
@@ -142,7 +146,8 @@ export function configOf(options: OpenLogOptions): LogConfig {
     retentionMs: retentionOption(options, 'retentionMs'),
     retentionBytes: retentionOption(options, 'retentionBytes'),
     fileDeleteDelayMs: 0,
-    // A segment then keeps a copy of small appends, which the journal would have to read back.
+    // With this set, a segment keeps small appends in memory, so that the commit journal need not
+    // read them back from the file.
     flushBeforeAck: true,
   }
 }
@@ -166,7 +171,8 @@ export function journalOptionsOf(
   if (blockingFlush && journalBytes === 0) {
     throw invalidOptionError('journalBytes', journalBytes, 'a journal for blockingFlush')
   }
-  // The ring begins with a quarter of its size, and must hold several entries even then.
+  // The journal file starts at a quarter of its maximum size, and must hold several entries even
+  // then.
   const journalEntryBytesMax = Math.min(JOURNAL_ENTRY_BYTES_MAX, journalBytes / 16)
   return { journalBytes, journalEntryBytesMax, blockingFlush }
 }

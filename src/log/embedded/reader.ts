@@ -1,3 +1,7 @@
+/**
+ * The read cursor behind `Log.iterate` and `Log.tail`, and the means for `tail` to wait for new
+ * records.
+ */
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Truncations } from './truncations.ts'
@@ -9,7 +13,9 @@ export interface ReaderOptions {
   readonly partition: PartitionLog
   readonly truncations: Truncations
   readonly maxBytes: number
-  /** If undefined, damage throws an error. */
+  /**
+   * Called for corrupt records, which are then skipped. If undefined, they cause LogError CORRUPT.
+   */
   readonly onDamage: ((range: DamagedRange) => void) | undefined
 }
 
@@ -21,7 +27,7 @@ export class Reader {
   /** The offset that is read next. */
   nextOffset: number
   readonly #options: ReaderOptions
-  /** The number of truncations when `next` was last known to be valid. */
+  /** The number of truncations when `nextOffset` was last known to be valid. */
   #truncationsSeen: number
 
   constructor(offset: number, options: ReaderOptions) {
@@ -49,7 +55,7 @@ export class Reader {
    * truncated since the {@link throwIfTruncated}. Rejects with LogError.
    *
    * Do not call it at the end of the log, or while a truncation runs: `truncations` counts a
-   * truncation before its records are gone, so `check` may have counted it already.
+   * truncation before its records are gone, so `throwIfTruncated` may have counted it already.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options
@@ -79,7 +85,8 @@ export class Reader {
   }
 
   /**
-   * Call before returning each record. False: the log was truncated since the read, so read again.
+   * Call before yielding each record. If the log was truncated since the read, this rewinds the
+   * cursor to the record and returns false, and the caller must read again.
    */
   validateOrRewind({ offset }: LogRecord): boolean {
     if (this.#wasTruncated) this.nextOffset = offset

@@ -1,4 +1,7 @@
-/** Decodes batches into a program's records. Checks each batch's CRC first. */
+/**
+ * Reads batches from the embedded log, checks their CRCs, and decodes them into the records that
+ * the application gets.
+ */
 import {
   offsetEndOf,
   readBatchHeader,
@@ -12,8 +15,8 @@ import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 
 /**
- * One record. `key`, `value` and header values are views on memory of the read; copy what is kept
- * for long.
+ * One record. `key`, `value` and header values are views on the read buffer, so copy those that you
+ * keep for long.
  */
 export type LogRecord = RecordView
 
@@ -101,8 +104,8 @@ export function decodeRecords(
 }
 
 /**
- * Finds out how far the damage reaches. `claimedEnd` is where the damaged batch says that it ends;
- * -1 when even that cannot be read.
+ * Finds the end of the corrupt range that begins at `offset`. `claimedEnd` is the end offset in the
+ * corrupt batch's header; -1 if the header is unreadable too.
  */
 async function findDamagedRange(
   log: PartitionLog,
@@ -115,7 +118,7 @@ async function findDamagedRange(
     kind: 'damaged',
     range: { offset, offsetEnd, reason },
   })
-  // Before the engine refuses a read it scans the segment for damage, so it usually knows the
+  // The PartitionLog scans the segment before it reports a read as corrupt, so it usually knows the
   // range.
   const known = log.damage.find(
     (candidate) => candidate.offset <= offset && offset < candidate.offsetEnd,
@@ -133,7 +136,10 @@ async function findDamagedRange(
   return range(logEnd)
 }
 
-/** Base offset of the batch that is found for `offset`; null when it is damaged. */
+/**
+ * The base offset of the batch that a read at `offset` returns; null if that batch is corrupt or
+ * there is none.
+ */
 export async function baseOffsetOfValidBatch(
   log: PartitionLog,
   offset: number,

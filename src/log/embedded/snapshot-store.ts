@@ -1,13 +1,14 @@
 /**
- * Snapshots of a program's state, beside its log: `<path>/snapshot-<offset>`. Each is written whole
- * under another name, synced, and then renamed, so that after a crash at any moment it is complete
- * or absent. A checksum detects damage, and the previous snapshot is kept for that case.
+ * Stores snapshots of the application's state next to its embedded log: `<path>/snapshot-<offset>`.
+ * Each is written to a temporary file, fsynced, and then renamed, so that after a crash at any
+ * moment it is complete or absent. A checksum detects damage, and the previous snapshot is kept for
+ * that case.
  *
  * A snapshot beyond the log's end is named `snapshot-<offset>.pending` until the log has restarted
  * there ({@link finishRestart}).
  *
- * The file: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8), the
- * data.
+ * File format: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8),
+ * the data.
  */
 import { crc32c, present, readInt64, writeInt64 } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -23,21 +24,21 @@ const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_POSITION = 8
 const OFFSET_POSITION = 12
 const SIZE_POSITION = 20
-/** The size of the header, which is enough to tell one snapshot from any other. */
+/** The size of the header. Its CRC, offset and size are enough to identify a snapshot. */
 export const SNAPSHOT_HEADER_BYTES = 28
 const SNAPSHOTS_RETAINED = 2
 const WRITE_BYTES = 1024 * 1024
-/** A larger file cannot be read at once. */
+/** Node's `readFile` cannot read a larger file. */
 const FILE_BYTES_MAX = 2 ** 31 - 1
 
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #path: string
   readonly #onEvent: OpenLogOptions['onEvent']
-  /** The newest first. */
+  /** The offsets of the snapshots, in descending order. */
   #offsets: number[] = []
   #pending: number | null = null
-  /** {@link dropAbove} has failed before its sync, so a power cut could bring a snapshot back. */
+  /** {@link dropAbove} has failed before its fsync, so a power cut could bring a snapshot back. */
   #hasUnsyncedDrop = false
 
   constructor(disk: Disk, path: string, onEvent?: OpenLogOptions['onEvent']) {
@@ -60,7 +61,7 @@ export class SnapshotStore {
     })
   }
 
-  /** Offset of the newest; null when there is none. */
+  /** The offset of the newest snapshot; null when there is none. */
   get latest(): number | null {
     return this.#offsets[0] ?? null
   }
@@ -87,7 +88,8 @@ export class SnapshotStore {
 
   /**
    * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut.
-   * Rejects with LogError. If {@link pending} is set then, the snapshot may be on disk.
+   * Rejects with LogError. If {@link pending} is set after a rejection, the snapshot may be on
+   * disk.
    */
   async write(offset: number, bytes: Buffer, { isPending = false } = {}): Promise<void> {
     const temporary = this.#pathOf(offset, '.tmp')
@@ -95,7 +97,8 @@ export class SnapshotStore {
       await this.#writeFile(temporary, bytes)
       if (isPending) this.#pending = offset
       this.#disk.rename(temporary, this.#pathOf(offset))
-      // List it before the sync, which may fail: a truncation must still find it.
+      // Register the snapshot before the directory fsync, which may fail: a later truncation must
+      // still find and remove it.
       this.#register(offset)
       await this.sync()
     } catch (error) {
@@ -123,8 +126,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Removes all snapshots but the newest two. If the log has lost its front, the oldest one from
-   * `logStart` on stays too: a truncation may remove the others. Throws LogError.
+   * Removes all snapshots but the newest two. If `logStart` is above 0, the oldest snapshot at or
+   * above it is kept too: it covers the deleted records, and a truncation may remove the newer
+   * snapshots. Throws LogError.
    */
   prune(logStart: number): void {
     const oldestCovering =
@@ -135,7 +139,9 @@ export class SnapshotStore {
     withLogErrors(() => this.#remove(obsolete))
   }
 
-  /** Durably removes the snapshots above `offset`, and returns theirs. Rejects with LogError. */
+  /**
+   * Durably removes the snapshots above `offset`, and returns their offsets. Rejects with LogError.
+   */
   async dropAbove(offset: number): Promise<number[]> {
     const obsolete = this.#offsets.filter((candidate) => candidate > offset)
     if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return obsolete
@@ -247,8 +253,9 @@ function asLogError(error: unknown): unknown {
   return new LogError(isRetriable ? code : 'SNAPSHOT_FAILED', message, error)
 }
 
-// Lets a log restart at a snapshot beyond its end, as a Raft follower must when its leader sends
-// one. The snapshot and the records are separate files, so this takes three durable steps:
+// Lets a log restart at a snapshot beyond its end, as a Raft follower must when it installs its
+// leader's snapshot. The snapshot and the records are separate files, so this takes three durable
+// steps:
 //
 // 1. Store the snapshot as pending. This is the commit point.
 // 2. Remove all records, and start the log at the snapshot's offset.
@@ -268,10 +275,11 @@ export async function finishRestart(
 ): Promise<void> {
   const offset = snapshots.pending
   if (offset === null) return
-  // The old log ended below the snapshot, so records beyond it are new ones. They meet a pending
-  // snapshot if a killed process did not sync step 3, and a later power cut undid it.
+  // The old log ended below the snapshot, so records beyond it were appended after the restart, and
+  // must be kept. Such records coexist with a pending snapshot if a killed process did not fsync
+  // step 3, and a later power cut undid the rename.
   if (partition.logEnd <= offset) {
-    // A killed process may not have synced step 1 either.
+    // A killed process may not have fsynced step 1 either.
     await snapshots.sync()
     await partition.truncateFully(offset)
   }

@@ -1,13 +1,13 @@
 /**
- * Records each truncation of the log's end. Truncated offsets are reused, so code that remembers an
- * offset checks here whether it still means the same record.
+ * The history of truncations of an embedded log's end. Truncated offsets are reused, so code that
+ * remembers an offset checks here whether it still refers to the same record.
  */
 export class Truncations {
   /** The number of truncations that have ended. At most one more is running. */
   completedCount = 0
   readonly #offsets: number[] = []
 
-  /** The number of truncations so far. */
+  /** The number of truncations so far, including a running truncation. */
   get count(): number {
     return this.#offsets.length
   }
@@ -20,7 +20,10 @@ export class Truncations {
     }
   }
 
-  /** True if a truncation after the first `count` removed records below `offsetEnd`. */
+  /**
+   * True if a truncation has removed records below `offsetEnd` since {@link count} had the value
+   * `count`. The backup library calls this across bundles, so its name must not change.
+   */
   tookBelow(offsetEnd: number, count: number): boolean {
     return (
       this.#offsets.length > count &&

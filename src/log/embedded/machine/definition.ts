@@ -1,3 +1,4 @@
+/** Wraps the user-supplied parts of a state machine: `initial`, `apply` and the serializers. */
 import { LogError } from '../../errors.ts'
 import type { LogErrorCode } from '../../errors.ts'
 import type { Bytes } from '../encoding.ts'
@@ -28,7 +29,10 @@ export class MachineDefinition<State extends object, Change, Result> {
     this.#stateFormat = options.stateFormat ?? losslessJson('refuse')
   }
 
-  /** Also tries the format on it, so that a wrong one shows now and not at the first snapshot. */
+  /**
+   * Creates the initial state. Round-trips it through `stateFormat`, so that an unsuitable
+   * serializer fails now and not at the first snapshot.
+   */
   initial(): State {
     const state = this.#callUserCode('INVALID', 'make the initial state', () =>
       requireObject(this.#options.initial()),
@@ -49,8 +53,9 @@ export class MachineDefinition<State extends object, Change, Result> {
   }
 
   /**
-   * Returns the bytes of a change, and what a replay will make of them. So a change that cannot be
-   * decoded never enters the log, and the caller may continue to modify its own object.
+   * Returns the encoded change, and a copy decoded from those bytes, exactly as a replay will see
+   * it. So a change that cannot be decoded never enters the log, and the caller may continue to
+   * modify its own object.
    */
   encodeChange(change: Change): { readonly bytes: Buffer; readonly copy: Change } {
     return this.#callUserCode('INVALID', 'encode a change (see changeFormat)', () => {
@@ -60,7 +65,8 @@ export class MachineDefinition<State extends object, Change, Result> {
   }
 
   decodeChange(bytes: Buffer | null, offset: number): Change {
-    // Copy, or a state that keeps the bytes would keep the whole chunk that was read.
+    // Copy the bytes: they are a view on a large read buffer, which a state that references them
+    // would keep alive.
     const decode = (): Change => this.#changeFormat.decode(Buffer.from(bytes ?? []))
     return this.#callUserCode('FAILED', `decode the change at offset ${offset}`, decode)
   }
@@ -123,20 +129,19 @@ function bufferOf(bytes: Bytes): Buffer {
 }
 
 /**
- * The default format of changes and snapshots.
+ * The default serializer for changes and snapshots: JSON that throws TypeError for a value that
+ * would not survive a round trip. `JSON.stringify` alone turns a Map into `{}`, and nobody would
+ * notice before the next startup. A property that is undefined counts as absent.
  *
- * JSON that throws TypeError for a value which would come back as another. `JSON.stringify` alone
- * turns a Map into `{}`, and nobody would notice before the next startup. A property that is
- * undefined counts as absent.
- *
- * @param onSharedObject what becomes of an object that the value holds twice. A change may be split, because
- *   `apply` only ever sees its decoded copy. A state may not: a later change would alter both places
- *   before a restart, and only one after it.
+ * @param onSharedObject how to treat an object that is referenced twice, which JSON decodes as two
+ *   separate objects. `split` allows that, and is safe for a change, because `apply` only ever sees
+ *   the decoded copy. A state needs `refuse`: a later change would be visible through both
+ *   references before a restart, but through only one after it.
  */
 function losslessJson<Value>(onSharedObject: 'split' | 'refuse'): Serializer<Value> {
   return {
     encode(value) {
-      // First, because it refuses cycles.
+      // Stringify first: it throws on cycles, on which `findNonJsonValue` could recurse forever.
       const text = JSON.stringify(value)
       const found = findNonJsonValue(value, onSharedObject === 'refuse' ? new Set() : null)
       if (found === null) return text
@@ -171,7 +176,10 @@ function findNonJsonValue(value: unknown, seen: Set<object> | null): NonJsonValu
   return null
 }
 
-/** Not a comparison with `Object.prototype`: test runners have several realms. */
+/**
+ * Does not compare with `Object.prototype`, because test runners load code in several realms (vm
+ * contexts), each with its own.
+ */
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   return prototype !== null && Object.getPrototypeOf(prototype) === null

@@ -1,4 +1,7 @@
-/** What the replicated log shares with the embedded one, and what it needs to move one. */
+/**
+ * The parts of the embedded log that the replicated log (`highwater/log/replicated`) reuses, or
+ * needs to move a log between a directory and a cluster.
+ */
 export { LogError } from '../../errors.ts'
 export type { LogErrorCode } from '../../errors.ts'
 export { SharedTask } from '../../tasks/shared-task.ts'

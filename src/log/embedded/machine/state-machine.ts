@@ -1,8 +1,9 @@
 /**
- * Implements {@link StateMachine}, where the members are documented.
+ * A state machine persisted in an embedded log: implements the public interface
+ * {@link StateMachine}, which documents the members.
  *
- * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and
- * one that is refused leaves no record unless the log has failed. The state and `appliedEnd` change
+ * It relies on two guarantees of `Log.commit`: commits resolve in the order of their offsets, and a
+ * rejected commit leaves no record unless the log has failed. The state and `appliedEnd` change
  * together in one synchronous step, and a snapshot reads both in another.
  */
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
@@ -27,8 +28,9 @@ export function openStateMachine<State extends object, Change, Result = void>(
  * Opens the log in the directory `path` as `openLog` does. Then loads its newest undamaged
  * snapshot, and applies the changes after it.
  *
- * Rejects with the errors of `openLog`, with LogError CORRUPT if damage hides a part of the state,
- * and with FAILED if `apply` or a format throws at what is stored. Nothing is removed then.
+ * Rejects with the errors of `openLog`, with LogError CORRUPT if records that the state needs are
+ * corrupt, and with FAILED if `apply` or a format throws on a stored record or snapshot. Nothing is
+ * removed then.
  */
 export function openStateMachine<State extends object, Change, Result = void>(
   path: string,
@@ -54,7 +56,7 @@ export async function openStateMachine<State extends object, Change, Result>(
     await machine.replay()
     return machine
   } catch (error) {
-    // The first error says more than one from closing.
+    // Ignore an error from `close`, so that it does not mask the original error.
     await log.close().catch(() => undefined)
     throw error
   }
@@ -71,10 +73,10 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   readonly #state: State
   #appliedEnd: number
   readonly #snapshotTask = new SharedTask(() => this.#saveSnapshot())
-  /** The size of the last snapshot, and about that of the records after it. */
+  /** The size of the last snapshot, and the approximate size of the records after it. */
   #lastSnapshotBytes: number
   #bytesSinceSnapshot = 0
-  /** Why the state may differ from what a replay would give; null while it does not. */
+  /** Set once the state may differ from what a replay would produce. */
   #failure: LogError | null = null
   #closing: Promise<void> | null = null
 
@@ -155,7 +157,10 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
     }
   }
 
-  /** Waits for as many bytes as the last snapshot had, so that a large state is rarely written. */
+  /**
+   * The threshold is at least the size of the last snapshot, so that a large state is written
+   * rarely.
+   */
   #snapshotIfDue(): void {
     const thresholdBytes = Math.max(this.#definition.snapshotBytes, this.#lastSnapshotBytes)
     if (this.#bytesSinceSnapshot < thresholdBytes || this.#closing !== null) return

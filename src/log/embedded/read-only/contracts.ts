@@ -1,4 +1,4 @@
-/** An embedded log and its state machine, as a program sees them that only reads. */
+/** The public API for read-only access to an embedded log and its state machine. */
 import type { ReadOptions } from '../contracts.ts'
 import type { MachineOptions } from '../machine/contracts.ts'
 import type { OpenLogOptions, StateAt } from '../options.ts'
@@ -15,17 +15,17 @@ export interface ReadOnlyMachineOptions<State extends object, Change, Result>
 
 /**
  * Shows the records that the writer has written to its files, which are those that survive a crash
- * of its process. It has every commit that has resolved. It may also have records that are not flushed
- * yet, which a power cut can take back.
+ * of its process. It has every commit that has resolved. It may also have records that are not
+ * flushed yet, and that a power cut can lose.
  *
  * If the writer removes records from the end that this log has seen, every later call rejects with
  * LogError OUT_OF_RANGE: open it again. It can miss this only if the writer has also deleted that
- * segment from the front since the last call. Other errors are CORRUPT, FAILED (the disk) and CLOSED.
- * There is no `onDamage`: damage also makes the later records of its segment unreadable.
+ * segment from the front since the last call. Other errors are CORRUPT, FAILED (the disk) and
+ * CLOSED. There is no `onDamage`: damage also makes the later records of its segment unreadable.
  *
- * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment is
- * damaged. After a power cut, commits may be only in the journal: opening then rejects with BUSY until
- * a writer has opened the log.
+ * Opening rejects with NOT_FOUND if the directory has no log, and with CORRUPT if the last segment
+ * is damaged. After a power cut, commits may be only in the commit journal, the log's write-ahead
+ * file: opening then rejects with BUSY until a writer has opened the log.
  */
 export interface ReadOnlyLog extends AsyncDisposable {
   readonly path: string
@@ -50,16 +50,22 @@ export interface ReadOnlyLog extends AsyncDisposable {
     offset?: number,
     options?: ReadOptions & { readonly signal?: AbortSignal },
   ): AsyncGenerator<LogRecord, void, undefined>
-  /** The newest undamaged snapshot from which the log continues; null if it is whole without one. */
+  /**
+   * The newest undamaged snapshot from which the log continues; null if there is none and the log
+   * starts at offset 0.
+   */
   loadSnapshot(): Promise<StateAt | null>
-  /** Ends the tails. */
+  /** Ends all `tail` iterators. */
   close(): Promise<void>
   [Symbol.asyncDispose](): Promise<void>
 }
 
 /** The state of a machine that another process may be writing. It changes only during {@link sync}. */
 export interface ReadOnlyStateMachine<State extends object> extends AsyncDisposable {
-  /** Do not keep the object: if the writer has removed changes that it lacks, a snapshot replaces it. */
+  /**
+   * Do not keep a reference: if the writer has deleted changes that this reader has not applied
+   * yet, {@link sync} replaces the object with one decoded from a snapshot.
+   */
   readonly state: Readonly<State>
   /** The state includes exactly the changes below this offset. */
   readonly appliedEnd: number

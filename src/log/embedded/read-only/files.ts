@@ -1,7 +1,7 @@
 /**
- * Reads the files of an embedded log while another process may change them. The engine cannot do
- * that: it repairs what it opens, and trusts what it has read before. Here no file stays open, and no
- * index is used, because the writer keeps the end of each in memory.
+ * Reads the files of an embedded log while another process may be writing them. PartitionLog cannot
+ * do that: it runs recovery on open, and caches what it has read. This class keeps no file open,
+ * and uses no index, because the writer buffers the newest index entries in memory.
  */
 import { DiskError } from '../../../io/index.ts'
 import type { Disk } from '../../../io/index.ts'
@@ -30,13 +30,19 @@ import { decodeSnapshot, snapshotOffsetOf } from '../snapshot-store.ts'
 
 const PARTITION_DIR = `${EMBEDDED_TOPIC}-0`
 
-/** Where a batch begins, or will begin. */
+/**
+ * The offset and file position at which a batch begins, or at which the next batch will be
+ * appended.
+ */
 export interface Cursor {
   readonly offset: number
   /** The base offset of its segment. */
   readonly segment: number
   readonly position: number
-  /** The batch before it in that segment. If that changes, the writer has truncated the log. */
+  /**
+   * The preceding batch in the same segment. If its header changes on disk, the writer has
+   * truncated the log.
+   */
   readonly previous: { readonly position: number; readonly header: Buffer } | null
 }
 
@@ -46,7 +52,7 @@ export interface Batches {
   readonly next: Cursor
 }
 
-/** Its methods throw DiskError. */
+/** Stateless reads of one log's segments, checkpoints and snapshots. Methods throw DiskError. */
 export class LogFiles {
   readonly #disk: Disk
   readonly #path: string
@@ -63,7 +69,10 @@ export class LogFiles {
     )
   }
 
-  /** The records below it were flushed, so a batch that cannot be read there is damaged. */
+  /**
+   * The records below the recovery point were flushed, so an unreadable batch there is corrupt, not
+   * just incomplete.
+   */
   recoveryPoint(): number {
     return this.#readCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE)
   }
@@ -84,7 +93,7 @@ export class LogFiles {
     let buffer = await this.#readSegment(segment, position, Math.max(maxBytes, BATCH_HEADER_SIZE))
     const firstBytes = buffer.length < BATCH_HEADER_SIZE ? 0 : readBatchHeader(buffer, 0).sizeBytes
     if (firstBytes > buffer.length) buffer = await this.#readSegment(segment, position, firstBytes)
-    // After the read, so that it also finds a truncation during it.
+    // Check for a truncation after the read, so that one during the read is detected too.
     if (previous !== null) {
       const header = await this.#readSegment(segment, previous.position, BATCH_HEADER_SIZE)
       if (!header.equals(previous.header) && segment >= (this.#segmentBaseOffsets()[0] ?? 0))
@@ -107,29 +116,32 @@ export class LogFiles {
     }
     const following =
       offset > segment && (await this.read(cursorAtSegmentStart(offset), maxBytes, offsetEnd))
-    // The cursor stays behind a batch, so that it can notice a truncation.
+    // If the next segment is empty, keep the old cursor: its `previous` batch is needed to detect a
+    // truncation.
     return following && following.headers.length > 0 ? following : { buffer, headers, next: cursor }
   }
 
-  /** The highest first. */
+  /** The offsets of the snapshot files, in descending order. */
   snapshotOffsets(): number[] {
     const offsets = this.#disk.list(this.#path).map(({ name }) => snapshotOffsetOf(name))
     return offsets.filter((offset) => offset !== null).sort((a, b) => b - a)
   }
 
-  /** Null if it is damaged, or has just been removed. */
+  /** Returns null if the snapshot is corrupt, or has just been removed. */
   readSnapshot(offset: number): StateAt | null {
     const bytes = this.#readFileOrNull(`${this.#path}/snapshot-${offsetFileName(offset, '')}`)
     return bytes && decodeSnapshot(bytes, offset)
   }
 
   /**
-   * A commit is flushed to the journal before its segment is. So after a power cut the segments may
-   * lack commits until a writer has replayed the journal. Rejects with LogError BUSY until then.
+   * A commit is fsynced to the commit journal (a write-ahead file) before its segment is. So after
+   * a power cut the segments may lack commits until a writer has replayed the journal. Rejects with
+   * LogError BUSY until then.
    */
   async checkRecovered(): Promise<void> {
     const isRestarting = this.#disk.list(this.#path).some(({ name }) => name.endsWith('.pending'))
-    // A running writer may truncate between our reads of the journal and the segment. So look twice.
+    // A running writer may truncate between our reads of the journal and of the segment, so retry
+    // once on a mismatch.
     if (
       !isRestarting &&
       ((await this.#segmentsMatchJournal()) || (await this.#segmentsMatchJournal()))
@@ -158,7 +170,7 @@ export class LogFiles {
     return true
   }
 
-  /** Their base offsets, ascending. */
+  /** In ascending order. */
   #segmentBaseOffsets(): number[] {
     const entries = this.#disk.list(`${this.#path}/${PARTITION_DIR}`)
     const offsets = entries.map(({ name }) => offsetOfFileName(name, LOG_SUFFIX))
@@ -174,7 +186,7 @@ export class LogFiles {
     return nullIfMissing(() => this.#disk.readFile(path))
   }
 
-  /** Fewer at the end of the segment, and none if it is missing. */
+  /** The read is short at the end of the segment, and empty if the segment does not exist. */
   async #readSegment(segment: number, position: number, sizeBytes: number): Promise<Buffer> {
     const path = `${this.#path}/${PARTITION_DIR}/${offsetFileName(segment, LOG_SUFFIX)}`
     const file = nullIfMissing(() => this.#disk.open(path, 'read'))

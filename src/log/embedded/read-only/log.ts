@@ -1,4 +1,8 @@
-/** Implements {@link ReadOnlyLog}, where the members are documented. */
+/**
+ * Reads an embedded log that another process may be writing. Implements the public interface
+ * {@link ReadOnlyLog}, which documents the members. `sync` here means refreshing the start and end
+ * offsets from the files, not fsync.
+ */
 import { DiskError, keepingAlive, sleep } from '../../../io/index.ts'
 import { offsetEndOf } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
@@ -39,9 +43,12 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   )
   #start = 0
   #end: Cursor | null = null
-  /** Where the last read has ended. The next one mostly begins there, and need not search its segment. */
+  /**
+   * Where the last read ended. A sequential reader continues there, without scanning the segment
+   * again.
+   */
   #lastRead: Cursor | null = null
-  /** Why no call can succeed any more. */
+  /** Set once the log was closed, or truncated by the writer. All later calls throw it. */
   #failure: LogError | null = null
 
   private constructor(path: string, io: LogIo, onEvent: OpenLogOptions['onEvent']) {
@@ -141,7 +148,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
           const message = `Cannot use the snapshot of ${this.path} at offset ${offset}: it is damaged`
           this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
         }
-        // The writer may have replaced them meanwhile.
+        // Start over if the writer has added or removed snapshots in the meantime.
         if (files.snapshotOffsets().join() !== offsets.join()) continue
         if (this.start === 0) return null
         const message = `Cannot load a snapshot of ${this.path}: the log starts at ${this.start}, and no whole snapshot covers what was before`
@@ -159,7 +166,10 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     return this.close()
   }
 
-  /** The log ends where recovery would truncate it: at the first batch that is not whole. */
+  /**
+   * The log ends where recovery would truncate it: at the first batch that is incomplete or
+   * invalid.
+   */
   async #refreshStartAndEnd(): Promise<void> {
     const files = this.#files
     throwIfMoved(this.#io.disk, this.path)
@@ -184,7 +194,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
     }
   }
 
-  /** At least one record. `offset` must be below `offsetEnd`, and that within the known log. */
+  /** Returns at least one record. Requires `offset < offsetEnd <= this.end`. */
   #readBelow(offsetEnd: number, offset: number, maxBytes = READ_BYTES): Promise<LogRecord[]> {
     return this.#withErrorHandling(async () => {
       if (Number.isNaN(Math.trunc(maxBytes))) {
@@ -197,7 +207,8 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
         const batches = await (cursor.offset < offset
           ? this.#files.read(cursor, READ_BYTES, offset)
           : this.#files.read(cursor, Math.trunc(maxBytes), offsetEnd))
-        // The bytes count only if the end that we know is still there.
+        // Trust the bytes only if the writer has not truncated the log during the read. `sync`
+        // throws if it has.
         await this.sync()
         this.#checkOffset(offset)
         if (batches === null) throw this.#failAsTruncated()
@@ -243,7 +254,10 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   }
 }
 
-/** The types hide these calls. A program without types gets a clear error instead of a TypeError. */
+/**
+ * Defines stubs that throw LogError INVALID. The types omit these methods, but a JavaScript caller
+ * gets a clear error instead of a TypeError.
+ */
 export function disableWriteMethods(target: object, names: readonly string[]): void {
   for (const name of names) {
     const value = (): never => {

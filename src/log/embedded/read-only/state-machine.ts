@@ -1,4 +1,8 @@
-/** Implements {@link ReadOnlyStateMachine}, where the members are documented. */
+/**
+ * Follows a state machine that another process may be writing, by loading its snapshot and
+ * replaying its log. Implements the public interface {@link ReadOnlyStateMachine}, which documents
+ * the members.
+ */
 import { LogError } from '../../errors.ts'
 import { SharedTask } from '../../tasks/shared-task.ts'
 import type { MachineDefinition } from '../machine/definition.ts'
