@@ -72,7 +72,7 @@ describe('the format of indexes', () => {
     const index = new TxnIndex(writer, path)
     runReadsSync(index.file.open(false))
     index.add({ producerId: 7, firstOffset: 100, lastOffset: 110, lastStableOffset: 111 })
-    index.file.spill()
+    index.file.writePending()
     expect(hex(path)).toBe(
       '0000' + '0000000000000007' + '0000000000000064' + '000000000000006e' + '000000000000006f',
     )
@@ -102,7 +102,7 @@ describe('producer snapshots', () => {
     epoch: 2,
     coordinatorEpoch: 4,
     lastTimestampMs: 1000,
-    txnFirstOffset: 77,
+    currentTxnFirstOffset: 77,
   }
   entry.batches.push({ lastSequence: 9, lastOffset: 80, offsetDelta: 3, timestampMs: 1000 })
   const golden =

@@ -3,13 +3,13 @@ import { World } from '../../sim/index.ts'
 import { sleep } from '../io/index.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { SharedTask } from './tasks/shared-task.ts'
+import { CoalescingTask } from './tasks/coalescing-task.ts'
 
 test('logs whose segments expire together share the writes of the checkpoint', async () => {
   const world = new World({ seed: 1 })
   const { io } = world.machine('a').process('node')
   const counts = { writes: 0, retained: 0 }
-  const checkpoint = new SharedTask(() => {
+  const checkpoint = new CoalescingTask(() => {
     counts.writes += 1
     return sleep(io.clock, 1)
   })

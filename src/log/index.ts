@@ -53,12 +53,12 @@ export {
   RESTORING_MARKER_FILE,
 } from './names.ts'
 export { LogBuilder } from './restore/log-builder.ts'
-export type { LogOutline } from './restore/log-builder.ts'
+export type { LogSpec } from './restore/log-builder.ts'
 export {
   BUILT_FILES,
   finishLogDir,
-  refusePartOfRestore,
-  refuseUnfinishedRestore,
+  checkAllRestoredDirsPresent,
+  checkNoUnfinishedRestore,
 } from './restore/log-dir.ts'
 export type { DirSuffix } from './names.ts'
 export { Throttler } from './tasks/throttler.ts'

@@ -19,7 +19,7 @@ import { Segment } from './segments/segment.ts'
 const BUG = /an assertion failed, which is a bug in Highwater/
 const FAILED = { code: 'FAILED', message: expect.stringMatching(BUG) }
 /** A frame that begins a whole number of rings after the first, which is still needed. */
-const LAPPED = { number: 2 ** 20, previous: -1, oldest: 0 }
+const LAPPED = { logicalPosition: 2 ** 20, previousPosition: -1, oldestNeeded: 0 }
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -104,7 +104,7 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
     [
       'a journal that has freed a needed frame',
       true,
-      () => vi.spyOn(JournaledSegments.prototype, 'oldest').mockReturnValue(-1),
+      () => vi.spyOn(JournaledSegments.prototype, 'oldestNeededFrame').mockReturnValue(-1),
     ],
     [
       'a journal that forgets who needs a frame',
@@ -114,12 +114,12 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
     [
       'a journal that would overwrite a frame',
       true,
-      () => vi.spyOn(JournalRing.prototype, 'place').mockReturnValue(LAPPED),
+      () => vi.spyOn(JournalRing.prototype, 'allocate').mockReturnValue(LAPPED),
     ],
     [
       'a journal entry that lacks bytes',
       true,
-      () => vi.spyOn(Segment.prototype, 'takeRecent').mockReturnValue([Buffer.of(1)]),
+      () => vi.spyOn(Segment.prototype, 'takeRecentBytes').mockReturnValue([Buffer.of(1)]),
     ],
   ])('in %s, which acknowledges nothing', async (_, hasJournal, addBug) => {
     const lives = new Lives(1, { hasJournal })

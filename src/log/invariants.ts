@@ -37,7 +37,7 @@ function versionOf({ ends, segments, epochs, producers, flushState }: LogState):
     truncations,
     segments,
     epochs.entries,
-    producers.missing,
+    producers.missingRanges,
     flushState.isTruncationIncomplete,
   ]
 }
@@ -48,8 +48,11 @@ function checkSegments(log: LogState): void {
   assert(isStrictlyAscending(bases), `The segments of ${name} are in order`)
   assert((bases[0] ?? Infinity) <= ends.logStart, `A segment of ${name} holds the log start`)
   assert(activeSegment(log).baseOffset <= ends.logEnd, `No segment of ${name} is beyond its end`)
-  for (const { retired, durability, sizeBytes } of segments) {
-    assert(!retired || compaction.runningSwap !== null, `${name} lists no segment that was removed`)
+  for (const { isRemoved, durability, sizeBytes } of segments) {
+    assert(
+      !isRemoved || compaction.runningSwap !== null,
+      `${name} lists no segment that was removed`,
+    )
     assert(durability.durableBytes <= sizeBytes, `Only bytes that ${name} has count as durable`)
   }
 }
@@ -82,7 +85,7 @@ function checkEpochs({ name, epochs: { entries } }: LogState): void {
 function checkProducers({ name, producers, ends }: LogState): void {
   const unstable = producers.firstUnstableOffset ?? Infinity
   for (const entry of producers.entries()) {
-    const { producerId, txnFirstOffset, batches } = entry
+    const { producerId, currentTxnFirstOffset, batches } = entry
     const subject = `producer ${producerId} of ${name}`
     assert(
       isStrictlyAscending(batches.map((batch) => batch.lastOffset)),
@@ -90,9 +93,9 @@ function checkProducers({ name, producers, ends }: LogState): void {
     )
     // Otherwise a retry would be acknowledged as a duplicate of records that are gone.
     assert(lastOffset(entry) < ends.logEnd, `The last batch of ${subject} is below the log end`)
-    if (txnFirstOffset === -1) continue
+    if (currentTxnFirstOffset === -1) continue
     assert(
-      unstable <= txnFirstOffset,
+      unstable <= currentTxnFirstOffset,
       `The open transaction of ${subject} holds the stable offset back`,
     )
   }

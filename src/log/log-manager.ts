@@ -306,7 +306,7 @@ export class LogManager {
 
   #onFailure(dir: LogDir, error: LogError): void {
     this.#catalog.dropDir(dir, error)
-    this.moves.dropDir(dir)
+    this.moves.cancelMovesOfDir(dir)
     for (const { parentDir, opened } of this.#metadataLogs.values()) {
       if (parentDir === dir && opened !== null) rejectFlushWaiters(opened.state, error)
     }

@@ -10,13 +10,13 @@ import type { DiskReserve } from './disk/reserve.ts'
 import type { EpochFile } from './epochs/epoch-file.ts'
 import type { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { LogError } from './errors.ts'
-import type { Backlog } from './flush/backlog.ts'
+import type { FlushBacklog } from './flush/backlog.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
 import type { LogEnds, PageCacheEnd } from './log-ends.ts'
-import type { ProducerTime } from './producers/stale-producers.ts'
+import type { ProducerExpiryContext } from './producers/stale-producers.ts'
 import type { Producers } from './producers/producers.ts'
-import type { Snapshots } from './producers/snapshots.ts'
-import type { HotRange } from './read/hot-range.ts'
+import type { ProducerSnapshots } from './producers/snapshots.ts'
+import type { RecentlyWrittenRange } from './read/recently-written-range.ts'
 import type { ReadHints } from './read/read-hints.ts'
 import type { Segment } from './segments/segment.ts'
 import type { LogLock } from './write/log-lock.ts'
@@ -63,17 +63,17 @@ export interface LogState {
 
   readonly pageCacheEnd: PageCacheEnd
   readonly producers: Producers
-  readonly snapshots: Snapshots
+  readonly snapshots: ProducerSnapshots
   readonly epochs: LeaderEpochs
   readonly epochFile: EpochFile
   readonly directorySync: DirectorySync
-  readonly flushState: Backlog
+  readonly flushState: FlushBacklog
   readonly lock: LogLock
   /**
    * The newest offsets, which are assumed to be still in the page cache. Null until the first
    * append, and after a truncation.
    */
-  pageCacheRange: HotRange | null
+  pageCacheRange: RecentlyWrittenRange | null
   /**
    * The file positions at which recent reads ended, which save sequential readers an index lookup.
    * Null until the first read, and after a truncation.
@@ -196,7 +196,7 @@ export function watchChanges(log: LogState): IsUnchanged {
   return (segments = []) =>
     log.phase === 'open' &&
     log.ends.truncations === truncations &&
-    !segments.some((segment) => segment.retired)
+    !segments.some((segment) => segment.isRemoved)
 }
 
 export type IsUnchanged = (segments?: readonly Segment[]) => boolean
@@ -215,13 +215,13 @@ export function mayHaveGapsIn(log: LogState): boolean {
   return log.config.cleanupCompact || log.compaction.firstDirtyOffset !== null
 }
 
-export function producerTimeOf({ env }: LogState): ProducerTime {
+export function producerTimeOf({ env }: LogState): ProducerExpiryContext {
   const { clock } = env
   return {
     monotonicMs: clock.monotonicMs(),
     wallMs: clock.wallMs(),
     expirationMs: env.producerExpirationMs(),
-    staleKept: env.staleProducersKept(),
+    staleProducersMax: env.staleProducersKept(),
   }
 }
 

@@ -10,12 +10,12 @@ import { compact } from './compaction/round.ts'
 import type { RoundOptions, RoundResult } from './compaction/round.ts'
 import { scrubLog } from './damage/check-segment.ts'
 import type { LogError } from './errors.ts'
-import { checkpointUpTo, flushForClose } from './flush/log-flush.ts'
+import { persistRecoveryPoint, flushForClose } from './flush/log-flush.ts'
 import { closedError, unusableError } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { StrayDir } from './recovery/keep-aside.ts'
-import { retain } from './write/retain.ts'
+import { StrayDir } from './recovery/stray-dir.ts'
+import { deleteExpiredSegments } from './write/retain.ts'
 
 /**
  * Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted.
@@ -30,7 +30,7 @@ export async function applyRetention(
 ): Promise<number> {
   return log.whenUnpaused((state) => {
     state.config = log.config
-    return retain(state, { nowMs, clockJumpMs })
+    return deleteExpiredSegments(state, { nowMs, clockJumpMs })
   })
 }
 
@@ -58,7 +58,7 @@ export async function scrub(
  * never truncates them.
  */
 export function checkpointRecoveryPoint(log: PartitionLog, offset: number): Promise<void> {
-  return log.whenUnpaused((state) => checkpointUpTo(state, offset))
+  return log.whenUnpaused((state) => persistRecoveryPoint(state, offset))
 }
 
 /** Copies the valid batches from `offset` on into a `…-stray` directory, and returns its path. */
@@ -66,7 +66,7 @@ export function copyToStrayDir(log: PartitionLog, offset: number): Promise<strin
   const { state, logStart } = log
   const from = Math.max(offset, logStart)
   return state.env.health.withErrorHandling(() =>
-    new StrayDir(state).keepBatches(from, batchesFrom(log, from)),
+    new StrayDir(state).copyBatches(from, batchesFrom(log, from)),
   )
 }
 

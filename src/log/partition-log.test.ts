@@ -139,11 +139,11 @@ describe('appending to a partition log', () => {
     // 60 bytes: room for 7 offset entries, for 4 time entries and the last one.
     for (let i = 0; i < 40; i++) log.append(batch({ timestampMs: T0 + i, valueBytes: 0 }), EPOCH)
     log.configure({ ...SMALL, segmentBytes: 100_000, indexSizeMaxBytes: 60 })
-    await log.advanceAckEnd()
+    await log.advanceAckableOffset()
     const before = segments().length
     for (let i = 0; i < 40; i++)
       log.append(batch({ timestampMs: T0 + 1000 + i, valueBytes: 200 }), EPOCH)
-    await log.advanceAckEnd()
+    await log.advanceAckableOffset()
     expect(segments().length).toBeGreaterThan(before + 5)
     expect(baseOffsets(await readAll(log)).length).toBe(84)
   })

@@ -1,11 +1,16 @@
 import type { AssertionError, TopicPartition } from '../base/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
 import { RecordsError } from '../records/index.ts'
-import { ackEndOf, advanceAckEnd } from './flush/ack-end.ts'
-import { appendFollower, appendLeader, appendTogether, checkFetched } from './write/append.ts'
+import { ackableOffsetOf, advanceAckableOffset } from './flush/ackable-offset.ts'
+import {
+  appendFollower,
+  appendLeader,
+  appendLeaderBatches,
+  validateFetchedBatches,
+} from './write/append.ts'
 import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
-import { deleteBefore, expiredEndOf, trimBefore } from './write/drop-front.ts'
+import { deleteBefore, expiredEndOf, deleteRecordsBefore } from './write/drop-front.ts'
 import { LogError } from './errors.ts'
 import { checkLogInvariants } from './invariants.ts'
 import type { LoadedLog } from './recovery/loader.ts'
@@ -33,12 +38,12 @@ import type {
   TimestampedOffset,
 } from './results.ts'
 import { unflushedBytesOf, sizeOfLog } from './sealed-segments.ts'
-import { SharedTask } from './tasks/shared-task.ts'
+import { CoalescingTask } from './tasks/coalescing-task.ts'
 import { rollUnlessEmpty } from './write/roll.ts'
 import { restartOnTruncation, runReadsAsync } from './disk/steps.ts'
 import type { ReadSteps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
-import { syncStartAndEnd, restartAt, truncateEnd } from './write/truncate.ts'
+import { syncStartAndEnd, truncateFullyAndStartAt, truncateEnd } from './write/truncate.ts'
 import { compactionStatus, planCompaction, compactionUpperBoundOf } from './compaction/plan.ts'
 import type { CompactionContext, CompactionPlan } from './compaction/plan.ts'
 
@@ -73,7 +78,7 @@ export class PartitionLog {
    * follow them.
    */
   #runningRepairs = 0
-  #producerRescan: SharedTask | null = null
+  #producerRescan: CoalescingTask | null = null
 
   constructor(
     topicPartition: TopicPartition,
@@ -109,7 +114,7 @@ export class PartitionLog {
    * or when requests have waited for the maximum time. Null if there is nothing to wait for.
    */
   get movePause(): Promise<void> | null {
-    return this.#movePause?.requestWait ?? null
+    return this.#movePause?.requestGate ?? null
   }
 
   /** What {@link configure} set last; until then, the topic's current configuration. */
@@ -148,8 +153,8 @@ export class PartitionLog {
    * durable end if a flush is required, else the end of what has reached the page cache. Even that
    * can be below {@link logEnd}, because a write may be queued.
    */
-  get ackEnd(): number {
-    return ackEndOf(this.#usableState)
+  get ackableOffset(): number {
+    return ackableOffsetOf(this.#usableState)
   }
 
   /**
@@ -227,7 +232,7 @@ export class PartitionLog {
 
   /** Appends the batches, without sequence numbers, that fit one write. Returns how many (≥ 1). */
   appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
-    return appendTogether(this.#writableState, batches, options)
+    return appendLeaderBatches(this.#writableState, batches, options)
   }
 
   /**
@@ -241,7 +246,7 @@ export class PartitionLog {
 
   /** True if {@link appendFollower} would take the batches if the log ended at `logEnd`. */
   canAppendFollowerAt(logEnd: number, batches: Buffer): boolean {
-    return Array.isArray(checkFetched(batches, logEnd, this.#usableState.isDataLog))
+    return Array.isArray(validateFetchedBatches(batches, logEnd, this.#usableState.isDataLog))
   }
 
   /**
@@ -250,7 +255,7 @@ export class PartitionLog {
    */
   get mayMissDuplicates(): boolean {
     const { producers, ends } = this.#usableState
-    const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > ends.logStart)
+    const isIncomplete = producers.missingRanges.some(({ offsetEnd }) => offsetEnd > ends.logStart)
     return isIncomplete && (this.#runningRepairs > 0 || this.damage.length > 0)
   }
 
@@ -292,7 +297,7 @@ export class PartitionLog {
 
   /** Where the largest epoch at or below `leaderEpoch` ends: the answer to OffsetForLeaderEpoch. */
   epochEndOffset(leaderEpoch: number): EpochEnd {
-    return this.#usableState.epochs.endOf(leaderEpoch, this.logEnd)
+    return this.#usableState.epochs.endOffsetFor(leaderEpoch, this.logEnd)
   }
 
   /** The epoch of the record at `offset`; -1 when unknown. */
@@ -331,9 +336,11 @@ export class PartitionLog {
     return this.whenDurable(this.logEnd)
   }
 
-  /** Writes or flushes what {@link ackEnd} waits for. Read it again when the promise resolves. */
-  advanceAckEnd(): Promise<void> {
-    return this.isUsable ? advanceAckEnd(this.#state) : Promise.reject(unusableError(this.#state))
+  /** Writes or flushes what {@link ackableOffset} waits for. Read it again when the promise resolves. */
+  advanceAckableOffset(): Promise<void> {
+    return this.isUsable
+      ? advanceAckableOffset(this.#state)
+      : Promise.reject(unusableError(this.#state))
   }
 
   /**
@@ -351,7 +358,7 @@ export class PartitionLog {
 
   /** Removes everything and starts the log at `offset`. Append nothing until it resolves. */
   truncateFully(offset: number): Promise<void> {
-    return this.whenUnpaused((log) => restartAt(log, Math.max(offset, 0)))
+    return this.whenUnpaused((log) => truncateFullyAndStartAt(log, Math.max(offset, 0)))
   }
 
   /**
@@ -376,7 +383,9 @@ export class PartitionLog {
    * was not the cause: see {@link retentionDeletedEnd}.
    */
   deleteRecordsForClient(offset: number): Promise<number> {
-    return this.whenUnpaused((log) => trimBefore(log, Math.min(offset, this.highWatermark)))
+    return this.whenUnpaused((log) =>
+      deleteRecordsBefore(log, Math.min(offset, this.highWatermark)),
+    )
   }
 
   /**
@@ -436,7 +445,7 @@ export class PartitionLog {
     producers.expire(lastSeenMsMin)
     // The limit on seemingly expired producers is shared by all logs of the node, so this log's
     // share shrinks when logs are added.
-    producers.trim(env.staleProducersKept())
+    producers.evictExcess(env.staleProducersKept())
   }
 
   // Only code in src/log calls the methods from here on.
@@ -504,7 +513,7 @@ export class PartitionLog {
     try {
       return await repair
     } finally {
-      this.#producerRescan ??= new SharedTask(async () => {
+      this.#producerRescan ??= new CoalescingTask(async () => {
         while (this.#movePause !== null) await this.#movePause.ended
         await rescanProducers(this.#state)
       })

@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
 import { countExpired } from './write/retain.ts'
-import { SharedTask } from './tasks/shared-task.ts'
+import { CoalescingTask } from './tasks/coalescing-task.ts'
 import { runReads, runReadsAsync, runReadsSync } from './disk/steps.ts'
 import type { ReadSteps } from './disk/steps.ts'
 import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './logs.fixture.ts'
@@ -113,7 +113,7 @@ describe('read steps', () => {
 describe('a shared task', () => {
   test('gives the next run to all callers that ask during a run', async () => {
     const finish: (() => void)[] = []
-    const task = new SharedTask(() => new Promise((resolve) => finish.push(resolve)))
+    const task = new CoalescingTask(() => new Promise((resolve) => finish.push(resolve)))
     const first = task.request()
     const [second, third] = [task.request(), task.request()]
     expect(finish.length).toBe(1)
@@ -129,7 +129,7 @@ describe('a shared task', () => {
 
   test('lets a request at the very end of a run join the next run instead of starting another', async () => {
     const finish: (() => void)[] = []
-    const task = new SharedTask(() => new Promise((resolve) => finish.push(resolve)))
+    const task = new CoalescingTask(() => new Promise((resolve) => finish.push(resolve)))
     const atTheEnd = task.request().then(() => task.request())
     const waiting = task.request()
     finish[0]?.()
@@ -142,7 +142,7 @@ describe('a shared task', () => {
   test('says that it is idle only when no run follows', async () => {
     let runs = 0
     const runsWhenIdle: number[] = []
-    const task = new SharedTask(
+    const task = new CoalescingTask(
       async () => void (runs += 1),
       () => runsWhenIdle.push(runs),
     )
@@ -152,7 +152,7 @@ describe('a shared task', () => {
 
   test('rejects the callers of a failed run, but not those of the next run', async () => {
     let runs = 0
-    const task = new SharedTask(() =>
+    const task = new CoalescingTask(() =>
       ++runs === 1 ? Promise.reject(new Error('no')) : Promise.resolve(),
     )
     const [first, second] = [task.request(), task.request()]

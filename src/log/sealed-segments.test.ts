@@ -88,6 +88,6 @@ test('a lookup in a log with many leader epochs visits few of them', () => {
   const visited = new Set<(typeof entries)[number]>()
   watch(entries, ['epoch', 'startOffset'], visited)
   expect([epochs.epochAt(5005), epochs.endAt(5005)]).toEqual([500, 5010])
-  expect(epochs.endOf(500, 10_000)).toEqual({ leaderEpoch: 500, endOffset: 5010 })
+  expect(epochs.endOffsetFor(500, 10_000)).toEqual({ leaderEpoch: 500, endOffset: 5010 })
   expect(visited.size).toBeLessThan(VISITED_MAX)
 })

@@ -113,7 +113,8 @@ class SealedSegments {
     const list = this.#runningMaxTimestamps
     for (;;) {
       const segment = this.#sealed[list.length]
-      const largestMs = segment?.sizeBytes === 0 ? -Infinity : segment?.indexes.checkedLargestMs
+      const largestMs =
+        segment?.sizeBytes === 0 ? -Infinity : segment?.indexes.verifiedMaxTimestampMs
       if (largestMs === undefined || largestMs === null) return list
       list.push(Math.max(largestMs, list.at(-1) ?? -Infinity))
     }

@@ -1,7 +1,7 @@
 /** Implements {@link Log}, where the members are documented. */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterClient } from '../client/index.ts'
-import { LogError, outOfRangeError, SharedTask } from '../log/embedded/machine/index.ts'
+import { LogError, outOfRangeError, CoalescingTask } from '../log/embedded/machine/index.ts'
 import type { LogRecord, RecordInput, StateAt } from '../log/embedded/machine/index.ts'
 import type {
   CallOptions,
@@ -23,7 +23,7 @@ import type { Store } from './storage/store.ts'
 export class ReplicatedLog implements Log {
   readonly name: string
   readonly #store: Store
-  readonly #syncs: SharedTask
+  readonly #syncs: CoalescingTask
   readonly #tails = new Set<Reader>()
   #tailCount = 0
   /** Resolves when the snapshots so far have ended, in whichever way. */
@@ -34,7 +34,7 @@ export class ReplicatedLog implements Log {
   constructor(store: Store) {
     this.name = store.records.topic.name
     this.#store = store
-    this.#syncs = new SharedTask(() => sync(store.records))
+    this.#syncs = new CoalescingTask(() => sync(store.records))
   }
 
   /** The log owns the client, which has all its seams, and ends it. Rejects with LogError. */

@@ -5,7 +5,7 @@
  * stores it. The others compare their state with it, and store theirs only if none comes.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { LogError, SharedTask } from '../log/embedded/machine/index.ts'
+import { LogError, CoalescingTask } from '../log/embedded/machine/index.ts'
 import type { MachineDefinition } from '../log/embedded/machine/index.ts'
 import type { Snapshot } from './storage/snapshots.ts'
 import type { Store } from './storage/store.ts'
@@ -19,7 +19,7 @@ export class Snapshotter {
   readonly #store: Store
   readonly #definition: Decoder
   readonly #onDiverged: (error: LogError) => void
-  readonly #task = new SharedTask(() => this.#storeNext())
+  readonly #task = new CoalescingTask(() => this.#storeNext())
   /** Replaced by a later one while the task is busy. */
   #next: { readonly snapshot: Snapshot; readonly isOwn: boolean } | null = null
   #patience: AbortController | null = null

@@ -20,7 +20,7 @@ export function checkPartition(partition: Partition): void {
     check(partition, highWatermark <= log.logEnd, 'the high watermark is beyond the log end')
   }
   if (leader !== null) return checkLeader(partition, leader)
-  const waitingCount = replica.commitWaiters.count + replica.ackEndWaiters.count
+  const waitingCount = replica.commitWaiters.count + replica.ackableOffsetWaiters.count
   check(partition, waitingCount === 0, 'an append waits on a node that does not lead')
 }
 

@@ -39,10 +39,10 @@ export class LocalReplica {
   /** Requests that wait for the high watermark (acks=all). */
   readonly commitWaiters = new CommitWaiters()
   /**
-   * Requests that wait for the leader's own ack end (acks=1): for a required flush, or for a queued
+   * Requests that wait for the leader's own ackable offset (acks=1): for a required flush, or for a queued
    * write to reach the page cache.
    */
-  readonly ackEndWaiters = new CommitWaiters()
+  readonly ackableOffsetWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
   readonly consumerFetchWaiters = new DataWaiters()
   /** Fetches of followers, which wait for bytes below the log end. */
@@ -143,7 +143,7 @@ export class LocalReplica {
   failWaiters(outcome: 'leadershipLost' | 'storageFailed'): void {
     this.abandonedAppends = null
     this.commitWaiters.fail(outcome)
-    this.ackEndWaiters.fail(outcome)
+    this.ackableOffsetWaiters.fail(outcome)
     this.consumerFetchWaiters.notify(Infinity)
     this.followerFetchWaiters.notify(Infinity)
     this.logStartWaiters.notify(0)

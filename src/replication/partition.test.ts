@@ -109,13 +109,13 @@ describe('a partition', () => {
     const { log } = partition
     vi.spyOn(log.state.env.writer.budget, 'fitsInReserve').mockReturnValue(true)
     partition.append(batchOf('a'), 1)
-    await log.advanceAckEnd()
+    await log.advanceAckableOffset()
     partition.append(batchOf('b'), 1)
     expect(partition.append(batchOf('c'), 1)).toMatchObject({ ok: true, isAcked: false })
     expect(partition.highWatermark).toBeLessThan(3)
     const follower = { nodeId: 2, brokerEpoch: 7, fetchOffset: 0, logStart: 0, connection: {} }
     const { records } = await partition.fetchForFollower(fromStart, follower, false)
-    expect([records.length, log.ackEnd]).toEqual([log.sizeBytes, 3])
+    expect([records.length, log.ackableOffset]).toEqual([log.sizeBytes, 3])
   })
 
   test('asserts against an invalid high watermark, an early ack and an append in an old epoch', async () => {
@@ -296,7 +296,7 @@ describe('a partition', () => {
     await settled
     expect(codes).toEqual([0])
     waitFor(2).cancel()
-    expect(partition.replica.ackEndWaiters.count).toBe(0)
+    expect(partition.replica.ackableOffsetWaiters.count).toBe(0)
   })
 
   test('acknowledges a record that was flushed before its request began to wait', async () => {

@@ -13,8 +13,8 @@ export const failedFlushTriedAgain: Exhibit = {
   patches: [
     {
       file: 'src/log/flush/log-flush.ts',
-      find: 'one.syncAppends()',
-      replace: 'one.syncAppends().catch(() => one.log.sync())',
+      find: 'segment.syncAppends()',
+      replace: 'segment.syncAppends().catch(() => segment.log.sync())',
     },
   ],
 }

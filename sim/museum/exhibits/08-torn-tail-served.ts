@@ -12,8 +12,8 @@ export const tornTailServed: Exhibit = {
   patches: [
     {
       file: 'src/log/recovery/recovery.ts',
-      find: '{ verify: true, hot: COLD }',
-      replace: '{ verify: false, hot: COLD }',
+      find: '{ verify: true, inPageCache: OFF_EVENT_LOOP }',
+      replace: '{ verify: false, inPageCache: OFF_EVENT_LOOP }',
     },
   ],
 }

@@ -12,8 +12,8 @@ export const logStartForgotten: Exhibit = {
   patches: [
     {
       file: 'src/log/write/drop-front.ts',
-      find: "if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')",
-      replace: 'void commitStart(log).catch(() => undefined)',
+      find: "if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')",
+      replace: 'void persistLogStart(log).catch(() => undefined)',
     },
   ],
 }

@@ -12,8 +12,8 @@ export const indexOutlivesItsLog: Exhibit = {
   patches: [
     {
       file: 'src/log/recovery/recovery.ts',
-      find: 'segment.indexes.reset()\n      yield* segment.rewind(segment.baseOffset, COLD)',
-      replace: 'yield* segment.rewind(Number.MAX_SAFE_INTEGER, COLD)',
+      find: 'segment.indexes.reset()\n      yield* segment.truncateIndexesTo(segment.baseOffset, OFF_EVENT_LOOP)',
+      replace: 'yield* segment.truncateIndexesTo(Number.MAX_SAFE_INTEGER, OFF_EVENT_LOOP)',
     },
   ],
 }

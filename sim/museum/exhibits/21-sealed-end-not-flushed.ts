@@ -12,7 +12,7 @@ export const sealedEndNotFlushed: Exhibit = {
   patches: [
     {
       file: 'src/log/segments/segment.ts',
-      find: 'this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()',
+      find: 'this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()',
       replace: 'this.syncAppends()',
     },
     { file: 'src/log/recovery/recovery.ts', find: 'if (isComplete)', replace: 'if (false)' },

@@ -13,8 +13,8 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
   patches: [
     {
       file: 'src/replication/follower/follower.ts',
-      find: 'return log.ackEnd < log.logEnd',
-      replace: 'return !this.flushBeforeAck && log.ackEnd < log.logEnd',
+      find: 'return log.ackableOffset < log.logEnd',
+      replace: 'return !this.flushBeforeAck && log.ackableOffset < log.logEnd',
     },
   ],
 }

@@ -12,8 +12,8 @@ export const journalReusedTooEarly: Exhibit = {
   patches: [
     {
       file: 'src/log/journal/journaled-segments.ts',
-      find: 'return segment.retired || segment.durability.syncedBytes >= end',
-      replace: 'return segment.retired || segment.sizeBytes >= end',
+      find: 'return segment.isRemoved || segment.durability.syncedBytes >= positionEnd',
+      replace: 'return segment.isRemoved || segment.sizeBytes >= positionEnd',
     },
   ],
 }

@@ -12,7 +12,7 @@ export const snapshotLosesTransaction: Exhibit = {
   patches: [
     {
       file: 'src/log/producers/producer-snapshot.ts',
-      find: 'writeInt64(bytes, entry.txnFirstOffset, at + 38)',
+      find: 'writeInt64(bytes, entry.currentTxnFirstOffset, at + 38)',
       replace: 'writeInt64(bytes, -1, at + 38)',
     },
   ],

@@ -6,7 +6,7 @@ import { formatSize, partitionName, present, randomUuid } from '../../base/index
 import type { Io } from '../../io/index.ts'
 import { METADATA_VERSION, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
-import type { LogOutline } from '../../log/index.ts'
+import type { LogSpec } from '../../log/index.ts'
 import { isRestoredClusterId, planFormat } from '../../quorum/index.ts'
 import type { FormatOptions } from '../../quorum/index.ts'
 import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
@@ -40,7 +40,7 @@ export interface PlannedDirectory {
   readonly replicas: readonly PlannedReplica[]
 }
 
-interface PlannedReplica extends LogOutline {
+interface PlannedReplica extends LogSpec {
   /** Its name in the archive. */
   readonly log: string
   readonly sizeBytes: number

@@ -116,7 +116,7 @@ async function fill(
 ): Promise<void> {
   const byLog = Map.groupBy(copies, ({ log }) => log)
   const lacking = inStoredOrder(point, byLog.keys()).filter(({ log, offsetEnd }) =>
-    byLog.get(log)?.some(({ builder }) => builder.keptEnd < offsetEnd),
+    byLog.get(log)?.some(({ builder }) => builder.resumedEnd < offsetEnd),
   )
   const keptBytes = report.sizeBytes - sizeOf(lacking)
   if (keptBytes > 0) onProgress(keptBytes)

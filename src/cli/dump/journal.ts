@@ -10,9 +10,15 @@ import type { Item } from './item.ts'
 export function* dumpJournal(path: string): Generator<Item> {
   const { header, frames, problem: found } = readJournal(readFileSync(path))
   if (header !== null) yield { kind: 'journal', ...header, frames: frames.length }
-  for (const { number, previous, oldest, isNeeded, entries } of frames) {
+  for (const { logicalPosition, previousPosition, oldestNeeded, isNeeded, entries } of frames) {
     if (!isNeeded) continue
-    yield { kind: 'frame', number, previous, oldest, entries: entries.length }
+    yield {
+      kind: 'frame',
+      number: logicalPosition,
+      previous: previousPosition,
+      oldest: oldestNeeded,
+      entries: entries.length,
+    }
     for (const entry of entries) {
       if (entry.kind === 'void') {
         yield { kind: 'void', dir: entry.name }

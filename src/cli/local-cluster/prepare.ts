@@ -1,6 +1,6 @@
 import { randomUuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import { refuseUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
+import { checkNoUnfinishedRestore, withLockedDirs } from '../../log/index.ts'
 import { formatDirectories, readIdentity } from '../../quorum/index.ts'
 import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
@@ -25,7 +25,7 @@ export async function prepareLocalCluster(
 
 function checkDataDir(dataDir: string, nodes: readonly LocalNode[]): void {
   for (const dir of [dataDir, ...nodes.map(({ logDir }) => logDir)])
-    refuseUnfinishedRestore(nodeDisk, dir)
+    checkNoUnfinishedRestore(nodeDisk, dir)
   if (readIdentity(nodeDisk, dataDir) !== null) {
     throw new UsageError(
       `Cannot start a cluster in ${dataDir}: it holds the data of a single node. Start that without --nodes, or choose another directory with --data`,

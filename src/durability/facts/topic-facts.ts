@@ -62,7 +62,7 @@ export function guardOf(
 
 function flushedBy(topic: TopicFacts, partition: PartitionFacts, racks: Racks): Guard['flushedBy'] {
   if (isFlushedBeforeAck(topic, partition, racks)) return 'all'
-  // Followers obey flush.messages too (log/flush/ack-end.ts; UnifiedLog.append in Apache Kafka).
+  // Followers obey flush.messages too (log/flush/ackable-offset.ts; UnifiedLog.append in Apache Kafka).
   return Number(topic.flushMessages.value) > 1 ? 'nobody' : 'all'
 }
 

@@ -136,11 +136,11 @@ export class CleanedSegment {
       await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#abortedTxns))
     }
     const segment = new Segment(env.writer, path, baseOffset)
-    segment.onDisk = segment.wasScanned = true
+    segment.onDisk = segment.wasScannedForDamage = true
     segment.sizeBytes = this.sizeBytes
     segment.durability.assumeSynced()
-    segment.indexes.offsetsTrusted = segment.indexes.timesTrusted = true
-    segment.indexes.largest = times.at(-1) ?? null
+    segment.indexes.isOffsetIndexVerified = segment.indexes.isTimeIndexVerified = true
+    segment.indexes.maxTimestampSoFar = times.at(-1) ?? null
     return segment
   }
 

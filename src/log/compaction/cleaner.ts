@@ -164,7 +164,7 @@ export class Cleaner {
       dedupeBufferLoadFactor,
       chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBufferBytes / threads / 2)),
       throttle: async (sizeBytes) => {
-        if ((await throttler.next(sizeBytes)) && log.config.cleanupCompact) return
+        if ((await throttler.acquire(sizeBytes)) && log.config.cleanupCompact) return
         throw new LogError('CLOSED', 'The node stops, or the topic is no longer compacted')
       },
     })

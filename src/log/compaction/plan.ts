@@ -4,7 +4,7 @@ import { BATCH_HEADER_SIZE, readBatchHeader } from '../../records/index.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 import { activeSegment, offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { segmentTimestamp } from '../read/timestamps.ts'
+import { largestTimestampOf } from '../read/timestamps.ts'
 import type { CompactionStatus } from '../results.ts'
 import { ageOf } from '../retention-clock.ts'
 import type { WallTime } from '../retention-clock.ts'
@@ -135,8 +135,8 @@ function* isWithinMinCompactionLag(
 ): ReadSteps<boolean> {
   const { minCompactionLagMs } = log.config
   if (minCompactionLagMs === 0) return false
-  const newestMs = (yield* segmentTimestamp(log, segment)) ?? segment.modifiedMs()
-  return ageOf(newestMs, segment.quietMs, now) < minCompactionLagMs
+  const newestMs = (yield* largestTimestampOf(log, segment)) ?? segment.modifiedMs()
+  return ageOf(newestMs, segment.msSinceLastAppend, now) < minCompactionLagMs
 }
 
 function* compactionDelayMsOf(

@@ -96,7 +96,7 @@ export class RecordFilter {
    */
   #mustRetainEmptyBatch(header: BatchHeader, isLast: boolean): boolean {
     if (isLast || this.#epochStarts.has(header.baseOffset)) return true
-    const range = this.#producers.forgotten?.rangeOf(header.producerId)
+    const range = this.#producers.evicted?.rangeOf(header.producerId)
     if (range && range.offset <= header.baseOffset && header.baseOffset < range.offsetEnd)
       return true
     if (isControl(header)) return this.#markerEpochs.get(header.producerId) === header.producerEpoch

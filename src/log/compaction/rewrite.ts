@@ -9,7 +9,7 @@
 import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
-import { saveCleanEnd, syncSegments } from '../flush/log-flush.ts'
+import { saveCleanerCheckpoint, syncSegments } from '../flush/log-flush.ts'
 import { offsetEndOfSegment, watchChanges } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
 import { CLEANED_SUFFIX } from '../names.ts'
@@ -108,7 +108,7 @@ export class SegmentRewrite {
   saveFirstDirtyOffset(offset: number): Promise<void> {
     return this.#withLock('flush', () => {
       this.#log.compaction.firstDirtyOffset = offset
-      return saveCleanEnd(this.#log)
+      return saveCleanerCheckpoint(this.#log)
     })
   }
 
@@ -154,7 +154,7 @@ export class SegmentRewrite {
       await files.commit(names)
       compaction.swapCount += 1
       compaction.runningSwap = { offsetEnd, done }
-      for (const segment of oldSegments) segment.retire()
+      for (const segment of oldSegments) segment.markRemoved()
       await env.writer.whenWritten()
       await files.complete(
         names,
@@ -165,7 +165,7 @@ export class SegmentRewrite {
         -Infinity,
       )
       for (const segment of newSegments) segment.appendedMs = appendedMs
-      const others = log.segments.filter(({ retired }) => !retired)
+      const others = log.segments.filter(({ isRemoved }) => !isRemoved)
       log.segments = [...others, ...newSegments].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {
       // The files no longer match the log in memory. The next startup finishes or undoes the swap.

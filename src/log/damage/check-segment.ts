@@ -12,8 +12,8 @@ import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { affectsTransactions } from '../producers/producers.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import type { VisitAll } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
+import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { restartOnTruncation, runReadsThrottled } from '../disk/steps.ts'
 import type { ReadSteps } from '../disk/steps.ts'
@@ -50,14 +50,14 @@ export async function scrubLog(
   const problems: string[] = []
   for (const segment of log.segments) {
     const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
-    if (segment.retired || isUnused) continue
+    if (segment.isRemoved || isUnused) continue
     try {
       const steps = restartOnTruncation(log, () => scrubSegment(log, segment))
       const found = await runReadsThrottled(steps, throttle)
       if (found.length > 0) scheduleFullFlush(log)
       for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
-      if (!segment.retired) throw log.env.health.handleError(error)
+      if (!segment.isRemoved) throw log.env.health.handleError(error)
     }
   }
   return problems
@@ -124,10 +124,10 @@ function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[
 export function* scanAndRecordDamage(
   log: LogState,
   segment: Segment,
-  visit: VisitAll,
+  visit: BatchCallback,
 ): ReadSteps<boolean> {
   const isUnchanged = watchChanges(log)
-  const { repairWrites } = segment
+  const { repairWriteCount } = segment
   const range = {
     file: segment.log,
     end: segment.sizeBytes,
@@ -137,8 +137,8 @@ export function* scanAndRecordDamage(
     epochs: log.epochs,
   }
   const damage = yield* scanForDamage(range, visit)
-  if (!isUnchanged([segment]) || segment.repairWrites !== repairWrites) return false
-  segment.wasScanned = true
+  if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
+  segment.wasScannedForDamage = true
   replaceDamage(log, segment, damage)
   return true
 }
@@ -161,12 +161,12 @@ function* reindex(
   }
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
-    const scan = yield* scanBatches({ file, from, end, baseOffset }, COLD_HEADERS, addBatch)
+    const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS_ONLY_ASYNC, addBatch)
     // Give up after a concurrent truncation: the builder still has entries for the removed batches.
     if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position
   }
   invalidateSealedSegmentCache(log)
   segment.indexes.replace(builder.contents())
-  segment.indexes.offsetsTrusted = true
+  segment.indexes.isOffsetIndexVerified = true
 }

@@ -12,11 +12,11 @@ import {
 import type { KnownEpochs } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import type { FileWindow } from '../disk/file-window.ts'
-import { findNextBatch, scanBatches, windowOn } from '../segments/scan.ts'
-import type { ScanRange, Visit, VisitAll } from '../segments/scan.ts'
+import { findNextBatch, scanBatches, createScanWindow } from '../segments/scan.ts'
+import type { ScanRange, BatchVisitor, BatchCallback } from '../segments/scan.ts'
 import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 
-const VERIFY = { verify: true, hot: false } as const
+const VERIFY = { verify: true, inPageCache: false } as const
 
 /** The positions `[0, end)` of a segment file. */
 export interface DamageScanRange {
@@ -36,9 +36,9 @@ export interface DamageScanRange {
 }
 
 /** Checks the whole range and visits each valid batch. Returns the damaged parts in file order. */
-export function* scanForDamage(range: DamageScanRange, visit: VisitAll): ReadSteps<Damage[]> {
+export function* scanForDamage(range: DamageScanRange, visit: BatchCallback): ReadSteps<Damage[]> {
   const wholeRange = { ...range, from: 0, nextOffset: range.offsetEnd }
-  const window = windowOn(wholeRange, VERIFY)
+  const window = createScanWindow(wholeRange, VERIFY)
   const damage: Damage[] = []
   /** The offset after the last valid batch. */
   let offset = range.baseOffset
@@ -49,7 +49,7 @@ export function* scanForDamage(range: DamageScanRange, visit: VisitAll): ReadSte
     if (unclosedDamage !== null) damage.push({ ...unclosedDamage, positionEnd, offset, offsetEnd })
     unclosedDamage = null
   }
-  const onValidBatch: Visit = (header, position, buffer) => {
+  const onValidBatch: BatchVisitor = (header, position, buffer) => {
     endDamage(position, header.baseOffset)
     offset = offsetEndOf(header)
     visit(header, position, buffer)

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { byDepth } from '../../../test/harness/depth.ts'
 import { readBatchHeader, wholeBatches } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
-import { offsetEntries } from '../segments/offset-index.ts'
+import { decodeOffsetEntries } from '../segments/offset-index.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { Opened } from '../logs.fixture.ts'
 import {
@@ -183,7 +183,7 @@ test('a scrub rebuilds an offset index whose entry has the last offset of a late
   const index = file.replace('.log', '.index')
   const right = realDisk.readFile(index)
   const baseOffset = Number.parseInt(basename(file), 10)
-  const entries = offsetEntries(right, baseOffset)
+  const entries = decodeOffsetEntries(right, baseOffset)
   const headers = [...wholeBatches(realDisk.readFile(file))]
   // The first unindexed batch that follows an indexed one.
   const found = headers.findIndex(

@@ -145,7 +145,7 @@ class Repair {
     await health.awaitOrFailDir(this.#segment.sync())
     // Invalidate running damage scans: they may have read the old bytes while the new ones were
     // queued.
-    this.#segment.repairWrites += 1
+    this.#segment.repairWriteCount += 1
     await health.withErrorHandling(() => runReadsAsync(checkAndReindex(this.#log, this.#segment)))
   }
 

@@ -20,13 +20,13 @@ import {
   watchChanges,
 } from '../log-state.ts'
 import type { IsUnchanged, LogState } from '../log-state.ts'
-import type { ProducerTime } from '../producers/stale-producers.ts'
+import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import type { Visit } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
+import type { BatchVisitor } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import { checkAndReindex, scanAndRecordDamage } from './check-segment.ts'
@@ -63,7 +63,7 @@ export async function rescanProducers(log: LogState): Promise<void> {
 function* findFirstRepairedSegment(log: LogState): ReadSteps<Segment | null> {
   for (const segment of log.segments) {
     if (missingRangesIn(log, segment).length === 0) continue
-    if (!segment.wasScanned) yield* checkAndReindex(log, segment)
+    if (!segment.wasScannedForDamage) yield* checkAndReindex(log, segment)
     const isDamaged = ({ offset, offsetEnd }: OffsetRange): boolean =>
       segment.damage.some((damage) => damage.offset <= offset && offsetEnd <= damage.offsetEnd)
     if (!missingRangesIn(log, segment).every(isDamaged)) return segment
@@ -72,8 +72,8 @@ function* findFirstRepairedSegment(log: LogState): ReadSteps<Segment | null> {
 }
 
 function missingRangesIn(log: LogState, segment: Segment): OffsetRange[] {
-  if (segment.retired) return []
-  return log.producers.missing.flatMap((range) => {
+  if (segment.isRemoved) return []
+  return log.producers.missingRanges.flatMap((range) => {
     const offset = Math.max(range.offset, segment.baseOffset)
     const offsetEnd = Math.min(range.offsetEnd, offsetEndOfSegment(log, segment))
     return offset < offsetEnd ? { offset, offsetEnd } : []
@@ -87,7 +87,7 @@ function missingRangesIn(log: LogState, segment: Segment): OffsetRange[] {
 class ProducerStateRebuild {
   readonly #log: LogState
   readonly #isUnchanged: IsUnchanged
-  readonly #now: ProducerTime
+  readonly #now: ProducerExpiryContext
   readonly #producers = new Producers()
   /** The offset of the snapshot that the replay began with. */
   #snapshotOffset = 0
@@ -119,7 +119,7 @@ class ProducerStateRebuild {
   async #persistSegmentState(segment: Segment): Promise<void> {
     const log = this.#log
     const { env, directorySync, snapshots } = log
-    directorySync.changed()
+    directorySync.markDirty()
     await env.health.awaitOrFailDir(segment.indexes.txns.file.sync())
     await env.health.awaitOrFailDir(directorySync.sync())
     if (!this.#isUnchanged([segment])) throw new LogError('CLOSED', `${log.name} has changed`)
@@ -131,7 +131,7 @@ class ProducerStateRebuild {
       snapshots.remove((offset) => offset === end)
       snapshots.write(end, this.#producers)
     }
-    directorySync.changed()
+    directorySync.markDirty()
   }
 
   /**
@@ -142,7 +142,7 @@ class ProducerStateRebuild {
     const log = this.#log
     const { txns } = segment.indexes
     const aborted: AbortedTxn[] = []
-    const apply: Visit = (header, _, buffer) => {
+    const apply: BatchVisitor = (header, _, buffer) => {
       const txn = this.#applyBatch(header, buffer)
       if (txn !== null) aborted.push(txn)
       return true
@@ -154,7 +154,7 @@ class ProducerStateRebuild {
     for (const damage of segment.damage) this.#producers.markMissing(damage)
     while (from < segment.sizeBytes) {
       const { log: file, baseOffset, sizeBytes: end } = segment
-      const scan = yield* scanBatches({ file, baseOffset, from, end }, COLD_HEADERS, apply)
+      const scan = yield* scanBatches({ file, baseOffset, from, end }, HEADERS_ONLY_ASYNC, apply)
       if (scan.problem !== null) return false
       from = end
     }
@@ -163,7 +163,7 @@ class ProducerStateRebuild {
     if (!this.#isUnchanged([segment])) return false
     // If an earlier range is still damaged, keep the stored index: it may list aborts that this
     // replay could not see. The repair of that range starts another replay.
-    const isComplete = this.#producers.missing.every(
+    const isComplete = this.#producers.missingRanges.every(
       ({ offsetEnd }) => offsetEnd <= log.ends.logStart,
     )
     if (isComplete && segment.baseOffset >= this.#snapshotOffset) {
@@ -171,7 +171,8 @@ class ProducerStateRebuild {
       txns.replace(stored, aborted)
     }
     this.#isInstalled = segmentAfter(log, segment) === null
-    if (this.#isInstalled) log.producers.adopt(this.#producers, log.ends.highWatermark)
+    if (this.#isInstalled)
+      log.producers.replaceWithReplayed(this.#producers, log.ends.highWatermark)
     return true
   }
 

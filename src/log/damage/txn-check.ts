@@ -3,7 +3,7 @@
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { STALE_PRODUCERS_KEPT } from '../producers/stale-producers.ts'
-import type { ProducerTime } from '../producers/stale-producers.ts'
+import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
@@ -12,11 +12,11 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
  * An expiration time at which every producer counts as expired. Only open transactions matter here,
  * and this keeps the producer state small.
  */
-const ALL_PRODUCERS_EXPIRED: ProducerTime = {
+const ALL_PRODUCERS_EXPIRED: ProducerExpiryContext = {
   monotonicMs: 0,
   wallMs: Infinity,
   expirationMs: 0,
-  staleKept: STALE_PRODUCERS_KEPT,
+  staleProducersMax: STALE_PRODUCERS_KEPT,
 }
 
 /**
@@ -30,9 +30,9 @@ export class TxnIndexCheck {
   readonly #isPartial: boolean
 
   private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
-    const stored = producers.map((entry) => ({ entry, seenAtMs: null }))
+    const stored = producers.map((entry) => ({ entry, lastSeenWallMs: null }))
     this.#producers.load(stored, ALL_PRODUCERS_EXPIRED)
-    this.#isPartial = isCompacted || this.#producers.missing.length > 0
+    this.#isPartial = isCompacted || this.#producers.missingRanges.length > 0
     // A producer state that has missed a marker would merge two transactions into one, so discard
     // it.
     if (this.#isPartial) this.#producers.clear()

@@ -19,7 +19,7 @@ import { rejectFlushWaiters } from '../maintenance.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
-import { MoveTraces } from '../moves/traces.ts'
+import { MoveDirRegistry } from '../moves/traces.ts'
 import { finishDeletion, renamePartitionDir } from './move-dir.ts'
 import { originalNameMatcher, parseSuffixedDirName, parseReplicaDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -36,7 +36,7 @@ const PREFERRED_MAX = 100_000
 
 export class Catalog {
   /** The `…-future` and `…-delete` directories that moves between log dirs have left behind. */
-  readonly moveLeftovers = new MoveTraces()
+  readonly moveLeftovers = new MoveDirRegistry()
   /** Called when a log is deleted, or turns out to be no replica. */
   onLogRemoved: (stored: StoredLog) => void = () => {}
   readonly #options: LogManagerOptions
@@ -146,7 +146,7 @@ export class Catalog {
   missing(): MissingLog[] {
     return [
       ...[...this.#missingLogs.keys()].flatMap((name) => parseReplicaDirName(name) ?? []),
-      ...this.moveLeftovers.missing((name) => this.#logs.has(name)),
+      ...this.moveLeftovers.missingLogs((name) => this.#logs.has(name)),
     ]
   }
 

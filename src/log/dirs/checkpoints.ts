@@ -20,7 +20,7 @@ import {
   LOG_START_CHECKPOINT_FILE,
   RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../names.ts'
-import { SharedTask } from '../tasks/shared-task.ts'
+import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
 const FILE_NAMES = {
   recoveryPoint: RECOVERY_POINT_CHECKPOINT_FILE,
@@ -62,7 +62,7 @@ interface CheckpointFile {
   /** What the last write made durable. Null while a write runs, and after a failed one. */
   written: ReadonlyMap<string, number> | null
   timer: Timer | null
-  readonly task: SharedTask
+  readonly task: CoalescingTask
 }
 
 export class Checkpoints {
@@ -84,7 +84,9 @@ export class Checkpoints {
     this.#logDir = logDir
     this.#highWatermarkIntervalMs = highWatermarkIntervalMs
     const file = (kind: CheckpointKind): CheckpointFile => {
-      const task = new SharedTask(() => logDir.health.withErrorHandling(() => this.#write(kind)))
+      const task = new CoalescingTask(() =>
+        logDir.health.withErrorHandling(() => this.#write(kind)),
+      )
       return { loaded: null, written: null, timer: null, task }
     }
     this.#files = {

@@ -15,7 +15,7 @@ import { LogError } from '../errors.ts'
 import { CommitQueue } from '../flush/commit-queue.ts'
 import { FlushTimes } from '../flush/flush-times.ts'
 import { Flusher } from '../flush/flusher.ts'
-import { removeLargerJournal } from '../journal/file.ts'
+import { removeResizeTempFile } from '../journal/file.ts'
 import { Journal } from '../journal/journal.ts'
 import { discardJournal, replayJournal } from '../journal/replay.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
@@ -26,9 +26,9 @@ import {
   parsePartitionDirName,
   RECOVERY_POINT_CHECKPOINT_FILE,
 } from '../names.ts'
-import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
+import { checkNoUnfinishedRestore } from '../restore/log-dir.ts'
 import { staleProducersKept } from '../producers/stale-producers.ts'
-import { SharedTask } from '../tasks/shared-task.ts'
+import { CoalescingTask } from '../tasks/coalescing-task.ts'
 import { Checkpoints } from './checkpoints.ts'
 import { lockLogDir } from './dir-lock.ts'
 import { DirHealth } from './dir-health.ts'
@@ -96,7 +96,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly #options: LogDirOptions
   readonly #rawDisk: Disk
   readonly #flusher: Flusher
-  readonly #directorySync = new SharedTask(() => this.disk.syncDirectory(this.path))
+  readonly #directorySync = new CoalescingTask(() => this.disk.syncDirectory(this.path))
   readonly #strays = new Set<string>()
   #unlock: (() => void) | null = null
 
@@ -141,7 +141,7 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   async open(): Promise<void> {
     const { disk } = this
-    refuseUnfinishedRestore(disk, this.path)
+    checkNoUnfinishedRestore(disk, this.path)
     try {
       this.#unlock = lockLogDir(this.#rawDisk, this.path)
       this.reserve?.open()
@@ -153,7 +153,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       if (this.#options.cleaner !== undefined && (lastShutdown.clean || !this.#hasPartitions())) {
         await writeContiguousMarker(disk, this.path)
       }
-      await removeLargerJournal(disk, this.path)
+      await removeResizeTempFile(disk, this.path)
       if (lastShutdown.clean) {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
@@ -232,7 +232,7 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   recordFlush(startedMs: number): number {
     const atMs = this.clock.wallMs()
-    this.flushTimes.note(this.clock.monotonicMs() - startedMs, atMs)
+    this.flushTimes.recordFlush(this.clock.monotonicMs() - startedMs, atMs)
     return atMs
   }
 

@@ -14,7 +14,7 @@ import {
   SHORT_NAME_LENGTH_MAX,
 } from '../names.ts'
 import type { DirSuffix } from '../names.ts'
-import { contentOf } from '../recovery/partition-dir.ts'
+import { classifyDirContent } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
 import { decodeOffsets } from './checkpoint-text.ts'
 import { readCleanShutdown } from './markers.ts'
@@ -44,7 +44,7 @@ export function listPartitionDirs(disk: AsyncDisk, logDir: string): PartitionDir
     if (topicPartition === null || suffix === 'delete') return []
     const path = `${logDir}/${name}`
     try {
-      const [topicId, content] = [readPartitionMetadata(disk, path), contentOf(disk, path)]
+      const [topicId, content] = [readPartitionMetadata(disk, path), classifyDirContent(disk, path)]
       return {
         ...topicPartition,
         logDir,

@@ -9,7 +9,7 @@ import type { LogManagerOptions } from '../manager-options.ts'
 import { LOG_SUFFIX, offsetFileName, offsetsOfFileNames } from '../names.ts'
 import { PartitionLog } from '../partition-log.ts'
 import { loadLog } from '../recovery/loader.ts'
-import { contentOf } from '../recovery/partition-dir.ts'
+import { classifyDirContent } from '../recovery/partition-dir.ts'
 import type { DirContent } from '../recovery/partition-dir.ts'
 import type { LogDir } from './log-dir.ts'
 import { readLostMarker, writeLostMarker } from './markers.ts'
@@ -97,7 +97,7 @@ export class StoredLog {
   }
 
   get content(): DirContent {
-    return contentOf(this.parentDir.disk, this.dir)
+    return classifyDirContent(this.parentDir.disk, this.dir)
   }
 
   get config(): LogConfig {

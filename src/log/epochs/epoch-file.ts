@@ -32,7 +32,7 @@ export class EpochFile {
    * True if the file still lists an epoch that was truncated. If records of an older epoch were
    * appended now, they would contradict the file after a crash and look damaged.
    */
-  get isAhead(): boolean {
+  get hasTruncatedEpoch(): boolean {
     return this.#savedEpochMax > this.#epochs.latest
   }
 
@@ -48,7 +48,7 @@ export class EpochFile {
   }
 
   /** The same file in another directory. It counts as stale: the copy may predate the last save. */
-  continuedIn(disk: AsyncDisk, dirPath: string): EpochFile {
+  cloneForDir(disk: AsyncDisk, dirPath: string): EpochFile {
     const next = new EpochFile(disk, dirPath, this.#epochs)
     next.markStale()
     next.#savedEpochMax = this.#savedEpochMax

@@ -11,20 +11,20 @@ describe('the end offset of a leader epoch', () => {
   const epochs = of([2, 10], [5, 20], [6, 30])
 
   test('is where the next epoch begins, or the log end for the latest epoch', () => {
-    expect(epochs.endOf(2, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
-    expect(epochs.endOf(5, 40)).toEqual({ leaderEpoch: 5, endOffset: 30 })
-    expect(epochs.endOf(6, 40)).toEqual({ leaderEpoch: 6, endOffset: 40 })
+    expect(epochs.endOffsetFor(2, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
+    expect(epochs.endOffsetFor(5, 40)).toEqual({ leaderEpoch: 5, endOffset: 30 })
+    expect(epochs.endOffsetFor(6, 40)).toEqual({ leaderEpoch: 6, endOffset: 40 })
   })
 
   test('without records is the end of the previous epoch', () => {
-    expect(epochs.endOf(3, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
+    expect(epochs.endOffsetFor(3, 40)).toEqual({ leaderEpoch: 2, endOffset: 20 })
   })
 
   test('older than all known ones is where the first begins, and is unknown for a newer or invalid epoch', () => {
-    expect(epochs.endOf(1, 40)).toEqual({ leaderEpoch: 1, endOffset: 10 })
-    expect(epochs.endOf(7, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
-    expect(epochs.endOf(-1, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
-    expect(new LeaderEpochs().endOf(0, 0)).toEqual({ leaderEpoch: -1, endOffset: -1 })
+    expect(epochs.endOffsetFor(1, 40)).toEqual({ leaderEpoch: 1, endOffset: 10 })
+    expect(epochs.endOffsetFor(7, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
+    expect(epochs.endOffsetFor(-1, 40)).toEqual({ leaderEpoch: -1, endOffset: -1 })
+    expect(new LeaderEpochs().endOffsetFor(0, 0)).toEqual({ leaderEpoch: -1, endOffset: -1 })
   })
 })
 

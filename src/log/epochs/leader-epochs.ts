@@ -67,16 +67,16 @@ export class LeaderEpochs {
 
   /** The epoch of the record at `offset`; -1 when unknown. */
   epochAt(offset: number): number {
-    return this.#entries[countBegun(this.#entries, offset) - 1]?.epoch ?? -1
+    return this.#entries[countStartedBy(this.#entries, offset) - 1]?.epoch ?? -1
   }
 
   /** The first offset above `offset` that has another epoch; Infinity when none is known. */
   endAt(offset: number): number {
-    return this.#entries[countBegun(this.#entries, offset)]?.startOffset ?? Infinity
+    return this.#entries[countStartedBy(this.#entries, offset)]?.startOffset ?? Infinity
   }
 
   /** Where the largest epoch at or below `epoch` ends: what OffsetForLeaderEpoch answers. */
-  endOf(epoch: number, logEnd: number): EpochEnd {
+  endOffsetFor(epoch: number, logEnd: number): EpochEnd {
     if (epoch < 0) return UNKNOWN
     if (epoch === this.latest) return { leaderEpoch: epoch, endOffset: logEnd }
     const count = countWhile(this.#entries, (entry) => entry.epoch <= epoch)
@@ -88,6 +88,6 @@ export class LeaderEpochs {
 }
 
 /** How many epochs begin at or before `offset`. */
-function countBegun(entries: readonly EpochEntry[], offset: number): number {
+function countStartedBy(entries: readonly EpochEntry[], offset: number): number {
   return countWhile(entries, ({ startOffset }) => startOffset <= offset)
 }

@@ -3,29 +3,29 @@
  * stays short. Recovery reads about 2 GB/s from the page cache.
  */
 export const RECOVERY_BYTES_MAX = 64 * 1024 * 1024
-/** As {@link Backlog.dirtySinceMs}, tells the Flusher not to wait until the log has aged. */
-export const OVERDUE_MS = Number.MIN_SAFE_INTEGER
+/** As {@link FlushBacklog.dirtySinceMs}, tells the Flusher not to wait until the log has aged. */
+export const OVERDUE_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
 
 /**
  * What a log has not yet written or synced. The code in `write/` adds to it, log-flush.ts does the
  * work, and recovery/loader.ts sets the first values.
  */
-export class Backlog {
+export class FlushBacklog {
   /**
    * Bytes appended since the last full flush, which recovery would have to verify. Appends add to
    * it, a full flush subtracts, and a truncation recomputes it. When it is large, the Flusher
    * starts a full flush at once.
    */
-  recoveryBytes = 0
+  bytesSinceFullFlush = 0
   /**
    * Bytes appended since the last producer snapshot; recovery would read their headers. Appends add
    * to it. When it is large, a full flush writes a snapshot and resets it. A roll always does both.
    */
-  unsnapshottedBytes = 0
+  bytesSinceSnapshot = 0
   /**
    * Since when the log has needed a full flush (monotonic); null while it needs none. The first
    * append sets it, and a full flush clears or restarts it. The Flusher starts a full flush when
-   * this time is old enough. `scheduleFullFlush` sets it to {@link OVERDUE_MS}.
+   * this time is old enough. `scheduleFullFlush` sets it to {@link OVERDUE_DIRTY_SINCE_MS}.
    */
   dirtySinceMs: number | null = null
   /**
@@ -44,7 +44,7 @@ export class Backlog {
    * the log. The next flush writes the cleaner checkpoint, which tells recovery to accept gaps in
    * this log, and clears this.
    */
-  hasUnsavedGap = false
+  hasUncheckpointedGap = false
   /**
    * Set by a truncation before it removes records or rewrites the epoch file, and cleared when it
    * succeeds. After a failure it stays set until another truncation has finished the work.

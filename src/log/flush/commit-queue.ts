@@ -11,7 +11,7 @@
 import { assert } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { LogError } from '../errors.ts'
-import { JournalDraft } from '../journal/draft.ts'
+import { FrameBuilder } from '../journal/frame-builder.ts'
 import type { Journal } from '../journal/journal.ts'
 import { checkUsable } from '../log-state.ts'
 import type { DurabilityWaiter, DurabilityWaiters, LogState } from '../log-state.ts'
@@ -23,14 +23,14 @@ export class CommitQueue implements DurabilityWaiters {
   /** The waiters of each log, in the order of their arrival. Such a log is due or being flushed. */
   readonly #waiters = new Map<LogState, DurabilityWaiter[]>()
   /** The logs that wait for a round. */
-  readonly #due = new Set<LogState>()
-  readonly #beforeRound: (() => void)[] = []
+  readonly #logsToFlush = new Set<LogState>()
+  readonly #beforeRoundCallbacks: (() => void)[] = []
   #isScheduled = false
 
   constructor(clock: Clock, journal: Journal | null) {
     this.#clock = clock
     this.#journal = journal
-    if (journal !== null) journal.onFree = () => this.#schedule(this.#due.size > 0)
+    if (journal !== null) journal.onIdle = () => this.#scheduleRoundIf(this.#logsToFlush.size > 0)
   }
 
   add(log: LogState, waiter: DurabilityWaiter): void {
@@ -39,60 +39,60 @@ export class CommitQueue implements DurabilityWaiters {
     const waiters = this.#waiters.get(log)
     if (waiters !== undefined) return void waiters.push(waiter)
     this.#waiters.set(log, [waiter])
-    this.#makeDue(log)
+    this.#enqueueLog(log)
   }
 
   beforeNextFlush(append: () => void): void {
-    this.#beforeRound.push(append)
-    this.#schedule(true)
+    this.#beforeRoundCallbacks.push(append)
+    this.#scheduleRoundIf(true)
   }
 
   rejectFrom(log: LogState, offset: number, error: LogError): void {
-    for (const waiter of this.#take(log, offset, Infinity)) waiter.reject(error)
+    for (const waiter of this.#removeWaiters(log, offset, Infinity)) waiter.reject(error)
   }
 
-  #makeDue(log: LogState): void {
-    this.#due.add(log)
+  #enqueueLog(log: LogState): void {
+    this.#logsToFlush.add(log)
     // A busy journal asks for the next round itself, when it is free again.
-    this.#schedule(this.#journal?.isFree !== false || !this.#journal.wouldAcceptCommit(log))
+    this.#scheduleRoundIf(this.#journal?.isIdle !== false || !this.#journal.wouldAcceptCommit(log))
   }
 
-  #schedule(isNeeded: boolean): void {
+  #scheduleRoundIf(isNeeded: boolean): void {
     if (!isNeeded || this.#isScheduled) return
     this.#isScheduled = true
-    this.#clock.soon(this.#round)
+    this.#clock.soon(this.#runRound)
   }
 
-  readonly #round = (): void => {
-    while (this.#beforeRound.length > 0) this.#beforeRound.shift()?.()
+  readonly #runRound = (): void => {
+    while (this.#beforeRoundCallbacks.length > 0) this.#beforeRoundCallbacks.shift()?.()
     this.#isScheduled = false
     const journal = this.#journal
-    const draft = new JournalDraft()
-    for (const log of this.#due) {
-      const isUnlocked = log.lock.isFree('flush')
+    const frame = new FrameBuilder()
+    for (const log of this.#logsToFlush) {
+      const isUnlocked = log.lock.isAvailable('flush')
       if (isUnlocked && journal?.wouldAcceptCommit(log) === true) {
-        if (journal.isFree && draft.add(log)) this.#due.delete(log)
+        if (journal.isIdle && frame.add(log)) this.#logsToFlush.delete(log)
         continue
       }
-      this.#due.delete(log)
+      this.#logsToFlush.delete(log)
       // A full flush or the close of the log may have done the work meanwhile.
       if (isUnlocked && log.ends.durableEnd === log.ends.logEnd) {
-        this.#flushEnded(log, log.env.health.failure)
+        this.#completeWaiters(log, log.env.health.failure)
       } else {
-        journal?.noteBypass(log)
+        journal?.recordBypass(log)
         void this.#syncSegments(log)
       }
     }
-    if (draft.members.length > 0) this.#writeFrame(journal as Journal, draft)
+    if (frame.logs.length > 0) this.#writeFrame(journal as Journal, frame)
   }
 
-  #writeFrame(journal: Journal, draft: JournalDraft): void {
-    const releases = draft.members.map(({ log }) => log.lock.hold('flush'))
-    journal.commit(draft, (outcome) => {
-      for (const release of releases) release()
-      for (const { log } of draft.members) {
+  #writeFrame(journal: Journal, frame: FrameBuilder): void {
+    const lockReleases = frame.logs.map(({ log }) => log.lock.acquireNow('flush'))
+    journal.commit(frame, (outcome) => {
+      for (const release of lockReleases) release()
+      for (const { log } of frame.logs) {
         if (outcome === 'declined') void this.#syncSegments(log)
-        else this.#flushEnded(log, outcome === 'durable' ? null : outcome)
+        else this.#completeWaiters(log, outcome === 'durable' ? null : outcome)
       }
     })
   }
@@ -107,30 +107,34 @@ export class CommitQueue implements DurabilityWaiters {
     } catch (error) {
       failure = log.env.health.handleBackgroundError(error)
     }
-    this.#flushEnded(log, failure)
+    this.#completeWaiters(log, failure)
   }
 
-  #flushEnded(log: LogState, failure: LogError | null): void {
-    const answered = this.#take(log, -1, failure === null ? log.ends.durableEnd : Infinity)
+  #completeWaiters(log: LogState, failure: LogError | null): void {
+    const completedWaiters = this.#removeWaiters(
+      log,
+      -1,
+      failure === null ? log.ends.durableEnd : Infinity,
+    )
     if (this.#waiters.get(log)?.length === 0) this.#waiters.delete(log)
-    else this.#makeDue(log)
-    for (const waiter of answered) {
+    else this.#enqueueLog(log)
+    for (const waiter of completedWaiters) {
       if (failure === null) waiter.resolve()
       else waiter.reject(failure)
     }
   }
 
   /** Removes and returns the log's waiters whose `offsetEnd` is above `low`, and at most `high`. */
-  #take(log: LogState, low: number, high: number): readonly DurabilityWaiter[] {
+  #removeWaiters(log: LogState, low: number, high: number): readonly DurabilityWaiter[] {
     const waiters = this.#waiters.get(log)
     if (waiters === undefined) return []
-    const taken: DurabilityWaiter[] = []
+    const removed: DurabilityWaiter[] = []
     let keptCount = 0
     for (const waiter of waiters) {
-      if (waiter.offsetEnd > low && waiter.offsetEnd <= high) taken.push(waiter)
+      if (waiter.offsetEnd > low && waiter.offsetEnd <= high) removed.push(waiter)
       else waiters[keptCount++] = waiter
     }
     waiters.length = keptCount
-    return taken
+    return removed
   }
 }

@@ -1,8 +1,8 @@
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { syncPartitionMetadata } from '../dirs/partition-metadata.ts'
-import { SharedTask } from '../tasks/shared-task.ts'
+import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
-interface ParentDir {
+interface ParentLogDir {
   readonly writer: DirWriter
   syncLogDirectory(): Promise<void>
 }
@@ -12,14 +12,14 @@ interface ParentDir {
  * not make its name durable; that takes a sync of the directory.
  */
 export class DirectorySync {
-  readonly #parent: ParentDir
+  readonly #parent: ParentLogDir
   readonly #path: string
   #isNew: boolean
   #unsyncedChanges = 0
-  #task: SharedTask | null = null
+  #task: CoalescingTask | null = null
 
   /** @param isNew the directory's own name and its `partition.metadata` need a sync as well */
-  constructor(parent: ParentDir, path: string, isNew: boolean) {
+  constructor(parent: ParentLogDir, path: string, isNew: boolean) {
     this.#parent = parent
     this.#path = path
     this.#isNew = isNew
@@ -30,14 +30,14 @@ export class DirectorySync {
   }
 
   /** Call this after creating, renaming or removing a file that recovery depends on. */
-  changed(): void {
+  markDirty(): void {
     this.#unsyncedChanges += 1
   }
 
   /** Makes all earlier changes durable. Rejects with DiskError. */
   async sync(): Promise<void> {
     if (this.isDurable) return
-    this.#task ??= new SharedTask(
+    this.#task ??= new CoalescingTask(
       () => this.#sync(),
       () => (this.#task = null),
     )

@@ -23,7 +23,7 @@ export class FlushTimes extends Histogram implements FlushStats {
   }
 
   /** Records a successful flush. */
-  note(durationMs: number, atMs: number): void {
+  recordFlush(durationMs: number, atMs: number): void {
     this.add(durationMs)
     this.lastAtMs = atMs
   }

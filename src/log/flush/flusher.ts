@@ -15,10 +15,10 @@ import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { flushFully, whenDurable } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { OVERDUE_MS, RECOVERY_BYTES_MAX } from './backlog.ts'
+import { OVERDUE_DIRTY_SINCE_MS, RECOVERY_BYTES_MAX } from './backlog.ts'
 
-const DIR_BYTES_MAX = 256 * 1024 * 1024
-const AGE_MS_MAX = 5000
+const DIR_RECOVERY_BYTES_MAX = 256 * 1024 * 1024
+const DIRTY_AGE_MS_MAX = 5000
 const TICK_MS = 250
 /**
  * How many full flushes one tick starts for aged logs, and how many on request. Ten thousand logs
@@ -26,7 +26,7 @@ const TICK_MS = 250
  */
 const FULL_FLUSHES_PER_TICK = 4
 /** How many full flushes run at the same time. */
-const WORKERS = 2
+const CONCURRENT_FULL_FLUSHES = 2
 /**
  * This many logs get their full flush within the next second. Committing them first would only sync
  * them twice.
@@ -38,7 +38,7 @@ const FULL_FLUSHES_PER_SECOND = 4 * FULL_FLUSHES_PER_TICK
  * segment weighs more: three of them leave one of the device's four concurrent syncs to others.
  */
 const COMMITS_WEIGHT_MAX = 24
-const OWN_SYNC_WEIGHT = 8
+const SEGMENT_FSYNC_WEIGHT = 8
 
 export class Flusher {
   readonly #clock: Clock
@@ -46,10 +46,10 @@ export class Flusher {
    * The logs that need a full flush, in the order in which they get it. The value is a time
    * (monotonic) before which none of the log's unflushed records was appended.
    */
-  readonly #dirty = new Map<LogState, number>()
-  readonly #urgent = new Set<LogState>()
+  readonly #dirtyLogs = new Map<LogState, number>()
+  readonly #fullFlushQueue = new Set<LogState>()
   readonly #flushing = new Set<LogState>()
-  readonly #toCommit = new Set<LogState>()
+  readonly #commitBacklog = new Set<LogState>()
   #commitsWeight = 0
   #workers = 0
   #timer: Timer | null = null
@@ -65,9 +65,9 @@ export class Flusher {
    */
   track(log: LogState): void {
     if (this.#closed) return
-    if (!this.#dirty.has(log)) this.#dirty.set(log, this.#clock.monotonicMs())
+    if (!this.#dirtyLogs.has(log)) this.#dirtyLogs.set(log, this.#clock.monotonicMs())
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.flushState.recoveryBytes >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
+    if (log.flushState.bytesSinceFullFlush >= RECOVERY_BYTES_MAX) this.#enqueueFullFlush(log)
   }
 
   /** Starts no further work. */
@@ -75,9 +75,9 @@ export class Flusher {
     this.#closed = true
     this.#timer?.cancel()
     this.#timer = null
-    this.#dirty.clear()
-    this.#urgent.clear()
-    this.#toCommit.clear()
+    this.#dirtyLogs.clear()
+    this.#fullFlushQueue.clear()
+    this.#commitBacklog.clear()
   }
 
   #tick(): void {
@@ -86,40 +86,42 @@ export class Flusher {
     let sumBytes = 0
     const dueCounts = { aged: 0, requested: 0 }
     let largest: LogState | null = null
-    for (const [log, unflushedSinceMs] of this.#dirty) {
+    for (const [log, unflushedSinceMs] of this.#dirtyLogs) {
       if (log.phase !== 'open' || log.flushState.dirtySinceMs === null) {
-        this.#dirty.delete(log)
+        this.#dirtyLogs.delete(log)
         continue
       }
-      sumBytes += log.flushState.recoveryBytes
-      if (log.flushState.recoveryBytes > (largest?.flushState.recoveryBytes ?? 0)) largest = log
+      sumBytes += log.flushState.bytesSinceFullFlush
+      if (log.flushState.bytesSinceFullFlush > (largest?.flushState.bytesSinceFullFlush ?? 0))
+        largest = log
       const { flushMs } = log.config
-      const isRequested = log.flushState.dirtySinceMs === OVERDUE_MS || hasNewEpoch(log)
-      const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, AGE_MS_MAX)
+      const isRequested = log.flushState.dirtySinceMs === OVERDUE_DIRTY_SINCE_MS || hasNewEpoch(log)
+      const isAged = nowMs - log.flushState.dirtySinceMs >= Math.min(flushMs, DIRTY_AGE_MS_MAX)
       if (!isRequested && !isAged) continue
-      const rank = isRequested ? dueCounts.requested++ : dueCounts.aged++
-      const commitAfterMs = rank < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, AGE_MS_MAX)
-      if (rank < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
+      const queuePosition = isRequested ? dueCounts.requested++ : dueCounts.aged++
+      const commitAfterMs =
+        queuePosition < FULL_FLUSHES_PER_SECOND ? flushMs : Math.min(flushMs, DIRTY_AGE_MS_MAX)
+      if (queuePosition < FULL_FLUSHES_PER_TICK) this.#enqueueFullFlush(log)
       else if (log.ends.durableEnd < log.ends.logEnd && nowMs - unflushedSinceMs >= commitAfterMs) {
-        this.#toCommit.add(log)
+        this.#commitBacklog.add(log)
       }
     }
     this.#startCommits()
-    if (sumBytes >= DIR_BYTES_MAX && largest !== null) this.#enqueueFullFlush(largest)
-    if (this.#dirty.size > 0) this.#timer = this.#clock.after(TICK_MS, () => this.#tick())
+    if (sumBytes >= DIR_RECOVERY_BYTES_MAX && largest !== null) this.#enqueueFullFlush(largest)
+    if (this.#dirtyLogs.size > 0) this.#timer = this.#clock.after(TICK_MS, () => this.#tick())
   }
 
   #startCommits(): void {
-    for (const log of this.#toCommit) {
-      const weight = log.env.journal?.wouldAcceptCommit(log) === true ? 1 : OWN_SYNC_WEIGHT
+    for (const log of this.#commitBacklog) {
+      const weight = log.env.journal?.wouldAcceptCommit(log) === true ? 1 : SEGMENT_FSYNC_WEIGHT
       if (this.#commitsWeight + weight > COMMITS_WEIGHT_MAX) return
-      this.#toCommit.delete(log)
-      if (log.phase === 'open' && this.#dirty.has(log)) void this.#commit(log, weight)
+      this.#commitBacklog.delete(log)
+      if (log.phase === 'open' && this.#dirtyLogs.has(log)) void this.#commit(log, weight)
     }
   }
 
   async #commit(log: LogState, weight: number): Promise<void> {
-    this.#dirty.set(log, this.#clock.monotonicMs())
+    this.#dirtyLogs.set(log, this.#clock.monotonicMs())
     this.#commitsWeight += weight
     try {
       await whenDurable(log, log.ends.logEnd)
@@ -133,17 +135,17 @@ export class Flusher {
   }
 
   #enqueueFullFlush(log: LogState): void {
-    this.#urgent.add(log)
-    if (this.#workers >= WORKERS) return
+    this.#fullFlushQueue.add(log)
+    if (this.#workers >= CONCURRENT_FULL_FLUSHES) return
     this.#workers += 1
-    void this.#work()
+    void this.#runFlushWorker()
   }
 
-  async #work(): Promise<void> {
+  async #runFlushWorker(): Promise<void> {
     for (;;) {
-      const log = this.#urgent.values().next().value
+      const log = this.#fullFlushQueue.values().next().value
       if (log === undefined) break
-      this.#urgent.delete(log)
+      this.#fullFlushQueue.delete(log)
       if (log.phase !== 'open' || this.#flushing.has(log)) continue
       this.#flushing.add(log)
       const startedMs = this.#clock.monotonicMs()
@@ -158,8 +160,8 @@ export class Flusher {
       this.#flushing.delete(log)
       // A log that got appends meanwhile goes to the back of the queue, or busy logs would starve
       // the others.
-      if (this.#dirty.delete(log) && log.flushState.dirtySinceMs !== null)
-        this.#dirty.set(log, startedMs)
+      if (this.#dirtyLogs.delete(log) && log.flushState.dirtySinceMs !== null)
+        this.#dirtyLogs.set(log, startedMs)
     }
     this.#workers -= 1
   }

@@ -96,7 +96,7 @@ test('flush.before.ack and flush.messages decide which append waits for a flush'
   const log = await open({ ...SMALL, flushMessages: 4 })
   const asks = (): boolean => {
     const result = log.append(batch(), EPOCH)
-    return result.kind === 'appended' && log.ackEnd <= result.lastOffset
+    return result.kind === 'appended' && log.ackableOffset <= result.lastOffset
   }
   expect([asks(), asks(), asks(), asks(), asks()]).toEqual([false, false, false, true, true])
   await log.flush()

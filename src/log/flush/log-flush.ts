@@ -9,7 +9,7 @@
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf, segmentsToSync } from '../sealed-segments.ts'
-import { OVERDUE_MS } from './backlog.ts'
+import { OVERDUE_DIRTY_SINCE_MS } from './backlog.ts'
 
 /** A full flush writes a producer snapshot when this much was appended since the last one. */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
@@ -26,16 +26,14 @@ export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
  * the recovery point, which keeps recovery short. Commits continue meanwhile.
  */
 export function flushFully(log: LogState): Promise<void> {
-  return log.lock.run('fullFlush', () =>
-    log.env.health.withErrorHandling(() => syncEverything(log)),
-  )
+  return log.lock.run('fullFlush', () => log.env.health.withErrorHandling(() => runFullFlush(log)))
 }
 
 /**
  * Durably moves the recovery point to `offset` or beyond, so that recovery never truncates below
  * it.
  */
-export async function checkpointUpTo(log: LogState, offset: number): Promise<void> {
+export async function persistRecoveryPoint(log: LogState, offset: number): Promise<void> {
   if (log.ends.recoveryPoint < offset) await flushFully(log)
   await log.env.checkpoints.writeIfChanged(log.name, 'recoveryPoint')
 }
@@ -46,7 +44,7 @@ export async function checkpointUpTo(log: LogState, offset: number): Promise<voi
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
   return log.lock.run('end', async () => {
-    await health.withErrorHandling(() => syncEverything(log))
+    await health.withErrorHandling(() => runFullFlush(log))
     await journal?.release(log)
   })
 }
@@ -60,10 +58,10 @@ export async function flushForClose(log: LogState): Promise<void> {
   if (!flushState.needsFlushOnClose) return
   await env.health.withErrorHandling(async () => {
     // Recovery may have rebuilt the indexes of older segments.
-    spillIndexes(log)
-    const isFlushed = flushState.recoveryBytes === 0 && log.ends.durableEnd === log.ends.logEnd
-    if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable)
-      await syncEverything(log)
+    writePendingIndexEntries(log)
+    const isFlushed =
+      flushState.bytesSinceFullFlush === 0 && log.ends.durableEnd === log.ends.logEnd
+    if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable) await runFullFlush(log)
     const active = activeSegment(log)
     // The trimmed end and the last snapshot need no sync: the next startup truncates excess bytes
     // and skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
@@ -80,8 +78,8 @@ export async function flushForClose(log: LogState): Promise<void> {
  */
 export function syncSegments(log: LogState): Promise<void> {
   const active = activeSegment(log)
-  const syncs = segmentsToSync(log).map((one) =>
-    one === active ? one.syncAppends() : one.syncSealed(),
+  const syncs = segmentsToSync(log).map((segment) =>
+    segment === active ? segment.syncAppends() : segment.syncSealed(),
   )
   return log.env.health.awaitAllOrFailDir(syncs)
 }
@@ -90,21 +88,21 @@ export function syncSegments(log: LogState): Promise<void> {
 export async function saveEpochs({ env, epochFile, directorySync }: LogState): Promise<void> {
   if (!epochFile.isStale) return
   await env.health.withErrorHandling(() => epochFile.save())
-  directorySync.changed()
+  directorySync.markDirty()
 }
 
 /** Makes the log's entry in the cleaner checkpoint durable. */
-export async function saveCleanEnd({ env, name, flushState }: LogState): Promise<void> {
+export async function saveCleanerCheckpoint({ env, name, flushState }: LogState): Promise<void> {
   await env.checkpoints.writeIfChanged(name, 'firstDirtyOffset')
-  flushState.hasUnsavedGap = false
+  flushState.hasUncheckpointedGap = false
 }
 
 /** Durably marks the records from `offset` on as never compacted. */
-export async function lowerCleanEnd(log: LogState, offset: number): Promise<void> {
+export async function lowerCleanerCheckpoint(log: LogState, offset: number): Promise<void> {
   const { compaction } = log
   if (compaction.firstDirtyOffset === null) return
   compaction.firstDirtyOffset = Math.min(compaction.firstDirtyOffset, offset)
-  await saveCleanEnd(log)
+  await saveCleanerCheckpoint(log)
 }
 
 /**
@@ -112,7 +110,7 @@ export async function lowerCleanEnd(log: LogState, offset: number): Promise<void
  * flushes the rest.
  */
 export function scheduleFullFlush(log: LogState): void {
-  log.flushState.dirtySinceMs = OVERDUE_MS
+  log.flushState.dirtySinceMs = OVERDUE_DIRTY_SINCE_MS
   log.flushState.needsFlushOnClose = true
   log.env.enqueueFullFlush(log)
 }
@@ -122,9 +120,9 @@ export function removeOldSnapshots(log: LogState): void {
   const { snapshots, segments } = log
   const sealed = sealedSegmentsOf(log)
   if (sealed.prunedSnapshots === snapshots.files) return
-  const { latest } = snapshots
-  const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
-  snapshots.remove((offset) => offset < latest && !bases.has(offset))
+  const { latestOffset } = snapshots
+  const baseOffsets = new Set(segments.map(({ baseOffset }) => baseOffset))
+  snapshots.remove((offset) => offset < latestOffset && !baseOffsets.has(offset))
   sealed.prunedSnapshots = snapshots.files
 }
 
@@ -138,43 +136,43 @@ export async function syncRecords(log: LogState): Promise<void> {
   const active = activeSegment(log)
   const { sizeBytes } = active
   // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
-  if (log.flushState.hasUnsavedGap) await saveCleanEnd(log)
+  if (log.flushState.hasUncheckpointedGap) await saveCleanerCheckpoint(log)
   const startedMs = env.clock.monotonicMs()
-  const hasNewNames = !directorySync.isDurable
+  const needsDirectorySync = !directorySync.isDurable
   await syncSegments(log)
-  if (hasNewNames) await env.health.awaitOrFailDir(directorySync.sync())
+  if (needsDirectorySync) await env.health.awaitOrFailDir(directorySync.sync())
   // A roll, or the truncation after a failed append, keeps a running sync from counting its bytes.
-  const { isEndSynced, syncedBytes } = active.durability
-  if (active === activeSegment(log) && isEndSynced && syncedBytes < sizeBytes) {
+  const { isLengthSynced, syncedBytes } = active.durability
+  if (active === activeSegment(log) && isLengthSynced && syncedBytes < sizeBytes) {
     throw ends.failAssertion(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
   }
   if (target.logEnd > ends.durableEnd) log.flushState.flushedAtMs = env.recordFlush(startedMs)
   ends.advanceDurableEnd(target)
 }
 
-async function syncEverything(log: LogState): Promise<void> {
+async function runFullFlush(log: LogState): Promise<void> {
   checkUsable(log)
   const { env, flushState } = log
   const { logEnd } = log.ends
-  const { recoveryBytes } = flushState
+  const { bytesSinceFullFlush } = flushState
   if (
-    flushState.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX &&
+    flushState.bytesSinceSnapshot >= UNSNAPSHOTTED_BYTES_MAX &&
     !flushState.isTruncationIncomplete
   ) {
     // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
-    log.directorySync.changed()
-    flushState.unsnapshottedBytes = 0
+    log.directorySync.markDirty()
+    flushState.bytesSinceSnapshot = 0
   }
-  spillIndexes(log)
+  writePendingIndexEntries(log)
   await saveEpochs(log)
   await syncRecords(log)
   await syncIndexes(log)
   await env.health.awaitOrFailDir(log.snapshots.sync())
 
   log.ends.advanceRecoveryPoint(logEnd)
-  flushState.recoveryBytes -= recoveryBytes
-  flushState.dirtySinceMs = flushState.recoveryBytes > 0 ? env.clock.monotonicMs() : null
+  flushState.bytesSinceFullFlush -= bytesSinceFullFlush
+  flushState.dirtySinceMs = flushState.bytesSinceFullFlush > 0 ? env.clock.monotonicMs() : null
   if (log.isDataLog) env.checkpoints.scheduleWrite('recoveryPoint')
   removeOldSnapshots(log)
 }
@@ -184,13 +182,15 @@ async function syncEverything(log: LogState): Promise<void> {
  * index (at a segment's first abort), marks the directory for a sync. The other indexes are rebuilt
  * when they are missing, but without this one consumers would receive aborted records.
  */
-function spillIndexes(log: LogState): void {
+function writePendingIndexEntries(log: LogState): void {
   for (const { indexes } of segmentsToSync(log)) {
-    indexes.spill()
-    if (indexes.takeIsTxnFileNew()) log.directorySync.changed()
+    indexes.writePending()
+    if (indexes.getAndClearIsTxnFileNew()) log.directorySync.markDirty()
   }
 }
 
 function syncIndexes(log: LogState): Promise<void> {
-  return log.env.health.awaitAllOrFailDir(segmentsToSync(log).flatMap((one) => one.syncIndexes()))
+  return log.env.health.awaitAllOrFailDir(
+    segmentsToSync(log).flatMap((segment) => segment.syncIndexes()),
+  )
 }

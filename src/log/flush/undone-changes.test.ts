@@ -166,7 +166,7 @@ describe.each([
     expect(Number(checkpointed)).toBeLessThanOrEqual(logEnd)
 
     log.append(batch(), EPOCH)
-    await lives.world.settle(log.advanceAckEnd())
+    await lives.world.settle(log.advanceAckableOffset())
     const next = await lives.reopenAfter('kill')
     expect(next.recovery.verifiedBytes).toBe(batch().buffer.length)
   })

@@ -7,25 +7,25 @@ import type { DirWriter } from '../disk/dir-writer.ts'
 import { closedError } from '../log-state.ts'
 import type { LogEnv } from '../log-state.ts'
 import { JOURNAL_FILE } from '../names.ts'
-import { encodeHeader, PAGE_BYTES, positionOf } from './format.ts'
+import { encodeHeader, PAGE_BYTES, filePositionOf } from './format.ts'
 import type { JournalHeader } from './format.ts'
 import { JournalRing } from './ring.ts'
 
 /** The largest write to a new file. */
-export const STEP_BYTES = 1024 * 1024
+export const WRITE_BYTES_MAX = 1024 * 1024
 /** A new file is synced in steps of this size, because commits wait while the device writes one. */
-const SYNC_BYTES = 4 * STEP_BYTES
-const FILL_STEPS = 128
-const FILL_STEP_BYTES_MIN = 32 * 1024
+const FSYNC_INTERVAL_BYTES = 4 * WRITE_BYTES_MAX
+const PREALLOCATION_WRITES = 128
+const PREALLOCATION_WRITE_BYTES_MIN = 32 * 1024
 
 /**
  * Linux caches a file in pieces (folios) as large as the writes that filled it, and each later write
  * and sync walks over all blocks of its piece. So a small ring is filled in small steps. A large
  * ring takes large frames, which are faster in large pieces, and its steps must stay few.
  */
-function fillStepBytes(ringBytes: number): number {
-  const stepBytes = 2 ** Math.ceil(Math.log2(ringBytes / FILL_STEPS))
-  return Math.min(STEP_BYTES, Math.max(FILL_STEP_BYTES_MIN, stepBytes))
+function preallocationWriteBytes(ringBytes: number): number {
+  const writeBytes = 2 ** Math.ceil(Math.log2(ringBytes / PREALLOCATION_WRITES))
+  return Math.min(WRITE_BYTES_MAX, Math.max(PREALLOCATION_WRITE_BYTES_MIN, writeBytes))
 }
 
 export function journalPath(dirPath: string): string {
@@ -33,7 +33,7 @@ export function journalPath(dirPath: string): string {
 }
 
 /** The file that is about to replace a growing journal. A replay never reads it. */
-export function largerJournalPath(dirPath: string): string {
+export function resizeTempPath(dirPath: string): string {
   return `${journalPath(dirPath)}.part`
 }
 
@@ -56,10 +56,10 @@ export class JournalFile {
   #isClosed = false
 
   /** Creates an empty journal that survives a power cut. Rejects with DiskError. */
-  static async create(host: LogEnv, header: JournalHeader): Promise<JournalFile> {
-    await writeEmptyJournal(host.disk, journalPath(host.path), header)
-    await host.disk.syncDirectory(host.path)
-    return new JournalFile(host, header)
+  static async create(logDir: LogEnv, header: JournalHeader): Promise<JournalFile> {
+    await writeEmptyJournal(logDir.disk, journalPath(logDir.path), header)
+    await logDir.disk.syncDirectory(logDir.path)
+    return new JournalFile(logDir, header)
   }
 
   private constructor({ path, writer }: LogEnv, { id, ringBytes }: JournalHeader) {
@@ -76,14 +76,14 @@ export class JournalFile {
    */
   writeFrame(
     frame: Buffer,
-    number: number,
+    logicalPosition: number,
     isBlocking: boolean,
     done: (error: unknown) => void,
   ): void {
-    const position = positionOf(number, this.ring.ringBytes)
+    const position = filePositionOf(logicalPosition, this.ring.ringBytes)
     let writing: Promise<unknown> | null = null
     try {
-      if (isBlocking) this.#writeNow(frame, position)
+      if (isBlocking) this.#writeBlocking(frame, position)
       else writing = this.#writeAsync(frame, position)
     } catch (error) {
       return done(error)
@@ -92,26 +92,28 @@ export class JournalFile {
     const { device, queue } = this.#writer
     const { addedCount } = queue
     const syncEnded = device.beginSync('inPlace')
-    const end = (error: unknown): void => {
+    const onWritten = (error: unknown): void => {
       syncEnded()
       // The frame's bytes must be in the segments too, for a reader that ignores the journal.
       if (error === null && queue.doneCount < addedCount)
         queue.drained().then(() => done(null), done)
       else done(error)
     }
-    writing.then(() => end(null), end)
+    writing.then(() => onWritten(null), onWritten)
   }
 
   /**
    * Reads frames from `number` on, off the event loop. Rejects with DiskError, or LogError CLOSED.
    */
-  async read(target: Buffer, number: number): Promise<void> {
-    const position = positionOf(number, this.ring.ringBytes)
-    await this.#writer.device.readPermits.run(() => this.#open().file.readAsync(target, position))
+  async read(target: Buffer, logicalPosition: number): Promise<void> {
+    const position = filePositionOf(logicalPosition, this.ring.ringBytes)
+    await this.#writer.device.readPermits.run(() =>
+      this.#openHandles().file.readAsync(target, position),
+    )
   }
 
   /** Closes the descriptors. The next use opens the file that has the path then. */
-  release(): void {
+  closeDescriptors(): void {
     this.#handles?.direct?.close()
     this.#handles?.file.close()
     this.#handles = null
@@ -119,11 +121,11 @@ export class JournalFile {
 
   close(): void {
     this.#isClosed = true
-    this.release()
+    this.closeDescriptors()
   }
 
-  #writeNow(frame: Buffer, position: number): void {
-    const { file, direct } = this.#open()
+  #writeBlocking(frame: Buffer, position: number): void {
+    const { file, direct } = this.#openHandles()
     if (direct !== null) return direct.write(frame, position)
     file.write([frame], position)
     try {
@@ -134,7 +136,7 @@ export class JournalFile {
   }
 
   #writeAsync(frame: Buffer, position: number): Promise<void> {
-    const { file, direct } = this.#open()
+    const { file, direct } = this.#openHandles()
     if (direct !== null) return direct.writeAsync(frame, position)
     const { clock, device } = this.#writer
     const sync = (): Promise<void> => file.sync().catch(throwSyncError)
@@ -144,7 +146,7 @@ export class JournalFile {
     return sync()
   }
 
-  #open(): Handles {
+  #openHandles(): Handles {
     if (this.#isClosed) throw closedError(this.path)
     if (this.#handles !== null) return this.#handles
     const file = this.#writer.files.disk.open(this.path, 'write')
@@ -176,9 +178,9 @@ export async function writeEmptyJournal(
   const file = await disk.openAsync(path, 'create')
   try {
     await file.writeAsync([encodeHeader(header)], 0)
-    const zeros = Buffer.alloc(fillStepBytes(header.ringBytes))
+    const zeros = Buffer.alloc(preallocationWriteBytes(header.ringBytes))
     for (let at = 0; at < header.ringBytes; at += zeros.length) {
-      if (at > 0 && at % SYNC_BYTES === 0) await file.sync()
+      if (at > 0 && at % FSYNC_INTERVAL_BYTES === 0) await file.sync()
       await file.writeAsync([zeros.subarray(0, header.ringBytes - at)], PAGE_BYTES + at)
     }
     await file.sync()
@@ -188,8 +190,8 @@ export async function writeEmptyJournal(
 }
 
 /** Removes what an interrupted growth has left, if anything. Rejects with DiskError. */
-export async function removeLargerJournal(disk: AsyncDisk, dirPath: string): Promise<void> {
-  if (disk.exists(largerJournalPath(dirPath))) await disk.removeAsync(largerJournalPath(dirPath))
+export async function removeResizeTempFile(disk: AsyncDisk, dirPath: string): Promise<void> {
+  if (disk.exists(resizeTempPath(dirPath))) await disk.removeAsync(resizeTempPath(dirPath))
 }
 
 /** Durably removes the journal, if there is one. Rejects with DiskError. */

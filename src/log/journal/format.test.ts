@@ -10,16 +10,16 @@ import {
   frameBytes,
   PAGE_BYTES,
   planReplay,
-  positionOf,
+  filePositionOf,
   readFrames,
 } from './format.ts'
-import type { VoidEntry, WrittenDraft } from './format.ts'
+import type { InvalidationEntry, PendingDataEntry } from './format.ts'
 import { JournalRing } from './ring.ts'
 import { realIo } from '../logs.fixture.ts'
 
 const id = randomUuid((size) => realIo.entropy.randomBytes(size))
 
-function written(name: string, bytes: Buffer, position = 0): WrittenDraft {
+function written(name: string, bytes: Buffer, position = 0): PendingDataEntry {
   const place = {
     topicId: uuidToBytes(ZERO_UUID),
     segmentBaseOffset: 0,
@@ -30,7 +30,7 @@ function written(name: string, bytes: Buffer, position = 0): WrittenDraft {
   return { kind: 'written', name, ...place, fill }
 }
 
-const voided = (name: string): VoidEntry => ({ kind: 'void', name })
+const voided = (name: string): InvalidationEntry => ({ kind: 'void', name })
 
 /** A journal as its owner writes it. */
 class Twin {
@@ -44,14 +44,17 @@ class Twin {
   }
 
   /** Number of the frame; null when there is no room. */
-  write(entries: readonly (WrittenDraft | VoidEntry)[], oldest: number | null): number | null {
+  write(
+    entries: readonly (PendingDataEntry | InvalidationEntry)[],
+    oldest: number | null,
+  ): number | null {
     const size = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
-    const place = this.ring.place(size, oldest, false)
+    const place = this.ring.allocate(size, oldest, false)
     if (place === null) return null
     const frame = encodeFrame(uuidToBytes(id), place, entries) as Buffer
-    frame.copy(this.file, positionOf(place.number, this.ring.ringBytes))
-    this.ring.committed(place, size)
-    return place.number
+    frame.copy(this.file, filePositionOf(place.logicalPosition, this.ring.ringBytes))
+    this.ring.markDurable(place, size)
+    return place.logicalPosition
   }
 
   get frames(): ReturnType<typeof readFrames> {
@@ -148,7 +151,11 @@ describe('journal frames', () => {
 
   test('are not encoded if an entry cannot be filled', () => {
     const entry = { ...written('a-0', Buffer.from('x')), fill: () => false }
-    expect(encodeFrame(uuidToBytes(id), { number: 0, previous: -1, oldest: 0 }, [entry])).toBeNull()
+    expect(
+      encodeFrame(uuidToBytes(id), { logicalPosition: 0, previousPosition: -1, oldestNeeded: 0 }, [
+        entry,
+      ]),
+    ).toBeNull()
   })
 })
 
@@ -188,15 +195,15 @@ describe('the ring of a journal', () => {
   test('reserves a part for the frames that free space', () => {
     const ring = new JournalRing(8 * PAGE_BYTES)
     for (let page = 0; page < 7; page++) {
-      const place = ring.place(PAGE_BYTES, 0, false)
+      const place = ring.allocate(PAGE_BYTES, 0, false)
       if (place === null) throw new Error('no room')
-      ring.committed(place, PAGE_BYTES)
+      ring.markDurable(place, PAGE_BYTES)
     }
-    expect(ring.place(PAGE_BYTES, 0, false)).toBeNull()
-    const place = ring.place(PAGE_BYTES, null, true)
+    expect(ring.allocate(PAGE_BYTES, 0, false)).toBeNull()
+    const place = ring.allocate(PAGE_BYTES, null, true)
     if (place === null) throw new Error('no room')
     expect(ring.usedBytes).toBe(7 * PAGE_BYTES)
-    ring.committed(place, PAGE_BYTES)
+    ring.markDurable(place, PAGE_BYTES)
     expect(ring.usedBytes).toBe(PAGE_BYTES)
   })
 })

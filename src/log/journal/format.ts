@@ -61,7 +61,7 @@ const FRAME_MAGIC = 0x4857_4a46
 const CRC_AT = 4
 const SIZE_AT = 8
 const ID_AT = 12
-const NUMBER_AT = 28
+const LOGICAL_POSITION_AT = 28
 const PREVIOUS_AT = 36
 const OLDEST_AT = 44
 const COUNT_AT = 52
@@ -77,13 +77,13 @@ export interface JournalHeader {
   readonly ringBytes: number
 }
 
-export interface VoidEntry {
+export interface InvalidationEntry {
   readonly kind: 'void'
   /** Directory of the partition. */
   readonly name: string
 }
 
-interface Written {
+interface DataEntryFields {
   readonly kind: 'written'
   readonly name: string
   readonly segmentBaseOffset: number
@@ -91,7 +91,7 @@ interface Written {
   readonly position: number
 }
 
-export interface WrittenDraft extends Written {
+export interface PendingDataEntry extends DataEntryFields {
   /** Already encoded as 16 bytes, because every entry of the log repeats it. */
   readonly topicId: Buffer
   readonly sizeBytes: number
@@ -99,23 +99,23 @@ export interface WrittenDraft extends Written {
   readonly fill: (target: Buffer) => boolean
 }
 
-export interface WrittenEntry extends Written {
+export interface DataEntry extends DataEntryFields {
   readonly topicId: Uuid
   readonly bytes: Buffer
 }
 
-export interface FramePlace {
+export interface FramePositions {
   /** The byte position that the frame would have if the ring never wrapped around. */
-  readonly number: number
+  readonly logicalPosition: number
   /** The number of the frame before; -1 for the first. */
-  readonly previous: number
+  readonly previousPosition: number
   /** A replay ignores frames below this number, so their room is free once this one is durable. */
-  readonly oldest: number
+  readonly oldestNeeded: number
 }
 
 /** What one flush of the journal wrote. */
-export interface Frame extends FramePlace {
-  readonly entries: readonly (WrittenEntry | VoidEntry)[]
+export interface Frame extends FramePositions {
+  readonly entries: readonly (DataEntry | InvalidationEntry)[]
 }
 
 /** The first page of a journal. */
@@ -130,15 +130,15 @@ export function encodeHeader({ id, ringBytes }: JournalHeader): Buffer {
 }
 
 /** `none`: the bytes are not a journal header. `version`: the journal has another version. */
-export type HeaderReading =
+export type DecodedHeader =
   | { readonly kind: 'header'; readonly header: JournalHeader }
   | { readonly kind: 'version'; readonly version: number }
   | { readonly kind: 'none' }
 
-export function decodeHeader(file: Buffer): HeaderReading {
-  const isOne =
+export function decodeHeader(file: Buffer): DecodedHeader {
+  const hasMagic =
     file.length >= FILE_FIELDS_END && file.subarray(0, FILE_MAGIC.length).equals(FILE_MAGIC)
-  if (!isOne) return { kind: 'none' }
+  if (!hasMagic) return { kind: 'none' }
   const version = file.readUInt16BE(FILE_VERSION_AT)
   if (version !== JOURNAL_VERSION) return { kind: 'version', version }
   if (file.readUInt32BE(FILE_CRC_AT) !== crc32c(file, FILE_VERSION_AT, FILE_FIELDS_END)) {
@@ -161,7 +161,7 @@ export function frameBytes(entriesBytes: number): number {
   return Math.ceil((FRAME_HEADER_BYTES + entriesBytes) / PAGE_BYTES) * PAGE_BYTES
 }
 
-export function entryBytes(entry: WrittenDraft | VoidEntry): number {
+export function entryBytes(entry: PendingDataEntry | InvalidationEntry): number {
   const head = KIND_AND_LENGTH_BYTES + Buffer.byteLength(entry.name)
   return entry.kind === 'void' ? head : head + WRITTEN_FIELDS_BYTES + entry.sizeBytes
 }
@@ -169,8 +169,8 @@ export function entryBytes(entry: WrittenDraft | VoidEntry): number {
 /** The bytes of a frame; null when an entry could not be filled. */
 export function encodeFrame(
   id: Buffer,
-  place: FramePlace,
-  entries: readonly (WrittenDraft | VoidEntry)[],
+  positions: FramePositions,
+  entries: readonly (PendingDataEntry | InvalidationEntry)[],
   allocate: (sizeBytes: number) => Buffer = (sizeBytes) => Buffer.allocUnsafe(sizeBytes),
 ): Buffer | null {
   let sizeBytes = FRAME_HEADER_BYTES
@@ -196,17 +196,17 @@ export function encodeFrame(
   putInt32(frame, FRAME_MAGIC, 0)
   putInt32(frame, sizeBytes, SIZE_AT)
   frame.set(id, ID_AT)
-  writeInt64(frame, place.number, NUMBER_AT)
-  writeInt64(frame, place.previous, PREVIOUS_AT)
-  writeInt64(frame, place.oldest, OLDEST_AT)
+  writeInt64(frame, positions.logicalPosition, LOGICAL_POSITION_AT)
+  writeInt64(frame, positions.previousPosition, PREVIOUS_AT)
+  writeInt64(frame, positions.oldestNeeded, OLDEST_AT)
   putInt32(frame, entries.length, COUNT_AT)
   putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
   return frame
 }
 
 /** Where in the file a frame of this number begins. */
-export function positionOf(number: number, ringBytes: number): number {
-  return PAGE_BYTES + (number % ringBytes)
+export function filePositionOf(logicalPosition: number, ringBytes: number): number {
+  return PAGE_BYTES + (logicalPosition % ringBytes)
 }
 
 /** All intact frames, sorted by number, including obsolete ones. Skips all other bytes. */
@@ -215,14 +215,14 @@ export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Fram
   const idBytes = uuidToBytes(id)
   for (let position = PAGE_BYTES; position < file.length;) {
     const frame = readFrame(file, position, idBytes)
-    if (frame === null || positionOf(frame.number, ringBytes) !== position) {
+    if (frame === null || filePositionOf(frame.logicalPosition, ringBytes) !== position) {
       position += PAGE_BYTES
       continue
     }
     frames.push(frame)
     position += frameBytes(file.readUInt32BE(position + SIZE_AT) - FRAME_HEADER_BYTES)
   }
-  return frames.sort((a, b) => a.number - b.number)
+  return frames.sort((a, b) => a.logicalPosition - b.logicalPosition)
 }
 
 /** Null when no whole frame begins here. */
@@ -237,9 +237,9 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   const entries = readEntries(frame)
   if (entries === null) return null
   return {
-    number: readInt64(frame, NUMBER_AT),
-    previous: readInt64(frame, PREVIOUS_AT),
-    oldest: readInt64(frame, OLDEST_AT),
+    logicalPosition: readInt64(frame, LOGICAL_POSITION_AT),
+    previousPosition: readInt64(frame, PREVIOUS_AT),
+    oldestNeeded: readInt64(frame, OLDEST_AT),
     entries,
   }
 }
@@ -248,10 +248,10 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
  * Returns null for entries that no node would write. The names become paths, and a CRC does not
  * protect against a crafted file.
  */
-function readEntries(frame: Buffer): (WrittenEntry | VoidEntry)[] | null {
-  const entries: (WrittenEntry | VoidEntry)[] = []
+function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
+  const entries: (DataEntry | InvalidationEntry)[] = []
   let at = FRAME_HEADER_BYTES
-  for (let left = frame.readUInt32BE(COUNT_AT); left > 0; left--) {
+  for (let remainingCount = frame.readUInt32BE(COUNT_AT); remainingCount > 0; remainingCount--) {
     const nameFrom = at + KIND_AND_LENGTH_BYTES
     if (nameFrom > frame.length) return null
     const kind = frame[at]
@@ -282,11 +282,11 @@ function readEntries(frame: Buffer): (WrittenEntry | VoidEntry)[] | null {
 /** The writes that a replay must perform. */
 export interface ReplayPlan {
   /** By name of the partition's directory: what has to be written into its segments, in order. */
-  readonly writes: ReadonlyMap<string, readonly WrittenEntry[]>
+  readonly writes: ReadonlyMap<string, readonly DataEntry[]>
   /** How many needed frames were durable but are now damaged. */
   readonly missing: number
   /** The number of the oldest frame that a replay reads. */
-  readonly oldest: number
+  readonly oldestNeeded: number
 }
 
 /**
@@ -294,13 +294,16 @@ export interface ReplayPlan {
  * must be sorted by number.
  */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
-  let oldest = 0
-  for (const frame of frames) oldest = Math.max(oldest, frame.oldest)
-  const needed = frames.filter(({ number }) => number >= oldest)
-  const known = new Set(needed.map(({ number }) => number))
+  let oldestNeeded = 0
+  for (const frame of frames) oldestNeeded = Math.max(oldestNeeded, frame.oldestNeeded)
+  const needed = frames.filter(({ logicalPosition }) => logicalPosition >= oldestNeeded)
+  const neededPositions = new Set(needed.map(({ logicalPosition }) => logicalPosition))
   // A frame was written only when the one before was durable.
-  const missing = needed.filter(({ previous }) => previous >= oldest && !known.has(previous)).length
-  const writes = new Map<string, WrittenEntry[]>()
+  const missing = needed.filter(
+    ({ previousPosition }) =>
+      previousPosition >= oldestNeeded && !neededPositions.has(previousPosition),
+  ).length
+  const writes = new Map<string, DataEntry[]>()
   for (const { entries } of needed) {
     for (const entry of entries) {
       const earlier = writes.get(entry.name)
@@ -309,5 +312,5 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
       else earlier.push(entry)
     }
   }
-  return { writes, missing, oldest }
+  return { writes, missing, oldestNeeded }
 }

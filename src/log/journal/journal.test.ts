@@ -298,7 +298,7 @@ describe('when the journal is replayed after a crash', () => {
     await manager.delete('t0', 0)
     const anew = await manager.openOrCreate('t0', 0, topicId as string, CONFIG)
     anew.append(batch({ mark: 99 }), EPOCH)
-    await anew.advanceAckEnd()
+    await anew.advanceAckableOffset()
     const again = await start(crashed(path))
     expect(await marksOf(await logOf(again, 't0', 0))).toEqual([99])
   })

@@ -25,10 +25,10 @@ import type { LogError } from '../errors.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogEnv, LogState } from '../log-state.ts'
 import type { JournalStats, LogManagerOptions } from '../manager-options.ts'
-import { isJournalable, JournalDraft } from './draft.ts'
-import { JournalFile, removeJournal, removeLargerJournal } from './file.ts'
+import { isJournalable, FrameBuilder } from './frame-builder.ts'
+import { JournalFile, removeJournal, removeResizeTempFile } from './file.ts'
 import { encodeFrame, frameBytes, PAGE_BYTES } from './format.ts'
-import { firstRingBytes, GROWTH, LargerJournal } from './growth.ts'
+import { initialRingBytes, GROWTH_FACTOR, JournalResize } from './resize.ts'
 import { JournaledSegments } from './journaled-segments.ts'
 
 /** For more unflushed bytes, syncing the segment takes less CPU time than writing them twice. */
@@ -36,7 +36,7 @@ const ENTRY_BYTES_MAX = 64 * 1024
 /** The journal file is created only after this many commits. */
 const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
-const FREE_JOURNALS_MIN = 4
+const FREE_SPACE_FACTOR_MIN = 4
 /**
  * With fewer frames than this per forced segment flush, the ring is too small. Such a flush delays
  * the commits by as much as ten frames do.
@@ -47,51 +47,51 @@ const FRAMES_PER_FLUSH_MIN = 200
 type CommitOutcome = 'durable' | 'declined' | LogError
 
 export class Journal implements CommitJournal {
-  /** Called whenever {@link isFree} may have become true. */
-  onFree = (): void => {}
-  readonly #host: LogEnv
+  /** Called whenever {@link isIdle} may have become true. */
+  onIdle = (): void => {}
+  readonly #logDir: LogEnv
   readonly #isBlocking: boolean
   readonly #entryBytesMax: number
   readonly #ringBytesMax: number
   readonly #segments = new JournaledSegments()
   /** For each partition name, the last frame that holds its bytes. */
-  readonly #frameOf = new Map<string, number>()
+  readonly #lastFrameByPartition = new Map<string, number>()
   /** The names that wait for a void entry. */
-  readonly #voids = new Set<string>()
-  readonly #permit = new Semaphore(1)
+  readonly #pendingInvalidations = new Set<string>()
+  readonly #fileLock = new Semaphore(1)
   /** The ring size for the next journal file. */
   #ringBytes: number
   #file: JournalFile | null = null
   /**
    * The step that must finish before the next frame, because it has failed or has not begun yet.
    */
-  #unfinished: 'removal' | 'rename' | null = null
+  #pendingStep: 'removal' | 'rename' | null = null
   /** The running task: creating the file or flushing segments. */
   #backgroundTask: Promise<void> | null = null
   /**
    * Runs concurrently with the background task, because the old ring needs its room freed until it
    * is replaced.
    */
-  #growth: Promise<void> | null = null
+  #resizeTask: Promise<void> | null = null
   /** Takes no commits any more: closed, out of space, or creating the file failed. */
   #isStopped = false
   /** How many commits have synced their segments because there was no file. */
-  #bypasses = 0
+  #bypassCount = 0
   /** The number of flushes when segments were last flushed to make room. */
   #flushesAtDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
   /** @param sizeBytesMax limit of the ring, which is created on demand and may stay much smaller */
   constructor(
-    host: LogEnv,
+    logDir: LogEnv,
     sizeBytesMax: number,
     options: Pick<LogManagerOptions, 'journalEntryBytesMax' | 'blockingFlush'>,
   ) {
-    this.#host = host
+    this.#logDir = logDir
     this.#isBlocking = options.blockingFlush ?? false
     this.#entryBytesMax = options.journalEntryBytesMax ?? ENTRY_BYTES_MAX
     this.#ringBytesMax = Math.ceil(sizeBytesMax / PAGE_BYTES) * PAGE_BYTES
-    this.#ringBytes = firstRingBytes(this.#ringBytesMax)
+    this.#ringBytes = initialRingBytes(this.#ringBytesMax)
   }
 
   get stats(): JournalStats {
@@ -104,8 +104,8 @@ export class Journal implements CommitJournal {
   }
 
   /** True if {@link commit} may be called now. */
-  get isFree(): boolean {
-    return this.#permit.isFree
+  get isIdle(): boolean {
+    return this.#fileLock.isFree
   }
 
   wouldAcceptCommit(log: LogState): boolean {
@@ -116,9 +116,10 @@ export class Journal implements CommitJournal {
    * Call it when a commit syncs the log's segments instead of using the journal. After a few such
    * commits, the journal file is created.
    */
-  noteBypass(log: LogState): void {
+  recordBypass(log: LogState): void {
     if (this.#file !== null || !log.isDataLog) return
-    if (++this.#bypasses >= COMMITS_BEFORE_CREATION) this.#startBackgroundTask(() => this.#create())
+    if (++this.#bypassCount >= COMMITS_BEFORE_CREATION)
+      this.#startBackgroundTask(() => this.#create())
   }
 
   /**
@@ -126,23 +127,23 @@ export class Journal implements CommitJournal {
    * until `done`, which a blocking journal usually calls before it returns. It is a callback because
    * every small commit comes this way, and a promise for each layer would be most of its cost.
    */
-  commit(draft: JournalDraft, done: (outcome: CommitOutcome) => void): void {
+  commit(builder: FrameBuilder, done: (outcome: CommitOutcome) => void): void {
     const file = present(this.#file, 'only a journal that is ready gets a draft')
-    this.#permit.take()
-    this.#writeFrame(file, draft, this.#isBlocking, (isDurable) => {
-      this.#permit.release()
-      this.onFree()
+    this.#fileLock.take()
+    this.#writeFrame(file, builder, this.#isBlocking, (isDurable) => {
+      this.#fileLock.release()
+      this.onIdle()
       if (isDurable) return done('durable')
       this.#runExclusively(() => this.#finishPendingWork()).then(
         () => done('declined'),
-        (error: unknown) => done(this.#host.health.handleBackgroundError(error)),
+        (error: unknown) => done(this.#logDir.health.handleBackgroundError(error)),
       )
     })
   }
 
   async release(log: LogState): Promise<void> {
-    assert(!log.lock.isFree('flush'), 'no commit journals a log again while it is released')
-    if (!this.#mayHold(log.name)) return
+    assert(!log.lock.isAvailable('flush'), 'no commit journals a log again while it is released')
+    if (!this.#mayHaveEntriesOf(log.name)) return
     await syncSegments(log)
     this.forget(log)
     await this.invalidate(log.name)
@@ -154,19 +155,19 @@ export class Journal implements CommitJournal {
 
   /** Resolves when a replay will skip all earlier entries with this name. Rejects with LogError. */
   async invalidate(name: string): Promise<void> {
-    if (!this.#mayHold(name)) return
-    this.#voids.add(name)
+    if (!this.#mayHaveEntriesOf(name)) return
+    this.#pendingInvalidations.add(name)
     // The first caller that gets the permit writes the void entries of all waiting callers.
     await this.#runExclusively(async () =>
-      this.#voids.has(name) ? this.#finishPendingWork() : undefined,
+      this.#pendingInvalidations.has(name) ? this.#finishPendingWork() : undefined,
     )
   }
 
   /** Stops taking commits and waits for the running work. */
   async quiesce(): Promise<void> {
     this.#isStopped = true
-    while (!this.isFree || this.#backgroundTask !== null || this.#growth !== null) {
-      await (this.#backgroundTask ?? this.#growth ?? this.#runExclusively(async () => {}))
+    while (!this.isIdle || this.#backgroundTask !== null || this.#resizeTask !== null) {
+      await (this.#backgroundTask ?? this.#resizeTask ?? this.#runExclusively(async () => {}))
     }
   }
 
@@ -176,9 +177,9 @@ export class Journal implements CommitJournal {
    */
   async remove(): Promise<boolean> {
     if (this.#file === null) return true
-    if (this.#segments.oldest() !== null) return false
+    if (this.#segments.oldestNeededFrame() !== null) return false
     this.close()
-    await removeJournal(this.#host.disk, this.#host.path)
+    await removeJournal(this.#logDir.disk, this.#logDir.path)
     return true
   }
 
@@ -187,13 +188,17 @@ export class Journal implements CommitJournal {
     this.#file = null
   }
 
-  #mayHold(name: string): boolean {
-    return (this.#frameOf.get(name) ?? -1) >= (this.#file?.ring.oldestDurable ?? Infinity)
+  #mayHaveEntriesOf(name: string): boolean {
+    return (
+      (this.#lastFrameByPartition.get(name) ?? -1) >= (this.#file?.ring.replayStart ?? Infinity)
+    )
   }
 
   /** Runs `work` while no frame is being written. Rejects with LogError. */
   #runExclusively(work: () => Promise<void>): Promise<void> {
-    return this.#permit.run(() => this.#host.health.withErrorHandling(work)).finally(this.onFree)
+    return this.#fileLock
+      .run(() => this.#logDir.health.withErrorHandling(work))
+      .finally(this.onIdle)
   }
 
   /**
@@ -202,63 +207,68 @@ export class Journal implements CommitJournal {
    */
   #writeFrame(
     file: JournalFile,
-    draft: JournalDraft,
+    builder: FrameBuilder,
     isBlocking: boolean,
     done: (isDurable: boolean) => void,
   ): void {
-    const { clock, health, writer } = this.#host
-    const { entries, members } = draft
-    const sizeBytes = frameBytes(draft.entriesBytes)
-    const place = file.ring.place(sizeBytes, this.#segments.oldest(), members.length === 0)
-    if (place === null || this.#unfinished !== null || health.failure !== null) return done(false)
+    const { clock, health, writer } = this.#logDir
+    const { entries, logs } = builder
+    const sizeBytes = frameBytes(builder.entriesBytes)
+    const positions = file.ring.allocate(
+      sizeBytes,
+      this.#segments.oldestNeededFrame(),
+      logs.length === 0,
+    )
+    if (positions === null || this.#pendingStep !== null || health.failure !== null)
+      return done(false)
     let frame: Buffer | null = null
     try {
-      file.ring.assertFits(place, sizeBytes)
-      frame = encodeFrame(file.idBytes, place, entries, (size) => writer.buffers.take(size))
+      file.ring.assertFits(positions, sizeBytes)
+      frame = encodeFrame(file.idBytes, positions, entries, (size) => writer.buffers.take(size))
     } catch (error) {
       health.handleBackgroundError(error)
     }
     if (frame === null) return done(false)
-    for (const { log, segment, end } of members) {
-      this.#segments.add(log, segment, end, place.number)
-      this.#frameOf.set(log.name, place.number)
+    for (const { log, segment, positionEnd } of logs) {
+      this.#segments.add(log, segment, positionEnd, positions.logicalPosition)
+      this.#lastFrameByPartition.set(log.name, positions.logicalPosition)
     }
     const startedMs = clock.monotonicMs()
-    file.writeFrame(frame, place.number, isBlocking, (error) => {
+    file.writeFrame(frame, positions.logicalPosition, isBlocking, (error) => {
       writer.buffers.give(frame)
       if (error !== null) {
-        this.#unfinished = 'removal'
+        this.#pendingStep = 'removal'
         // On a copy-on-write file system, even overwriting can run out of space.
         this.#isStopped ||= health.handleBackgroundError(error).code === 'NO_SPACE'
       } else if (health.failure === null) {
         // If another file has failed the log dir meanwhile, the sync cannot be trusted.
-        file.ring.committed(place, sizeBytes)
-        this.#markDurable(file, draft, startedMs)
+        file.ring.markDurable(positions, sizeBytes)
+        this.#markDurable(file, builder, startedMs)
       }
       done(error === null && health.failure === null)
     })
   }
 
   /** Advances the durable ends after a frame. A failed assertion here takes the log dir offline. */
-  #markDurable(file: JournalFile, { members }: JournalDraft, startedMs: number): void {
+  #markDurable(file: JournalFile, { logs }: FrameBuilder, startedMs: number): void {
     const { ring } = file
     this.#counts.flushes += 1
-    this.#counts.commits += members.length
-    this.#counts.flushMs += this.#host.clock.monotonicMs() - startedMs
-    const flushedAtMs = this.#host.recordFlush(startedMs)
+    this.#counts.commits += logs.length
+    this.#counts.flushMs += this.#logDir.clock.monotonicMs() - startedMs
+    const flushedAtMs = this.#logDir.recordFlush(startedMs)
     try {
-      for (const { log, segment, end, target } of members) {
-        if (!this.#segments.isSafe(segment, end, ring.oldestDurable)) {
+      for (const { log, segment, positionEnd, target } of logs) {
+        if (!this.#segments.isDurableUpTo(segment, positionEnd, ring.replayStart)) {
           throw log.ends.failAssertion(
-            `count ${end} bytes as durable that no needed journal frame holds`,
+            `count ${positionEnd} bytes as durable that no needed journal frame holds`,
           )
         }
         if (target.logEnd > log.ends.durableEnd) log.flushState.flushedAtMs = flushedAtMs
-        segment.durability.journaledBytes = Math.max(segment.durability.journaledBytes, end)
+        segment.durability.journaledBytes = Math.max(segment.durability.journaledBytes, positionEnd)
         log.ends.advanceDurableEnd(target)
       }
     } catch (error) {
-      this.#host.health.handleBackgroundError(error)
+      this.#logDir.health.handleBackgroundError(error)
     }
     this.#drainIfNeeded(file)
   }
@@ -269,27 +279,29 @@ export class Journal implements CommitJournal {
    * instead.
    */
   async #finishPendingWork(): Promise<void> {
-    const { disk, path, health } = this.#host
+    const { disk, path, health } = this.#logDir
     health.throwIfFailed()
     const file = this.#file
-    if (file === null) return this.#voids.clear()
+    if (file === null) return this.#pendingInvalidations.clear()
     // Until the name is durable, a power cut may bring back the old file, which lacks new frames.
-    if (this.#unfinished === 'rename') {
+    if (this.#pendingStep === 'rename') {
       await health.awaitOrFailDir(disk.syncDirectory(path))
-      this.#unfinished = null
+      this.#pendingStep = null
     }
-    const voids = [...this.#voids]
-    const freesRoom = this.#segments.oldest() !== file.ring.oldestDurable
+    const invalidatedNames = [...this.#pendingInvalidations]
+    const freesSpace = this.#segments.oldestNeededFrame() !== file.ring.replayStart
     const isDone =
-      voids.length > 0 || freesRoom
-        ? await new Promise((done) => this.#writeFrame(file, new JournalDraft(voids), false, done))
-        : this.#unfinished === null
+      invalidatedNames.length > 0 || freesSpace
+        ? await new Promise((done) =>
+            this.#writeFrame(file, new FrameBuilder(invalidatedNames), false, done),
+          )
+        : this.#pendingStep === null
     health.throwIfFailed()
     if (isDone) this.#drainIfNeeded(file)
     else await this.#flushAndRemove(file)
-    for (const name of voids) {
-      this.#voids.delete(name)
-      this.#frameOf.delete(name)
+    for (const name of invalidatedNames) {
+      this.#pendingInvalidations.delete(name)
+      this.#lastFrameByPartition.delete(name)
     }
   }
 
@@ -298,18 +310,21 @@ export class Journal implements CommitJournal {
    * the removal is durable, so truncated and recreated logs must wait for that.
    */
   async #flushAndRemove(file: JournalFile): Promise<void> {
-    const { path, disk, health } = this.#host
-    this.#unfinished = 'removal'
+    const { path, disk, health } = this.#logDir
+    this.#pendingStep = 'removal'
     await this.#backgroundTask
     await this.#segments.flushUntil(health, () => false)
-    assert(this.#segments.oldest() === null, 'a journal is removed only when no segment needs it')
+    assert(
+      this.#segments.oldestNeededFrame() === null,
+      'a journal is removed only when no segment needs it',
+    )
     file.close()
     await disk.removeAsync(file.path)
     await health.awaitOrFailDir(disk.syncDirectory(path))
     this.close()
-    this.#unfinished = null
-    this.#bypasses = 0
-    this.#frameOf.clear()
+    this.#pendingStep = null
+    this.#bypassCount = 0
+    this.#lastFrameByPartition.clear()
   }
 
   /** Once half of the ring is used, flushes the oldest segments until less than a quarter is. */
@@ -317,14 +332,15 @@ export class Journal implements CommitJournal {
     const { ring } = file
     if (ring.usedBytes * 2 < ring.ringBytes) return
     this.#startBackgroundTask(async () => {
-      await this.#segments.flushUntil(this.#host.health, (flushed) => {
+      await this.#segments.flushUntil(this.#logDir.health, (flushedCount) => {
         // Decide as the drain goes, because under a steady load on many partitions it never ends.
         const frames = this.#counts.flushes - this.#flushesAtDrain
-        if (flushed * FRAMES_PER_FLUSH_MIN > frames) this.#beginGrowth(file)
-        return ring.head - (this.#segments.oldest() ?? ring.head) < ring.ringBytes / 4
+        if (flushedCount * FRAMES_PER_FLUSH_MIN > frames) this.#startResize(file)
+        return ring.head - (this.#segments.oldestNeededFrame() ?? ring.head) < ring.ringBytes / 4
       })
       this.#flushesAtDrain = this.#counts.flushes
-      for (const name of this.#frameOf.keys()) if (!this.#mayHold(name)) this.#frameOf.delete(name)
+      for (const name of this.#lastFrameByPartition.keys())
+        if (!this.#mayHaveEntriesOf(name)) this.#lastFrameByPartition.delete(name)
     })
   }
 
@@ -332,16 +348,16 @@ export class Journal implements CommitJournal {
     if (this.#isStopped || this.#backgroundTask !== null) return
     this.#backgroundTask = work()
       // A failed log dir logs its own error. After other errors a later attempt may succeed.
-      .catch((error: unknown) => void this.#host.health.handleSyncError(error))
+      .catch((error: unknown) => void this.#logDir.health.handleSyncError(error))
       .finally(() => (this.#backgroundTask = null))
   }
 
   async #create(): Promise<void> {
-    const { disk, path, entropy, health, telemetry } = this.#host
+    const { disk, path, entropy, health, telemetry } = this.#logDir
     try {
       if (!this.#hasSpaceFor(this.#ringBytes)) return void (this.#isStopped = true)
       const id = randomUuid((size) => entropy.randomBytes(size))
-      this.#file = await JournalFile.create(this.#host, { id, ringBytes: this.#ringBytes })
+      this.#file = await JournalFile.create(this.#logDir, { id, ringBytes: this.#ringBytes })
     } catch (error) {
       this.#isStopped = true
       const failure = health.handleError(error)
@@ -352,31 +368,31 @@ export class Journal implements CommitJournal {
   }
 
   #hasSpaceFor(ringBytes: number): boolean {
-    return this.#host.disk.space(this.#host.path).freeBytes >= ringBytes * FREE_JOURNALS_MIN
+    return this.#logDir.disk.space(this.#logDir.path).freeBytes >= ringBytes * FREE_SPACE_FACTOR_MIN
   }
 
-  #beginGrowth(file: JournalFile): void {
-    const ringBytes = file.ring.ringBytes * GROWTH
-    if (ringBytes > this.#ringBytesMax || this.#isStopped || this.#growth !== null) return
-    const { disk, path, health } = this.#host
+  #startResize(file: JournalFile): void {
+    const ringBytes = file.ring.ringBytes * GROWTH_FACTOR
+    if (ringBytes > this.#ringBytesMax || this.#isStopped || this.#resizeTask !== null) return
+    const { disk, path, health } = this.#logDir
     // If the log dir survives an error, the old journal stays, and may grow later.
     const onError = (error: unknown): void => void health.handleError(error)
-    this.#growth = this.#grow(file, new LargerJournal(this.#host, file, ringBytes))
+    this.#resizeTask = this.#resize(file, new JournalResize(this.#logDir, file, ringBytes))
       .catch(onError)
-      .then(() => removeLargerJournal(disk, path))
+      .then(() => removeResizeTempFile(disk, path))
       .catch(onError)
-      .finally(() => (this.#growth = null))
+      .finally(() => (this.#resizeTask = null))
   }
 
   /** Commits wait only for the last frames to be copied, and for the rename. */
-  async #grow(file: JournalFile, larger: LargerJournal): Promise<void> {
-    if (!this.#hasSpaceFor(larger.ringBytes)) return
-    await larger.prepare()
+  async #resize(file: JournalFile, resize: JournalResize): Promise<void> {
+    if (!this.#hasSpaceFor(resize.ringBytes)) return
+    await resize.prepare()
     await this.#runExclusively(async () => {
-      if (this.#isStopped || file !== this.#file || this.#unfinished !== null) return
-      await larger.replaceOld()
-      this.#ringBytes = larger.ringBytes
-      this.#unfinished = 'rename'
+      if (this.#isStopped || file !== this.#file || this.#pendingStep !== null) return
+      await resize.replaceOldFile()
+      this.#ringBytes = resize.ringBytes
+      this.#pendingStep = 'rename'
       await this.#finishPendingWork()
     })
   }

@@ -13,5 +13,5 @@ test('after several failed segment flushes, the oldest journal frame is still ne
     segments.add({} as LogState, segment as unknown as Segment, 100, frame)
   }
   await Promise.allSettled(frames.map(() => segments.flushOldest()))
-  expect(segments.oldest()).toBe(1)
+  expect(segments.oldestNeededFrame()).toBe(1)
 })

@@ -2,15 +2,15 @@ import type { DirHealth } from '../dirs/dir-health.ts'
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
-const FLUSHED_AT_ONCE = 4
+const CONCURRENT_FSYNCS = 4
 
 interface JournaledSegment {
   readonly log: LogState
   readonly segment: Segment
   /** The number of the first frame with bytes that the segment has not synced. */
-  readonly first: number
+  readonly firstFrame: number
   /** The frames hold the segment's bytes up to here. */
-  end: number
+  positionEnd: number
 }
 
 /**
@@ -25,23 +25,23 @@ export class JournaledSegments {
   readonly #flushing = new Set<JournaledSegment>()
 
   /** Frame `number` holds the segment's bytes up to `end`. */
-  add(log: LogState, segment: Segment, end: number, number: number): void {
+  add(log: LogState, segment: Segment, positionEnd: number, framePosition: number): void {
     const entry = this.#segments.get(segment)
-    if (entry !== undefined && !isFree(entry)) {
-      entry.end = end
+    if (entry !== undefined && !isSyncedOrRemoved(entry)) {
+      entry.positionEnd = positionEnd
       return
     }
     this.#segments.delete(segment)
-    this.#segments.set(segment, { log, segment, first: number, end })
+    this.#segments.set(segment, { log, segment, firstFrame: framePosition, positionEnd })
   }
 
   /** Number of the oldest frame that is needed; null when none is. */
-  oldest(): number | null {
+  oldestNeededFrame(): number | null {
     let oldest = Infinity
-    for (const entry of this.#flushing) oldest = Math.min(oldest, entry.first)
+    for (const entry of this.#flushing) oldest = Math.min(oldest, entry.firstFrame)
     for (const [segment, entry] of this.#segments) {
-      if (!isFree(entry)) {
-        oldest = Math.min(oldest, entry.first)
+      if (!isSyncedOrRemoved(entry)) {
+        oldest = Math.min(oldest, entry.firstFrame)
         break
       }
       this.#segments.delete(segment)
@@ -53,13 +53,15 @@ export class JournaledSegments {
    * For assertions. False if a power cut could lose some of the segment's bytes below `end`, when a
    * replay reads the frames from `oldestDurable` on.
    */
-  isSafe(segment: Segment, end: number, oldestDurable: number): boolean {
-    const { isEndSynced, syncedBytes } = segment.durability
+  isDurableUpTo(segment: Segment, positionEnd: number, replayStart: number): boolean {
+    const { isLengthSynced, syncedBytes } = segment.durability
     // A roll keeps a running sync from counting the bytes that it has made durable.
-    if (segment.retired || syncedBytes >= end || !isEndSynced) return true
-    const holds = (entry: JournaledSegment | undefined): boolean =>
-      entry?.segment === segment && entry.end >= end && entry.first >= oldestDurable
-    return holds(this.#segments.get(segment)) || [...this.#flushing].some(holds)
+    if (segment.isRemoved || syncedBytes >= positionEnd || !isLengthSynced) return true
+    const covers = (entry: JournaledSegment | undefined): boolean =>
+      entry?.segment === segment &&
+      entry.positionEnd >= positionEnd &&
+      entry.firstFrame >= replayStart
+    return covers(this.#segments.get(segment)) || [...this.#flushing].some(covers)
   }
 
   /** Syncs segments, oldest frames first. `isEnough` gets their count. Rejects with LogError. */
@@ -70,12 +72,12 @@ export class JournaledSegments {
         flushed += 1
       }
     }
-    await health.awaitAllOrFailDir(Array.from({ length: FLUSHED_AT_ONCE }, worker))
+    await health.awaitAllOrFailDir(Array.from({ length: CONCURRENT_FSYNCS }, worker))
   }
 
   /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */
   async flushOldest(): Promise<boolean> {
-    if (this.oldest() === null) return false
+    if (this.oldestNeededFrame() === null) return false
     const next = this.#segments.values().next().value
     if (next === undefined) return false
     this.#segments.delete(next.segment)
@@ -84,8 +86,8 @@ export class JournaledSegments {
       await next.segment.syncAppends()
     } catch (error) {
       // The error does not matter if the segment was deleted meanwhile.
-      if (!next.segment.retired && this.#flushing.has(next)) {
-        this.#putBack(next)
+      if (!next.segment.isRemoved && this.#flushing.has(next)) {
+        this.#reinsert(next)
         throw error
       }
     } finally {
@@ -95,14 +97,14 @@ export class JournaledSegments {
   }
 
   /** Puts the entry back in its place, because its frames are still needed. */
-  #putBack(entry: JournaledSegment): void {
+  #reinsert(entry: JournaledSegment): void {
     const { segment } = entry
-    const end = this.#segments.get(segment)?.end ?? entry.end
+    const positionEnd = this.#segments.get(segment)?.positionEnd ?? entry.positionEnd
     this.#segments.delete(segment)
-    const entries = [{ ...entry, end }, ...this.#segments.values()].sort(
-      (a, b) => a.first - b.first,
+    const entries = [{ ...entry, positionEnd }, ...this.#segments.values()].sort(
+      (a, b) => a.firstFrame - b.firstFrame,
     )
-    this.#segments = new Map(entries.map((one) => [one.segment, one]))
+    this.#segments = new Map(entries.map((other) => [other.segment, other]))
   }
 
   /** The log no longer needs its frames: it was synced, deleted, or is no replica any more. */
@@ -113,6 +115,6 @@ export class JournaledSegments {
 }
 
 /** True if the segment has synced all its journaled bytes, or was removed from its log. */
-function isFree({ segment, end }: JournaledSegment): boolean {
-  return segment.retired || segment.durability.syncedBytes >= end
+function isSyncedOrRemoved({ segment, positionEnd }: JournaledSegment): boolean {
+  return segment.isRemoved || segment.durability.syncedBytes >= positionEnd
 }

@@ -13,7 +13,7 @@ import { LogError } from '../errors.ts'
 import { LOG_SUFFIX, offsetFileName } from '../names.ts'
 import { journalPath, removeJournal } from './file.ts'
 import { decodeHeader, JOURNAL_VERSION, mayHaveFrames, planReplay, readFrames } from './format.ts'
-import type { Frame, JournalHeader, WrittenEntry } from './format.ts'
+import type { Frame, JournalHeader, DataEntry } from './format.ts'
 
 /**
  * Writes the journal's bytes into the segments, syncs them and removes the journal. It is safe to
@@ -33,7 +33,7 @@ export async function replayJournal(
     await disk.syncDirectory(dirPath)
     return
   }
-  const plan = planOf(path, disk.readFile(path))
+  const plan = planReplayOfFile(path, disk.readFile(path))
   if (plan.missing > 0) {
     const message = `${path}: ${plan.missing} frames that were flushed are damaged; what they held may be missing in the segments`
     telemetry.log('error', 'log.journal.damaged', message, { frames: plan.missing })
@@ -73,11 +73,11 @@ function isMissing(disk: AsyncDisk, path: string): boolean {
   return disk.stat(path) === null
 }
 
-function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
-  const reading = decodeHeader(file)
-  if (reading.kind === 'header') return planReplay(readFrames(file, reading.header))
-  if (reading.kind === 'version') {
-    const message = `Cannot replay ${path}: found version ${reading.version}, wanted ${JOURNAL_VERSION}. Start the Highwater that wrote it once, and stop it`
+function planReplayOfFile(path: string, file: Buffer): ReturnType<typeof planReplay> {
+  const decoded = decodeHeader(file)
+  if (decoded.kind === 'header') return planReplay(readFrames(file, decoded.header))
+  if (decoded.kind === 'version') {
+    const message = `Cannot replay ${path}: found version ${decoded.version}, wanted ${JOURNAL_VERSION}. Start the Highwater that wrote it once, and stop it`
     throw new LogError('UNREADABLE', message)
   }
   // A power cut while the journal was being created may leave it without a first page. Such a file
@@ -94,16 +94,19 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
 async function replayPartition(
   disk: AsyncDisk,
   path: string,
-  entries: readonly WrittenEntry[],
+  entries: readonly DataEntry[],
   telemetry: Telemetry,
 ): Promise<number> {
   if (isMissing(disk, path)) return 0
   const topicId = readPartitionMetadata(disk, path)
-  const mine = entries.filter(
+  const entriesOfTopic = entries.filter(
     (entry) => topicId === null || entry.topicId === ZERO_UUID || entry.topicId === topicId,
   )
   let written = 0
-  for (const [baseOffset, writes] of Map.groupBy(mine, (entry) => entry.segmentBaseOffset)) {
+  for (const [baseOffset, writes] of Map.groupBy(
+    entriesOfTopic,
+    (entry) => entry.segmentBaseOffset,
+  )) {
     const segment = `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     if (isMissing(disk, segment)) continue
     written += await replaySegment(disk, segment, writes, telemetry)
@@ -114,7 +117,7 @@ async function replayPartition(
 async function replaySegment(
   disk: AsyncDisk,
   path: string,
-  writes: readonly WrittenEntry[],
+  writes: readonly DataEntry[],
   telemetry: Telemetry,
 ): Promise<number> {
   const file = disk.open(path, 'write')
@@ -127,9 +130,9 @@ async function replaySegment(
         telemetry.log('error', 'log.journal.gap', message)
         break
       }
-      const foreign = foreignBatch(file, position, bytes)
-      if (foreign !== null) {
-        const message = `${path}: at byte ${foreign} it has a batch that another broker wrote since; the journal is not replayed from there on`
+      const foreignPosition = findForeignBatch(file, position, bytes)
+      if (foreignPosition !== null) {
+        const message = `${path}: at byte ${foreignPosition} it has a batch that another broker wrote since; the journal is not replayed from there on`
         telemetry.log('error', 'log.journal.foreign', message)
         break
       }
@@ -156,7 +159,7 @@ async function replaySegment(
  * null. Leftovers of a power cut do not count: a partial write, or a block's old content, such as a
  * batch from elsewhere or one that a later leader truncated.
  */
-function foreignBatch(file: AsyncFile, position: number, bytes: Buffer): number | null {
+function findForeignBatch(file: AsyncFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {
     const { position: at, sizeBytes } = batch
     const found = readUpTo(file, position + at, sizeBytes)
@@ -187,21 +190,21 @@ export function readJournal(file: Buffer): {
   readonly frames: readonly JournalFrame[]
   readonly problem: string | null
 } {
-  const reading = decodeHeader(file)
-  if (reading.kind !== 'header') {
-    const isOther = reading.kind === 'version'
-    const problem = isOther
-      ? `found version ${reading.version}, known is ${JOURNAL_VERSION}`
+  const decoded = decodeHeader(file)
+  if (decoded.kind !== 'header') {
+    const isOtherVersion = decoded.kind === 'version'
+    const problem = isOtherVersion
+      ? `found version ${decoded.version}, known is ${JOURNAL_VERSION}`
       : mayHaveFrames(file)
         ? 'its first page is damaged'
         : null
     return { header: null, frames: [], problem }
   }
-  const frames = readFrames(file, reading.header)
-  const { missing, oldest } = planReplay(frames)
+  const frames = readFrames(file, decoded.header)
+  const { missing, oldestNeeded } = planReplay(frames)
   return {
-    header: reading.header,
-    frames: frames.map((frame) => ({ ...frame, isNeeded: frame.number >= oldest })),
+    header: decoded.header,
+    frames: frames.map((frame) => ({ ...frame, isNeeded: frame.logicalPosition >= oldestNeeded })),
     problem: missing === 0 ? null : `${missing} frames that were flushed are damaged`,
   }
 }

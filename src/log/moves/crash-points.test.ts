@@ -23,7 +23,7 @@ async function prepare(scene: Scene): Promise<object> {
   const log = await scene.log()
   scene.append(log, 4)
   await log.deleteRecordsBefore(1)
-  manager.moves.prefer({ topic: 'other', partition: 0 }, '/a')
+  manager.moves.setPreferredLogDir({ topic: 'other', partition: 0 }, '/a')
   const other = await manager.openOrCreate('other', 0, TOPIC_ID, SMALL)
   while (manager.dirs[0]?.journalStats?.sizeBytes === 0) {
     other.append(batch(), { leaderEpoch: 0 })

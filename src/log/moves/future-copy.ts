@@ -32,7 +32,7 @@ const UNSYNCED_BYTES_MAX = 16 * 1024 * 1024
 /** Waits until up to `sizeBytes` may be copied, and returns how many. Rejects to end the pass. */
 export type CopyThrottle = (sizeBytes: number) => Promise<number>
 
-interface Copied {
+interface CopiedFile {
   /** A LogFile or a snapshot. Compaction makes a new one with an old name. */
   readonly source: object
   sizeBytes: number
@@ -50,7 +50,7 @@ export class FutureCopy {
   readonly #log: LogState
   readonly #target: LogDir
   /** By file name. */
-  readonly #copied = new Map<string, Copied>()
+  readonly #copiedFiles = new Map<string, CopiedFile>()
   #chunk: Buffer | null = null
 
   constructor(log: LogState, target: LogDir, path: string) {
@@ -61,24 +61,24 @@ export class FutureCopy {
 
   /** The bytes of records that the copy has. */
   get sizeBytes(): number {
-    return this.#log.segments.reduce((sum, segment) => sum + this.#copiedOf(segment), 0)
+    return this.#log.segments.reduce((sum, segment) => sum + this.#copiedBytesOf(segment), 0)
   }
 
   /** How many offsets the copy lacks. Within a segment it is estimated from the bytes. */
   get offsetLag(): number {
     return this.#log.segments.reduce((sum, segment) => {
       const { sizeBytes, baseOffset } = segment
-      const share = sizeBytes === 0 ? 0 : 1 - this.#copiedOf(segment) / sizeBytes
+      const share = sizeBytes === 0 ? 0 : 1 - this.#copiedBytesOf(segment) / sizeBytes
       return sum + Math.ceil(share * (offsetEndOfSegment(this.#log, segment) - baseOffset))
     }, 0)
   }
 
   /** True if no segment, index or snapshot has changed since the last pass. Not during a pass. */
-  get isCurrent(): boolean {
-    const sources = this.#sources()
+  get isUpToDate(): boolean {
+    const sources = this.#sourceFiles()
     return (
-      sources.size === this.#copied.size &&
-      [...sources].every(([name, source]) => this.#copied.get(name)?.source === source) &&
+      sources.size === this.#copiedFiles.size &&
+      [...sources].every(([name, source]) => this.#copiedFiles.get(name)?.source === source) &&
       this.#log.segments.flatMap(filesOf).every((file) => file.bytesCopiedByMove === Infinity)
     )
   }
@@ -95,8 +95,8 @@ export class FutureCopy {
   /** One pass: copies and syncs what has changed since the last one. One at a time. */
   async catchUp(throttle: CopyThrottle): Promise<void> {
     const log = this.#log
-    const sources = this.#sources()
-    for (const [name, { source }] of this.#copied) {
+    const sources = this.#sourceFiles()
+    for (const [name, { source }] of this.#copiedFiles) {
       if (sources.get(name) !== source) await this.#remove(name)
     }
     for (const segment of log.segments) {
@@ -105,15 +105,15 @@ export class FutureCopy {
       } catch (error) {
         // The next pass removes the copy of a segment that has left the log meanwhile.
         const isClosed = error instanceof LogError && error.code === 'CLOSED'
-        if (!isClosed || !segment.retired) throw error
+        if (!isClosed || !segment.isRemoved) throw error
       }
     }
     for (const snapshot of log.snapshots.files) {
       const name = offsetFileName(snapshot.offset, SNAPSHOT_SUFFIX)
-      if (this.#copied.get(name)?.source === snapshot) continue
+      if (this.#copiedFiles.get(name)?.source === snapshot) continue
       await throttle(0)
       await this.#copySmallFile(name)
-      this.#copied.set(name, { source: snapshot, sizeBytes: 0 })
+      this.#copiedFiles.set(name, { source: snapshot, sizeBytes: 0 })
     }
   }
 
@@ -127,32 +127,34 @@ export class FutureCopy {
     await health.awaitOrFailDir(disk.syncDirectory(this.path))
   }
 
-  #sources(): Map<string, object> {
+  #sourceFiles(): Map<string, object> {
     const { segments, snapshots } = this.#log
     return new Map<string, object>([
-      ...segments.flatMap(filesOf).map((file) => [nameOf(file), file] as const),
-      ...snapshots.files.map((one) => [offsetFileName(one.offset, SNAPSHOT_SUFFIX), one] as const),
+      ...segments.flatMap(filesOf).map((file) => [fileNameOf(file), file] as const),
+      ...snapshots.files.map(
+        (snapshot) => [offsetFileName(snapshot.offset, SNAPSHOT_SUFFIX), snapshot] as const,
+      ),
     ])
   }
 
-  #copiedOf({ log: file, sizeBytes }: Segment): number {
-    const copied = this.#copied.get(nameOf(file))
+  #copiedBytesOf({ log: file, sizeBytes }: Segment): number {
+    const copied = this.#copiedFiles.get(fileNameOf(file))
     return copied?.source === file
       ? Math.min(copied.sizeBytes, file.bytesCopiedByMove, sizeBytes)
       : 0
   }
 
   async #copyFile(segment: Segment, file: LogFile, throttle: CopyThrottle): Promise<void> {
-    const name = nameOf(file)
-    const known = this.#copied.get(name)
+    const name = fileNameOf(file)
+    const known = this.#copiedFiles.get(name)
     const copied = known?.source === file ? known : { source: file, sizeBytes: 0 }
-    if (segment.retired || (copied === known && file.bytesCopiedByMove === Infinity)) return
+    if (segment.isRemoved || (copied === known && file.bytesCopiedByMove === Infinity)) return
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
     copied.sizeBytes = Math.min(copied.sizeBytes, file.bytesCopiedByMove, end ?? 0)
     // Set this before the first `await`, so that every change from now on lowers it again.
     file.bytesCopiedByMove = Infinity
-    this.#copied.set(name, copied)
+    this.#copiedFiles.set(name, copied)
     const { disk, health } = this.#target
     await health.withErrorHandling(async () => {
       const path = `${this.path}/${name}`
@@ -171,13 +173,13 @@ export class FutureCopy {
   async #copyBytes(
     file: LogFile,
     output: AsyncFile,
-    copied: Copied,
+    copied: CopiedFile,
     end: number,
     throttle: CopyThrottle,
   ): Promise<void> {
     const { health, writer } = this.#target
     // A read does not see a queued overwrite.
-    await this.#sourceWritten()
+    await this.#waitForSourceWrites()
     for (let syncedBytes = copied.sizeBytes; copied.sizeBytes < end;) {
       const position = copied.sizeBytes
       const sizeBytes = await throttle(Math.min(end - position, CHUNK_BYTES_MAX))
@@ -189,7 +191,7 @@ export class FutureCopy {
       try {
         count = await file.readAsync(chunk, position)
       } catch (error) {
-        throw this.#readFailure(error)
+        throw this.#toReadError(error)
       }
       if (file.bytesCopiedByMove < position + sizeBytes) return
       if (count < sizeBytes) {
@@ -211,18 +213,18 @@ export class FutureCopy {
     try {
       return file.size()
     } catch (error) {
-      throw this.#readFailure(error)
+      throw this.#toReadError(error)
     }
   }
 
   async #copySmallFile(name: string): Promise<void> {
-    await this.#sourceWritten()
+    await this.#waitForSourceWrites()
     let bytes: Buffer
     try {
       bytes = this.#log.env.disk.readFile(`${this.#log.path}/${name}`)
     } catch (error) {
       if (error instanceof DiskError && error.code === 'NOT_FOUND') return this.#remove(name)
-      throw this.#readFailure(error)
+      throw this.#toReadError(error)
     }
     await this.#writeSmallFile(name, bytes)
   }
@@ -239,17 +241,17 @@ export class FutureCopy {
   async #remove(name: string): Promise<void> {
     const { disk, health } = this.#target
     await health.withErrorHandling(() => disk.removeAsync(`${this.path}/${name}`))
-    this.#copied.delete(name)
+    this.#copiedFiles.delete(name)
   }
 
-  async #sourceWritten(): Promise<void> {
+  async #waitForSourceWrites(): Promise<void> {
     const { health, writer } = this.#log.env
     await health.awaitOrFailDir(writer.whenWritten())
     checkUsable(this.#log)
   }
 
   /** As for every read, an I/O error leaves the log dir online. */
-  #readFailure(error: unknown): LogError {
+  #toReadError(error: unknown): LogError {
     const isIo = error instanceof DiskError && error.code === 'IO'
     return isIo
       ? new LogError('UNREADABLE', error.message, error)
@@ -264,7 +266,7 @@ export class FutureCopy {
 export function removeFuture(
   catalog: Catalog,
   { dir, name, path }: FutureDir,
-  { keepsIntent = false } = {},
+  { keepsDirectory = false } = {},
 ): Promise<void> {
   const { disk, health } = dir
   return health.withErrorHandling(async () => {
@@ -274,7 +276,7 @@ export function removeFuture(
       if (entry.name !== PARTITION_METADATA) await disk.removeAsync(`${path}/${entry.name}`)
     }
     await catalog.removeFutureLogCheckpoints(name, dir)
-    if (keepsIntent) return health.awaitOrFailDir(disk.syncDirectory(path))
+    if (keepsDirectory) return health.awaitOrFailDir(disk.syncDirectory(path))
     await disk.removeAsync(path)
     await health.awaitOrFailDir(dir.syncLogDirectory())
   })
@@ -286,10 +288,10 @@ export function removeFuture(
 export async function tryToRemoveFuture(
   catalog: Catalog,
   future: FutureDir,
-  { keepsIntent = false } = {},
+  { keepsDirectory = false } = {},
 ): Promise<void> {
   try {
-    await removeFuture(catalog, future, { keepsIntent })
+    await removeFuture(catalog, future, { keepsDirectory })
   } catch (error) {
     if (!(error instanceof LogError)) throw error
     if (error.code === 'FAILED') return
@@ -302,6 +304,6 @@ function filesOf(segment: Segment): LogFile[] {
   return [segment.log, ...segment.indexes.files]
 }
 
-function nameOf({ path }: LogFile): string {
+function fileNameOf({ path }: LogFile): string {
   return path.slice(path.lastIndexOf('/') + 1)
 }

@@ -27,18 +27,18 @@ const RETRY_MS = 250
 /** A throttled move copies this many chunks a second, so that a new rate applies soon. */
 const CHUNKS_PER_SECOND = 10
 
-export interface MoveHost {
+export interface MoveContext {
   readonly catalog: Catalog
   /** This move's share of the throttle. */
   bytesPerSecond(): number
   /** The log now belongs to the target, even if that has just failed. */
-  moved(stored: StoredLog): void
+  onMoved(stored: StoredLog): void
 }
 
 export class Move {
   readonly stored: StoredLog
   readonly target: LogDir
-  readonly #host: MoveHost
+  readonly #context: MoveContext
   readonly #log: PartitionLog
   readonly #source: LogDir
   readonly #id: string
@@ -48,13 +48,13 @@ export class Move {
   #interruption: 'cancel' | 'stop' | null = null
   readonly #wakeup: Wakeup
   /** When the throttle allows the next chunk (monotonic). */
-  #dueMs = 0
+  #nextChunkAtMs = 0
 
-  constructor(host: MoveHost, stored: StoredLog, log: PartitionLog, target: LogDir) {
+  constructor(context: MoveContext, stored: StoredLog, log: PartitionLog, target: LogDir) {
     this.stored = stored
     this.target = target
     this.#wakeup = new Wakeup(target.clock)
-    this.#host = host
+    this.#context = context
     this.#log = log
     this.#source = stored.parentDir
     this.#id = newMoveId(target.entropy.randomBytes(16))
@@ -82,21 +82,21 @@ export class Move {
     await target.health.withErrorHandling(async () =>
       target.writer.budget.checkSpaceForData(sizeBytes, target.path),
     )
-    await this.#syncSourceName()
+    await this.#syncSourceDirectory()
     try {
       await this.#copy.create(topicId)
     } catch (error) {
       await this.#cleanUp()
       throw error
     }
-    const { partition, from, to } = this.#names
+    const { partition, from, to } = this.#logFields
     const message = `${partition} moves from ${from} to ${to}, with ${sizeBytes} bytes`
     target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
   }
 
   /** Makes {@link run} end soon. It has no effect once the directories are being renamed. */
-  interrupt(why: 'cancel' | 'stop'): void {
-    this.#interruption ??= why
+  interrupt(reason: 'cancel' | 'stop'): void {
+    this.#interruption ??= reason
     this.#wakeup.wake()
   }
 
@@ -109,14 +109,14 @@ export class Move {
     try {
       await this.#copyAndSwitch()
       const tookMs = Math.round(this.target.clock.monotonicMs() - startedMs)
-      const { partition, from, to } = this.#names
+      const { partition, from, to } = this.#logFields
       const message = `${partition} has moved from ${from} to ${to} in ${tookMs} ms`
       this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       // A new request must not mistake this move for a running one while it cleans up.
       this.#interruption ??= 'cancel'
-      this.#reportEnd(error)
+      this.#logAbort(error)
       if (this.#switch?.mayBeCommitted !== true) await this.#cleanUp()
     } finally {
       compaction.isSuspended = false
@@ -127,7 +127,7 @@ export class Move {
    * Syncs the source's directory. If a power cut kept the future directory and lost that of a new
    * log, the log would count as lost.
    */
-  #syncSourceName(): Promise<void> {
+  #syncSourceDirectory(): Promise<void> {
     const { state } = this.#log
     return state.lock.run('flush', () => {
       checkUsable(state)
@@ -137,8 +137,8 @@ export class Move {
 
   async #copyAndSwitch(): Promise<void> {
     const { stored, target } = this
-    const parts = {
-      catalog: this.#host.catalog,
+    const switchContext = {
+      catalog: this.#context.catalog,
       stored,
       log: this.#log,
       target,
@@ -149,15 +149,15 @@ export class Move {
     for (let pauseMsMax = PAUSE_MS_FIRST; ;) {
       await this.#catchUp()
       const startedMs = target.clock.monotonicMs()
-      this.#switch = new SwitchOver(parts)
+      this.#switch = new SwitchOver(switchContext)
       try {
         if (await this.#switch.run(pauseMsMax)) return
       } finally {
-        if (stored.parentDir === target) this.#host.moved(stored)
+        if (stored.parentDir === target) this.#context.onMoved(stored)
       }
       const tookMs = target.clock.monotonicMs() - startedMs
       if (tookMs >= pauseMsMax) {
-        this.#reportSlow(pauseMsMax)
+        this.#logSlowSwitch(pauseMsMax)
         pauseMsMax = Math.min(2 * pauseMsMax, PAUSE_MS_MAX)
       }
       // The log must serve much longer than it pauses.
@@ -180,12 +180,13 @@ export class Move {
 
   async #throttle(sizeBytes: number): Promise<number> {
     const { clock } = this.target
-    const waitMs = this.#dueMs - clock.monotonicMs()
+    const waitMs = this.#nextChunkAtMs - clock.monotonicMs()
     if (waitMs >= 1) await this.#wait(waitMs)
     this.#throwIfCancelled()
-    const rate = Math.max(1, this.#host.bytesPerSecond())
+    const rate = Math.max(1, this.#context.bytesPerSecond())
     const allowed = Math.min(sizeBytes, Math.ceil(rate / CHUNKS_PER_SECOND))
-    this.#dueMs = Math.max(this.#dueMs, clock.monotonicMs()) + (allowed * 1000) / rate
+    this.#nextChunkAtMs =
+      Math.max(this.#nextChunkAtMs, clock.monotonicMs()) + (allowed * 1000) / rate
     return allowed
   }
 
@@ -201,14 +202,14 @@ export class Move {
   }
 
   #cleanUp(): Promise<void> {
-    const keepsIntent = this.#interruption === 'stop'
+    const keepsDirectory = this.#interruption === 'stop'
     const future = { dir: this.target, name: this.stored.name, path: this.#copy.path }
-    return tryToRemoveFuture(this.#host.catalog, future, { keepsIntent })
+    return tryToRemoveFuture(this.#context.catalog, future, { keepsDirectory })
   }
 
-  #reportEnd({ code, message }: LogError): void {
+  #logAbort({ code, message }: LogError): void {
     const { telemetry } = this.target
-    const { partition, from, to } = this.#names
+    const { partition, from, to } = this.#logFields
     const until = this.#interruption === 'stop' ? ' until the next start' : ''
     if (code === 'CLOSED') {
       const text = `${partition} no longer moves from ${from} to ${to}${until}`
@@ -219,13 +220,13 @@ export class Move {
     }
   }
 
-  #reportSlow(pauseMs: number): void {
-    const { partition, from, to } = this.#names
+  #logSlowSwitch(pauseMs: number): void {
+    const { partition, from, to } = this.#logFields
     const message = `${partition} did not get its last bytes from ${from} to ${to} within ${pauseMs} ms. It serves on, and the move tries again`
     this.target.telemetry.log('warn', 'log.move.slow', message, { partition, from, to })
   }
 
-  get #names(): { readonly partition: string; readonly from: string; readonly to: string } {
+  get #logFields(): { readonly partition: string; readonly from: string; readonly to: string } {
     return { partition: this.stored.name, from: this.#source.path, to: this.target.path }
   }
 }

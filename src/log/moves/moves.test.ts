@@ -207,7 +207,7 @@ test('repeating a move request changes nothing, and a request for the current lo
 test('a deletion ends the move, and a new log in the target keeps its checkpoint entries', () =>
   halfway(async (scene) => {
     const { manager } = scene
-    manager.moves.prefer(T0, '/b')
+    manager.moves.setPreferredLogDir(T0, '/b')
     void manager.delete('t', 0)
     const log = await scene.log()
     scene.append(log, 3)

@@ -9,10 +9,10 @@ import type { FutureLog, MoveSettings } from '../manager-options.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import { removeFuture, tryToRemoveFuture } from './future-copy.ts'
 import { Move } from './move.ts'
-import type { MoveHost } from './move.ts'
-import type { MoveTrace } from './traces.ts'
+import type { MoveContext } from './move.ts'
+import type { MoveDir } from './traces.ts'
 
-interface Entry {
+interface MoveEntry {
   readonly move: Move
   /** Lets the move run. */
   readonly start: () => void
@@ -27,20 +27,20 @@ export class Moves {
   readonly #catalog: Catalog
   readonly #dirs: readonly LogDir[]
   readonly #settings: () => MoveSettings
-  readonly #host: MoveHost
+  readonly #moveContext: MoveContext
   readonly #requests = new KeyedQueue()
-  readonly #entries = new Map<string, Entry>()
-  readonly #waiting = new Set<Entry>()
+  readonly #entries = new Map<string, MoveEntry>()
+  readonly #waiting = new Set<MoveEntry>()
   #isStopped = false
 
   constructor(catalog: Catalog, dirs: readonly LogDir[], settings: () => MoveSettings) {
     this.#catalog = catalog
     this.#dirs = dirs
     this.#settings = settings
-    this.#host = {
+    this.#moveContext = {
       catalog,
       bytesPerSecond: () => settings().bytesPerSecond / this.#runningCount,
-      moved: (stored) => this.onMoved(stored),
+      onMoved: (stored) => this.onMoved(stored),
     }
     catalog.onLogRemoved = ({ name }) => this.#interrupt(name, 'cancel')
   }
@@ -57,15 +57,15 @@ export class Moves {
    * Rejects with LogError NOT_FOUND (no such log dir), CLOSED (no such log), FAILED, NO_SPACE or
    * INVALID (the name is taken or too long).
    */
-  async request(which: TopicPartition, logDir: string): Promise<void> {
+  async request(topicPartition: TopicPartition, logDir: string): Promise<void> {
     const target = this.#dirAt(logDir)
-    const name = partitionName(which)
+    const name = partitionName(topicPartition)
     await this.#requests.run(name, () => this.#begin(name, target))
   }
 
   /** Chooses the log dir of a log that does not exist yet. Throws LogError NOT_FOUND. */
-  prefer(which: TopicPartition, logDir: string): void {
-    this.#catalog.setPreferredLogDir(partitionName(which), this.#dirAt(logDir))
+  setPreferredLogDir(topicPartition: TopicPartition, logDir: string): void {
+    this.#catalog.setPreferredLogDir(partitionName(topicPartition), this.#dirAt(logDir))
   }
 
   /** The logs that have moved, and for which {@link confirm} was not called yet. */
@@ -77,8 +77,8 @@ export class Moves {
    * The controller knows that the log is in this log dir, or no longer needs to know. Removes the
    * copies that it has left behind. Never rejects.
    */
-  confirm(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
-    return this.#catalog.removeMoveLeftovers(which, directoryId)
+  confirm(topicPartition: TopicPartition, directoryId: Uuid | null): Promise<void> {
+    return this.#catalog.removeMoveLeftovers(topicPartition, directoryId)
   }
 
   /**
@@ -103,7 +103,7 @@ export class Moves {
   }
 
   /** Ends the moves from and to a failed log dir. */
-  dropDir(dir: LogDir): void {
+  cancelMovesOfDir(dir: LogDir): void {
     for (const [name, { move }] of this.#entries) {
       if (move.target === dir || move.stored.parentDir === dir) this.#interrupt(name, 'cancel')
     }
@@ -121,7 +121,7 @@ export class Moves {
     return this.#entries.size - this.#waiting.size
   }
 
-  async #resume(future: MoveTrace): Promise<void> {
+  async #resume(future: MoveDir): Promise<void> {
     const { name, dir, topicId } = future
     if (this.#isStopped) return
     await removeFuture(this.#catalog, future)
@@ -140,7 +140,7 @@ export class Moves {
     if (stored === null || this.#isStopped) {
       throw new LogError('CLOSED', `Cannot move ${name}: this node does not serve it`)
     }
-    const move = new Move(this.#host, stored, await stored.open(), target)
+    const move = new Move(this.#moveContext, stored, await stored.open(), target)
     await move.begin(present(stored.topicId ?? undefined, 'an open replica has a topic id'))
     this.#enqueue(move)
     if (this.#isStopped) this.#interrupt(name, 'stop')
@@ -169,17 +169,17 @@ export class Moves {
     }
   }
 
-  #interrupt(name: string, why: 'cancel' | 'stop'): void {
+  #interrupt(name: string, reason: 'cancel' | 'stop'): void {
     const entry = this.#entries.get(name)
     if (entry === undefined) return
-    entry.move.interrupt(why)
+    entry.move.interrupt(reason)
     // An interrupted move only cleans up, so it need not wait in the queue.
     this.#waiting.delete(entry)
     entry.start()
   }
 
   #dirAt(path: string): LogDir {
-    const dir = this.#dirs.find((one) => one.path === path && one.holdsPartitions)
+    const dir = this.#dirs.find((candidate) => candidate.path === path && candidate.holdsPartitions)
     if (dir !== undefined) return dir
     throw new LogError(
       'NOT_FOUND',

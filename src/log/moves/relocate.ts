@@ -3,7 +3,7 @@
  * log dir.
  */
 import type { Clock, Timer } from '../../io/index.ts'
-import { Backlog } from '../flush/backlog.ts'
+import { FlushBacklog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
 import { LogEnds, PageCacheEnd } from '../log-ends.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
@@ -17,27 +17,27 @@ export class MovePause {
   /** True while the directories are renamed. Reads must wait then, too. */
   isRenaming = false
   /** Resolves when the switch should be aborted, unless the renames have begun. */
-  readonly overdue: Promise<void>
+  readonly timedOut: Promise<void>
   /**
    * What requests wait for: resolves when the pause ends or they have waited long enough, and is
    * null afterwards.
    */
-  requestWait: Promise<void> | null
+  requestGate: Promise<void> | null
   readonly #ended = Promise.withResolvers<void>()
   readonly #timers: readonly Timer[]
-  readonly #endRequestWait: () => void
+  readonly #openRequestGate: () => void
 
   constructor(clock: Clock, durationMsMax: number) {
-    const [overdue, requestWait] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-    this.overdue = overdue.promise
-    this.requestWait = requestWait.promise
-    this.#endRequestWait = () => {
-      this.requestWait = null
-      requestWait.resolve()
+    const [timedOut, requestGate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    this.timedOut = timedOut.promise
+    this.requestGate = requestGate.promise
+    this.#openRequestGate = () => {
+      this.requestGate = null
+      requestGate.resolve()
     }
     this.#timers = [
-      clock.after(durationMsMax, overdue.resolve),
-      clock.after(durationMsMax + RENAMES_MS_MAX, this.#endRequestWait),
+      clock.after(durationMsMax, timedOut.resolve),
+      clock.after(durationMsMax + RENAMES_MS_MAX, this.#openRequestGate),
     ]
   }
 
@@ -48,7 +48,7 @@ export class MovePause {
   end(): void {
     for (const timer of this.#timers) timer.cancel()
     this.#ended.resolve()
-    this.#endRequestWait()
+    this.#openRequestGate()
   }
 }
 
@@ -57,39 +57,39 @@ export class MovePause {
  * files. It reads and writes nothing, so it cannot fail. Work that still holds the old state ends
  * as it does after a deletion.
  */
-export function relocate(old: LogState, env: LogEnv): LogState {
-  const { name, flushState } = old
-  const { logStart, highWatermark, recoveryPoint, logEnd } = old.ends
-  if (recoveryPoint !== logEnd || !old.lock.isFree('end'))
-    throw old.ends.failAssertion('move a log in use')
+export function relocate(oldState: LogState, env: LogEnv): LogState {
+  const { name, flushState } = oldState
+  const { logStart, highWatermark, recoveryPoint, logEnd } = oldState.ends
+  if (recoveryPoint !== logEnd || !oldState.lock.isAvailable('end'))
+    throw oldState.ends.failAssertion('move a log in use')
   const path = `${env.path}/${name}`
   const ends = new LogEnds(name, env.health, { logStart, checkpointLogStart: logStart || null })
   ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   const log: LogState = {
-    ...old,
+    ...oldState,
     env,
     path,
-    segments: old.segments.map((segment) => segment.continuedIn(env.writer, path)),
+    segments: oldState.segments.map((segment) => segment.cloneForDir(env.writer, path)),
     ends,
     pageCacheEnd: new PageCacheEnd(env.writer.queue),
-    snapshots: old.snapshots.continuedIn(env.writer, path),
-    epochFile: old.epochFile.continuedIn(env.disk, path),
+    snapshots: oldState.snapshots.cloneForDir(env.writer, path),
+    epochFile: oldState.epochFile.cloneForDir(env.disk, path),
     directorySync: new DirectorySync(env, path, false),
-    flushState: new Backlog(),
+    flushState: new FlushBacklog(),
     lock: new LogLock(),
     pageCacheRange: null,
     readHints: null,
     tailCache: null,
   }
-  if (!old.directorySync.isDurable) log.directorySync.changed()
+  if (!oldState.directorySync.isDurable) log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true
-  log.flushState.unsnapshottedBytes = flushState.unsnapshottedBytes
+  log.flushState.bytesSinceSnapshot = flushState.bytesSinceSnapshot
   log.flushState.flushedAtMs = flushState.flushedAtMs
   env.checkpoints.track(log)
 
-  old.phase = 'closed'
+  oldState.phase = 'closed'
   // As after a swap of segments, running reads begin again.
-  old.compaction.swapCount += 1
-  for (const segment of old.segments) segment.close()
+  oldState.compaction.swapCount += 1
+  for (const segment of oldState.segments) segment.close()
   return log
 }

@@ -28,7 +28,7 @@ import { MovePause } from './relocate.ts'
 const RETRIES = 300
 const RETRY_MS = 100
 
-export interface SwitchParts {
+export interface SwitchContext {
   readonly catalog: Catalog
   readonly stored: StoredLog
   readonly log: PartitionLog
@@ -44,20 +44,20 @@ export interface SwitchParts {
 export class SwitchOver {
   /** True once the source may have been renamed. From then on nobody may remove the copy. */
   mayBeCommitted = false
-  readonly #parts: SwitchParts
+  readonly #context: SwitchContext
   readonly #source: LogDir
   #preparing: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: SwitchParts) {
-    this.#parts = parts
-    this.#source = parts.stored.parentDir
+  constructor(context: SwitchContext) {
+    this.#context = context
+    this.#source = context.stored.parentDir
   }
 
   /** Returns false if the log has changed or the time was too short. Rejects with LogError. */
   async run(pauseMsMax: number): Promise<boolean> {
-    const { catalog, stored } = this.#parts
+    const { catalog, stored } = this.#context
     const isDone = await catalog.runExclusively(stored, async () => {
-      if (!(await stored.withLostMarkerLock(() => this.#whilePaused(pauseMsMax)))) return false
+      if (!(await stored.withLostMarkerLock(() => this.#pauseAndSwitch(pauseMsMax)))) return false
       // The next startup removes the entries if this fails.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
@@ -66,8 +66,8 @@ export class SwitchOver {
     return isDone
   }
 
-  async #whilePaused(pauseMsMax: number): Promise<boolean> {
-    const { log, target, copy, throwIfCancelled } = this.#parts
+  async #pauseAndSwitch(pauseMsMax: number): Promise<boolean> {
+    const { log, target, copy, throwIfCancelled } = this.#context
     const { state } = log
     throwIfCancelled()
     checkNameIsFree(target, state.name)
@@ -75,19 +75,19 @@ export class SwitchOver {
     const pause = new MovePause(target.clock, pauseMsMax)
     log.pauseForMove(pause)
     try {
-      const before = fingerprintOf(state)
+      const before = checkpointFingerprintOf(state)
       const preparing = this.#prepare(state, pause)
       this.#preparing = preparing
-      if ((await Promise.race([preparing, pause.overdue])) !== true) return false
+      if ((await Promise.race([preparing, pause.timedOut])) !== true) return false
       throwIfCancelled()
       // Work that began before the pause, such as retention or a repair, may have changed the log.
-      const isSame = copy.isCurrent && fingerprintOf(state) === before
+      const isSame = copy.isUpToDate && checkpointFingerprintOf(state) === before
       if (!isSame || !isIdle(state)) return false
       // A flush that was asked for before the pause has nothing left to do, but may not have ended.
-      if (!state.lock.isFree('end')) return false
+      if (!state.lock.isAvailable('end')) return false
       pause.isRenaming = true
       await this.#commit()
-      await this.#takeName()
+      await this.#renameFutureToLog()
       return true
     } finally {
       log.resume()
@@ -96,20 +96,20 @@ export class SwitchOver {
 
   /** Step 1. Returns false if the pause has ended meanwhile. */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
-    const { stored, target, copy } = this.#parts
+    const { stored, target, copy } = this.#context
     const { name, ends, compaction } = state
     await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
     await flushFullyExclusive(state)
-    if (pause.requestWait === null) return false
+    if (pause.requestGate === null) return false
     await copy.catchUp(async (sizeBytes) => sizeBytes)
     await target.health.withErrorHandling(() =>
       writeLostMarker(target.disk, copy.path, stored.endBeforeLoss),
     )
     await copy.finish()
-    if (pause.requestWait === null) return false
+    if (pause.requestGate === null) return false
     // The journal may have frames of a log that had this name earlier.
     await target.journal?.invalidate(name)
-    if (pause.requestWait === null) return false
+    if (pause.requestGate === null) return false
     const { logStart, highWatermark, logEnd } = ends
     await target.checkpoints.add({
       name,
@@ -121,7 +121,7 @@ export class SwitchOver {
 
   /** Step 2. If the source cannot be renamed, the log continues there. */
   async #commit(): Promise<void> {
-    const { catalog, stored, log, target, id } = this.#parts
+    const { catalog, stored, log, target, id } = this.#context
     const source = this.#source
     target.health.throwIfFailed()
     // Close the files: Windows renames no directory with open ones.
@@ -140,8 +140,8 @@ export class SwitchOver {
   }
 
   /** Step 3. */
-  async #takeName(): Promise<void> {
-    const { stored, target, copy } = this.#parts
+  async #renameFutureToLog(): Promise<void> {
+    const { stored, target, copy } = this.#context
     const { disk, health } = target
     await retryOrFailDir(target, () =>
       health.withErrorHandling(() => disk.renameAsync(copy.path, stored.dir)),
@@ -158,11 +158,11 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
 
 /** False during a truncation, a deletion from the front or a compaction. */
 function isIdle({ lock, flushState, compaction }: LogState): boolean {
-  return lock.isFree('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
+  return lock.isAvailable('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
 }
 
 /** What the checkpoint entries depend on. A high watermark that lags does no harm. */
-function fingerprintOf({ ends, compaction }: LogState): string {
+function checkpointFingerprintOf({ ends, compaction }: LogState): string {
   return [ends.logStart, ends.logEnd, ends.truncations, compaction.firstDirtyOffset].join()
 }
 

@@ -28,11 +28,11 @@ import type { MissingLog } from '../manager-options.ts'
 import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
 import type { DirSuffix } from '../names.ts'
 
-export interface MoveTrace extends TopicPartition {
+export interface MoveDir extends TopicPartition {
   /** `topic-partition` */
   readonly name: string
   readonly dir: LogDir
-  readonly entry: string
+  readonly dirName: string
   readonly path: string
   /** Null for a future of Apache Kafka. */
   readonly moveId: string | null
@@ -40,41 +40,41 @@ export interface MoveTrace extends TopicPartition {
 }
 
 /** What the traces need to know of a log. */
-interface Found {
+interface FoundLog {
   readonly parentDir: LogDir
   belongsTo(topicId: Uuid): boolean
 }
 
-export class MoveTraces {
+export class MoveDirRegistry {
   /** By partition. A log that moves again before the controller has answered has several. */
-  readonly #markers = new Map<string, MoveTrace[]>()
+  readonly #sourceMarkers = new Map<string, MoveDir[]>()
   /** The future directories that startup has found. */
-  #futures: MoveTrace[] = []
-  #interrupted: MoveTrace[] = []
-  #leftOver: MoveTrace[] = []
+  #futures: MoveDir[] = []
+  #interrupted: MoveDir[] = []
+  #leftOver: MoveDir[] = []
 
   /**
    * Registers a directory of a log dir if it is a future or a marker. Returns false for any other.
    */
-  add(dir: LogDir, entry: string): boolean {
-    const moved = parseSuffixedDirName(entry)
-    const moveId = moveIdOf(entry)
+  add(dir: LogDir, dirName: string): boolean {
+    const moved = parseSuffixedDirName(dirName)
+    const moveId = moveIdOf(dirName)
     const isMarker = moved?.suffix === 'delete' && moveId !== null
     if (moved === null || !(isMarker || moved.suffix === 'future')) return false
     const { topic, partition } = moved
-    const [name, path] = [partitionName(moved), `${dir.path}/${entry}`]
-    const trace = {
+    const [name, path] = [partitionName(moved), `${dir.path}/${dirName}`]
+    const moveDir = {
       topic,
       partition,
       name,
       dir,
-      entry,
+      dirName,
       path,
       moveId,
-      topicId: topicIdIn(dir, path),
+      topicId: readTopicIdOrNull(dir, path),
     }
-    if (isMarker) this.#markers.set(name, [...(this.#markers.get(name) ?? []), trace])
-    else this.#futures.push(trace)
+    if (isMarker) this.#sourceMarkers.set(name, [...(this.#sourceMarkers.get(name) ?? []), moveDir])
+    else this.#futures.push(moveDir)
     return true
   }
 
@@ -83,16 +83,16 @@ export class MoveTraces {
    *
    * @param isTaken true if a log dir has a directory with this name
    */
-  async finishCommitted(isTaken: (name: string) => boolean): Promise<MoveTrace[]> {
-    const finished: MoveTrace[] = []
+  async finishCommitted(isTaken: (name: string) => boolean): Promise<MoveDir[]> {
+    const finished: MoveDir[] = []
     for (const future of this.#futures) {
-      const { name, dir, entry } = future
+      const { name, dir, dirName } = future
       const marker = this.#markerOf(future)
       if (marker === undefined || isTaken(name)) continue
-      await unlessLogError(async () => {
+      await ignoringLogError(async () => {
         // A killed process may have left the commit in the page cache.
         await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirectory())
-        await renameInLogDir(dir, entry, name)
+        await renameInLogDir(dir, dirName, name)
         finished.push(future)
         await dir.syncLogDirectory().catch((error: unknown) => {
           throw dir.health.takeOffline(dir.health.handleError(error))
@@ -106,45 +106,45 @@ export class MoveTraces {
   }
 
   /** Sorts the other futures into leftovers, those without a log, interrupted moves and strays. */
-  classifyFutures(logOf: (name: string) => Found | null): void {
+  classifyFutures(logOf: (name: string) => FoundLog | null): void {
     this.#leftOver = this.#futures.filter(
       (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
     )
     this.#futures = this.#futures.filter((future) => !this.#leftOver.includes(future))
     for (const future of this.#futures) {
-      const { name, dir, entry } = future
+      const { name, dir, dirName } = future
       const log = logOf(name)
       // A future without a log may be committed. Its checkpoint entries are then those of the log,
       // so keep them.
       if (log === null) dir.checkpoints.retainEntries(name)
       else if (isCopyOf(log, future)) this.#interrupted.push(future)
-      else dir.addStray(entry)
+      else dir.addStray(dirName)
     }
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
 
-  takeInterrupted(): MoveTrace[] {
+  takeInterrupted(): MoveDir[] {
     const interrupted = this.#interrupted
     this.#interrupted = []
     return interrupted
   }
 
-  takeLeftOver(): MoveTrace[] {
+  takeLeftOver(): MoveDir[] {
     return this.#leftOver.splice(0)
   }
 
   /** The partitions that have markers. */
   movedNames(): string[] {
-    return [...this.#markers.keys()]
+    return [...this.#sourceMarkers.keys()]
   }
 
   has(name: string): boolean {
-    return this.#markers.has(name) || this.#futures.some((future) => future.name === name)
+    return this.#sourceMarkers.has(name) || this.#futures.some((future) => future.name === name)
   }
 
   /** The partitions of which only traces are here. */
-  missing(hasLog: (name: string) => boolean): MissingLog[] {
-    return [...[...this.#markers.values()].flat(), ...this.#futures]
+  missingLogs(hasLog: (name: string) => boolean): MissingLog[] {
+    return [...[...this.#sourceMarkers.values()].flat(), ...this.#futures]
       .filter(({ name }) => !hasLog(name))
       .map(({ topic, partition, topicId }) => ({ topic, partition, topicId }))
   }
@@ -153,23 +153,24 @@ export class MoveTraces {
    * Renames the partition's markers and futures, so that none of them can become the log any more.
    * Skips failed log dirs. Rejects with LogError.
    *
-   * @param where the log dir that has the log. If that is `unknown`, a trace may be the last copy
+   * @param logLocation the log dir that has the log. If that is `unknown`, a trace may be the last copy
    * of the records, and is kept as a stray.
    */
-  async release(name: string, where: LogDir | 'deleted' | 'unknown'): Promise<void> {
-    const home = typeof where === 'string' ? undefined : where
+  async release(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
+    const home = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may have left the log's new name in the page cache.
     if (home !== undefined) await home.health.awaitOrFailDir(home.syncLogDirectory())
-    const fate = where === 'unknown' ? 'stray' : 'delete'
-    for (const marker of this.#markers.get(name) ?? []) await renameTrace(marker, fate, home)
-    this.#markers.delete(name)
+    const fate = logLocation === 'unknown' ? 'stray' : 'delete'
+    for (const marker of this.#sourceMarkers.get(name) ?? [])
+      await renameMoveDir(marker, fate, home)
+    this.#sourceMarkers.delete(name)
     for (const future of this.#futures)
-      if (future.name === name) await renameTrace(future, 'stray', home)
-    this.#futures = this.#futures.filter((one) => one.name !== name)
+      if (future.name === name) await renameMoveDir(future, 'stray', home)
+    this.#futures = this.#futures.filter((other) => other.name !== name)
   }
 
-  #markerOf({ name, moveId }: MoveTrace): MoveTrace | undefined {
-    return this.#markers.get(name)?.find((one) => one.moveId === moveId)
+  #markerOf({ name, moveId }: MoveDir): MoveDir | undefined {
+    return this.#sourceMarkers.get(name)?.find((other) => other.moveId === moveId)
   }
 }
 
@@ -181,14 +182,14 @@ export class MoveTraces {
  *   was not made yet or nearly removed. It may be of a deleted topic, and must not count against a
  *   new one. But if the checkpoints claim records, it may be a committed copy with a damaged id.
  */
-function isLeftOver({ name, dir, topicId, moveId }: MoveTrace, log: Found | null): boolean {
+function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: FoundLog | null): boolean {
   if (moveId === null || dir.failure !== null) return false
   if (log !== null) return log.parentDir === dir
   return topicId === null && dir.checkpoints.highestOffsetOf(name) === 0
 }
 
 /** A future of ours without a topic id is one whose creation or removal was interrupted. */
-function isCopyOf(log: Found, { dir, topicId, moveId }: MoveTrace): boolean {
+function isCopyOf(log: FoundLog, { dir, topicId, moveId }: MoveDir): boolean {
   if (log.parentDir === dir || dir.failure !== null) return false
   try {
     return moveId !== null || (topicId !== null && log.belongsTo(topicId))
@@ -199,26 +200,28 @@ function isCopyOf(log: Found, { dir, topicId, moveId }: MoveTrace): boolean {
 }
 
 /** Durably renames a trace to an ordinary name with this suffix. */
-async function renameTrace(
-  trace: MoveTrace,
+async function renameMoveDir(
+  moveDir: MoveDir,
   fate: DirSuffix,
   home: LogDir | undefined,
 ): Promise<void> {
-  const { dir, name, path } = trace
+  const { dir, name, path } = moveDir
   const { disk, health, checkpoints, entropy } = dir
   if (dir.failure !== null) return
   // Without their directory the entries would look like a lost partition.
   if (dir !== home) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
-  const entry = disk.exists(path) ? suffixedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null
-  if (entry !== null) await renameInLogDir(dir, trace.entry, entry)
+  const newDirName = disk.exists(path)
+    ? suffixedDirName(moveDir, id, fate, SHORT_NAME_LENGTH_MAX)
+    : null
+  if (newDirName !== null) await renameInLogDir(dir, moveDir.dirName, newDirName)
   await health.awaitOrFailDir(dir.syncLogDirectory())
-  if (entry === null) return
-  if (fate === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${entry}`], 0)
-  else dir.addStray(entry)
+  if (newDirName === null) return
+  if (fate === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${newDirName}`], 0)
+  else dir.addStray(newDirName)
 }
 
-function topicIdIn({ disk }: LogDir, path: string): Uuid | null {
+function readTopicIdOrNull({ disk }: LogDir, path: string): Uuid | null {
   try {
     return readPartitionMetadata(disk, path)
   } catch (error) {
@@ -227,7 +230,7 @@ function topicIdIn({ disk }: LogDir, path: string): Uuid | null {
   }
 }
 
-async function unlessLogError(work: () => Promise<void>): Promise<void> {
+async function ignoringLogError(work: () => Promise<void>): Promise<void> {
   try {
     await work()
   } catch (error) {

@@ -15,7 +15,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { ActiveProducer, RefusedAppend } from '../results.ts'
 
 /** Batches remembered per producer: as many as a client may have requests in flight. */
-const BATCHES_REMEMBERED = 5
+const NUM_BATCHES_TO_RETAIN = 5
 const NONE = -1
 
 /** One remembered batch. */
@@ -34,22 +34,22 @@ export interface ProducerEntry {
   coordinatorEpoch: number
   lastTimestampMs: number
   /** Where the open transaction begins; -1 when none is open. */
-  txnFirstOffset: number
-  /** Oldest first, at most {@link BATCHES_REMEMBERED}, all of {@link epoch}. */
+  currentTxnFirstOffset: number
+  /** Oldest first, at most {@link NUM_BATCHES_TO_RETAIN}, all of {@link epoch}. */
   readonly batches: BatchMetadata[]
   /** When this replica last got a batch of the producer (monotonic). Expiry uses this time. */
-  seenMs: number
+  lastSeenMs: number
 }
 
-export function newProducerEntry(producerId: number, seenMs: number): ProducerEntry {
+export function newProducerEntry(producerId: number, lastSeenMs: number): ProducerEntry {
   return {
     producerId,
     epoch: NONE,
     coordinatorEpoch: NONE,
     lastTimestampMs: NONE,
-    txnFirstOffset: NONE,
+    currentTxnFirstOffset: NONE,
     batches: [],
-    seenMs,
+    lastSeenMs,
   }
 }
 
@@ -60,7 +60,7 @@ export function describeProducer(entry: ProducerEntry): ActiveProducer {
     lastSequence: lastSequence(entry),
     lastTimestampMs: entry.lastTimestampMs,
     coordinatorEpoch: entry.coordinatorEpoch,
-    currentTxnStartOffset: entry.txnFirstOffset,
+    currentTxnStartOffset: entry.currentTxnFirstOffset,
   }
 }
 
@@ -94,7 +94,7 @@ export interface SequenceRules {
   /** The coordinators write without sequence numbers. */
   readonly checkSequence: boolean
   /** Unreadable records may hide batches of this producer, so accept any later sequence number. */
-  readonly mayHaveMore: boolean
+  readonly mayHaveUnknownBatches: boolean
 }
 
 /**
@@ -118,7 +118,7 @@ export function checkBatch(
     const problem = sequenceProblem(entry, header, rules)
     if (problem !== null) return refuse('outOfOrderSequence', header, problem)
   }
-  if (entry !== null && entry.txnFirstOffset !== NONE && !isTransactional(header)) {
+  if (entry !== null && entry.currentTxnFirstOffset !== NONE && !isTransactional(header)) {
     return refuse(
       'invalidTxnState',
       header,
@@ -145,38 +145,43 @@ export function checkMarker(
 function sequenceProblem(
   entry: ProducerEntry | null,
   header: BatchHeader,
-  { mayHaveMore }: SequenceRules,
+  { mayHaveUnknownBatches }: SequenceRules,
 ): string | null {
   const { baseSequence, producerEpoch } = header
   // As in Kafka, an unknown producer may start at any number: its state may have expired, or the
   // topic may have been created again.
   if (entry === null) return null
   if (producerEpoch !== entry.epoch) {
-    if (baseSequence === 0 || mayHaveMore) return null
+    if (baseSequence === 0 || mayHaveUnknownBatches) return null
     return `found sequence ${baseSequence} at the beginning of epoch ${producerEpoch}, need 0`
   }
   const last = lastSequence(entry)
-  const due = last === INT32_MAX ? 0 : last + 1
-  if (mayHaveMore && isSequenceBehind(last, baseSequence)) return null
-  return baseSequence === due ? null : `found sequence ${baseSequence}, need ${due}`
+  const expected = last === INT32_MAX ? 0 : last + 1
+  if (mayHaveUnknownBatches && isSequenceBehind(last, baseSequence)) return null
+  return baseSequence === expected ? null : `found sequence ${baseSequence}, need ${expected}`
 }
 
-function refuse(reason: RefusedAppend['reason'], header: BatchHeader, what: string): RefusedAppend {
+function refuse(
+  reason: RefusedAppend['reason'],
+  header: BatchHeader,
+  detail: string,
+): RefusedAppend {
   const { producerId, producerEpoch } = header
   return {
     kind: 'refused',
     reason,
-    message: `Cannot append a batch of producer ${producerId} (epoch ${producerEpoch}): ${what}`,
+    message: `Cannot append a batch of producer ${producerId} (epoch ${producerEpoch}): ${detail}`,
   }
 }
 
 /** Applies a data batch that was written at `baseOffset`. */
 export function applyBatch(entry: ProducerEntry, header: BatchHeader, baseOffset: number): void {
   changeEpoch(entry, header.producerEpoch)
-  if (entry.batches.length === BATCHES_REMEMBERED) entry.batches.shift()
+  if (entry.batches.length === NUM_BATCHES_TO_RETAIN) entry.batches.shift()
   entry.batches.push(metadataOf(header, baseOffset))
   entry.lastTimestampMs = header.maxTimestamp
-  if (isTransactional(header) && entry.txnFirstOffset === NONE) entry.txnFirstOffset = baseOffset
+  if (isTransactional(header) && entry.currentTxnFirstOffset === NONE)
+    entry.currentTxnFirstOffset = baseOffset
 }
 
 /** Applies a transaction marker: the transaction, if one was open, is over. */
@@ -188,7 +193,7 @@ export function applyMarker(
   changeEpoch(entry, header.producerEpoch)
   entry.coordinatorEpoch = coordinatorEpoch
   entry.lastTimestampMs = header.maxTimestamp
-  entry.txnFirstOffset = NONE
+  entry.currentTxnFirstOffset = NONE
 }
 
 /**
@@ -200,14 +205,14 @@ export function addEarlierBatch(entry: ProducerEntry, header: BatchHeader): void
   if (isControl(header) || header.producerEpoch !== entry.epoch) return
   const { batches } = entry
   const batch = metadataOf(header, header.baseOffset)
-  const before = batches.findLastIndex((one) => one.lastOffset <= batch.lastOffset)
+  const before = batches.findLastIndex((retained) => retained.lastOffset <= batch.lastOffset)
   if (batches[before]?.lastOffset === batch.lastOffset) return
   batches.splice(before + 1, 0, batch)
-  if (batches.length > BATCHES_REMEMBERED) batches.shift()
+  if (batches.length > NUM_BATCHES_TO_RETAIN) batches.shift()
 }
 
 /** Adds what `older` knows of the producer from the time before the log forgot it. */
-export function completeEntry(entry: ProducerEntry, older: ProducerEntry): void {
+export function mergeOlderEntry(entry: ProducerEntry, older: ProducerEntry): void {
   const { batches } = entry
   // A late marker of an old epoch gets in while the producer is forgotten.
   if (batches.length === 0) entry.epoch = Math.max(entry.epoch, older.epoch)
@@ -215,7 +220,7 @@ export function completeEntry(entry: ProducerEntry, older: ProducerEntry): void 
   if (entry.epoch !== older.epoch) return
   const firstKnown = batches[0]?.lastOffset ?? Infinity
   batches.unshift(...older.batches.filter((batch) => batch.lastOffset < firstKnown))
-  batches.splice(0, batches.length - BATCHES_REMEMBERED)
+  batches.splice(0, batches.length - NUM_BATCHES_TO_RETAIN)
 }
 
 function metadataOf(header: BatchHeader, baseOffset: number): BatchMetadata {

@@ -3,12 +3,12 @@ import { AssertionError } from '../../base/index.ts'
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
-import { readFlushed } from '../recovery/read-flushed.ts'
-import { locate } from '../read/locate.ts'
+import { scanFlushedBatches } from '../recovery/read-flushed.ts'
+import { locateBatch } from '../read/locate.ts'
 import { mayHaveGapsIn, offsetEndOfSegment, producerTimeOf, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import type { VisitAll } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
+import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { ReadSteps } from '../disk/steps.ts'
@@ -30,7 +30,7 @@ export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | 
  * Returns a function that applies stored batches to the producer state, in memory that does not
  * grow with their number.
  */
-export function replayInto(log: LogState, highWatermark: number): ReplayBatch {
+export function createProducerReplayer(log: LogState, highWatermark: number): ReplayBatch {
   const { producers } = log
   const now = producerTimeOf(log)
   return (header, buffer) => {
@@ -43,33 +43,33 @@ export function replayInto(log: LogState, highWatermark: number): ReplayBatch {
 /** Replaces the producer state by what it was at `offsetEnd`. */
 export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
-  const replay = replayInto(log, log.ends.highWatermark)
+  const replay = createProducerReplayer(log, log.ends.highWatermark)
   for (const segment of log.segments) {
     if (segment.baseOffset >= offsetEnd) continue
     // The snapshot covers this segment. Searching it would cost a read for each one in the log.
     if (offsetEndOfSegment(log, segment) <= from) continue
-    const visit: VisitAll = (header, _position, buffer) => void replay(header, buffer)
-    const damage = yield* readBetween(log, segment, { offset: from, offsetEnd }, visit)
+    const visit: BatchCallback = (header, _position, buffer) => void replay(header, buffer)
+    const damage = yield* visitBatchesInRange(log, segment, { offset: from, offsetEnd }, visit)
     for (const lost of damage) log.producers.markMissing(lost)
   }
 }
 
 /** Visits the segment's valid batches that begin in the range, and returns the damage there. */
-export function* readBetween(
+export function* visitBatchesInRange(
   log: LogState,
   segment: Segment,
   { offset, offsetEnd }: OffsetRange,
-  visit: VisitAll,
+  visit: BatchCallback,
 ): ReadSteps<Damage[]> {
   const range = {
     file: segment.log,
-    from: yield* positionIn(log, segment, offset),
+    from: yield* positionOfOffset(log, segment, offset),
     end: segment.sizeBytes,
     baseOffset: segment.baseOffset,
     offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
     mayHaveGaps: mayHaveGapsIn(log),
   }
-  const { damage } = yield* readFlushed(range, (header, position, buffer) => {
+  const { damage } = yield* scanFlushedBatches(range, (header, position, buffer) => {
     if (header.baseOffset >= offset) visit(header, position, buffer)
   })
   return damage.filter((lost) => lost.offsetEnd > offset)
@@ -118,7 +118,7 @@ export function* loadEarlierBatches(
       segment !== null && bytesLeft > 0 && count < LOOKBACK_SEGMENTS_MAX;
       count++
     ) {
-      const end = count === 0 ? yield* positionIn(log, segment, offset) : segment.sizeBytes
+      const end = count === 0 ? yield* positionOfOffset(log, segment, offset) : segment.sizeBytes
       yield* loadEarlierBatchesFrom(producers, segment, end - bytesLeft, end)
       bytesLeft -= end
       segment = segmentAt(log, segment.baseOffset - 1)
@@ -132,13 +132,14 @@ export function* loadEarlierBatches(
 function* loadEarlierBatchesFrom(
   producers: Producers,
   segment: Segment,
-  wanted: number,
+  positionMin: number,
   end: number,
 ): ReadSteps<void> {
-  const from = wanted <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(wanted, false)
+  const from =
+    positionMin <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(positionMin, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
-  yield* scanBatches(range, COLD_HEADERS, (header) => {
+  yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header) => {
     if (header.producerId >= 0) producers.addEarlierBatch(header)
     return true
   })
@@ -148,10 +149,14 @@ function* loadEarlierBatchesFrom(
  * The position of the batch with `offset`. Returns the segment's size if all its offsets are lower,
  * and 0 if all are higher or the search fails.
  */
-export function* positionIn(log: LogState, segment: Segment, offset: number): ReadSteps<number> {
+export function* positionOfOffset(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+): ReadSteps<number> {
   if (offset <= segment.baseOffset) return 0
   try {
-    const found = yield* locate(log, segment, offset, false)
+    const found = yield* locateBatch(log, segment, offset, false)
     return found?.position ?? segment.sizeBytes
   } catch (error) {
     if (error instanceof AssertionError) throw error

@@ -11,7 +11,7 @@
  * offset and wall time (int64 each). A version that does not know them ignores the times too.
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
-import type { ForgottenRange } from './forgotten.ts'
+import type { EvictedRange } from './evicted-producers.ts'
 import { newProducerEntry } from './producer-entry.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 
@@ -25,21 +25,21 @@ const RANGE_BYTES = 40
 export interface StoredProducer {
   readonly entry: ProducerEntry
   /** When the snapshot's writer last saw the producer (wall time); null if it does not say. */
-  readonly seenAtMs: number | null
+  readonly lastSeenWallMs: number | null
 }
 
-export interface StoredRange extends Omit<ForgottenRange, 'seenMs'> {
+export interface StoredEvictedRange extends Omit<EvictedRange, 'lastSeenMs'> {
   /** Wall time. */
-  readonly seenAtMs: number
+  readonly lastSeenWallMs: number
 }
 
 /** @param wallOffsetMs the wall time minus the monotonic time; without it, no trailer follows */
 export function encodeSnapshot(
   entries: readonly ProducerEntry[],
   wallOffsetMs?: number,
-  forgotten: readonly ForgottenRange[] = [],
+  evictedRanges: readonly EvictedRange[] = [],
 ): Buffer {
-  const trailer = wallOffsetMs === undefined ? [] : trailerOf(entries, forgotten, wallOffsetMs)
+  const trailer = wallOffsetMs === undefined ? [] : trailerOf(entries, evictedRanges, wallOffsetMs)
   const bytes = Buffer.alloc(HEAD_BYTES + entries.length * ENTRY_BYTES + trailer.length * 8)
   bytes.writeInt16BE(VERSION, 0)
   bytes.writeInt32BE(entries.length, 6)
@@ -53,7 +53,7 @@ export function encodeSnapshot(
     bytes.writeInt32BE(last?.offsetDelta ?? 0, at + 22)
     writeInt64(bytes, entry.lastTimestampMs, at + 26)
     bytes.writeInt32BE(entry.coordinatorEpoch, at + 34)
-    writeInt64(bytes, entry.txnFirstOffset, at + 38)
+    writeInt64(bytes, entry.currentTxnFirstOffset, at + 38)
     at += ENTRY_BYTES
   }
   trailer.forEach((value, index) => writeInt64(bytes, value, at + index * 8))
@@ -64,12 +64,12 @@ export function encodeSnapshot(
 /** The numbers that follow the entries. */
 function trailerOf(
   entries: readonly ProducerEntry[],
-  forgotten: readonly ForgottenRange[],
+  evictedRanges: readonly EvictedRange[],
   wallOffsetMs: number,
 ): number[] {
-  const numbers = entries.map(({ seenMs }) => Math.ceil(seenMs + wallOffsetMs))
-  for (const { idMin, idMax, offset, offsetEnd, seenMs } of forgotten) {
-    numbers.push(idMin, idMax, offset, offsetEnd, Math.ceil(seenMs + wallOffsetMs))
+  const numbers = entries.map(({ lastSeenMs }) => Math.ceil(lastSeenMs + wallOffsetMs))
+  for (const { idMin, idMax, offset, offsetEnd, lastSeenMs } of evictedRanges) {
+    numbers.push(idMin, idMax, offset, offsetEnd, Math.ceil(lastSeenMs + wallOffsetMs))
   }
   return numbers
 }
@@ -81,15 +81,15 @@ function rangesPosition(bytes: Buffer): number | null {
 }
 
 /** The ranges of forgotten producers in a snapshot that {@link readSnapshot} accepts. */
-export function readForgotten(bytes: Buffer): StoredRange[] {
-  const ranges: StoredRange[] = []
+export function readEvictedRanges(bytes: Buffer): StoredEvictedRange[] {
+  const ranges: StoredEvictedRange[] = []
   for (let at = rangesPosition(bytes) ?? bytes.length; at < bytes.length; at += RANGE_BYTES) {
     const range = {
       idMin: readInt64(bytes, at),
       idMax: readInt64(bytes, at + 8),
       offset: readInt64(bytes, at + 16),
       offsetEnd: readInt64(bytes, at + 24),
-      seenAtMs: readInt64(bytes, at + 32),
+      lastSeenWallMs: readInt64(bytes, at + 32),
     }
     if (range.idMin >= 0 && range.idMin <= range.idMax) ranges.push(range)
   }
@@ -97,44 +97,51 @@ export function readForgotten(bytes: Buffer): StoredRange[] {
 }
 
 /** Decodes one producer at a time. Null when the snapshot is damaged or of another version. */
-export function readSnapshot(bytes: Buffer, seenMs: number): Iterable<StoredProducer> | null {
+export function readSnapshot(bytes: Buffer, lastSeenMs: number): Iterable<StoredProducer> | null {
   if (bytes.length < HEAD_BYTES || bytes.readInt16BE(0) !== VERSION) return null
   if (bytes.readUInt32BE(2) !== crc32c(bytes, CRC_START)) return null
   const count = bytes.readInt32BE(6)
   if (count < 0 || bytes.length < HEAD_BYTES + count * ENTRY_BYTES) return null
-  return storedProducers(bytes, count, seenMs)
+  return storedProducers(bytes, count, lastSeenMs)
 }
 
 /** The wanted entries of a snapshot, as seen at `seenMs`. Null as for {@link readSnapshot}. */
 export function decodeSnapshot(
   bytes: Buffer,
-  seenMs: number,
+  lastSeenMs: number,
   isWanted: (entry: ProducerEntry) => boolean = () => true,
 ): ProducerEntry[] | null {
-  const stored = readSnapshot(bytes, seenMs)
+  const stored = readSnapshot(bytes, lastSeenMs)
   if (stored === null) return null
   const entries: ProducerEntry[] = []
   for (const { entry } of stored) if (isWanted(entry)) entries.push(entry)
   return entries
 }
 
-function* storedProducers(bytes: Buffer, count: number, seenMs: number): Generator<StoredProducer> {
+function* storedProducers(
+  bytes: Buffer,
+  count: number,
+  lastSeenMs: number,
+): Generator<StoredProducer> {
   const timesAt = HEAD_BYTES + count * ENTRY_BYTES
   const hasTimes = rangesPosition(bytes) !== null
   for (let index = 0; index < count; index++) {
-    const entry = decodeEntry(bytes, HEAD_BYTES + index * ENTRY_BYTES, seenMs)
-    yield { entry, seenAtMs: hasTimes ? readInt64(bytes, timesAt + index * TIME_BYTES) : null }
+    const entry = decodeEntry(bytes, HEAD_BYTES + index * ENTRY_BYTES, lastSeenMs)
+    yield {
+      entry,
+      lastSeenWallMs: hasTimes ? readInt64(bytes, timesAt + index * TIME_BYTES) : null,
+    }
   }
 }
 
-function decodeEntry(bytes: Buffer, at: number, seenMs: number): ProducerEntry {
+function decodeEntry(bytes: Buffer, at: number, lastSeenMs: number): ProducerEntry {
   const lastOffset = readInt64(bytes, at + 14)
   const timestampMs = readInt64(bytes, at + 26)
-  const entry = newProducerEntry(readInt64(bytes, at), seenMs)
+  const entry = newProducerEntry(readInt64(bytes, at), lastSeenMs)
   entry.epoch = bytes.readInt16BE(at + 8)
   entry.coordinatorEpoch = bytes.readInt32BE(at + 34)
   entry.lastTimestampMs = timestampMs
-  entry.txnFirstOffset = readInt64(bytes, at + 38)
+  entry.currentTxnFirstOffset = readInt64(bytes, at + 38)
   if (lastOffset >= 0) {
     const lastSequence = bytes.readInt32BE(at + 10)
     const offsetDelta = bytes.readInt32BE(at + 22)

@@ -137,9 +137,9 @@ describe('producer sequence numbers', () => {
     const log = await open({ config: { ...SMALL, flushBeforeAck: true } })
     const duplicate = { kind: 'duplicate', lastOffset: 0 }
     log.append(numbered(1, 0), EPOCH)
-    expect([log.append(numbered(1, 0), EPOCH), log.ackEnd]).toMatchObject([duplicate, 0])
+    expect([log.append(numbered(1, 0), EPOCH), log.ackableOffset]).toMatchObject([duplicate, 0])
     await log.flush()
-    expect([log.append(numbered(1, 0), EPOCH), log.ackEnd]).toMatchObject([duplicate, 1])
+    expect([log.append(numbered(1, 0), EPOCH), log.ackableOffset]).toMatchObject([duplicate, 1])
   })
 
   test('are not required from coordinators, which are still fenced by epoch', async () => {

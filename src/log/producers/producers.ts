@@ -16,13 +16,13 @@ import {
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { StaleProducers, earliestWriteMs } from './stale-producers.ts'
-import type { ProducerTime } from './stale-producers.ts'
-import { ForgottenProducers } from './forgotten.ts'
-import type { ForgottenRange } from './forgotten.ts'
+import type { ProducerExpiryContext } from './stale-producers.ts'
+import { EvictedProducers } from './evicted-producers.ts'
+import type { EvictedRange } from './evicted-producers.ts'
 import {
   checkBatch,
   checkMarker,
-  completeEntry,
+  mergeOlderEntry,
   applyBatch,
   applyMarker,
   findDuplicate,
@@ -31,7 +31,7 @@ import {
   addEarlierBatch,
 } from './producer-entry.ts'
 import type { BatchMetadata, ProducerEntry } from './producer-entry.ts'
-import type { StoredProducer, StoredRange } from './producer-snapshot.ts'
+import type { StoredProducer, StoredEvictedRange } from './producer-snapshot.ts'
 import type { RefusedAppend } from '../results.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
@@ -41,7 +41,7 @@ export interface OffsetRange {
   readonly offsetEnd: number
 }
 
-interface Marker {
+interface TxnMarker {
   readonly aborted: boolean
   readonly coordinatorEpoch: number
 }
@@ -65,8 +65,8 @@ const MISSING_RANGE_ID = -1
 const GRACE_MS_MAX = 10 * 60_000
 
 /** True for the entries of a snapshot that affect the transactions after it. */
-export function affectsTransactions({ producerId, txnFirstOffset }: ProducerEntry): boolean {
-  return txnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
+export function affectsTransactions({ producerId, currentTxnFirstOffset }: ProducerEntry): boolean {
+  return currentTxnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
 }
 
 export class Producers {
@@ -83,13 +83,13 @@ export class Producers {
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
   /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
-  #missing = NO_RANGES
+  #missingRanges = NO_RANGES
   #stale: StaleProducers | null = null
-  #forgotten: ForgottenProducers | null = null
+  #evicted: EvictedProducers | null = null
   /** The offset of the snapshot that was loaded. */
-  #loadedEnd = 0
+  #snapshotOffset = 0
   /** The next batch was written at this wall time or later, as the timestamps before it show. */
-  #writtenMs = -1
+  #writeTimeLowerBoundMs = -1
   /** {@link expire} does nothing until its argument reaches this time. */
   #graceEndMs: number | null = null
 
@@ -98,13 +98,13 @@ export class Producers {
   }
 
   /** See {@link markMissing}. */
-  get missing(): readonly OffsetRange[] {
-    return this.#missing
+  get missingRanges(): readonly OffsetRange[] {
+    return this.#missingRanges
   }
 
   /** Null unless producers were forgotten that may not have expired. */
-  get forgotten(): ForgottenProducers | null {
-    return this.#forgotten
+  get evicted(): EvictedProducers | null {
+    return this.#evicted
   }
 
   find(producerId: number): ProducerEntry | undefined {
@@ -138,7 +138,7 @@ export class Producers {
     const entry = this.#entries.get(header.producerId) ?? null
     const rules = {
       checkSequence: origin === 'client',
-      mayHaveMore: entry !== null && this.#mayHaveMore(entry),
+      mayHaveUnknownBatches: entry !== null && this.#mayHaveUnknownBatches(entry),
     }
     const refusal = checkBatch(entry, header, rules)
     if (refusal !== null || !isControl(header)) return refusal
@@ -159,23 +159,23 @@ export class Producers {
     // A control batch that compaction emptied ends nothing: its transaction is gone from the log.
     if (control && marker === null) return null
 
-    const entry = this.#entryOf(header.producerId, nowMs)
-    const txnFirstOffset = entry.txnFirstOffset
+    const entry = this.#getOrCreateEntry(header.producerId, nowMs)
+    const txnFirstOffset = entry.currentTxnFirstOffset
     if (marker === null) {
       applyBatch(entry, header, baseOffset)
-      if (txnFirstOffset === -1 && entry.txnFirstOffset !== -1) {
+      if (txnFirstOffset === -1 && entry.currentTxnFirstOffset !== -1) {
         if (this.#openTxns === NO_TXNS) this.#openTxns = new Map()
-        this.#openTxns.set(entry.txnFirstOffset, header.producerId)
-        this.#firstUnstable ??= entry.txnFirstOffset
+        this.#openTxns.set(entry.currentTxnFirstOffset, header.producerId)
+        this.#firstUnstable ??= entry.currentTxnFirstOffset
       }
       return null
     }
     applyMarker(entry, header, marker.coordinatorEpoch)
     if (txnFirstOffset === -1) return null
     const lastOffset = baseOffset + header.lastOffsetDelta
-    this.#complete(txnFirstOffset, lastOffset)
+    this.#completeTxn(txnFirstOffset, lastOffset)
     if (!marker.aborted) return null
-    const lastStableOffset = this.#firstOpen ?? lastOffset + 1
+    const lastStableOffset = this.#firstOpenTxnOffset ?? lastOffset + 1
     return {
       producerId: header.producerId,
       firstOffset: txnFirstOffset,
@@ -188,72 +188,79 @@ export class Producers {
    * Like {@link apply}, for a batch that may have been written long ago: one that a replica copies
    * to catch up, or reads from its own disk. See stale-producers.ts.
    */
-  replay(header: BatchHeader, buffer: Buffer, now: ProducerTime): AbortedTxn | null {
+  replay(header: BatchHeader, buffer: Buffer, now: ProducerExpiryContext): AbortedTxn | null {
     const { producerId, baseOffset, maxTimestamp } = header
     const aborted = this.apply(header, baseOffset, buffer, now.monotonicMs)
-    this.#writtenMs = Math.max(this.#writtenMs, earliestWriteMs(maxTimestamp, now))
+    this.#writeTimeLowerBoundMs = Math.max(
+      this.#writeTimeLowerBoundMs,
+      earliestWriteMs(maxTimestamp, now),
+    )
     const offset = baseOffset + header.lastOffsetDelta
-    if (this.#entries.has(producerId)) this.#markIfStale(producerId, offset, this.#writtenMs, now)
+    if (this.#entries.has(producerId))
+      this.#markIfStale(producerId, offset, this.#writeTimeLowerBoundMs, now)
     return aborted
   }
 
   /** Marks the producer as stale, unless it is known to have written within the expiry. */
-  #markIfStale(producerId: number, offset: number, writtenMs: number, now: ProducerTime): void {
+  #markIfStale(
+    producerId: number,
+    offset: number,
+    writtenMs: number,
+    now: ProducerExpiryContext,
+  ): void {
     if (now.wallMs - writtenMs <= now.expirationMs) return
     this.#stale ??= new StaleProducers()
     this.#stale.add(producerId, offset)
-    this.trim(now.staleKept)
+    this.evictExcess(now.staleProducersMax)
   }
 
   /** Brings the stale producers, and the ranges of the forgotten ones, within the log's share. */
-  trim(staleKept: number): void {
-    this.#stale?.trim(staleKept, (producerId, offset) => this.#forget(producerId, offset))
-    this.#forgotten?.trim(staleKept)
+  evictExcess(staleProducersMax: number): void {
+    this.#stale?.evictOldest(staleProducersMax, (producerId, offset) =>
+      this.#evict(producerId, offset),
+    )
+    this.#evicted?.mergeDownTo(staleProducersMax)
   }
 
   /** @param offsetLast of the producer's last batch or marker, as far as it is known; or -1 */
-  #forget(producerId: number, offsetLast: number): void {
+  #evict(producerId: number, offsetLast: number): void {
     const entry = this.#entries.get(producerId)
     // The marker of an open transaction makes its producer stale again.
-    if (entry?.txnFirstOffset !== -1) return
+    if (entry?.currentTxnFirstOffset !== -1) return
     this.#entries.delete(producerId)
     const first = entry.batches[0]
     const hasMarker = first === undefined || entry.coordinatorEpoch !== -1
-    this.#noteForgotten({
+    this.#addEvictedRange({
       idMin: producerId,
       idMax: producerId,
       offset: first === undefined ? Math.max(offsetLast, 0) : first.lastOffset - first.offsetDelta,
       // A snapshot does not say where a producer's last marker lies.
-      offsetEnd: Math.max(offsetLast + 1, hasMarker ? this.#loadedEnd : 0),
-      seenMs: entry.seenMs,
+      offsetEnd: Math.max(offsetLast + 1, hasMarker ? this.#snapshotOffset : 0),
+      lastSeenMs: entry.lastSeenMs,
     })
   }
 
-  #noteForgotten(range: ForgottenRange): void {
-    this.#forgotten ??= new ForgottenProducers()
-    this.#forgotten.add(range)
+  #addEvictedRange(range: EvictedRange): void {
+    this.#evicted ??= new EvictedProducers()
+    this.#evicted.add(range)
   }
 
   /**
    * Restores the state that a search of `range` has found for a producer, unless the range has
    * changed since.
    */
-  restoreForgotten(
-    producerId: number,
-    range: ForgottenRange,
-    found: ProducerEntry | undefined,
-  ): void {
-    if (this.#forgotten?.rangeOf(producerId) !== range) return
-    this.#forgotten.noteSearched(range, producerId)
+  restoreEvicted(producerId: number, range: EvictedRange, found: ProducerEntry | undefined): void {
+    if (this.#evicted?.rangeOf(producerId) !== range) return
+    this.#evicted.markSearched(range, producerId)
     if (found === undefined) return
     const entry = this.#entries.get(producerId)
     // A producer with an open transaction is never forgotten.
-    if (entry === undefined) this.#add({ ...found, txnFirstOffset: -1 })
-    else completeEntry(entry, found)
+    if (entry === undefined) this.#add({ ...found, currentTxnFirstOffset: -1 })
+    else mergeOlderEntry(entry, found)
   }
 
   /** The transaction is decided; it stays unstable until the high watermark passes its marker. */
-  #complete(firstOffset: number, lastOffset: number): void {
+  #completeTxn(firstOffset: number, lastOffset: number): void {
     this.#openTxns.delete(firstOffset)
     if (this.#unreplicatedTxns === NO_TXNS) this.#unreplicatedTxns = new Map()
     this.#unreplicatedTxns.set(firstOffset, lastOffset)
@@ -268,21 +275,21 @@ export class Producers {
 
   /** Records that the state lacks the batches of this range, which are unreadable or deleted. */
   markMissing(range: OffsetRange): void {
-    this.#missing = [...this.#missing, range]
+    this.#missingRanges = [...this.#missingRanges, range]
   }
 
   /**
    * Takes over a state that was replayed to the same log end. Keeps the current entries of the
    * producers that `replayed` does not know.
    */
-  adopt(replayed: Producers, highWatermark: number): void {
+  replaceWithReplayed(replayed: Producers, highWatermark: number): void {
     // A transaction without a batch in the log is over: compaction has removed it, with its marker.
-    for (const entry of this.#entries.values()) entry.txnFirstOffset = -1
+    for (const entry of this.#entries.values()) entry.currentTxnFirstOffset = -1
     this.#entries = new Map([...this.#entries, ...replayed.#entries])
-    this.#missing = replayed.#missing
+    this.#missingRanges = replayed.#missingRanges
     // Adding a range again discards its searches, which may have missed what is readable now.
-    for (const { forgotten } of [this, replayed]) {
-      for (const range of forgotten?.ranges() ?? []) this.#noteForgotten(range)
+    for (const { evicted } of [this, replayed]) {
+      for (const range of evicted?.ranges() ?? []) this.#addEvictedRange(range)
     }
     this.#unreplicatedTxns = replayed.#unreplicatedTxns
     this.#indexOpenTxns()
@@ -295,16 +302,16 @@ export class Producers {
    */
   knowsNextSequence(producerId: number): boolean {
     const entry = this.#entries.get(producerId)
-    return entry !== undefined && !this.#mayHaveMore(entry)
+    return entry !== undefined && !this.#mayHaveUnknownBatches(entry)
   }
 
-  #mayHaveMore(entry: ProducerEntry): boolean {
-    return this.#missing.some(({ offsetEnd }) => lastOffset(entry) < offsetEnd)
+  #mayHaveUnknownBatches(entry: ProducerEntry): boolean {
+    return this.#missingRanges.some(({ offsetEnd }) => lastOffset(entry) < offsetEnd)
   }
 
-  #entryOf(producerId: number, nowMs: number): ProducerEntry {
+  #getOrCreateEntry(producerId: number, nowMs: number): ProducerEntry {
     const entry = this.#entries.get(producerId) ?? this.#add(newProducerEntry(producerId, nowMs))
-    entry.seenMs = nowMs
+    entry.lastSeenMs = nowMs
     this.#stale?.delete(producerId)
     return entry
   }
@@ -335,46 +342,46 @@ export class Producers {
    */
   load(
     stored: Iterable<StoredProducer>,
-    now: ProducerTime,
-    snapshot?: { readonly offset: number; readonly forgotten: readonly StoredRange[] },
+    now: ProducerExpiryContext,
+    snapshot?: { readonly offset: number; readonly evictedRanges: readonly StoredEvictedRange[] },
   ): void {
     this.clear()
-    this.#loadedEnd = snapshot?.offset ?? 0
-    for (const { seenAtMs, ...range } of snapshot?.forgotten ?? []) {
-      const seenMs = now.monotonicMs - Math.max(0, now.wallMs - seenAtMs)
-      this.#noteForgotten({ ...range, seenMs })
+    this.#snapshotOffset = snapshot?.offset ?? 0
+    for (const { lastSeenWallMs, ...range } of snapshot?.evictedRanges ?? []) {
+      const lastSeenMs = now.monotonicMs - Math.max(0, now.wallMs - lastSeenWallMs)
+      this.#addEvictedRange({ ...range, lastSeenMs })
     }
-    for (const { entry, seenAtMs } of stored) {
+    for (const { entry, lastSeenWallMs } of stored) {
       if (entry.producerId === MISSING_RANGE_ID) {
-        this.#missing = [...this.#missing, ...rangesOf(entry)]
+        this.#missingRanges = [...this.#missingRanges, ...decodeMissingRanges(entry)]
         continue
       }
       this.#add(entry)
       const writtenMs = earliestWriteMs(entry.lastTimestampMs, now)
-      this.#writtenMs = Math.max(this.#writtenMs, writtenMs)
-      if (seenAtMs !== null) entry.seenMs -= Math.max(0, now.wallMs - seenAtMs)
-      this.#markIfStale(entry.producerId, lastOffset(entry), seenAtMs ?? writtenMs, now)
+      this.#writeTimeLowerBoundMs = Math.max(this.#writeTimeLowerBoundMs, writtenMs)
+      if (lastSeenWallMs !== null) entry.lastSeenMs -= Math.max(0, now.wallMs - lastSeenWallMs)
+      this.#markIfStale(entry.producerId, lastOffset(entry), lastSeenWallMs ?? writtenMs, now)
     }
-    if (this.isEmpty && this.#forgotten === null) return
-    this.trim(now.staleKept)
+    if (this.isEmpty && this.#evicted === null) return
+    this.evictExcess(now.staleProducersMax)
     this.#indexOpenTxns()
     const graceMs = Math.min(now.expirationMs / 10, GRACE_MS_MAX)
     this.#graceEndMs = now.monotonicMs - now.expirationMs + graceMs
   }
 
   #indexOpenTxns(): void {
-    const open = [...this.#entries.values()].filter((entry) => entry.txnFirstOffset !== -1)
-    open.sort((a, b) => a.txnFirstOffset - b.txnFirstOffset)
+    const open = [...this.#entries.values()].filter((entry) => entry.currentTxnFirstOffset !== -1)
+    open.sort((a, b) => a.currentTxnFirstOffset - b.currentTxnFirstOffset)
     this.#openTxns =
       open.length === 0
         ? NO_TXNS
-        : new Map(open.map((entry) => [entry.txnFirstOffset, entry.producerId]))
+        : new Map(open.map((entry) => [entry.currentTxnFirstOffset, entry.producerId]))
     this.#updateFirstUnstable()
   }
 
   /** The entries for a snapshot; the inverse of {@link load}. */
-  forSnapshot(): ProducerEntry[] {
-    return [...this.#missing.map(entryOf), ...this.#entries.values()]
+  snapshotEntries(): ProducerEntry[] {
+    return [...this.#missingRanges.map(encodeMissingRange), ...this.#entries.values()]
   }
 
   /** Forgets everything. */
@@ -383,36 +390,36 @@ export class Producers {
     this.#openTxns = NO_TXNS
     this.#unreplicatedTxns = NO_TXNS
     this.#firstUnstable = null
-    this.#missing = NO_RANGES
+    this.#missingRanges = NO_RANGES
     this.#stale = null
-    this.#forgotten = null
-    this.#loadedEnd = 0
-    this.#writtenMs = -1
+    this.#evicted = null
+    this.#snapshotOffset = 0
+    this.#writeTimeLowerBoundMs = -1
     this.#graceEndMs = null
   }
 
   /** Forgets producers without an open transaction that were not heard of since `seenMsMin`. */
-  expire(seenMsMin: number): void {
-    if (seenMsMin < (this.#graceEndMs ?? -Infinity)) return
+  expire(lastSeenMsMin: number): void {
+    if (lastSeenMsMin < (this.#graceEndMs ?? -Infinity)) return
     for (const entry of this.#entries.values()) {
-      if (entry.seenMs >= seenMsMin || entry.txnFirstOffset !== -1) continue
+      if (entry.lastSeenMs >= lastSeenMsMin || entry.currentTxnFirstOffset !== -1) continue
       this.#entries.delete(entry.producerId)
       this.#stale?.delete(entry.producerId)
     }
-    this.#forgotten?.expire(seenMsMin)
-    if (this.#forgotten?.isEmpty) this.#forgotten = null
+    this.#evicted?.expire(lastSeenMsMin)
+    if (this.#evicted?.isEmpty) this.#evicted = null
     if (this.#stale?.size === 0) this.#stale = null
     if (this.#entries.size === 0) this.#entries = NO_ENTRIES
     if (this.#openTxns.size === 0) this.#openTxns = NO_TXNS
     if (this.#unreplicatedTxns.size === 0) this.#unreplicatedTxns = NO_TXNS
   }
 
-  get #firstOpen(): number | null {
+  get #firstOpenTxnOffset(): number | null {
     return this.#openTxns.keys().next().value ?? null
   }
 
   #updateFirstUnstable(): void {
-    let first = this.#firstOpen
+    let first = this.#firstOpenTxnOffset
     for (const firstOffset of this.#unreplicatedTxns.keys()) {
       if (first === null || firstOffset < first) first = firstOffset
     }
@@ -420,13 +427,13 @@ export class Producers {
   }
 }
 
-function entryOf({ offset, offsetEnd }: OffsetRange): ProducerEntry {
+function encodeMissingRange({ offset, offsetEnd }: OffsetRange): ProducerEntry {
   const offsetDelta = Math.min(offsetEnd - offset - 1, INT32_MAX)
   const mark = { lastSequence: -1, lastOffset: offsetEnd - 1, offsetDelta, timestampMs: -1 }
   return { ...newProducerEntry(MISSING_RANGE_ID, 0), batches: [mark] }
 }
 
-function rangesOf({ batches }: ProducerEntry): OffsetRange[] {
+function decodeMissingRanges({ batches }: ProducerEntry): OffsetRange[] {
   return batches.map(({ lastOffset: last, offsetDelta }) => ({
     offset: last - offsetDelta,
     offsetEnd: last + 1,
@@ -437,7 +444,7 @@ function rangesOf({ batches }: ProducerEntry): OffsetRange[] {
  * Returns null if compaction emptied the batch, or if its record is not a valid commit or abort
  * marker.
  */
-function readMarker(header: BatchHeader, buffer: Buffer): Marker | null {
+function readMarker(header: BatchHeader, buffer: Buffer): TxnMarker | null {
   try {
     const record = readRecords(buffer, header)[0]
     if (record === undefined) return null

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import { Producers } from './producers.ts'
-import { Snapshots } from './snapshots.ts'
+import { ProducerSnapshots } from './snapshots.ts'
 import {
   FaultyDisk,
   PatientDisk,
@@ -19,7 +19,7 @@ afterEach(() => realDisk.removeTree(path))
 
 test('a producer snapshot whose sync failed is synced by the next call, unless it was removed', async () => {
   const faulty = new FaultyDisk()
-  const snapshots = new Snapshots(writerOn(faulty.disk), path, [])
+  const snapshots = new ProducerSnapshots(writerOn(faulty.disk), path, [])
   for (const offset of [5, 7, 9]) snapshots.write(offset, producers)
   const synced: string[] = []
   faulty.fault = (action, at) => {
@@ -36,7 +36,7 @@ test('a producer snapshot whose sync failed is synced by the next call, unless i
 
 test('a concurrent sync of producer snapshots waits for the running one, and for files written since', async () => {
   const syncs = new PatientDisk('.snapshot')
-  const snapshots = new Snapshots(writerOn(syncs.disk), path, [])
+  const snapshots = new ProducerSnapshots(writerOn(syncs.disk), path, [])
   syncs.held = []
   snapshots.write(5, producers)
   const done: string[] = []

@@ -7,10 +7,15 @@ import { DiskError } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
 import type { ProducerEntry } from './producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot, readForgotten, readSnapshot } from './producer-snapshot.ts'
-import type { StoredProducer, StoredRange } from './producer-snapshot.ts'
+import {
+  decodeSnapshot,
+  encodeSnapshot,
+  readEvictedRanges,
+  readSnapshot,
+} from './producer-snapshot.ts'
+import type { StoredProducer, StoredEvictedRange } from './producer-snapshot.ts'
 import type { Producers } from './producers.ts'
-import { SharedTask } from '../tasks/shared-task.ts'
+import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
 interface SnapshotFile {
   readonly offset: number
@@ -19,12 +24,12 @@ interface SnapshotFile {
   queuedBytes: Buffer | null
 }
 
-export class Snapshots {
+export class ProducerSnapshots {
   readonly #writer: DirWriter
   readonly #dirPath: string
   /** Ascending by offset. */
   #files: readonly SnapshotFile[]
-  #syncing: SharedTask | null = null
+  #syncing: CoalescingTask | null = null
 
   /**
    * @param offsets of the existing snapshots, ascending
@@ -41,7 +46,7 @@ export class Snapshots {
   }
 
   /** The offset of the newest snapshot; -1 when there is none. */
-  get latest(): number {
+  get latestOffset(): number {
     return this.#files.at(-1)?.offset ?? -1
   }
 
@@ -51,8 +56,8 @@ export class Snapshots {
   }
 
   /** The same snapshots in a directory that has the same files. */
-  continuedIn(writer: DirWriter, dirPath: string): Snapshots {
-    const next = new Snapshots(writer, dirPath, [])
+  cloneForDir(writer: DirWriter, dirPath: string): ProducerSnapshots {
+    const next = new ProducerSnapshots(writer, dirPath, [])
     next.#files = this.#files.map((file) => ({ ...file }))
     return next
   }
@@ -62,13 +67,13 @@ export class Snapshots {
    * at that offset. To replace a snapshot, {@link remove} it first.
    */
   write(offset: number, producers: Producers): void {
-    if (this.latest === offset) return
+    if (this.latestOffset === offset) return
     const { clock } = this.#writer
     const wallOffsetMs = clock.wallMs() - clock.monotonicMs()
     const bytes = encodeSnapshot(
-      producers.forSnapshot(),
+      producers.snapshotEntries(),
       wallOffsetMs,
-      producers.forgotten?.ranges(),
+      producers.evicted?.ranges(),
     )
     this.#writer.writeFile(this.#path(offset), bytes)
     const file = { offset, isSynced: false, queuedBytes: this.#writer.queue.isEmpty ? null : bytes }
@@ -78,7 +83,7 @@ export class Snapshots {
   /** Makes the content of all snapshots written so far durable. */
   async sync(): Promise<void> {
     if (this.#files.every(({ isSynced }) => isSynced)) return
-    this.#syncing ??= new SharedTask(
+    this.#syncing ??= new CoalescingTask(
       () => this.#syncAll(),
       () => (this.#syncing = null),
     )
@@ -88,15 +93,19 @@ export class Snapshots {
   /** The newest undamaged snapshot at or below `offsetMax`. Removes damaged ones on the way. */
   read(
     offsetMax: number,
-    seenMs: number,
-  ): { offset: number; producers: Iterable<StoredProducer>; forgotten: StoredRange[] } | null {
+    lastSeenMs: number,
+  ): {
+    offset: number
+    producers: Iterable<StoredProducer>
+    evictedRanges: StoredEvictedRange[]
+  } | null {
     for (const file of this.#files.toReversed()) {
       const { offset } = file
       if (offset > offsetMax) continue
       const bytes = this.#bytesOf(file)
-      const producers = bytes === null ? null : readSnapshot(bytes, seenMs)
+      const producers = bytes === null ? null : readSnapshot(bytes, lastSeenMs)
       if (bytes !== null && producers !== null) {
-        return { offset, producers, forgotten: readForgotten(bytes) }
+        return { offset, producers, evictedRanges: readEvictedRanges(bytes) }
       }
       this.remove((other) => other === offset)
     }
@@ -105,7 +114,7 @@ export class Snapshots {
 
   /** The wanted entries of the snapshot at exactly `offset`; null when it is missing or damaged. */
   readAt(offset: number, isWanted: (entry: ProducerEntry) => boolean): ProducerEntry[] | null {
-    const file = this.#files.find((one) => one.offset === offset)
+    const file = this.#files.find((candidate) => candidate.offset === offset)
     const bytes = file === undefined ? null : this.#bytesOf(file)
     return bytes === null ? null : decodeSnapshot(bytes, 0, isWanted)
   }

@@ -6,7 +6,7 @@
  * their timestamps. So a producer that looks expired is only stale: it may be long gone, or it may
  * be about to send its last batch again. If it is, that batch is likely near the log's end. So the
  * log keeps the last stale producers. It forgets the others, but notes where they are
- * (forgotten.ts). All logs of a node share one limit, so a log keeps fewer on a larger node.
+ * (evicted-producers.ts). All logs of a node share one limit, so a log keeps fewer on a larger node.
  */
 
 /** How many stale producers a log keeps on a node with few logs. */
@@ -24,21 +24,21 @@ export function staleProducersKept(logCount: number): number {
  * The default of `message.timestamp.after.max.ms`. A timestamp further ahead says nothing about
  * when its batch was written.
  */
-const AHEAD_MS_MAX = 3_600_000
+const FUTURE_TIMESTAMP_MS_MAX = 3_600_000
 
 /** The current time and limits, with which a log decides whether a producer is stale. */
-export interface ProducerTime {
+export interface ProducerExpiryContext {
   readonly monotonicMs: number
   readonly wallMs: number
   /** `producer.id.expiration.ms` */
   readonly expirationMs: number
   /** See {@link staleProducersKept}. */
-  readonly staleKept: number
+  readonly staleProducersMax: number
 }
 
 /** The wall time before which a batch with this timestamp was not written; -1 if unknown. */
-export function earliestWriteMs(timestampMs: number, now: ProducerTime): number {
-  return timestampMs <= now.wallMs + AHEAD_MS_MAX ? timestampMs : -1
+export function earliestWriteMs(timestampMs: number, now: ProducerExpiryContext): number {
+  return timestampMs <= now.wallMs + FUTURE_TIMESTAMP_MS_MAX ? timestampMs : -1
 }
 
 export class StaleProducers {
@@ -55,12 +55,12 @@ export class StaleProducers {
   }
 
   /** Once there are twice `kept`, keeps the newest and calls `forget` for each of the others. */
-  trim(kept: number, forget: (producerId: number, offset: number) => void): void {
+  evictOldest(kept: number, evict: (producerId: number, offset: number) => void): void {
     if (this.#offsets.size < 2 * kept) return
     const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)
     for (const [oldId, oldOffset] of oldestFirst.slice(0, -kept)) {
       this.#offsets.delete(oldId)
-      forget(oldId, oldOffset)
+      evict(oldId, oldOffset)
     }
   }
 

@@ -6,7 +6,7 @@ import { countWhile, NO_ITEMS } from '../../base/index.ts'
 import { BATCH_HEADER_SIZE, batchSizeAt } from '../../records/index.ts'
 import { hasTransactionalBatch, offsetEndAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
-import { noteHint } from './read-hints.ts'
+import { addReadHint } from './read-hints.ts'
 import type { Damage, ReadBatches, ReadOptions } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
@@ -15,11 +15,11 @@ import type { Segment } from '../segments/segment.ts'
  * least this large and this share of its `maxBytes`. Its next read then begins where those of the
  * other consumers do.
  */
-const REST_BYTES_MIN = 64 * 1024
-const REST_SHARE_MIN = 1 / 4
+const REMAINDER_BYTES_MIN = 64 * 1024
+const REMAINDER_FRACTION_MIN = 1 / 4
 
 /** Whole, valid batches that lie side by side in a segment. */
-export interface Extent {
+export interface BatchExtent {
   readonly segment: Segment
   readonly position: number
   /** The batches fill its first `sizeBytes`, and it may have room for more. */
@@ -29,7 +29,7 @@ export interface Extent {
   readonly offset: number
   readonly offsetEnd: number
   /** No further batch ends within this many bytes of `position`. */
-  readonly reachBytes: number
+  readonly examinedBytes: number
   /** The batches reach up to the end of what the reader could see. */
   readonly isTail: boolean
 }
@@ -38,7 +38,7 @@ export class CachedRange {
   readonly log: LogState
   /** Where the batches came from. `ahead` (read-ahead) becomes `read` at the first use. */
   origin: 'append' | 'read' | 'ahead'
-  readonly extent: Extent
+  readonly extent: BatchExtent
   /** The memory that the block keeps alive. */
   readonly blockBytes: number
   /** These bytes of the block never change, so views on them stay valid. */
@@ -46,16 +46,16 @@ export class CachedRange {
   offsetEnd: number
   isUsed = false
   /** Monotonic. */
-  keptMs = 0
+  cachedAtMs = 0
   readonly #truncations: number
   readonly #swaps: number
   readonly #damage: readonly Damage[]
   /** Where the batches begin. It is filled only when a reader wants a part of them. */
-  readonly #starts = [0]
+  readonly #batchPositions = [0]
   /** No batch in so many bytes belongs to a transaction; -1 if one does. */
-  #plainBytes = 0
+  #nonTransactionalBytes = 0
 
-  constructor(log: LogState, origin: CachedRange['origin'], extent: Extent) {
+  constructor(log: LogState, origin: CachedRange['origin'], extent: BatchExtent) {
     this.log = log
     this.origin = origin
     this.extent = extent
@@ -71,14 +71,14 @@ export class CachedRange {
    * False once the log was truncated, compacted, moved or closed, or the segment was deleted,
    * scanned for damage or repaired. So the code that changes a log need not know about the cache.
    */
-  get isCurrent(): boolean {
+  get isValid(): boolean {
     const { log } = this
     const { segment } = this.extent
     return (
       log.phase === 'open' &&
       log.ends.truncations === this.#truncations &&
       log.compaction.swapCount === this.#swaps &&
-      !segment.retired &&
+      !segment.isRemoved &&
       segment.damage === this.#damage
     )
   }
@@ -88,7 +88,7 @@ export class CachedRange {
     const follows =
       segment === this.extent.segment && position === this.extent.position + this.sizeBytes
     const fits = this.sizeBytes + buffer.length <= this.extent.block.length
-    if (!follows || !fits || !this.isCurrent) return false
+    if (!follows || !fits || !this.isValid) return false
     this.extent.block.set(buffer, this.sizeBytes)
     this.sizeBytes += buffer.length
     this.offsetEnd = offsetEnd
@@ -99,7 +99,7 @@ export class CachedRange {
    * The part that answers a read at an offset of this range. Null if the log may have a better
    * answer, or no batch fits.
    */
-  partFor(offset: number, options: ReadOptions): ReadBatches | null {
+  sliceForRead(offset: number, options: ReadOptions): ReadBatches | null {
     const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax } = options
     const { sizeBytes, extent } = this
     const { block } = extent
@@ -111,28 +111,32 @@ export class CachedRange {
     const endMax = start + (mayExceed ? Math.max(maxBytes, firstBytes) : maxBytes)
     const end = this.#firstEndingAfter(offsetEndMax, endMax)
     if (end <= start) return null
-    const isCut = end < sizeBytes
-    const isAll =
-      isCut ||
+    const endsInsideRange = end < sizeBytes
+    const isSufficient =
+      endsInsideRange ||
       this.offsetEnd === offsetEndMax ||
-      start + maxBytes <= extent.reachBytes ||
+      start + maxBytes <= extent.examinedBytes ||
       end - start >= (options.enoughBytes ?? Infinity) ||
       (options.isConsumer === true &&
-        end - start >= Math.max(REST_BYTES_MIN, maxBytes * REST_SHARE_MIN))
-    if (!isAll) return null
+        end - start >= Math.max(REMAINDER_BYTES_MIN, maxBytes * REMAINDER_FRACTION_MIN))
+    if (!isSufficient) return null
     const buffer = end - start === block.length ? block : block.subarray(start, end)
-    const offsetEnd = isCut ? this.#offsetEndBefore(end) : this.offsetEnd
-    noteHint(this.log, offsetEnd, extent.segment, extent.position + end)
+    const offsetEnd = endsInsideRange ? this.#offsetEndBefore(end) : this.offsetEnd
+    addReadHint(this.log, offsetEnd, extent.segment, extent.position + end)
     // No aborted transaction concerns batches without one.
-    const isNonTransactional = options.abortedTransactions === true && this.#isPlain()
+    const isNonTransactional = options.abortedTransactions === true && this.#isNonTransactional()
     const abortedTransactions = isNonTransactional ? NO_ITEMS : null
     return { kind: 'batches', buffer, offsetEnd, isNonTransactional, abortedTransactions }
   }
 
-  #isPlain(): boolean {
-    if (this.#plainBytes < 0) return false
-    const isPlain = !hasTransactionalBatch(this.extent.block, this.#plainBytes, this.sizeBytes)
-    this.#plainBytes = isPlain ? this.sizeBytes : -1
+  #isNonTransactional(): boolean {
+    if (this.#nonTransactionalBytes < 0) return false
+    const isPlain = !hasTransactionalBatch(
+      this.extent.block,
+      this.#nonTransactionalBytes,
+      this.sizeBytes,
+    )
+    this.#nonTransactionalBytes = isPlain ? this.sizeBytes : -1
     return isPlain
   }
 
@@ -141,20 +145,20 @@ export class CachedRange {
     const { sizeBytes } = this
     const { block } = this.extent
     if (this.offsetEnd <= offset && sizeBytes <= position) return sizeBytes
-    const starts = this.#starts
-    let last = starts.at(-1) as number
-    while ((last += batchSizeAt(block, last)) < sizeBytes) starts.push(last)
+    const batchPositions = this.#batchPositions
+    let last = batchPositions.at(-1) as number
+    while ((last += batchSizeAt(block, last)) < sizeBytes) batchPositions.push(last)
     const isBefore = (start: number): boolean =>
       offsetEndAt(block, start) <= offset && start + batchSizeAt(block, start) <= position
-    return starts[countWhile(starts, isBefore)] as number
+    return batchPositions[countWhile(batchPositions, isBefore)] as number
   }
 
   /** The offset after the batch that ends at `end`. */
   #offsetEndBefore(end: number): number {
-    const starts = this.#starts
+    const batchPositions = this.#batchPositions
     return offsetEndAt(
       this.extent.block,
-      starts[countWhile(starts, (one) => one < end) - 1] as number,
+      batchPositions[countWhile(batchPositions, (position) => position < end) - 1] as number,
     )
   }
 }

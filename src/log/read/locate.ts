@@ -21,7 +21,7 @@ import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 const SEARCH_BYTES = 8 * 1024
 
 /** A batch in a segment file. */
-export interface Located {
+export interface BatchLocation {
   readonly position: number
   readonly sizeBytes: number
   readonly baseOffset: number
@@ -36,54 +36,72 @@ export interface Located {
  *
  * @throws DamagedLog where the log itself is damaged
  */
-export function* locate(
+export function* locateBatch(
   log: LogState,
   segment: Segment,
   offset: number,
-  hot: boolean,
-): ReadSteps<Located | null> {
-  let walk = yield* walkFromIndex(segment, offset, hot)
-  if (walk.problem !== null && !segment.indexes.offsetsTrusted) {
-    yield* rebuildIndexes(log, segment, hot)
-    segment.indexes.offsetsTrusted = true
-    walk = yield* walkFromIndex(segment, offset, hot)
+  inPageCache: boolean,
+): ReadSteps<BatchLocation | null> {
+  let lookup = yield* lookUpFromIndex(segment, offset, inPageCache)
+  if (lookup.problem !== null && !segment.indexes.isOffsetIndexVerified) {
+    yield* rebuildIndexes(log, segment, inPageCache)
+    segment.indexes.isOffsetIndexVerified = true
+    lookup = yield* lookUpFromIndex(segment, offset, inPageCache)
   }
   // `checkAndReindex` needs the log end, which recovery does not know yet. The loader calls it
   // afterwards.
   if (
-    walk.problem !== null &&
+    lookup.problem !== null &&
     log.phase !== 'recovering' &&
     (yield* checkAndReindex(log, segment))
   ) {
-    walk = yield* walkFromIndex(segment, offset, hot)
+    lookup = yield* lookUpFromIndex(segment, offset, inPageCache)
   }
-  if (walk.problem === null) return walk.found
-  throw new DamagedLog(offset, walk.position, walk.problem)
+  if (lookup.problem === null) return lookup.found
+  throw new DamagedLog(offset, lookup.position, lookup.problem)
 }
 
-function* walkFromIndex(segment: Segment, offset: number, hot: boolean): ReadSteps<Walk> {
+function* lookUpFromIndex(
+  segment: Segment,
+  offset: number,
+  inPageCache: boolean,
+): ReadSteps<LookupResult> {
   const damage = damageAt(segment, offset)
   if (damage !== null) throw new DamagedLog(offset, damage.position, damage.problem)
-  return yield* walkTo(segment, yield* startFor(segment, offset, hot), offset, hot)
+  return yield* scanToOffset(
+    segment,
+    yield* indexedStartPosition(segment, offset, inPageCache),
+    offset,
+    inPageCache,
+  )
 }
 
 /** Where the index says to begin; 0 without an entry that could be right. */
-function* startFor(segment: Segment, offset: number, hot: boolean): ReadSteps<number> {
-  const entry = yield* segment.indexes.offsets.floor(offset, hot)
+function* indexedStartPosition(
+  segment: Segment,
+  offset: number,
+  inPageCache: boolean,
+): ReadSteps<number> {
+  const entry = yield* segment.indexes.offsets.floor(offset, inPageCache)
   const position = entry?.position ?? 0
   return position > 0 && position + BATCH_HEADER_SIZE <= segment.sizeBytes ? position : 0
 }
 
-interface Walk {
-  readonly found: Located | null
+interface LookupResult {
+  readonly found: BatchLocation | null
   readonly position: number
   /** The index was wrong, or the log is damaged. */
   readonly problem: string | null
 }
 
 /** Skips known damage. */
-function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): ReadSteps<Walk> {
-  let found: Located | null = null
+function* scanToOffset(
+  segment: Segment,
+  from: number,
+  offset: number,
+  inPageCache: boolean,
+): ReadSteps<LookupResult> {
+  let found: BatchLocation | null = null
   let problem: string | null = null
   let start = from
   let previousEnd = from === 0 ? segment.baseOffset : -1
@@ -94,7 +112,10 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
       problem = `the index points to offset ${baseOffset}`
     } else if (lastOffset >= offset) {
       found = { position, sizeBytes, baseOffset, lastOffset, maxTimestamp, previousEnd }
-    } else if (position - from > ENTRY_DISTANCE_BYTES_MAX && !segment.indexes.offsetsTrusted) {
+    } else if (
+      position - from > ENTRY_DISTANCE_BYTES_MAX &&
+      !segment.indexes.isOffsetIndexVerified
+    ) {
       problem = 'the index has no entry near'
     } else {
       previousEnd = lastOffset + 1
@@ -106,7 +127,7 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
     const damage = damageFrom(segment, start)
     const end = damage === null ? segment.sizeBytes : Math.max(start, damage.position)
     const range = { file: segment.log, from: start, end, baseOffset: segment.baseOffset }
-    const options = { verify: false, hot, chunkBytes: SEARCH_BYTES }
+    const options = { verify: false, inPageCache, chunkBytes: SEARCH_BYTES }
     const scan = yield* scanBatches(range, options, visit)
     problem ??= scan.problem
     if (damage === null || found !== null || problem !== null) {
@@ -118,7 +139,11 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
 }
 
 /** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
-export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): ReadSteps<void> {
+export function* rebuildIndexes(
+  log: LogState,
+  segment: Segment,
+  inPageCache: boolean,
+): ReadSteps<void> {
   const { baseOffset, log: file } = segment
   const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
   const addBatch = (header: BatchHeader, position: number): boolean => {
@@ -130,7 +155,7 @@ export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): 
   // Catch up with batches that are appended during the reads, then swap the indexes in one step.
   while (from < segment.sizeBytes) {
     const range = { file, from, end: segment.sizeBytes, baseOffset, offsetMin }
-    const end = yield* scanBatches(range, { verify: false, hot }, addBatch)
+    const end = yield* scanBatches(range, { verify: false, inPageCache }, addBatch)
     from = end.position
     offsetMin = end.offsetEnd
     if (end.problem === null) continue

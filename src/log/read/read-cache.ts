@@ -17,25 +17,25 @@ import { LogError } from '../errors.ts'
 import { activeSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { CachedRange } from './cached-range.ts'
-import type { Extent } from './cached-range.ts'
+import type { BatchExtent } from './cached-range.ts'
 import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 
 /**
  * A range is evicted after at most this long, however much it is used. So an idle node holds none,
  * and readers find damage on the disk at most this much later.
  */
-const KEEP_MS = 1_000
+const TTL_MS = 1_000
 const SWEEP_MS = 250
 /** A response counts only its own bytes, so it may keep at most this many times as much alive. */
 const VIEW_WASTE_MAX = 4
 /** Node cuts small buffers from slabs of up to this size. Each keeps its whole slab alive. */
 const SLAB_BYTES = 64 * 1024
 /** After two readers of a log have wanted the same bytes, so many more of its reads are kept. */
-const CREDIT_READS = 16
+const READS_CACHED_AFTER_SHARING = 16
 /** Copying a larger append costs about as much as reading it back from the page cache. */
 const APPEND_BYTES_MAX = 16 * 1024
 /** After a smaller read, a consumer would gain too little from reading ahead. */
-const AHEAD_BYTES_MIN = 128 * 1024
+const READ_AHEAD_BYTES_MIN = 128 * 1024
 
 /** The part of a node's memory budget that the cache may use. */
 export interface CacheMemory {
@@ -48,7 +48,7 @@ export interface CachedReadOptions extends ReadOptions {
   /** Other readers may then get the same buffer, so the caller must not write to it. */
   readonly cache?: ReadCache | undefined
   /** Set by the cache for its own reads, whose result it keeps. */
-  readonly isAhead?: boolean
+  readonly isReadAhead?: boolean
   /** Set for a read that has waited for another one, so that it waits only once. */
   readonly hasWaited?: boolean
 }
@@ -61,7 +61,7 @@ export interface ReadableLog {
 }
 
 /** What the cache has of one log. */
-class Entry {
+class LogCacheEntry {
   /** Ascending by offset. */
   readonly ranges: CachedRange[] = []
   /** The reads that wait for the disk, by offset. */
@@ -70,20 +70,20 @@ class Entry {
     { ended: Promise<void>; isBulk: boolean; isAwaited: boolean }
   >()
   /** How many more reads are kept, unless a range proves useful meanwhile. */
-  credit = 0
+  readsLeftToCache = 0
 }
 
 export class ReadCache {
   readonly #clock: Clock
   readonly #buffers: BufferPool
   readonly #memory: CacheMemory
-  readonly #entries = new Map<LogState, Entry>()
+  readonly #entries = new Map<LogState, LogCacheEntry>()
   /** Oldest first. */
   readonly #ranges = new Set<CachedRange>()
   #sizeBytes = 0
   /** The part of that which is being read ahead, or waits for its consumer. */
-  #aheadBytes = 0
-  #sweep: Timer | null = null
+  #readAheadBytes = 0
+  #expiryTimer: Timer | null = null
 
   /** @param buffers the pool that the readers name in their options */
   constructor(clock: Clock, buffers: BufferPool, memory: CacheMemory) {
@@ -96,21 +96,21 @@ export class ReadCache {
   find(source: ReadableLog, offset: number, options: ReadOptions): ReadBatches | null {
     const entry = this.#entries.get(source.state)
     const range = entry === undefined ? null : this.#rangeAt(entry, offset)
-    let part = range?.partFor(offset, options) ?? null
-    if (entry === undefined || range === null || part === null) return null
-    const { buffer } = part
+    let slice = range?.sliceForRead(offset, options) ?? null
+    if (entry === undefined || range === null || slice === null) return null
+    const { buffer } = slice
     const isView = range.blockBytes <= Math.max(SLAB_BYTES, buffer.length * VIEW_WASTE_MAX)
     if (isView) this.#buffers.share(buffer)
-    else part = { ...part, buffer: this.#copyOf(buffer, buffer.length) }
+    else slice = { ...slice, buffer: this.#copyOf(buffer, buffer.length) }
     range.isUsed = true
-    if (range.origin === 'read') entry.credit = CREDIT_READS
-    if (range.origin !== 'ahead') return part
-    this.#aheadBytes -= range.blockBytes
+    if (range.origin === 'read') entry.readsLeftToCache = READS_CACHED_AFTER_SHARING
+    if (range.origin !== 'ahead') return slice
+    this.#readAheadBytes -= range.blockBytes
     range.origin = 'read'
     // A lone reader is a sixth faster with the same few buffers, which stay in the processor's cache.
-    if (entry.credit === 0 && part.offsetEnd === range.offsetEnd) this.#drop(range)
-    this.#readAheadAfter(source, part, options)
-    return part
+    if (entry.readsLeftToCache === 0 && slice.offsetEnd === range.offsetEnd) this.#evict(range)
+    this.#readAheadAfter(source, slice, options)
+    return slice
   }
 
   /**
@@ -131,9 +131,15 @@ export class ReadCache {
     // Blocks grow while they fill before they expire.
     const wantedBytes = Math.max(POOLED_BYTES_MIN, 4 * sizeBytes, 4 * (last?.sizeBytes ?? 0))
     const block = this.#copyOf(buffer, blockBytesOf(Math.min(wantedBytes, SLAB_BYTES)))
-    const place = { segment, position, offset, offsetEnd }
-    this.#keep(
-      new CachedRange(log, 'append', { ...place, block, sizeBytes, reachBytes: 0, isTail: true }),
+    const location = { segment, position, offset, offsetEnd }
+    this.#insert(
+      new CachedRange(log, 'append', {
+        ...location,
+        block,
+        sizeBytes,
+        examinedBytes: 0,
+        isTail: true,
+      }),
     )
     this.#buffers.give(block)
   }
@@ -143,15 +149,17 @@ export class ReadCache {
    *
    * @param isRepeated another read has lately ended at the same place
    */
-  offer(log: LogState, extent: Extent, options: CachedReadOptions, isRepeated: boolean): void {
+  offer(log: LogState, extent: BatchExtent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
-    if (options.isAhead === true) return this.#keep(new CachedRange(log, 'ahead', extent))
-    if (options.enoughBytes !== undefined) return this.#keep(new CachedRange(log, 'read', extent))
+    if (options.isReadAhead === true) return this.#insert(new CachedRange(log, 'ahead', extent))
+    if (options.enoughBytes !== undefined) return this.#insert(new CachedRange(log, 'read', extent))
     const isShared = isRepeated || entry?.pendingReads.get(extent.offset)?.isAwaited === true
-    const credit = isShared ? CREDIT_READS : (entry?.credit ?? 0) - 1
-    if (credit < 0) return
-    this.#keep(new CachedRange(log, 'read', extent))
-    this.#entryOf(log).credit = credit
+    const readsLeftToCache = isShared
+      ? READS_CACHED_AFTER_SHARING
+      : (entry?.readsLeftToCache ?? 0) - 1
+    if (readsLeftToCache < 0) return
+    this.#insert(new CachedRange(log, 'read', extent))
+    this.#entryOf(log).readsLeftToCache = readsLeftToCache
   }
 
   /**
@@ -174,20 +182,25 @@ export class ReadCache {
     const result = read()
     if (earlier !== undefined || !(result instanceof Promise)) return result
     const { pendingReads } = this.#entryOf(source.state)
-    const end = (late: ReadResult | null): void => {
+    const onReadEnded = (completed: ReadResult | null): void => {
       pendingReads.delete(offset)
-      if (late?.kind === 'batches' && !options.isAhead) this.#readAheadAfter(source, late, options)
+      if (completed?.kind === 'batches' && !options.isReadAhead)
+        this.#readAheadAfter(source, completed, options)
     }
-    pendingReads.set(offset, { ended: result.then(end, () => end(null)), isBulk, isAwaited: false })
+    pendingReads.set(offset, {
+      ended: result.then(onReadEnded, () => onReadEnded(null)),
+      isBulk,
+      isAwaited: false,
+    })
     return result
   }
 
   /** Drops all cached ranges. */
   clear(): void {
-    for (const range of this.#ranges) this.#drop(range)
+    for (const range of this.#ranges) this.#evict(range)
     this.#entries.clear()
-    this.#sweep?.cancel()
-    this.#sweep = null
+    this.#expiryTimer?.cancel()
+    this.#expiryTimer = null
   }
 
   /**
@@ -195,7 +208,7 @@ export class ReadCache {
    * milliseconds. A consumer asks for more only when it has used up the last response.
    */
   #readAheadAfter(source: ReadableLog, last: ReadBatches, options: ReadOptions): void {
-    const isLarge = options.isConsumer === true && last.buffer.length >= AHEAD_BYTES_MIN
+    const isLarge = options.isConsumer === true && last.buffer.length >= READ_AHEAD_BYTES_MIN
     if (!isLarge || last.offsetEnd >= options.offsetEndMax) return
     // The response goes first.
     this.#clock.soon(() => void this.#readAhead(source, last.offsetEnd, options))
@@ -205,37 +218,42 @@ export class ReadCache {
     if (!source.isUsable) return
     const entry = this.#entryOf(source.state)
     if (entry.pendingReads.has(offset) || this.#rangeAt(entry, offset) !== null) return
-    const roomBytes = blockBytesOf(last.maxBytes)
+    const reservedBytes = blockBytesOf(last.maxBytes)
     // A read-ahead that nobody uses holds its memory until it expires, which limits how many are
     // wasted.
-    if (this.#aheadBytes + roomBytes > this.#memory.sizeBytesMax / 2) return
-    if (!this.#makeRoom(roomBytes)) return
-    this.#aheadBytes += roomBytes
+    if (this.#readAheadBytes + reservedBytes > this.#memory.sizeBytesMax / 2) return
+    if (!this.#reserveMemory(reservedBytes)) return
+    this.#readAheadBytes += reservedBytes
     try {
-      const own = { minOneBatch: false, abortedTransactions: false, cache: this, isAhead: true }
-      const result = await source.read(offset, { ...last, ...own })
+      const overrides = {
+        minOneBatch: false,
+        abortedTransactions: false,
+        cache: this,
+        isReadAhead: true,
+      }
+      const result = await source.read(offset, { ...last, ...overrides })
       if (result.kind === 'batches') this.#buffers.give(result.buffer)
     } catch (error) {
       // The consumer's own read will meet the same failure.
       if (!(error instanceof LogError)) throw error
     } finally {
-      this.#aheadBytes -= roomBytes
-      this.#free(roomBytes)
+      this.#readAheadBytes -= reservedBytes
+      this.#releaseMemory(reservedBytes)
     }
   }
 
-  #rangeAt({ ranges }: Entry, offset: number): CachedRange | null {
+  #rangeAt({ ranges }: LogCacheEntry, offset: number): CachedRange | null {
     const range = ranges[countBefore(ranges, offset + 1) - 1]
     if (range === undefined || offset >= range.offsetEnd) return null
-    if (range.isCurrent) return range
-    this.#drop(range)
+    if (range.isValid) return range
+    this.#evict(range)
     return null
   }
 
-  #entryOf(log: LogState): Entry {
+  #entryOf(log: LogState): LogCacheEntry {
     let entry = this.#entries.get(log)
-    if (entry === undefined) this.#entries.set(log, (entry = new Entry()))
-    this.#sweep ??= this.#clock.after(SWEEP_MS, () => this.#dropExpired())
+    if (entry === undefined) this.#entries.set(log, (entry = new LogCacheEntry()))
+    this.#expiryTimer ??= this.#clock.after(SWEEP_MS, () => this.#evictExpired())
     return entry
   }
 
@@ -245,39 +263,39 @@ export class ReadCache {
     return block
   }
 
-  #keep(range: CachedRange): void {
+  #insert(range: CachedRange): void {
     if (range.blockBytes > this.#memory.sizeBytesMax / 2) return
     const { ranges } = this.#entryOf(range.log)
-    this.#dropReplacedBy(range.extent, ranges)
-    if (!this.#makeRoom(range.blockBytes)) return
+    this.#evictReplacedBy(range.extent, ranges)
+    if (!this.#reserveMemory(range.blockBytes)) return
     ranges.splice(countBefore(ranges, range.extent.offset), 0, range)
-    range.keptMs = this.#clock.monotonicMs()
+    range.cachedAtMs = this.#clock.monotonicMs()
     this.#ranges.add(range)
     this.#buffers.share(range.extent.block)
-    if (range.origin === 'ahead') this.#aheadBytes += range.blockBytes
+    if (range.origin === 'ahead') this.#readAheadBytes += range.blockBytes
   }
 
   /**
    * Drops the ranges whose offsets a new one has too, and a former tail of the log that it
    * continues: that is now too short for its readers.
    */
-  #dropReplacedBy({ offset, offsetEnd }: Extent, ranges: readonly CachedRange[]): void {
+  #evictReplacedBy({ offset, offsetEnd }: BatchExtent, ranges: readonly CachedRange[]): void {
     let index = countBefore(ranges, offset)
     const before = ranges[index - 1]
     if (before?.extent.isTail === true && before.offsetEnd > offset) index -= 1
     for (let old = ranges[index]; old && old.offsetEnd <= offsetEnd; old = ranges[index]) {
-      this.#drop(old)
+      this.#evict(old)
     }
   }
 
   /**
    * Counts `neededBytes` more, and drops the oldest ranges for that, but none that is read ahead.
    */
-  #makeRoom(neededBytes: number): boolean {
+  #reserveMemory(neededBytes: number): boolean {
     const heldBytesMax = this.#memory.sizeBytesMax - neededBytes
     for (const range of this.#ranges) {
       if (this.#sizeBytes <= heldBytesMax) break
-      if (range.origin !== 'ahead') this.#drop(range)
+      if (range.origin !== 'ahead') this.#evict(range)
     }
     if (this.#sizeBytes > heldBytesMax) return false
     if (!this.#memory.resize(this.#sizeBytes + neededBytes)) return false
@@ -285,31 +303,31 @@ export class ReadCache {
     return true
   }
 
-  #dropExpired(): void {
-    const keptMsMin = this.#clock.monotonicMs() + SWEEP_MS - KEEP_MS
+  #evictExpired(): void {
+    const cachedAtMsMin = this.#clock.monotonicMs() + SWEEP_MS - TTL_MS
     for (const range of this.#ranges) {
-      if (range.keptMs > keptMsMin) break
-      this.#drop(range)
+      if (range.cachedAtMs > cachedAtMsMin) break
+      this.#evict(range)
     }
     for (const [log, { ranges, pendingReads }] of this.#entries) {
       if (ranges.length === 0 && pendingReads.size === 0) this.#entries.delete(log)
     }
     const isEmpty = this.#entries.size === 0
-    this.#sweep = isEmpty ? null : this.#clock.after(SWEEP_MS, () => this.#dropExpired())
+    this.#expiryTimer = isEmpty ? null : this.#clock.after(SWEEP_MS, () => this.#evictExpired())
   }
 
-  #drop(range: CachedRange): void {
-    const { ranges } = this.#entries.get(range.log) as Entry
+  #evict(range: CachedRange): void {
+    const { ranges } = this.#entries.get(range.log) as LogCacheEntry
     const isLast = range === ranges.at(-1)
     if (isLast && range.origin === 'append' && !range.isUsed) range.log.tailCache = null
-    if (range.origin === 'ahead') this.#aheadBytes -= range.blockBytes
+    if (range.origin === 'ahead') this.#readAheadBytes -= range.blockBytes
     ranges.splice(ranges.indexOf(range), 1)
     this.#ranges.delete(range)
-    this.#free(range.blockBytes)
+    this.#releaseMemory(range.blockBytes)
     this.#buffers.give(range.extent.block)
   }
 
-  #free(sizeBytes: number): void {
+  #releaseMemory(sizeBytes: number): void {
     this.#sizeBytes -= sizeBytes
     this.#memory.resize(this.#sizeBytes)
   }

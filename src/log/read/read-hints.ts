@@ -18,33 +18,33 @@ interface ReadHint {
 export class ReadHints {
   #hints: ReadHint[] = []
   #newest: ReadHint | null = null
-  #next = 0
-  #countMax = HINTS_MIN
+  #nextSlot = 0
+  #capacity = HINTS_MIN
 
   find(offset: number): ReadHint | null {
     for (const hint of this.#hints) {
-      if (hint.offset === offset && !hint.segment.retired) return hint
+      if (hint.offset === offset && !hint.segment.isRemoved) return hint
     }
     return null
   }
 
   /** Makes room for one more hint, because a reader has found none. */
-  widen(): void {
-    if (this.#hints.length === this.#countMax)
-      this.#countMax = Math.min(HINTS_MAX, this.#countMax + 1)
+  growCapacity(): void {
+    if (this.#hints.length === this.#capacity)
+      this.#capacity = Math.min(HINTS_MAX, this.#capacity + 1)
   }
 
   /** Returns true if it has this hint already. */
-  note(offset: number, segment: Segment, position: number): boolean {
+  add(offset: number, segment: Segment, position: number): boolean {
     // A reader that waits at the end of the log leaves the same hint with each request.
     const newest = this.#newest
     if (newest?.offset === offset && newest.segment === segment) return true
     // Many readers of the same records must not push out the hints of the others.
     if (this.find(offset)?.segment === segment) return true
     const hint = (this.#newest = { offset, segment, position })
-    if (this.#next < this.#hints.length) this.#hints[this.#next] = hint
+    if (this.#nextSlot < this.#hints.length) this.#hints[this.#nextSlot] = hint
     else this.#hints = this.#hints.concat(hint)
-    this.#next = (this.#next + 1) % this.#countMax
+    this.#nextSlot = (this.#nextSlot + 1) % this.#capacity
     return false
   }
 }
@@ -53,13 +53,13 @@ export class ReadHints {
  * Notes that the batch at `offset` lies, or will lie, at this position. Returns true if another
  * read has ended there too. A segment's first batch needs no hint.
  */
-export function noteHint(
+export function addReadHint(
   log: HasHints,
   offset: number,
   segment: Segment,
   position: number,
 ): boolean {
-  return position > 0 && (log.readHints ??= new ReadHints()).note(offset, segment, position)
+  return position > 0 && (log.readHints ??= new ReadHints()).add(offset, segment, position)
 }
 
 type HasHints = { readHints: ReadHints | null }

@@ -10,8 +10,8 @@ import {
 import { damageFrom } from '../damage/damage.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
-import { locate } from './locate.ts'
-import type { Located } from './locate.ts'
+import { locateBatch } from './locate.ts'
+import type { BatchLocation } from './locate.ts'
 import {
   activeSegment,
   offsetEndOfSegment,
@@ -22,7 +22,7 @@ import {
 import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 import type { CachedReadOptions, ReadableLog } from './read-cache.ts'
-import { noteHint } from './read-hints.ts'
+import { addReadHint } from './read-hints.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runReads } from '../disk/steps.ts'
@@ -32,9 +32,9 @@ const NO_BYTES = Buffer.alloc(0)
 /** A consumer that reads no more than this does not queue behind those with a backlog. */
 const SMALL_READ_BYTES = 16 * 1024
 
-type Result = ReadResult | Promise<ReadResult>
+type ReadResultOrPromise = ReadResult | Promise<ReadResult>
 /** `problem`: what follows the batches cannot be right. */
-type Run = ReadBatches & { readonly problem?: string }
+type SegmentRead = ReadBatches & { readonly problem?: string }
 
 /**
  * Reads as the options say; `outOfRange` and `corrupt` are values. Returns a promise only if it
@@ -42,19 +42,24 @@ type Run = ReadBatches & { readonly problem?: string }
  *
  * @param source is read again if the log changes during that wait
  */
-export function readBatches(source: ReadableLog, offset: number, asked: CachedReadOptions): Result {
+export function readBatches(
+  source: ReadableLog,
+  offset: number,
+  requested: CachedReadOptions,
+): ReadResultOrPromise {
   const log = source.state
   const { logStart, logEnd } = log.ends
   if (offset < logStart || offset > logEnd) return outOfRange(log)
-  const { cache } = asked
-  if (offset >= Math.min(asked.offsetEndMax, logEnd)) {
+  const { cache } = requested
+  if (offset >= Math.min(requested.offsetEndMax, logEnd)) {
     // The reader will come back for the next append.
     if (cache !== undefined) log.tailCache = cache
     const segment = activeSegment(log)
-    if (offset === logEnd) noteHint(log, logEnd, segment, segment.sizeBytes)
-    return batchesOf(NO_BYTES, offset, asked.abortedTransactions === true ? NO_ITEMS : null)
+    if (offset === logEnd) addReadHint(log, logEnd, segment, segment.sizeBytes)
+    return batchesOf(NO_BYTES, offset, requested.abortedTransactions === true ? NO_ITEMS : null)
   }
-  const options = asked.offsetEndMax <= logEnd ? asked : { ...asked, offsetEndMax: logEnd }
+  const options =
+    requested.offsetEndMax <= logEnd ? requested : { ...requested, offsetEndMax: logEnd }
   const cached = cache?.find(source, offset, options) ?? null
   if (cached !== null && (options.abortedTransactions !== true || cached.isNonTransactional))
     return cached
@@ -66,11 +71,11 @@ export function readBatches(source: ReadableLog, offset: number, asked: CachedRe
   const restart = () => (isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null)
   const read = () => runReads(readSteps(log, offset, options, cached), restart)
   if (cache === undefined || cached !== null) return read()
-  return cache.readOrJoin(source, offset, options, isBulk(options, options.maxBytes), read)
+  return cache.readOrJoin(source, offset, options, isBulkRead(options, options.maxBytes), read)
 }
 
 /** True if a read of this size waits in the queue for large reads of consumers. */
-function isBulk(options: ReadOptions, sizeBytes: number): boolean {
+function isBulkRead(options: ReadOptions, sizeBytes: number): boolean {
   return options.isConsumer === true && sizeBytes > SMALL_READ_BYTES
 }
 
@@ -79,17 +84,20 @@ function* readSteps(
   log: LogState,
   offset: number,
   options: CachedReadOptions,
-  cached: Run | null,
+  cached: SegmentRead | null,
 ): ReadSteps<ReadResult> {
-  const hot = isHot(log, offset)
+  const inPageCache = isRecentlyWritten(log, offset)
   try {
-    let found = cached ?? (yield* readRun(log, offset, options, hot))
+    let found = cached ?? (yield* readFromOneSegment(log, offset, options, inPageCache))
     if (found !== null && hasOnlyEmptyBatches(found.buffer)) {
-      found = yield* readPastEmpty(log, offset, found, options, hot)
+      found = yield* readPastEmptyBatches(log, offset, found, options, inPageCache)
     }
     if (found === null) return outOfRange(log)
     if (options.abortedTransactions !== true) return found
-    return { ...found, abortedTransactions: yield* readAborted(log, offset, found.offsetEnd, hot) }
+    return {
+      ...found,
+      abortedTransactions: yield* collectAbortedTxns(log, offset, found.offsetEnd, inPageCache),
+    }
   } catch (error) {
     // Its segment was removed while it was read.
     if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
@@ -101,7 +109,7 @@ function* readSteps(
 }
 
 /** True if this process wrote the records from `offset` on a short while ago. */
-function isHot(log: LogState, offset: number): boolean {
+function isRecentlyWritten(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
   // The kernel may have dropped a page after all. On a stalled device that would block the event
   // loop.
@@ -115,20 +123,20 @@ function isHot(log: LogState, offset: number): boolean {
  * record, so such a read continues while they fit into `maxBytes`. They do not count as the one
  * batch that `minOneBatch` promises.
  */
-function* readPastEmpty(
+function* readPastEmptyBatches(
   log: LogState,
   offset: number,
-  first: Run,
+  first: SegmentRead,
   options: CachedReadOptions,
-  hot: boolean,
-): ReadSteps<Run> {
+  inPageCache: boolean,
+): ReadSteps<SegmentRead> {
   let found = first
   while (hasOnlyEmptyBatches(found.buffer) && found.offsetEnd < options.offsetEndMax) {
     const { buffer, offsetEnd } = found
     const maxBytes = options.maxBytes - buffer.length
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
     if (maxBytes < 0 || isDamaged) break
-    const next = yield* readRun(log, offsetEnd, { ...options, maxBytes }, hot)
+    const next = yield* readFromOneSegment(log, offsetEnd, { ...options, maxBytes }, inPageCache)
     if (next?.oversizedBatchBytes !== undefined) {
       return {
         ...next,
@@ -150,27 +158,28 @@ function hasOnlyEmptyBatches(batches: Buffer): boolean {
 /**
  * The batches from `offset` on that one segment holds. Null when the segment was removed meanwhile.
  */
-function* readRun(
+function* readFromOneSegment(
   log: LogState,
   offset: number,
   options: CachedReadOptions,
-  hot: boolean,
-): ReadSteps<Run | null> {
-  for (let isSecond = false; ; isSecond = true) {
-    const place = hintedPlace(log, offset, hot) ?? (yield* searchPlace(log, offset, hot))
-    if (place === null) return batchesOf(NO_BYTES, offset)
-    const { segment, position } = place
-    if (segment.retired) return null
-    const found = yield* readAt(log, place, offset, options, hot)
-    if (segment.retired) return null
-    if (found.problem === undefined || (isSecond && found.buffer.length > 0)) return found
-    if (isSecond) throw new DamagedLog(offset, position, found.problem)
+  inPageCache: boolean,
+): ReadSteps<SegmentRead | null> {
+  for (let isRetry = false; ; isRetry = true) {
+    const start =
+      startFromHint(log, offset, inPageCache) ?? (yield* startFromIndex(log, offset, inPageCache))
+    if (start === null) return batchesOf(NO_BYTES, offset)
+    const { segment, position } = start
+    if (segment.isRemoved) return null
+    const found = yield* readAt(log, start, offset, options, inPageCache)
+    if (segment.isRemoved) return null
+    if (found.problem === undefined || (isRetry && found.buffer.length > 0)) return found
+    if (isRetry) throw new DamagedLog(offset, position, found.problem)
     // Scan the segment for damage once, so that all readers know its damaged ranges.
     yield* checkAndReindex(log, segment)
   }
 }
 
-interface Place {
+interface ReadStart {
   readonly segment: Segment
   readonly position: number
   /** The offset where the previous batch ends; -1 if unknown. */
@@ -180,9 +189,9 @@ interface Place {
 }
 
 /** Where an earlier read has ended at `offset`; null if none has, or no valid batch is there. */
-function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null {
+function startFromHint(log: LogState, offset: number, inPageCache: boolean): ReadStart | null {
   const hint = log.readHints?.find(offset) ?? null
-  if (hint === null && !hot) log.readHints?.widen()
+  if (hint === null && !inPageCache) log.readHints?.growCapacity()
   if (hint === null || hint.position >= hint.segment.sizeBytes) return null
   const { segment, position } = hint
   const damage = damageFrom(segment, position)
@@ -191,13 +200,17 @@ function hintedPlace(log: LogState, offset: number, hot: boolean): Place | null 
 }
 
 /** Finds `offset` with the index; null when there is nothing from it on. */
-function* searchPlace(log: LogState, offset: number, hot: boolean): ReadSteps<Place | null> {
+function* startFromIndex(
+  log: LogState,
+  offset: number,
+  inPageCache: boolean,
+): ReadSteps<ReadStart | null> {
   for (;;) {
     const first = segmentAt(log, offset)
     let segment = first
-    let found: Located | null = null
+    let found: BatchLocation | null = null
     while (segment !== null) {
-      found = yield* locate(log, segment, offset, hot)
+      found = yield* locateBatch(log, segment, offset, inPageCache)
       if (found !== null) break
       // Compaction leaves gaps at the end of a segment.
       segment = segmentAfter(log, segment)
@@ -205,8 +218,11 @@ function* searchPlace(log: LogState, offset: number, hot: boolean): ReadSteps<Pl
     if (segment === null || found === null) return null
     const isGap = found.baseOffset > offset
     // Accept a gap in the offsets only after the segments around it were scanned for damage.
-    const unsure = isGap && !hot ? [first, segment].find((one) => one?.wasScanned === false) : null
-    if (!unsure || unsure.retired || !(yield* checkAndReindex(log, unsure))) {
+    const unscanned =
+      isGap && !inPageCache
+        ? [first, segment].find((candidate) => candidate?.wasScannedForDamage === false)
+        : null
+    if (!unscanned || unscanned.isRemoved || !(yield* checkAndReindex(log, unscanned))) {
       const { position, previousEnd, sizeBytes } = found
       return { segment, position, previousEnd, sizeBytes }
     }
@@ -216,87 +232,96 @@ function* searchPlace(log: LogState, offset: number, hot: boolean): ReadSteps<Pl
 /** Reads the whole, valid batches at `place` that fit the limits. */
 function* readAt(
   log: LogState,
-  place: Place,
+  start: ReadStart,
   offset: number,
   options: CachedReadOptions,
-  hot: boolean,
-): ReadSteps<Run> {
-  const { segment, position } = place
+  inPageCache: boolean,
+): ReadSteps<SegmentRead> {
+  const { segment, position } = start
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
   const available = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
-  const nothing = batchesOf(NO_BYTES, offset)
-  if (minOneBatch && place.sizeBytes > firstBatchBytesMax) {
-    return { ...nothing, oversizedBatchBytes: place.sizeBytes }
+  const emptyRead = batchesOf(NO_BYTES, offset)
+  if (minOneBatch && start.sizeBytes > firstBatchBytesMax) {
+    return { ...emptyRead, oversizedBatchBytes: start.sizeBytes }
   }
-  const wanted = minOneBatch ? Math.max(maxBytes, place.sizeBytes, BATCH_HEADER_SIZE) : maxBytes
-  if (wanted < BATCH_HEADER_SIZE) return nothing
+  const wantedBytes = minOneBatch
+    ? Math.max(maxBytes, start.sizeBytes, BATCH_HEADER_SIZE)
+    : maxBytes
+  if (wantedBytes < BATCH_HEADER_SIZE) return emptyRead
 
-  const stepOf = (sizeBytes: number): ReadStep => {
-    const permits = isBulk(options, sizeBytes) ? log.env.writer.device.bulkReadPermits : undefined
-    return { file, position, sizeBytes, inPageCache: hot, buffers, permits }
+  const readStepOf = (sizeBytes: number): ReadStep => {
+    const permits = isBulkRead(options, sizeBytes)
+      ? log.env.writer.device.bulkReadPermits
+      : undefined
+    return { file, position, sizeBytes, inPageCache, buffers, permits }
   }
-  let bytes = yield stepOf(Math.min(wanted, available))
+  let bytes = yield readStepOf(Math.min(wantedBytes, available))
   const firstBytes = sizeOfFirst(bytes)
   if (firstBytes > available) {
     const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
-    return { ...nothing, problem }
+    return { ...emptyRead, problem }
   }
   if (firstBytes > bytes.length) {
-    if (!minOneBatch) return nothing
-    if (firstBytes > firstBatchBytesMax) return { ...nothing, oversizedBatchBytes: firstBytes }
-    bytes = yield stepOf(firstBytes)
+    if (!minOneBatch) return emptyRead
+    if (firstBytes > firstBatchBytesMax) return { ...emptyRead, oversizedBatchBytes: firstBytes }
+    bytes = yield readStepOf(firstBytes)
   }
-  const { sizeBytes, offsetEnd, isAtBound, problem } = trim(bytes, segment, offset, offsetEndMax)
+  const { sizeBytes, offsetEnd, stoppedAtOffsetLimit, problem } = measureWholeBatches(
+    bytes,
+    segment,
+    offset,
+    offsetEndMax,
+  )
   // Recent appends were checked on their way in and are still in the page cache.
-  if (!hot && (sizeBytes > 0 || problem === null)) {
+  if (!inPageCache && (sizeBytes > 0 || problem === null)) {
     // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
     const checked = sizeBytes > 0 ? sizeBytes : firstBytes
     const header = {
       file,
       position: position + checked,
       sizeBytes: BATCH_HEADER_SIZE,
-      inPageCache: hot,
+      inPageCache,
     }
-    const nextOffset = nextOffsetOf(log, place, bytes, checked) ?? baseOffsetAt(yield header, 0)
-    const failure = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
-    if (failure !== null) return { ...nothing, problem: failure }
+    const nextOffset = nextOffsetOf(log, start, bytes, checked) ?? baseOffsetAt(yield header, 0)
+    const failure = verifyBatches(log, start, bytes.subarray(0, checked), nextOffset)
+    if (failure !== null) return { ...emptyRead, problem: failure }
   }
   const block = bytes.subarray(0, sizeBytes)
   if (problem !== null) return { ...batchesOf(block, offsetEnd), problem }
   // After an empty read, `offsetEnd` may lie inside the batch at this position.
-  if (sizeBytes === 0 || segment.retired) return nothing
-  const isRepeated = noteHint(log, offsetEnd, segment, position + sizeBytes)
-  const reachBytes = isAtBound ? sizeBytes : bytes.length
+  if (sizeBytes === 0 || segment.isRemoved) return emptyRead
+  const isRepeated = addReadHint(log, offsetEnd, segment, position + sizeBytes)
+  const examinedBytes = stoppedAtOffsetLimit ? sizeBytes : bytes.length
   const isTail = offsetEnd === offsetEndMax
-  const extent = { segment, position, offset, offsetEnd, block, sizeBytes, reachBytes, isTail }
+  const extent = { segment, position, offset, offsetEnd, block, sizeBytes, examinedBytes, isTail }
   options.cache?.offer(log, extent, options, isRepeated)
   return batchesOf(block, offsetEnd)
 }
 
 /** Checks batches that may have come from the device. Returns the first problem, or null. */
-function verifyRun(
+function verifyBatches(
   log: LogState,
-  place: Place,
+  start: ReadStart,
   batches: Buffer,
   nextOffset: number,
 ): string | null {
-  const { baseOffset, wasScanned } = place.segment
-  const offsetMin = previousEndOf(place)
+  const { baseOffset, wasScannedForDamage } = start.segment
+  const offsetMin = previousEndOf(start)
   const mayHaveGaps = mayHaveGapsIn(log)
   const walker = new BatchWalker({
     offsetMin,
     baseOffset,
     nextOffset,
     mayHaveGaps,
-    isStartUnproven: offsetMin === -1 && !wasScanned && !mayHaveGaps,
+    isStartUnproven: offsetMin === -1 && !wasScannedForDamage && !mayHaveGaps,
     epochs: log.epochs,
   })
   return walker.verifyAll(batches)?.message ?? null
 }
 
 /** The offset where the previous batch ends; -1 if unknown. */
-function previousEndOf({ segment, position, previousEnd }: Place): number {
+function previousEndOf({ segment, position, previousEnd }: ReadStart): number {
   if (position === 0) return segment.baseOffset
   const before = segment.damage.find(({ positionEnd }) => positionEnd === position)
   return before?.offsetEnd ?? previousEnd
@@ -305,12 +330,12 @@ function previousEndOf({ segment, position, previousEnd }: Place): number {
 /** The base offset of whatever follows the first `sizeBytes` of `bytes`; null if it must be read. */
 function nextOffsetOf(
   log: LogState,
-  place: Place,
+  start: ReadStart,
   bytes: Buffer,
   sizeBytes: number,
 ): number | null {
-  const { segment } = place
-  const next = place.position + sizeBytes
+  const { segment } = start
+  const next = start.position + sizeBytes
   const damage = damageFrom(segment, next)
   if (damage?.position === next) return damage.offset
   if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
@@ -322,11 +347,11 @@ function sizeOfFirst(bytes: Buffer): number {
   return batchSizeAt(bytes, 0)
 }
 
-interface Trimmed {
+interface WholeBatches {
   readonly sizeBytes: number
   readonly offsetEnd: number
   /** The next batch is whole, but ends after `offsetEndMax`. */
-  readonly isAtBound?: boolean
+  readonly stoppedAtOffsetLimit?: boolean
   /** Set when the next batch cannot be right. */
   readonly problem: string | null
 }
@@ -335,7 +360,12 @@ interface Trimmed {
  * Measures the whole batches that end at or below `offsetEndMax`. The first must end after
  * `offset`.
  */
-function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: number): Trimmed {
+function measureWholeBatches(
+  bytes: Buffer,
+  segment: Segment,
+  offset: number,
+  offsetEndMax: number,
+): WholeBatches {
   const { baseOffset } = segment
   const walker = new BatchWalker({ offsetMin: baseOffset, baseOffset })
   let sizeBytes = 0
@@ -348,7 +378,7 @@ function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: num
       return { sizeBytes, offsetEnd, problem: `the batch here ends before offset ${offset}` }
     }
     if (walker.offsetEnd > offsetEndMax)
-      return { sizeBytes, offsetEnd, isAtBound: true, problem: null }
+      return { sizeBytes, offsetEnd, stoppedAtOffsetLimit: true, problem: null }
     sizeBytes = walker.sizeBytes
     offsetEnd = walker.offsetEnd
   }
@@ -359,17 +389,21 @@ function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: num
  * The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says
  * that there are no more. Skips the segments without aborts.
  */
-function* readAborted(
+function* collectAbortedTxns(
   log: LogState,
   offset: number,
   offsetEnd: number,
-  hot: boolean,
+  inPageCache: boolean,
 ): ReadSteps<AbortedTransaction[]> {
   const found: AbortedTransaction[] = []
   let segment = offsetEnd > offset ? segmentAt(log, offset) : null
   while (segment !== null) {
     const { indexes, baseOffset } = segment
-    if (indexes.mayHaveAborts && (yield* indexes.txns.collect(offset, offsetEnd, found, hot))) break
+    if (
+      indexes.mayHaveAborts &&
+      (yield* indexes.txns.collectAbortedTxns(offset, offsetEnd, found, inPageCache))
+    )
+      break
     const active = activeSegment(log)
     if (active.baseOffset <= baseOffset) break
     segment = sealedSegmentsOf(log).nextWithAborts(baseOffset) ?? active

@@ -5,8 +5,8 @@
 import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { DamagedLog } from '../errors.ts'
-import { locate, rebuildIndexes } from './locate.ts'
-import type { Located } from './locate.ts'
+import { locateBatch, rebuildIndexes } from './locate.ts'
+import type { BatchLocation } from './locate.ts'
 import { mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf } from '../sealed-segments.ts'
@@ -17,7 +17,7 @@ import type { TimestampedOffset } from '../results.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
 /** Lookups by time are rare and go anywhere: all of them read off the event loop. */
-const COLD = false
+const OFF_EVENT_LOOP = false
 
 /** The first record with at least this timestamp; null when there is none. */
 export function* findTimestamp(
@@ -29,7 +29,7 @@ export function* findTimestamp(
   for (let index = olderCount; index < segments.length; index++) {
     const segment = segments[index] as Segment
     yield* checkTimeIndex(log, segment)
-    const largest = yield* segment.indexes.readLargest(COLD)
+    const largest = yield* segment.indexes.readMaxTimestamp(OFF_EVENT_LOOP)
     if (largest === null || largest.timestampMs < timestampMs) continue
     const found = yield* searchSegment(log, segment, timestampMs)
     if (found !== null) return found
@@ -55,8 +55,8 @@ function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffs
     yield* checkTimeIndex(log, segment)
     const timestampMs =
       segment.baseOffset < scanEnd
-        ? yield* largestFromStart(log, segment)
-        : ((yield* segment.indexes.readLargest(COLD))?.timestampMs ?? -1)
+        ? yield* maxTimestampFromLogStart(log, segment)
+        : ((yield* segment.indexes.readMaxTimestamp(OFF_EVENT_LOOP))?.timestampMs ?? -1)
     if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
   }
   return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
@@ -76,21 +76,21 @@ function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[
  * The segment's largest timestamp from the log start on, or -1. Its indexed maximum may belong to a
  * deleted record.
  */
-function* largestFromStart(log: LogState, segment: Segment): ReadSteps<number> {
+function* maxTimestampFromLogStart(log: LogState, segment: Segment): ReadSteps<number> {
   const { logStart } = log.ends
-  const first = yield* locate(log, segment, logStart, COLD)
+  const first = yield* locateBatch(log, segment, logStart, OFF_EVENT_LOOP)
   if (first === null) return -1
   const { log: file, sizeBytes: end, baseOffset } = segment
   let largestMs = -1
   const range = { file, from: first.position, end, baseOffset }
-  yield* scanBatches(range, { verify: false, hot: COLD }, (header) => {
-    const counts = header.baseOffset >= logStart && header.recordCount > 0
-    if (counts) largestMs = Math.max(largestMs, header.maxTimestamp)
+  yield* scanBatches(range, { verify: false, inPageCache: OFF_EVENT_LOOP }, (header) => {
+    const isEligible = header.baseOffset >= logStart && header.recordCount > 0
+    if (isEligible) largestMs = Math.max(largestMs, header.maxTimestamp)
     return true
   })
   if (first.baseOffset >= logStart) return largestMs
   const { position, sizeBytes } = first
-  const batch = yield { file, position, sizeBytes, inPageCache: COLD }
+  const batch = yield { file, position, sizeBytes, inPageCache: OFF_EVENT_LOOP }
   for (const { offset, timestampMs } of readRecords(batch)) {
     if (offset >= logStart) largestMs = Math.max(largestMs, timestampMs)
   }
@@ -98,9 +98,9 @@ function* largestFromStart(log: LogState, segment: Segment): ReadSteps<number> {
 }
 
 /** Largest timestamp of a segment, for retention; null when it has none. */
-export function* segmentTimestamp(log: LogState, segment: Segment): ReadSteps<number | null> {
+export function* largestTimestampOf(log: LogState, segment: Segment): ReadSteps<number | null> {
   yield* checkTimeIndex(log, segment)
-  const largest = yield* segment.indexes.readLargest(COLD)
+  const largest = yield* segment.indexes.readMaxTimestamp(OFF_EVENT_LOOP)
   return largest === null || largest.timestampMs < 0 ? null : largest.timestampMs
 }
 
@@ -109,7 +109,7 @@ function* searchSegment(
   segment: Segment,
   timestampMs: number,
 ): ReadSteps<TimestampedOffset | null> {
-  const from = yield* startFor(log, segment, timestampMs)
+  const from = yield* searchStartPosition(log, segment, timestampMs)
   if (from === null) return null
   // Also search the batches that are appended during the reads.
   for (let position = from; position < segment.sizeBytes;) {
@@ -117,7 +117,7 @@ function* searchSegment(
     let candidate: BatchHeader | null = null
     const scan = yield* scanBatches(
       { file, from: position, end, baseOffset },
-      { verify: false, hot: COLD },
+      { verify: false, inPageCache: OFF_EVENT_LOOP },
       (header) => {
         if (header.maxTimestamp < timestampMs) return true
         candidate = header
@@ -128,7 +128,7 @@ function* searchSegment(
     position = scan.position
     if (candidate === null) continue
     const { sizeBytes } = candidate as BatchHeader
-    const batch = yield { file, position, sizeBytes, inPageCache: COLD }
+    const batch = yield { file, position, sizeBytes, inPageCache: OFF_EVENT_LOOP }
     const found = searchBatch(batch, timestampMs, log.ends.logStart)
     if (found !== null) return found
     // Its header claims a larger time than any of its records has, or those lie below the log
@@ -152,30 +152,35 @@ function searchBatch(
  * Position of the batch where the search begins, as the time index tells; null when the segment has
  * nothing from there on.
  */
-function* startFor(log: LogState, segment: Segment, timestampMs: number): ReadSteps<number | null> {
+function* searchStartPosition(
+  log: LogState,
+  segment: Segment,
+  timestampMs: number,
+): ReadSteps<number | null> {
   // The index may have lost its first entry for timestamp 0, which looks like preallocation.
-  let entry = timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, COLD) : null
+  let entry =
+    timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP) : null
   if (entry !== null && !(yield* matchesLog(log, segment, entry))) {
-    yield* rebuildIndexes(log, segment, COLD)
-    entry = yield* segment.indexes.times.floor(timestampMs, COLD)
+    yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
+    entry = yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP)
   }
   const offset = Math.max(entry?.offset ?? segment.baseOffset, log.ends.logStart)
-  return (yield* locate(log, segment, offset, COLD))?.position ?? null
+  return (yield* locateBatch(log, segment, offset, OFF_EVENT_LOOP))?.position ?? null
 }
 
 /** True when the batch that ends at the entry's offset has its timestamp. */
 function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): ReadSteps<boolean> {
-  return (yield* batchOf(log, segment, entry)) !== null
+  return (yield* batchOfTimeEntry(log, segment, entry)) !== null
 }
 
 /** The batch an entry of the time index is about; null when there is no such batch. */
-function* batchOf(
+function* batchOfTimeEntry(
   log: LogState,
   segment: Segment,
   { timestampMs, offset }: TimestampOffset,
-): ReadSteps<Located | null> {
+): ReadSteps<BatchLocation | null> {
   if (offset < segment.baseOffset || offset >= offsetEndOfSegment(log, segment)) return null
-  const batch = yield* locate(log, segment, offset, COLD)
+  const batch = yield* locateBatch(log, segment, offset, OFF_EVENT_LOOP)
   const matches =
     batch !== null && batch.lastOffset === offset && batch.maxTimestamp === timestampMs
   return matches ? batch : null
@@ -187,29 +192,30 @@ function* batchOf(
  * retention delete it too early.
  */
 function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
-  if (segment.indexes.timesTrusted || segment.sizeBytes === 0) return
-  const last = yield* segment.indexes.times.last(COLD)
+  if (segment.indexes.isTimeIndexVerified || segment.sizeBytes === 0) return
+  const last = yield* segment.indexes.times.last(OFF_EVENT_LOOP)
   // The active segment keeps its largest timestamp in memory, and its index may be behind.
   const isActive = segment === log.segments.at(-1)
-  const isTrue = last === null ? isActive : yield* isLargest(log, segment, last, isActive)
-  if (!isTrue) yield* rebuildIndexes(log, segment, COLD)
-  segment.indexes.timesTrusted = true
+  const isLastEntryCorrect =
+    last === null ? isActive : yield* isLargestTimestamp(log, segment, last, isActive)
+  if (!isLastEntryCorrect) yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
+  segment.indexes.isTimeIndexVerified = true
 }
 
 /** Reads the headers from the entry's batch to the segment's end: few, if timestamps ascend. */
-function* isLargest(
+function* isLargestTimestamp(
   log: LogState,
   segment: Segment,
   entry: TimestampOffset,
   isActive: boolean,
 ): ReadSteps<boolean> {
-  const batch = yield* batchOf(log, segment, entry)
+  const batch = yield* batchOfTimeEntry(log, segment, entry)
   if (batch === null || isActive) return batch !== null
   const { baseOffset, log: file, sizeBytes: end } = segment
   const range = { file, from: batch.position, end, baseOffset }
   const scan = yield* scanBatches(
     range,
-    { verify: false, hot: COLD },
+    { verify: false, inPageCache: OFF_EVENT_LOOP },
     ({ maxTimestamp }) => maxTimestamp <= entry.timestampMs,
   )
   return scan.problem === null && scan.position === end

@@ -9,9 +9,13 @@ import type { ReadSteps } from '../disk/steps.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import { LogError } from '../errors.ts'
-import { Backlog } from '../flush/backlog.ts'
+import { FlushBacklog } from '../flush/backlog.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
-import { lowerCleanEnd, removeOldSnapshots, scheduleFullFlush } from '../flush/log-flush.ts'
+import {
+  lowerCleanerCheckpoint,
+  removeOldSnapshots,
+  scheduleFullFlush,
+} from '../flush/log-flush.ts'
 import { LogEnds, PageCacheEnd } from '../log-ends.ts'
 import {
   activeSegment,
@@ -25,15 +29,15 @@ import type { LogManagerOptions } from '../manager-options.ts'
 import { CLEAN_SHUTDOWN_FILE, INDEX_SUFFIX, offsetFileName } from '../names.ts'
 import { loadSnapshot, reloadProducers } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
-import { Snapshots } from '../producers/snapshots.ts'
+import { ProducerSnapshots } from '../producers/snapshots.ts'
 import type { RecoveryOutcome } from '../results.ts'
 import { invalidateSealedSegmentCache } from '../sealed-segments.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import { Segment } from '../segments/segment.ts'
 import { LogLock } from '../write/log-lock.ts'
 import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
-import { syncEnd } from '../write/truncate.ts'
-import { StrayDir } from './keep-aside.ts'
+import { syncLogEnd } from '../write/truncate.ts'
+import { StrayDir } from './stray-dir.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
 import { recover } from './recovery.ts'
@@ -47,8 +51,8 @@ const PREALLOCATED_BYTES_MIN = 4096
 
 const NOTHING_RECOVERED: Omit<Recovered, 'logEnd'> = {
   outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
-  damaged: new Set(),
-  torn: null,
+  damagedSegments: new Set(),
+  tornSegment: null,
   endsInDamage: false,
 }
 
@@ -84,9 +88,9 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const { env, path } = request
   const log = initialState(request, await readPartitionDir(env, path))
   try {
-    const { outcome, damaged, endsInDamage } = await recoverRecords(log, request)
+    const { outcome, damagedSegments, endsInDamage } = await recoverRecords(log, request)
     invalidateSealedSegmentCache(log)
-    await deriveState(log, request, outcome)
+    await reconcileDerivedState(log, request, outcome)
     assertRecovered(log)
     log.phase = 'open'
     // A repair may change a segment's size, so no append may follow the damage in the same file.
@@ -94,8 +98,8 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
       rollTo(log, log.ends.logEnd)
     // Scan the damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
-    for (const segment of damaged)
-      if (!segment.retired) await runReadsAsync(checkAndReindex(log, segment))
+    for (const segment of damagedSegments)
+      if (!segment.isRemoved) await runReadsAsync(checkAndReindex(log, segment))
     reportRecovery(log, outcome)
     await registerWithLogDir(log)
     return { log, outcome }
@@ -132,11 +136,11 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     deleteRecordsRange: null,
     pageCacheEnd: new PageCacheEnd(env.writer.queue),
     producers: new Producers(),
-    snapshots: new Snapshots(env.writer, path, files.snapshots, recoveryPoint),
+    snapshots: new ProducerSnapshots(env.writer, path, files.snapshots, recoveryPoint),
     epochs,
     epochFile: new EpochFile(env.disk, path, epochs),
     directorySync: new DirectorySync(env, path, request.isNewDirectory),
-    flushState: new Backlog(),
+    flushState: new FlushBacklog(),
     lock: new LogLock(),
     pageCacheRange: null,
     readHints: null,
@@ -181,9 +185,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     recoveryPoint,
     // The metadata log needs no checkpoint: its recovery point is always 0, which is no guess.
     hasCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPoints,
-    isContiguous: !isClean && isContiguous(log),
+    isContiguous: !isClean && hasValidContiguousMarker(log),
     strayDir,
-    beforeCut: (offset, reason) => checkMayCut(request, offset, reason),
+    beforeTruncate: (offset, reason) => checkMayTruncate(request, offset, reason),
     mustRewriteBatches: !isClean,
     highWatermark,
     producersFrom,
@@ -195,12 +199,12 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.ends.logStart }
     : await runReadsThrottled(recover(log, input), () => env.writer.whenWritten())
-  const { torn } = recovered
-  if (torn !== null) {
-    await strayDir?.keepTail(torn, fileSizes.get(torn) ?? 0)
-    torn.cut()
+  const { tornSegment } = recovered
+  if (tornSegment !== null) {
+    await strayDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)
+    tornSegment.cut()
   }
-  const foundEnd = finishFrontDeletion(log, recovered.logEnd)
+  const foundEnd = deleteSegmentsBelowLogStart(log, recovered.logEnd)
   const isShort = checkpointed !== null && foundEnd < checkpointed
   const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
   log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
@@ -208,14 +212,14 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   if (producersFrom > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
   // Sync the truncation. Otherwise a power cut could bring the removed records back, after new
   // records or in their place.
-  if (recovered.outcome.cut !== null) await syncEnd(log)
+  if (recovered.outcome.cut !== null) await syncLogEnd(log)
   if (logEnd === foundEnd) return recovered
   // The snapshot would hide new records at these offsets, so they count as damage instead.
-  const damaged = new Set([...recovered.damaged, activeSegment(log)])
-  return { ...recovered, damaged, endsInDamage: true }
+  const damagedSegments = new Set([...recovered.damagedSegments, activeSegment(log)])
+  return { ...recovered, damagedSegments, endsInDamage: true }
 }
 
-function checkMayCut(request: LoadRequest, offset: number, reason: string): void {
+function checkMayTruncate(request: LoadRequest, offset: number, reason: string): void {
   if (request.mustNotTruncate?.() !== true) return
   const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN_FILE}`
   throw new LogError('UNREADABLE', message)
@@ -226,7 +230,7 @@ function checkMayCut(request: LoadRequest, offset: number, reason: string): void
  * is stale if Apache Kafka has used the log dir since and crashed. That shows in the files: unlike
  * Highwater, Kafka leaves the last segment's index preallocated to `segment.index.bytes`.
  */
-function isContiguous(log: LogState): boolean {
+function hasValidContiguousMarker(log: LogState): boolean {
   const { env, path, config } = log
   if (!mayHaveGapsIn(log) || !hasContiguousMarker(env.disk, env.path)) return false
   const index = env.disk.stat(
@@ -244,7 +248,7 @@ function startEmpty(log: LogState): void {
  * Takes out the segments below the log start, which a crash left or a power cut brought back.
  * Returns where the log ends afterwards.
  */
-function finishFrontDeletion(log: LogState, logEnd: number): number {
+function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
   const { logStart } = log.ends
   if (logEnd >= logStart) {
     deleteSegments(log, segmentsBelow(log, logStart))
@@ -253,8 +257,8 @@ function finishFrontDeletion(log: LogState, logEnd: number): number {
   // The log ends before it starts: somebody removed files or restored an older copy. Keep the data.
   const strayDir = new StrayDir(log)
   for (const segment of log.segments.toReversed()) {
-    if (segment.onDisk && segment.sizeBytes > 0) strayDir.keepSegment(segment)
-    else segment.discard()
+    if (segment.onDisk && segment.sizeBytes > 0) strayDir.moveSegmentIn(segment)
+    else segment.deleteFiles()
   }
   log.snapshots.remove(() => true)
   log.producers.clear()
@@ -263,7 +267,7 @@ function finishFrontDeletion(log: LogState, logEnd: number): number {
 }
 
 /** Adjusts epochs, snapshots, transactions and backlog to the recovered ends. */
-async function deriveState(
+async function reconcileDerivedState(
   log: LogState,
   request: LoadRequest,
   outcome: RecoveryOutcome,
@@ -271,12 +275,12 @@ async function deriveState(
   const { flushState } = log
   const { logStart, highWatermark, logEnd } = log.ends
   const active = activeSegment(log)
-  if (active.onDisk) await runReadsAsync(active.prepare(false))
+  if (active.onDisk) await runReadsAsync(active.loadAppendState(false))
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
     // The last process may have created or removed files without syncing the directory.
-    log.directorySync.changed()
+    log.directorySync.markDirty()
     // Write the epoch file again. If the last process failed to sync it, another sync of the same
     // file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
@@ -286,9 +290,11 @@ async function deriveState(
 
   log.producers.onHighWatermark(highWatermark)
 
-  flushState.recoveryBytes = unsyncedBytesOf(log)
-  flushState.unsnapshottedBytes =
-    log.snapshots.latest >= active.baseOffset ? flushState.recoveryBytes : active.sizeBytes
+  flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
+  flushState.bytesSinceSnapshot =
+    log.snapshots.latestOffset >= active.baseOffset
+      ? flushState.bytesSinceFullFlush
+      : active.sizeBytes
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
   // Every startup rebuilds the metadata log's indexes, so every close must write them again.
   flushState.needsFlushOnClose = isRepaired || !request.isClean || !log.isDataLog
@@ -298,12 +304,12 @@ async function deriveState(
 function assertRecovered(log: LogState): void {
   const { segments, epochs, snapshots, ends } = log
   const { logStart, logEnd } = ends
-  assert(!segments.some(({ retired }) => retired), 'a recovered log lists no removed segment')
+  assert(!segments.some(({ isRemoved }) => isRemoved), 'a recovered log lists no removed segment')
   assert(segmentAt(log, logStart) === segments[0], 'the first segment holds the log start')
   assert(activeSegment(log).baseOffset <= logEnd, 'no recovered segment is beyond the log end')
   // Such a snapshot or epoch would be mistaken for the state of the records that get these offsets
   // next.
-  assert(snapshots.latest <= logEnd, 'no producer snapshot is beyond the recovered log end')
+  assert(snapshots.latestOffset <= logEnd, 'no producer snapshot is beyond the recovered log end')
   const lastEpochStart = epochs.entries.at(-1)?.startOffset ?? 0
   assert(lastEpochStart <= logEnd, 'no leader epoch begins beyond the recovered log end')
 }
@@ -320,7 +326,8 @@ async function registerWithLogDir(log: LogState): Promise<void> {
     if (checkpointed > log.ends.recoveryPoint) await env.checkpoints.write('recoveryPoint')
     // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it
     // to 0, because it is unknown how far an older copy was compacted.
-    if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd) await lowerCleanEnd(log, 0)
+    if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd)
+      await lowerCleanerCheckpoint(log, 0)
   } catch (error) {
     // The next attempt must compare the log with the checkpoints as they were before this one.
     untrack?.()
@@ -328,7 +335,7 @@ async function registerWithLogDir(log: LogState): Promise<void> {
   }
   if (
     log.ends.recoveryPoint === log.ends.logEnd &&
-    flushState.recoveryBytes === 0 &&
+    flushState.bytesSinceFullFlush === 0 &&
     !log.epochFile.isStale
   )
     return
@@ -347,9 +354,10 @@ function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   if (!log.epochFile.load()) return false
   // The metadata log's deleted records come back at every startup, but a snapshot covers them.
   if (isClean || !log.isDataLog) return true
-  const listedFrom = log.epochs.entries[0]?.startOffset ?? 0
+  const firstEpochStart = log.epochs.entries[0]?.startOffset ?? 0
   // After a gap, the first epoch may rightly begin above the log start.
-  if (listedFrom <= log.ends.logStart || !(yield* mayHaveRecordsBelow(log, listedFrom))) return true
+  if (firstEpochStart <= log.ends.logStart || !(yield* mayHaveRecordsBelow(log, firstEpochStart)))
+    return true
   log.epochs.truncateFromEnd(0)
   return false
 }
@@ -359,7 +367,7 @@ function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): Rea
   for (const { log: file, baseOffset, sizeBytes: end } of segments) {
     let first: number | null = null
     const range = { file, from: 0, end, baseOffset }
-    const { problem } = yield* scanBatches(range, COLD_HEADERS, (header) => {
+    const { problem } = yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header) => {
       if (offsetEndOf(header) > ends.logStart) first = header.baseOffset
       return first === null
     })

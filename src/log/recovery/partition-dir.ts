@@ -18,7 +18,7 @@ import {
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
 } from '../names.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import { runReadsAsync } from '../disk/steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
@@ -41,7 +41,7 @@ export interface PartitionFiles {
 export type DirContent = 'log' | 'empty' | 'other'
 
 /** What a directory with the name of a partition holds. Reads the names alone. */
-export function contentOf(disk: AsyncDisk, path: string): DirContent {
+export function classifyDirContent(disk: AsyncDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
   const isOfLog = (name: string): boolean =>
@@ -102,7 +102,7 @@ async function clearLeftovers(env: LogEnv, path: string, names: readonly string[
     const finished = swaps
       .filter((name) => offsetOf(name) < cleanedMin)
       .map((name) => name.slice(0, -SWAP_SUFFIX.length))
-    await files.complete(finished, await replacedBy(env, path, names, finished))
+    await files.complete(finished, await segmentsReplacedBy(env, path, names, finished))
   }
   for (const name of leftovers) {
     if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeAsync(`${path}/${name}`)
@@ -110,7 +110,7 @@ async function clearLeftovers(env: LogEnv, path: string, names: readonly string[
 }
 
 /** The base offsets of the segments whose offsets the finished output covers. */
-async function replacedBy(
+async function segmentsReplacedBy(
   env: LogEnv,
   path: string,
   names: readonly string[],
@@ -131,6 +131,6 @@ async function replacedBy(
 async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
   const file = new LogFile(writer, path)
   const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
-  const scan = runReadsAsync(scanBatches(range, COLD_HEADERS, () => true))
+  const scan = runReadsAsync(scanBatches(range, HEADERS_ONLY_ASYNC, () => true))
   return (await scan.finally(() => file.close())).offsetEnd
 }

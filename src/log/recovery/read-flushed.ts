@@ -9,8 +9,8 @@
 import { readInt64 } from '../../base/index.ts'
 import { offsetEndOf, verifyBatch } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
-import { COLD_HEADERS, findNextBatch, scanBatches } from '../segments/scan.ts'
-import type { Visit, VisitAll } from '../segments/scan.ts'
+import { HEADERS_ONLY_ASYNC, findNextBatch, scanBatches } from '../segments/scan.ts'
+import type { BatchVisitor, BatchCallback } from '../segments/scan.ts'
 import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 
@@ -41,35 +41,42 @@ export interface FlushedEnd {
   /** The damage in flushed records before `position`. */
   readonly damage: readonly Damage[]
   /** Flushed records are missing at the end, so the bytes after `position` count as damage. */
-  readonly isLost: boolean
+  readonly isEndMissing: boolean
 }
 
-interface BatchPlace {
+interface BatchSpan {
   readonly position: number
   readonly sizeBytes: number
 }
 
 /** Visits each valid batch in order. */
-export function* readFlushed(range: FlushedRange, visit: VisitAll): ReadSteps<FlushedEnd> {
+export function* scanFlushedBatches(
+  range: FlushedRange,
+  visit: BatchCallback,
+): ReadSteps<FlushedEnd> {
   const { from, baseOffset } = range
   if (range.offsetEnd <= baseOffset) {
-    return { position: from, offsetEnd: baseOffset, damage: [], isLost: false }
+    return { position: from, offsetEnd: baseOffset, damage: [], isEndMissing: false }
   }
-  if (!(yield* isRangeValid(range))) return yield* readAround(range, visit)
-  const { position, offsetEnd } = yield* scanBatches(range, COLD_HEADERS, (header, at, buffer) => {
-    if (header.baseOffset >= range.offsetEnd) return false
-    visit(header, at, buffer)
-    return true
-  })
-  return { position, offsetEnd, damage: [], isLost: false }
+  if (!(yield* isRangeValid(range))) return yield* scanSkippingDamage(range, visit)
+  const { position, offsetEnd } = yield* scanBatches(
+    range,
+    HEADERS_ONLY_ASYNC,
+    (header, at, buffer) => {
+      if (header.baseOffset >= range.offsetEnd) return false
+      visit(header, at, buffer)
+      return true
+    },
+  )
+  return { position, offsetEnd, damage: [], isEndMissing: false }
 }
 
 function* isRangeValid(range: FlushedRange): ReadSteps<boolean> {
-  const lastBatches = new Map<number, BatchPlace>()
+  const lastBatches = new Map<number, BatchSpan>()
   if (!(yield* isInOrder(range, lastBatches))) return false
   if (lastBatches.size > PRODUCERS_MAX) return yield* areAllValid(range)
-  for (const place of lastBatches.values()) {
-    if (!(yield* isBatchValid(range.file, place))) return false
+  for (const span of lastBatches.values()) {
+    if (!(yield* isBatchValid(range.file, span))) return false
   }
   return true
 }
@@ -83,13 +90,13 @@ function* areAllValid({
   offsetEnd,
 }: FlushedRange): ReadSteps<boolean> {
   const range = { file, from, end, baseOffset, mayHaveGaps: true }
-  const isFlushed: Visit = (header) => header.baseOffset < offsetEnd
-  const scan = yield* scanBatches(range, { verify: true, hot: false }, isFlushed)
+  const isFlushed: BatchVisitor = (header) => header.baseOffset < offsetEnd
+  const scan = yield* scanBatches(range, { verify: true, inPageCache: false }, isFlushed)
   return scan.problem === null || scan.offsetEnd === offsetEnd
 }
 
-function* isBatchValid(file: ReadableFile, place: BatchPlace): ReadSteps<boolean> {
-  const bytes = yield { file, ...place, inPageCache: false }
+function* isBatchValid(file: ReadableFile, span: BatchSpan): ReadSteps<boolean> {
+  const bytes = yield { file, ...span, inPageCache: false }
   return verifyBatch(bytes, 0, bytes.length) === null
 }
 
@@ -97,13 +104,13 @@ function* isBatchValid(file: ReadableFile, place: BatchPlace): ReadSteps<boolean
  * Records in `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
  * so beyond {@link PRODUCERS_MAX}.
  */
-function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): ReadSteps<boolean> {
+function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchSpan>): ReadSteps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
   /** The offset where the next batch must begin; -1 allows any below the end. */
   let expected = range.from === 0 ? baseOffset : -1
   let isOutOfOrder = false
   let last = { position: 0, sizeBytes: 0 }
-  const { problem } = yield* scanBatches(range, COLD_HEADERS, (header, position) => {
+  const { problem } = yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header, position) => {
     const isUnflushed = header.baseOffset >= offsetEnd
     // A gap that reaches past the flushed records may be a flipped bit. The damage scan decides
     // that.
@@ -132,7 +139,7 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
 /**
  * Scans the whole segment for damage, and visits its valid flushed batches from `range.from` on.
  */
-function* readAround(range: FlushedRange, visit: VisitAll): ReadSteps<FlushedEnd> {
+function* scanSkippingDamage(range: FlushedRange, visit: BatchCallback): ReadSteps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
   let lastEnd = baseOffset
@@ -148,21 +155,21 @@ function* readAround(range: FlushedRange, visit: VisitAll): ReadSteps<FlushedEnd
     lastEnd = offsetEndOf(header)
     if (at >= from) visit(header, at, buffer)
   })
-  const damage = found.filter((one) => one.offset < offsetEnd && one.position < end)
+  const damage = found.filter((damaged) => damaged.offset < offsetEnd && damaged.position < end)
   if (lastEnd === offsetEnd || position === end) {
-    return { position, offsetEnd: lastEnd, damage, isLost: false }
+    return { position, offsetEnd: lastEnd, damage, isEndMissing: false }
   }
   const isGap = mayHaveGaps && damage.length === 0
-  const next = yield* findFrom({ file, from: position, end, baseOffset }, offsetEnd, isGap)
-  if (next === null) return { position, offsetEnd: lastEnd, damage, isLost: true }
-  return { position: next, offsetEnd, damage, isLost: false }
+  const next = yield* findBatchAtOffset({ file, from: position, end, baseOffset }, offsetEnd, isGap)
+  if (next === null) return { position, offsetEnd: lastEnd, damage, isEndMissing: true }
+  return { position: next, offsetEnd, damage, isEndMissing: false }
 }
 
 /**
  * Finds the batch that begins at `offset`, or after a gap there. A batch with a damaged base offset
  * may come before it.
  */
-function* findFrom(
+function* findBatchAtOffset(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,
   offset: number,
   isGap: boolean,

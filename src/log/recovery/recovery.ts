@@ -22,31 +22,35 @@ import { assert } from '../../base/index.ts'
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
-import { readFlushed } from './read-flushed.ts'
+import { scanFlushedBatches } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
-import type { StrayDir } from './keep-aside.ts'
+import type { StrayDir } from './stray-dir.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
 import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { loadSnapshot, positionIn, replayInto } from '../producers/producer-replay.ts'
+import {
+  loadSnapshot,
+  positionOfOffset,
+  createProducerReplayer,
+} from '../producers/producer-replay.ts'
 import type { ReplayBatch } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
 import { deleteSegments } from '../write/roll.ts'
 import { RewritingWindow } from '../disk/file-window.ts'
 import { findNextBatch, scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan.ts'
-import type { ScanEnd } from '../segments/scan.ts'
+import type { ScanResult } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 
 /** Recovery always reads off the event loop. */
-const COLD = false
+const OFF_EVENT_LOOP = false
 
 /**
  * Recovery accepts a gap of this many offsets between two segments of a compacted log. An append
  * leaves such a gap when it does not fit inside a segment, and a lost tail is never this long.
  */
-const WIDE_GAP = 2 ** 30
+const OFFSET_OVERFLOW_GAP = 2 ** 30
 
 export interface RecoveryInput {
   /** The file size of each segment, before recovery changes it. */
@@ -63,7 +67,7 @@ export interface RecoveryInput {
   /** Set when segments that recovery takes out must be kept instead of deleted. */
   readonly strayDir: StrayDir | null
   /** Called before any record is removed from the end. It may throw to prevent that. */
-  readonly beforeCut: (offset: number, reason: string) => void
+  readonly beforeTruncate: (offset: number, reason: string) => void
   /** As the checkpoint has it. */
   readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
@@ -84,9 +88,9 @@ export interface Recovered {
   /** Where the valid batches end. With wrong files, that may be below the log start. */
   readonly logEnd: number
   /** Segments with damage in flushed records, which the caller must scan and reindex. */
-  readonly damaged: ReadonlySet<Segment>
+  readonly damagedSegments: ReadonlySet<Segment>
   /** The segment whose file continues after its last valid batch. The caller truncates it. */
-  readonly torn: Segment | null
+  readonly tornSegment: Segment | null
   /** The last segment has lost flushed records at its end. The caller rolls the log. */
   readonly endsInDamage: boolean
 }
@@ -95,21 +99,21 @@ export interface Recovered {
 export function* recover(log: LogState, input: RecoveryInput): ReadSteps<Recovered> {
   const recovery = new Recovery(log, input)
   const outcome = yield* recovery.run()
-  const { logEnd, damaged, torn, endsInDamage } = recovery
-  return { outcome, logEnd, damaged, torn, endsInDamage }
+  const { logEnd, damagedSegments, tornSegment, endsInDamage } = recovery
+  return { outcome, logEnd, damagedSegments, tornSegment, endsInDamage }
 }
 
 class Recovery {
   logEnd = 0
-  readonly damaged = new Set<Segment>()
-  torn: Segment | null = null
+  readonly damagedSegments = new Set<Segment>()
+  tornSegment: Segment | null = null
   endsInDamage = false
   readonly #log: LogState
   readonly #input: RecoveryInput
   readonly #replay: ReplayBatch
-  readonly #notes: string[] = []
+  readonly #repairMessages: string[] = []
   #verifiedBytes = 0
-  #cut: CutTail | null = null
+  #truncation: CutTail | null = null
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
   /**
@@ -123,7 +127,7 @@ class Recovery {
   constructor(log: LogState, input: RecoveryInput) {
     this.#log = log
     this.#input = input
-    this.#replay = replayInto(log, input.highWatermark)
+    this.#replay = createProducerReplayer(log, input.highWatermark)
   }
 
   *run(): ReadSteps<RecoveryOutcome> {
@@ -133,13 +137,20 @@ class Recovery {
     let offsetEnd = log.segments[first]?.baseOffset ?? log.ends.logStart
     for (let index = first; index < log.segments.length; index++) {
       const segment = log.segments[index] as Segment
-      if (index > first && (this.#cut !== null || !this.#follows(segment, offsetEnd))) {
+      if (
+        index > first &&
+        (this.#truncation !== null || !this.#continuesPrevious(segment, offsetEnd))
+      ) {
         if (segment.baseOffset > log.ends.logStart) {
           const problem = `it does not begin at ${offsetEnd}, where the one before ends`
-          this.#dropFrom(index, offsetEnd, this.#cut === null ? problem : 'the one before was cut')
+          this.#removeSegmentsFrom(
+            index,
+            offsetEnd,
+            this.#truncation === null ? problem : 'the one before was cut',
+          )
           break
         }
-        yield* this.#dropBefore(index)
+        yield* this.#removeSegmentsBefore(index)
         index = 0
         first = 0
         offsetEnd = segment.baseOffset
@@ -152,16 +163,23 @@ class Recovery {
     this.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     this.#assertResult()
-    return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
+    return {
+      verifiedBytes: this.#verifiedBytes,
+      cut: this.#truncation,
+      rebuilt: this.#repairMessages,
+    }
   }
 
   #assertResult(): void {
     const { segments, ends } = this.#log
     const first = segments[0]?.baseOffset ?? Infinity
     assert(first <= ends.logStart, 'recovery keeps the segment that holds the log start')
-    if (this.torn === null) return
-    assert(this.torn === segments.at(-1), 'recovery cuts only the last segment, and leaves no hole')
-    assert(this.#cut !== null, 'recovery reports its cut, so that it is synced')
+    if (this.tornSegment === null) return
+    assert(
+      this.tornSegment === segments.at(-1),
+      'recovery cuts only the last segment, and leaves no hole',
+    )
+    assert(this.#truncation !== null, 'recovery reports its cut, so that it is synced')
   }
 
   /**
@@ -181,44 +199,44 @@ class Recovery {
    * lost tail, and recovery drops the later segments to avoid a hole. Without a checkpoint a gap is
    * accepted: the topic may have been compacted in the past.
    */
-  #follows(segment: Segment, offsetEnd: number): boolean {
+  #continuesPrevious(segment: Segment, offsetEnd: number): boolean {
     const { hasCheckpoint, isContiguous, recoveryPoint } = this.#input
     const gap = segment.baseOffset - offsetEnd
     if (gap <= 0 || !hasCheckpoint) return gap >= 0
     if (!mayHaveGapsIn(this.#log)) return false
     const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.firstDirtyOffset ?? 0)
-    return !isContiguous || segment.baseOffset <= flushedEnd || gap >= WIDE_GAP
+    return !isContiguous || segment.baseOffset <= flushedEnd || gap >= OFFSET_OVERFLOW_GAP
   }
 
-  #dropFrom(index: number, offsetEnd: number, reason: string): void {
+  #removeSegmentsFrom(index: number, offsetEnd: number, reason: string): void {
     const log = this.#log
     const dropped = log.segments.slice(index)
     const first = dropped[0]
     if (first === undefined) return
     const isUnflushed = first.baseOffset >= this.#input.recoveryPoint
     assert(isUnflushed, 'recovery drops no segment that begins below the recovery point')
-    this.#input.beforeCut(offsetEnd, reason)
+    this.#input.beforeTruncate(offsetEnd, reason)
     log.segments = log.segments.slice(0, index)
     const { strayDir, fileSizes } = this.#input
     const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
     // The last one goes first, so that a crash in between leaves no gap.
     if (strayDir === null) deleteSegments(log, dropped.toReversed())
-    else for (const segment of dropped.toReversed()) strayDir.keepSegment(segment)
-    this.#cut ??= {
+    else for (const segment of dropped.toReversed()) strayDir.moveSegmentIn(segment)
+    this.#truncation ??= {
       offset: offsetEnd,
       segmentBaseOffset: first.baseOffset,
       position: 0,
       sizeBytes: 0,
       reason,
     }
-    this.#cut = { ...this.#cut, sizeBytes: this.#cut.sizeBytes + sizeBytes }
+    this.#truncation = { ...this.#truncation, sizeBytes: this.#truncation.sizeBytes + sizeBytes }
   }
 
   /** Deletes segments that retention had removed and a power cut brought back. */
-  *#dropBefore(index: number): ReadSteps<void> {
+  *#removeSegmentsBefore(index: number): ReadSteps<void> {
     const log = this.#log
-    this.#cut = null
-    this.torn = null
+    this.#truncation = null
+    this.tornSegment = null
     deleteSegments(log, log.segments.slice(0, index))
     // Forget what the deleted segments have added. `producersFrom` lies in them or at their end, so
     // all remaining batches are applied.
@@ -236,9 +254,9 @@ class Recovery {
       segment.durability.assumeSynced()
       const next = log.segments[index + 1]
       if (next === undefined || next.baseOffset <= replayFrom) continue
-      const from = yield* positionIn(log, segment, replayFrom)
+      const from = yield* positionOfOffset(log, segment, replayFrom)
       const range = this.#flushedRange(segment, from, end, next.baseOffset)
-      const { damage } = yield* readFlushed(range, (header, _, buffer) => {
+      const { damage } = yield* scanFlushedBatches(range, (header, _, buffer) => {
         this.#applyBatch(header, buffer)
       })
       this.#reportDamage(segment, damage)
@@ -258,25 +276,25 @@ class Recovery {
     segment.sizeBytes = end
     let from = 0
     if (recoveryPoint > segment.baseOffset) {
-      const replayed = yield* positionIn(this.#log, segment, replayFrom)
-      const indexed = yield* this.#rewind(segment, end)
+      const replayed = yield* positionOfOffset(this.#log, segment, replayFrom)
+      const indexed = yield* this.#truncateIndexesToRecoveryPoint(segment, end)
       from = Math.min(replayed, indexed)
     } else {
       segment.indexes.reset()
-      yield* segment.rewind(segment.baseOffset, COLD)
+      yield* segment.truncateIndexesTo(segment.baseOffset, OFF_EVENT_LOOP)
     }
-    yield* segment.prepare(COLD)
+    yield* segment.loadAppendState(OFF_EVENT_LOOP)
 
-    let scan = yield* this.#readFlushed(segment, from, end)
+    let scan = yield* this.#replayFlushedBatches(segment, from, end)
     segment.durability.syncedBytes = scan.position
     if (scan.position < end && scan.problem === null) {
-      scan = yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
+      scan = yield* this.#verifyUnflushedBatches(segment, scan.position, end, scan.offsetEnd)
     }
     assert(segment.sizeBytes <= end, 'a recovered segment claims only bytes that its file has')
     if (segment.sizeBytes === end) return scan.offsetEnd
     const isComplete = segmentAfter(this.#log, segment)?.baseOffset === scan.offsetEnd
-    if (isComplete) this.#cutExcess(segment, end)
-    else this.#noteTornTail(segment, end, scan)
+    if (isComplete) this.#trimTrailingBytes(segment, end)
+    else this.#recordTornTail(segment, end, scan)
     return scan.offsetEnd
   }
 
@@ -284,9 +302,9 @@ class Recovery {
    * Truncates the indexes to the recovery point. If they do not match the log, empties them for a
    * rebuild. Returns the position from which the batches must be indexed again.
    */
-  *#rewind(segment: Segment, end: number): ReadSteps<number> {
+  *#truncateIndexesToRecoveryPoint(segment: Segment, end: number): ReadSteps<number> {
     const offset = Math.min(this.#input.recoveryPoint, Number.MAX_SAFE_INTEGER)
-    const position = yield* segment.rewind(offset, COLD)
+    const position = yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
     const ascends = yield* this.#indexesAscend(segment)
     if (ascends && position === 0) return 0
     if (ascends && position > 0 && position + BATCH_HEADER_SIZE <= end) {
@@ -294,39 +312,39 @@ class Recovery {
         file: segment.log,
         position,
         sizeBytes: BATCH_HEADER_SIZE,
-        inPageCache: COLD,
+        inPageCache: OFF_EVENT_LOOP,
       }
       const walker = new BatchWalker({ offsetMin: segment.baseOffset })
       const problem = walker.peek(bytes, 0, end - position)
       if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
     }
-    this.#notes.push(`the index of segment ${segment.baseOffset} did not fit its log`)
+    this.#repairMessages.push(`the index of segment ${segment.baseOffset} did not fit its log`)
     segment.indexes.offsets.file.reset()
     segment.indexes.times.reset()
-    return yield* segment.rewind(offset, COLD)
+    return yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
   }
 
   /** A power cut may leave zeros or garbage in the unflushed part of an index. */
   *#indexesAscend({ indexes }: Segment): ReadSteps<boolean> {
     const { offsets: offsetIndex, times: timeIndex } = indexes
-    const offsets = yield* offsetIndex.entries(COLD)
-    const times = yield* timeIndex.entries(COLD)
+    const offsets = yield* offsetIndex.entries(OFF_EVENT_LOOP)
+    const times = yield* timeIndex.entries(OFF_EVENT_LOOP)
     return (
       offsets.length === offsetIndex.file.count &&
       times.length === timeIndex.file.count &&
-      ascend(offsets, ({ offset }) => offset) &&
-      ascend(offsets, ({ position }) => position) &&
-      ascend(times, ({ timestampMs }) => timestampMs) &&
-      ascend(times, ({ offset }) => offset)
+      isStrictlyAscending(offsets, ({ offset }) => offset) &&
+      isStrictlyAscending(offsets, ({ position }) => position) &&
+      isStrictlyAscending(times, ({ timestampMs }) => timestampMs) &&
+      isStrictlyAscending(times, ({ offset }) => offset)
     )
   }
 
   /** Reads headers up to the recovery point. Skips damage. */
-  *#readFlushed(segment: Segment, from: number, end: number): ReadSteps<ScanEnd> {
+  *#replayFlushedBatches(segment: Segment, from: number, end: number): ReadSteps<ScanResult> {
     const { recoveryPoint } = this.#input
     const indexedFrom = segment.sizeBytes
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
-    const found = yield* readFlushed(range, (header, position, buffer) => {
+    const found = yield* scanFlushedBatches(range, (header, position, buffer) => {
       this.#applyBatch(header, buffer)
       if (position >= indexedFrom) segment.indexBatch(header, position, this.#log.config)
     })
@@ -336,7 +354,7 @@ class Recovery {
     // records, unless compaction or retention has removed them.
     const isSealed = segmentAfter(this.#log, segment) !== null
     const isShort = offsetEnd < recoveryPoint && this.#log.ends.logStart < recoveryPoint
-    const isLost = found.isLost || (isSealed && isShort && !range.mayHaveGaps)
+    const isLost = found.isEndMissing || (isSealed && isShort && !range.mayHaveGaps)
     // Without a checkpoint there is no evidence that records are missing.
     if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
@@ -344,7 +362,7 @@ class Recovery {
     // batches after it are a torn tail.
     const tail = yield* findNextBatch({ ...range, from: position + 1, offsetMin: recoveryPoint })
     segment.sizeBytes = tail ?? end
-    this.damaged.add(segment)
+    this.damagedSegments.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
     this.endsInDamage = true
     const problem = tail === null ? null : 'the batches before it are damaged'
@@ -363,23 +381,28 @@ class Recovery {
     }
   }
 
-  *#verify(segment: Segment, from: number, end: number, offsetMin: number): ReadSteps<ScanEnd> {
+  *#verifyUnflushedBatches(
+    segment: Segment,
+    from: number,
+    end: number,
+    offsetMin: number,
+  ): ReadSteps<ScanResult> {
     const { log: file, baseOffset } = segment
     const nextOffset = segmentAfter(this.#log, segment)?.baseOffset ?? -1
     const mayHaveGaps = mayHaveGapsIn(this.#log) || this.#hasGaps
     const range = { file, from, end, baseOffset, offsetMin, nextOffset, mayHaveGaps }
     let previousEnd = offsetMin
-    let stale: string | null = null
+    let staleReason: string | null = null
     const chunkBytes = Math.min(VERIFY_CHUNK_BYTES, end - from)
     const rewriting = this.#input.mustRewriteBatches
       ? new RewritingWindow(file, end, chunkBytes)
       : undefined
     const scan = yield* scanBatches(
       range,
-      { verify: true, hot: COLD },
+      { verify: true, inPageCache: OFF_EVENT_LOOP },
       (header, position, buffer) => {
-        stale = this.#staleness(header)
-        if (stale !== null) return false
+        staleReason = this.#staleEpochReason(header)
+        if (staleReason !== null) return false
         if (header.baseOffset > previousEnd) this.#hasGaps = true
         previousEnd = offsetEndOf(header)
         segment.indexBatch(header, position, this.#log.config)
@@ -397,9 +420,9 @@ class Recovery {
     this.#verifiedBytes += scan.position - from
     if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
       // The scan has shown that the log is compacted. Check the rejected batch again, knowing that.
-      return yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
+      return yield* this.#verifyUnflushedBatches(segment, scan.position, end, scan.offsetEnd)
     }
-    return { ...scan, problem: stale ?? scan.problem }
+    return { ...scan, problem: staleReason ?? scan.problem }
   }
 
   /**
@@ -407,7 +430,7 @@ class Recovery {
    * epochs never fall, so a batch is stale if its epoch is below that of the previous batch, or
    * below an epoch that the checkpoint starts exactly at the recovery point.
    */
-  #staleness({ leaderEpoch, baseOffset }: BatchHeader): string | null {
+  #staleEpochReason({ leaderEpoch, baseOffset }: BatchHeader): string | null {
     const { recoveryPoint } = this.#input
     const { epochs } = this.#log
     const hasBegun = epochs.endAt(recoveryPoint - 1) === recoveryPoint
@@ -420,25 +443,25 @@ class Recovery {
   }
 
   /** The segment has all its records, so the bytes after them are no reason to end the log. */
-  #cutExcess(segment: Segment, end: number): void {
+  #trimTrailingBytes(segment: Segment, end: number): void {
     const { baseOffset, sizeBytes } = segment
-    this.#notes.push(
+    this.#repairMessages.push(
       `removed ${end - sizeBytes} bytes after the last batch of segment ${baseOffset}`,
     )
     segment.cut()
   }
 
-  #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {
+  #recordTornTail(segment: Segment, end: number, scan: ScanResult): void {
     const reason = scan.problem ?? 'bytes behind the last batch'
-    this.#input.beforeCut(scan.offsetEnd, reason)
-    this.#cut = {
+    this.#input.beforeTruncate(scan.offsetEnd, reason)
+    this.#truncation = {
       offset: scan.offsetEnd,
       segmentBaseOffset: segment.baseOffset,
       position: segment.sizeBytes,
       sizeBytes: end - segment.sizeBytes,
       reason,
     }
-    this.torn = segment
+    this.tornSegment = segment
   }
 
   /**
@@ -447,7 +470,7 @@ class Recovery {
    */
   #applyBatch(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const { baseOffset, leaderEpoch } = header
-    this.#learnEpoch(leaderEpoch, baseOffset)
+    this.#trackLeaderEpoch(leaderEpoch, baseOffset)
     if (header.producerId < 0 || baseOffset < this.#input.producersFrom) return null
     return this.#replay(header, buffer)
   }
@@ -457,7 +480,7 @@ class Recovery {
    * wrong. So an epoch that the checkpoint lacks counts only if the next batch has it too. Without
    * a checkpoint it also counts if the next batch has a higher epoch, or if no batch follows.
    */
-  #learnEpoch(epoch: number, startOffset: number): void {
+  #trackLeaderEpoch(epoch: number, startOffset: number): void {
     const { epochs } = this.#log
     const { recoveryPoint, hasEpochs } = this.#input
     // The header or the checkpoint may have a flipped bit, so take the lower epoch.
@@ -484,13 +507,13 @@ class Recovery {
       const isUnknown = offsetEnd > producersFrom
       if (isUnknown) producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
       const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
-      this.#notes.push(message)
-      this.damaged.add(segment)
+      this.#repairMessages.push(message)
+      this.damagedSegments.add(segment)
     }
   }
 }
 
-function ascend<T>(entries: readonly T[], keyOf: (entry: T) => number): boolean {
+function isStrictlyAscending<T>(entries: readonly T[], keyOf: (entry: T) => number): boolean {
   return entries.every((entry, index) => {
     const before = entries[index - 1]
     return before === undefined || keyOf(before) < keyOf(entry)

@@ -43,7 +43,7 @@ import { encodeTimeEntries } from '../segments/time-index.ts'
 import { encodeAbortedTxns } from '../segments/txn-index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
-export interface LogOutline {
+export interface LogSpec {
   /** The name of its directory: `topic-partition`. */
   readonly name: string
   /** Null writes no `partition.metadata`. */
@@ -69,11 +69,11 @@ interface OpenSegment {
 
 /** Its methods throw DiskError. Finish with `finishLogDir`, which makes everything durable. */
 export class LogBuilder {
-  outline: LogOutline
+  spec: LogSpec
   /** {@link resume} has found the batches below this offset. */
-  keptEnd = 0
+  resumedEnd = 0
   /** Some offsets have no batch, as after compaction. */
-  hasHoles = false
+  hasOffsetGaps = false
   readonly #disk: Disk
   readonly #path: string
   readonly #epochs = new LeaderEpochs()
@@ -83,11 +83,11 @@ export class LogBuilder {
   #lastTimestampMs = -1
 
   /** Makes the directory in the log dir `dirPath`, where it must not exist, unless {@link resume} follows. */
-  constructor(disk: Disk, dirPath: string, outline: LogOutline) {
-    this.outline = outline
+  constructor(disk: Disk, dirPath: string, spec: LogSpec) {
+    this.spec = spec
     this.#disk = disk
-    this.#path = `${dirPath}/${outline.name}`
-    this.#offsetEnd = outline.start
+    this.#path = `${dirPath}/${spec.name}`
+    this.#offsetEnd = spec.start
     disk.makeDirectory(this.#path)
   }
 
@@ -104,15 +104,15 @@ export class LogBuilder {
     for (const name of names) {
       if (offsetOfFileName(name, LOG_SUFFIX) === null) disk.removeFile(`${this.#path}/${name}`)
     }
-    let isUnbroken = true
+    let isValidPrefix = true
     for (const baseOffset of offsetsOfFileNames(names, LOG_SUFFIX)) {
       const path = `${this.#path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
       const file = disk.open(path, 'write')
       let keptBytes = 0
       try {
-        if (isUnbroken) keptBytes = await this.#takeOver(file, baseOffset)
+        if (isValidPrefix) keptBytes = await this.#resumeSegment(file, baseOffset)
         if (keptBytes < file.size()) {
-          isUnbroken = false
+          isValidPrefix = false
           await file.truncateAsync(keptBytes)
         }
       } finally {
@@ -120,12 +120,12 @@ export class LogBuilder {
       }
       if (keptBytes === 0) await disk.removeAsync(path)
     }
-    if (this.#segment !== null) this.keptEnd = this.#offsetEnd
+    if (this.#segment !== null) this.resumedEnd = this.#offsetEnd
   }
 
   /** Allows batches up to `end`, if that lies beyond the outline's. */
   raiseEnd(end: number): void {
-    if (end > this.outline.end) this.outline = { ...this.outline, end }
+    if (end > this.spec.end) this.spec = { ...this.spec, end }
   }
 
   /**
@@ -139,36 +139,40 @@ export class LogBuilder {
     let to = 0
     for (const header of wholeBatches(bytes)) {
       to = header.position + header.sizeBytes
-      if (from === header.position && offsetEndOf(header) <= this.#unwantedEnd) {
+      if (from === header.position && offsetEndOf(header) <= this.#skipBelowOffset) {
         from = to
         continue
       }
-      if (!this.#follows(header)) {
-        throw this.#unreadable(
-          `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, wanted one between ${this.#offsetEnd} and ${this.outline.end}`,
+      if (!this.#continuesLog(header)) {
+        throw this.#unreadableError(
+          `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, wanted one between ${this.#offsetEnd} and ${this.spec.end}`,
         )
       }
-      if (this.#segment === null || !this.#fits(this.#segment, header)) {
+      if (this.#segment === null || !this.#fitsInSegment(this.#segment, header)) {
         this.#write(bytes.subarray(from, header.position))
         from = header.position
         this.#segment = this.#roll(header)
       }
       this.#applyBatch(this.#segment, header, bytes)
     }
-    if (to < bytes.length) throw this.#unreadable(`${bytes.length - to} bytes that are no batch`)
+    if (to < bytes.length)
+      throw this.#unreadableError(`${bytes.length - to} bytes that are no batch`)
     this.#write(bytes.subarray(from))
   }
 
   /** Writes what waits in memory. Call it once, after the last batch. */
   finish(): void {
-    const { start, end, topicId } = this.outline
-    if (this.#offsetEnd < end) this.append(this.#lastBatch())
+    const { start, end, topicId } = this.spec
+    if (this.#offsetEnd < end) this.append(this.#emptyFinalBatch())
     this.#seal(this.#segment ?? this.#newSegment(start), end)
     this.#segment = null
     this.#producers.clear()
     this.#epochs.truncateFromStart(start)
-    this.#add(LEADER_EPOCH_CHECKPOINT_FILE, Buffer.from(encodeEpochs(this.#epochs.entries)))
-    if (topicId !== null) this.#add(PARTITION_METADATA, encodePartitionMetadata(topicId))
+    this.#appendToFile(
+      LEADER_EPOCH_CHECKPOINT_FILE,
+      Buffer.from(encodeEpochs(this.#epochs.entries)),
+    )
+    if (topicId !== null) this.#appendToFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
   }
 
   /** Makes the directory's content durable, with one open file at a time. */
@@ -186,18 +190,20 @@ export class LogBuilder {
     await this.#disk.syncDirectory(this.#path)
   }
 
-  get #unwantedEnd(): number {
-    return this.#segment === null ? this.outline.start : this.keptEnd
+  get #skipBelowOffset(): number {
+    return this.#segment === null ? this.spec.start : this.resumedEnd
   }
 
   /** Applies the batches that stay in one segment, and returns their size. */
-  async #takeOver(file: DiskFile, baseOffset: number): Promise<number> {
+  async #resumeSegment(file: DiskFile, baseOffset: number): Promise<number> {
     let segment: OpenSegment | null = null
     for await (const bytes of validBatches(file)) {
       for (const header of wholeBatches(bytes)) {
         const isInPlace =
-          segment === null ? this.#begins(baseOffset, header) : this.#fits(segment, header)
-        if (!isInPlace || !this.#follows(header)) return segment?.sizeBytes ?? 0
+          segment === null
+            ? this.#startsSegment(baseOffset, header)
+            : this.#fitsInSegment(segment, header)
+        if (!isInPlace || !this.#continuesLog(header)) return segment?.sizeBytes ?? 0
         segment ??= this.#segment = this.#roll(header)
         this.#applyBatch(segment, header, bytes)
       }
@@ -207,28 +213,30 @@ export class LogBuilder {
   }
 
   /** Whether the batch begins a segment of this name, which proves that the last one lacks no batch. */
-  #begins(baseOffset: number, header: BatchHeader): boolean {
-    const isDue =
+  #startsSegment(baseOffset: number, header: BatchHeader): boolean {
+    const needsNewSegment =
       this.#segment === null
-        ? offsetEndOf(header) > this.outline.start
-        : !this.#fits(this.#segment, header)
-    return isDue && baseOffset <= this.#offsetEnd && baseOffset === this.#baseOffsetFor(header)
+        ? offsetEndOf(header) > this.spec.start
+        : !this.#fitsInSegment(this.#segment, header)
+    return (
+      needsNewSegment && baseOffset <= this.#offsetEnd && baseOffset === this.#baseOffsetFor(header)
+    )
   }
 
-  #follows(header: BatchHeader): boolean {
+  #continuesLog(header: BatchHeader): boolean {
     const { baseOffset } = header
     const offsetEnd = offsetEndOf(header)
     const overlaps = this.#segment !== null && baseOffset < this.#offsetEnd
-    return !overlaps && offsetEnd > baseOffset && offsetEnd <= this.outline.end
+    return !overlaps && offsetEnd > baseOffset && offsetEnd <= this.spec.end
   }
 
-  #unreadable(found: string): LogError {
+  #unreadableError(found: string): LogError {
     return new LogError('UNREADABLE', `Cannot restore ${this.#path}: found ${found}`)
   }
 
   /** The rules of an append, so that retention removes segments of the usual size and age. */
-  #fits(segment: OpenSegment, header: BatchHeader): boolean {
-    const { segmentBytes, segmentMs } = this.outline.config
+  #fitsInSegment(segment: OpenSegment, header: BatchHeader): boolean {
+    const { segmentBytes, segmentMs } = this.spec.config
     const { baseOffset, sizeBytes, firstTimestampMs } = segment
     return (
       sizeBytes + header.sizeBytes <= Math.min(segmentBytes, INT32_MAX) &&
@@ -239,8 +247,8 @@ export class LogBuilder {
 
   /** A segment begins where the last one ends, unless the hole is too wide for its index. */
   #baseOffsetFor(header: BatchHeader): number {
-    const isNear = offsetEndOf(header) - this.#offsetEnd <= INT32_MAX
-    return isNear ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
+    const fitsRelativeOffset = offsetEndOf(header) - this.#offsetEnd <= INT32_MAX
+    return fitsRelativeOffset ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
   }
 
   #roll(header: BatchHeader): OpenSegment {
@@ -250,13 +258,13 @@ export class LogBuilder {
   }
 
   #newSegment(baseOffset: number): OpenSegment {
-    const index = new IndexBuilder(baseOffset, this.outline.config.indexIntervalBytes)
+    const index = new IndexBuilder(baseOffset, this.spec.config.indexIntervalBytes)
     return { baseOffset, index, aborted: [], sizeBytes: 0, firstTimestampMs: -1 }
   }
 
   #applyBatch(segment: OpenSegment, header: BatchHeader, bytes: Buffer): void {
     const { baseOffset, leaderEpoch, maxTimestamp } = header
-    if (baseOffset > this.#offsetEnd) this.hasHoles = true
+    if (baseOffset > this.#offsetEnd) this.hasOffsetGaps = true
     if (leaderEpoch > this.#epochs.latest) this.#epochs.assign(leaderEpoch, baseOffset)
     const aborted = this.#producers.apply(header, baseOffset, bytes, maxTimestamp)
     if (aborted !== null) segment.aborted.push(aborted)
@@ -271,23 +279,24 @@ export class LogBuilder {
   #write(batches: Buffer): void {
     const segment = this.#segment
     if (segment === null || batches.length === 0) return
-    this.#add(offsetFileName(segment.baseOffset, LOG_SUFFIX), batches)
+    this.#appendToFile(offsetFileName(segment.baseOffset, LOG_SUFFIX), batches)
     this.#writePending(segment)
   }
 
   #writePending(segment: OpenSegment): void {
     this.#producers.onHighWatermark(this.#offsetEnd)
-    const entries = segment.index.take(PENDING_ENTRIES_MAX)
+    const entries = segment.index.drainEntries(PENDING_ENTRIES_MAX)
     if (entries !== null) this.#writeIndexes(segment, entries)
   }
 
   #seal(segment: OpenSegment, offsetEnd: number): void {
-    if (segment.sizeBytes === 0) this.#add(offsetFileName(segment.baseOffset, LOG_SUFFIX), NO_BYTES)
+    if (segment.sizeBytes === 0)
+      this.#appendToFile(offsetFileName(segment.baseOffset, LOG_SUFFIX), NO_BYTES)
     this.#writeIndexes(segment, segment.index.contents())
-    this.#producers.expire(this.outline.producersSinceMs ?? -Infinity)
-    this.#add(
+    this.#producers.expire(this.spec.producersSinceMs ?? -Infinity)
+    this.#appendToFile(
       offsetFileName(offsetEnd, SNAPSHOT_SUFFIX),
-      encodeSnapshot(this.#producers.forSnapshot()),
+      encodeSnapshot(this.#producers.snapshotEntries()),
     )
   }
 
@@ -295,26 +304,35 @@ export class LogBuilder {
     { baseOffset, aborted }: OpenSegment,
     { offsets, times }: Pick<IndexContents, 'offsets' | 'times'>,
   ): void {
-    this.#add(offsetFileName(baseOffset, INDEX_SUFFIX), encodeOffsetEntries(offsets, baseOffset))
-    this.#add(offsetFileName(baseOffset, TIME_INDEX_SUFFIX), encodeTimeEntries(times, baseOffset))
+    this.#appendToFile(
+      offsetFileName(baseOffset, INDEX_SUFFIX),
+      encodeOffsetEntries(offsets, baseOffset),
+    )
+    this.#appendToFile(
+      offsetFileName(baseOffset, TIME_INDEX_SUFFIX),
+      encodeTimeEntries(times, baseOffset),
+    )
     if (aborted.length === 0) return
-    this.#add(offsetFileName(baseOffset, TXN_INDEX_SUFFIX), encodeAbortedTxns(aborted.splice(0)))
+    this.#appendToFile(
+      offsetFileName(baseOffset, TXN_INDEX_SUFFIX),
+      encodeAbortedTxns(aborted.splice(0)),
+    )
   }
 
   /**
    * An empty batch at the last offset, such as compaction keeps. Without it, consumers and new
    * replicas could not reach the log's end until the next record comes.
    */
-  #lastBatch(): Buffer {
+  #emptyFinalBatch(): Buffer {
     return buildEmptyBatch({
-      baseOffset: this.outline.end - 1,
+      baseOffset: this.spec.end - 1,
       leaderEpoch: Math.max(this.#epochs.latest, 0),
       timestampMs: Math.max(this.#lastTimestampMs, 0),
     })
   }
 
   /** Appends to a file, which it makes if necessary. */
-  #add(name: string, bytes: Buffer): void {
+  #appendToFile(name: string, bytes: Buffer): void {
     const file = this.#disk.open(`${this.#path}/${name}`, 'create')
     try {
       if (bytes.length > 0) file.write([bytes], file.size())

@@ -24,7 +24,7 @@ export const BUILT_FILES: readonly string[] = [
   CLEAN_SHUTDOWN_FILE,
 ].flatMap((name) => [name, `${name}.tmp`])
 
-const SYNCS_AT_ONCE = 16
+const CONCURRENT_SYNCS = 16
 
 /**
  * Finishes the logs, and writes the checkpoints and the marker of a clean shutdown. All is durable
@@ -38,30 +38,28 @@ export async function finishLogDir(
   // With all files written first, one commit of the file system's journal serves many syncs.
   for (const log of logs) log.finish()
   const waiting = logs.values()
-  const syncs = Array.from({ length: SYNCS_AT_ONCE }, async () => {
+  const syncs = Array.from({ length: CONCURRENT_SYNCS }, async () => {
     for (const log of waiting) await log.sync()
   })
   await Promise.allSettled(syncs)
   await Promise.all(syncs)
 
-  const write = (file: string, listed: readonly LogBuilder[], bound: 'start' | 'end') => {
-    const lines = listed.map(
-      ({ outline }) => `${outline.name.replace(/-(?=\d+$)/, ' ')} ${outline[bound]}`,
-    )
+  const writeCheckpoint = (file: string, listed: readonly LogBuilder[], bound: 'start' | 'end') => {
+    const lines = listed.map(({ spec }) => `${spec.name.replace(/-(?=\d+$)/, ' ')} ${spec[bound]}`)
     return writeDurably(disk, path, file, encodeCheckpoint(lines))
   }
-  await write(LOG_START_CHECKPOINT_FILE, logs, 'start')
-  await write(RECOVERY_POINT_CHECKPOINT_FILE, logs, 'end')
-  await write(HIGH_WATERMARK_CHECKPOINT_FILE, logs, 'end')
+  await writeCheckpoint(LOG_START_CHECKPOINT_FILE, logs, 'start')
+  await writeCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE, logs, 'end')
+  await writeCheckpoint(HIGH_WATERMARK_CHECKPOINT_FILE, logs, 'end')
   // An entry in the cleaner checkpoint makes recovery accept offset gaps, whatever the cleanup
   // policy is. It is at the log start, so nothing counts as compacted.
-  const withHoles = logs.filter(({ hasHoles }) => hasHoles)
-  if (withHoles.length > 0) await write(CLEANER_CHECKPOINT_FILE, withHoles, 'start')
+  const logsWithGaps = logs.filter(({ hasOffsetGaps }) => hasOffsetGaps)
+  if (logsWithGaps.length > 0) await writeCheckpoint(CLEANER_CHECKPOINT_FILE, logsWithGaps, 'start')
   await writeCleanShutdown(disk, path, -1)
 }
 
 /** @throws LogError UNREADABLE */
-export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string): void {
+export function checkNoUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string): void {
   if (!disk.exists(`${path}/${RESTORING_MARKER_FILE}`)) return
   throw new LogError(
     'UNREADABLE',
@@ -77,7 +75,7 @@ export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string
  * @param paths all directories of the node
  * @throws LogError UNREADABLE, DiskError
  */
-export function refusePartOfRestore(disk: Disk, paths: readonly string[]): void {
+export function checkAllRestoredDirsPresent(disk: Disk, paths: readonly string[]): void {
   const restored = paths.filter((path) => disk.exists(`${path}/${RESTORED_MARKER_FILE}`))
   const [first] = restored
   if (first === undefined) return

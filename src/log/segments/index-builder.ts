@@ -33,28 +33,28 @@ export class IndexBuilder {
     const offset = header.baseOffset + header.lastOffsetDelta
     const timestampMs = header.maxTimestamp
     if (timestampMs > this.#largest.timestampMs) this.#largest = { timestampMs, offset }
-    const isBehindHole = position > this.#positionEnd
-    if (isBehindHole || position - this.#indexedPosition > this.#intervalBytes) {
+    const followsSkippedBytes = position > this.#positionEnd
+    if (followsSkippedBytes || position - this.#indexedPosition > this.#intervalBytes) {
       this.#offsets.push({ offset, position })
-      this.#noteLargest()
+      this.#maybeAppendTimeEntry()
       this.#indexedPosition = position
     }
     this.#positionEnd = position + header.sizeBytes
   }
 
   /** Hands over the entries so far if there are `countMin`. {@link contents} then lacks them. */
-  take(countMin: number): Pick<IndexContents, 'offsets' | 'times'> | null {
+  drainEntries(countMin: number): Pick<IndexContents, 'offsets' | 'times'> | null {
     if (this.#offsets.length < countMin) return null
     return { offsets: this.#offsets.splice(0), times: this.#times.splice(0) }
   }
 
   /** Adds the final time entry and returns the result. Call once. */
   contents(): IndexContents {
-    this.#noteLargest()
+    this.#maybeAppendTimeEntry()
     return { offsets: this.#offsets, times: this.#times, indexedPosition: this.#indexedPosition }
   }
 
-  #noteLargest(): void {
+  #maybeAppendTimeEntry(): void {
     if (this.#largest.timestampMs <= this.#indexedTimestampMs) return
     this.#times.push(this.#largest)
     this.#indexedTimestampMs = this.#largest.timestampMs

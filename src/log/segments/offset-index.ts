@@ -4,7 +4,7 @@
  * An entry holds the last offset of an append and the position where that append begins. Highwater
  * indexes single batches; an append of a Kafka follower may span several.
  */
-import { encodeEntries, EntryFile } from './entry-file.ts'
+import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 
@@ -21,11 +21,11 @@ export interface OffsetPosition {
 }
 
 export class OffsetIndex {
-  readonly file: EntryFile
+  readonly file: IndexFile
   readonly #baseOffset: number
 
   constructor(writer: DirWriter, path: string, baseOffset: number) {
-    this.file = new EntryFile(writer, path, ENTRY_BYTES)
+    this.file = new IndexFile(writer, path, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 
@@ -38,32 +38,36 @@ export class OffsetIndex {
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): ReadSteps<OffsetPosition[]> {
-    return offsetEntries(yield* this.file.all(hot), this.#baseOffset)
+  *entries(inPageCache: boolean): ReadSteps<OffsetPosition[]> {
+    return decodeOffsetEntries(yield* this.file.readAll(inPageCache), this.#baseOffset)
   }
 
   /** The entry with the largest offset at or below `offset`; null when there is none. */
-  *floor(offset: number, hot: boolean): ReadSteps<OffsetPosition | null> {
-    const count = yield* this.file.countUpTo(offset - this.#baseOffset, relativeOffsetAt, hot)
+  *floor(offset: number, inPageCache: boolean): ReadSteps<OffsetPosition | null> {
+    const count = yield* this.file.countUpTo(
+      offset - this.#baseOffset,
+      relativeOffsetAt,
+      inPageCache,
+    )
     if (count === 0) return null
-    const entry = yield* this.file.entry(count - 1, hot)
+    const entry = yield* this.file.readEntry(count - 1, inPageCache)
     return { offset: this.#baseOffset + relativeOffsetAt(entry, 0), position: positionAt(entry, 0) }
   }
 
   /** How many entries lie below `offset`. */
-  countBelow(offset: number, hot: boolean): ReadSteps<number> {
-    return this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
+  countBelow(offset: number, inPageCache: boolean): ReadSteps<number> {
+    return this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, inPageCache)
   }
 
   /** The largest indexed position at or below `position`; 0 when there is none. */
-  *positionBelow(position: number, hot: boolean): ReadSteps<number> {
-    const count = yield* this.file.countUpTo(position, positionAt, hot)
-    return count === 0 ? 0 : positionAt(yield* this.file.entry(count - 1, hot), 0)
+  *positionBelow(position: number, inPageCache: boolean): ReadSteps<number> {
+    const count = yield* this.file.countUpTo(position, positionAt, inPageCache)
+    return count === 0 ? 0 : positionAt(yield* this.file.readEntry(count - 1, inPageCache), 0)
   }
 }
 
 /** The entries in the bytes of an index file, up to the zeros of preallocation. */
-export function offsetEntries(bytes: Buffer, baseOffset: number): OffsetPosition[] {
+export function decodeOffsetEntries(bytes: Buffer, baseOffset: number): OffsetPosition[] {
   const entries: OffsetPosition[] = []
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
     const relative = relativeOffsetAt(bytes, at)

@@ -30,25 +30,25 @@ export interface ScanOptions {
    * large bodies.
    */
   readonly verify: boolean
-  readonly hot: boolean
+  readonly inPageCache: boolean
   /** Size of one read. A short search sets a small one. */
   readonly chunkBytes?: number
 }
 
 /** Checks only the headers, and reads off the event loop. */
-export const COLD_HEADERS: ScanOptions = { verify: false, hot: false }
+export const HEADERS_ONLY_ASYNC: ScanOptions = { verify: false, inPageCache: false }
 
 /**
  * Called for each batch. It begins at `position` in the file and at `header.position` in `buffer`.
  * `buffer` holds all of a verified batch or a control batch. Return false to stop before this
  * batch.
  */
-export type Visit = (header: BatchHeader, position: number, buffer: Buffer) => boolean
+export type BatchVisitor = (header: BatchHeader, position: number, buffer: Buffer) => boolean
 
-/** Like {@link Visit}, where the visitor cannot stop the scan. */
-export type VisitAll = (...batch: Parameters<Visit>) => void
+/** Like {@link BatchVisitor}, where the visitor cannot stop the scan. */
+export type BatchCallback = (...batch: Parameters<BatchVisitor>) => void
 
-export interface ScanEnd {
+export interface ScanResult {
   /** The position after the last accepted batch. */
   readonly position: number
   /** The offset after the last accepted batch; `offsetMin` if there is none. */
@@ -61,9 +61,9 @@ export interface ScanEnd {
 export function* scanBatches(
   range: ScanRange,
   options: ScanOptions,
-  visit: Visit,
-  window = windowOn(range, options),
-): ReadSteps<ScanEnd> {
+  visit: BatchVisitor,
+  window = createScanWindow(range, options),
+): ReadSteps<ScanResult> {
   const { verify } = options
   const walker = new BatchWalker({ ...range, offsetMin: range.offsetMin ?? range.baseOffset })
   for (;;) {
@@ -74,10 +74,10 @@ export function* scanBatches(
 
     if (!window.has(position, BATCH_HEADER_SIZE)) yield* window.load(position, BATCH_HEADER_SIZE)
     const at = position - window.start
-    let found = verify
+    let problem = verify
       ? walker.peek(window.bytes, at, available)
       : walker.skip(window.bytes, at, available)
-    if (found !== null) return { position, offsetEnd, problem: found.message }
+    if (problem !== null) return { position, offsetEnd, problem: problem.message }
 
     let header = readBatchHeader(window.bytes, at)
     const withNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
@@ -88,8 +88,8 @@ export function* scanBatches(
       }
       header = readBatchHeader(window.bytes, 0)
     }
-    if (verify) found = walker.verify(window.bytes, header.position, available)
-    if (found !== null) return { position, offsetEnd, problem: found.message }
+    if (verify) problem = walker.verify(window.bytes, header.position, available)
+    if (problem !== null) return { position, offsetEnd, problem: problem.message }
     if (!visit(header, position, window.bytes)) return { position, offsetEnd, problem: null }
   }
 }
@@ -97,9 +97,13 @@ export function* scanBatches(
 /**
  * Several scans within one range can share a window, so that they do not read the same bytes again.
  */
-export function windowOn({ file, from, end }: ScanRange, options: ScanOptions): FileWindow {
-  const { verify, hot, chunkBytes = verify ? VERIFY_CHUNK_BYTES : HEADERS_CHUNK_BYTES } = options
-  return new FileWindow(file, end, Math.min(chunkBytes, Math.max(end - from, 0)), hot)
+export function createScanWindow({ file, from, end }: ScanRange, options: ScanOptions): FileWindow {
+  const {
+    verify,
+    inPageCache,
+    chunkBytes = verify ? VERIFY_CHUNK_BYTES : HEADERS_CHUNK_BYTES,
+  } = options
+  return new FileWindow(file, end, Math.min(chunkBytes, Math.max(end - from, 0)), inPageCache)
 }
 
 const CHUNK_BYTES = 1024 * 1024

@@ -1,5 +1,5 @@
 import type { LogFile } from '../disk/log-file.ts'
-import { SharedTask } from '../tasks/shared-task.ts'
+import { CoalescingTask } from '../tasks/coalescing-task.ts'
 
 interface SegmentFile {
   readonly log: LogFile
@@ -16,9 +16,9 @@ export class SegmentDurability {
    * The file was synced since it was created, opened or truncated. Until then a power cut can bring
    * back old bytes after the last batch, so the journal declines the log.
    */
-  isEndSynced = false
+  isLengthSynced = false
   readonly #segment: SegmentFile
-  #syncs: SharedTask | null = null
+  #syncs: CoalescingTask | null = null
   #truncations = 0
 
   constructor(segment: SegmentFile) {
@@ -35,7 +35,7 @@ export class SegmentDurability {
    * DiskError.
    */
   sync(): Promise<void> {
-    this.#syncs ??= new SharedTask(
+    this.#syncs ??= new CoalescingTask(
       () => this.#sync(),
       () => (this.#syncs = null),
     )
@@ -45,13 +45,13 @@ export class SegmentDurability {
   /** The whole file is known to be durable, although this object has not synced it. */
   assumeSynced(): void {
     this.syncedBytes = this.#segment.sizeBytes
-    this.isEndSynced = true
+    this.isLengthSynced = true
   }
 
-  truncated(sizeBytes: number): void {
+  onTruncated(sizeBytes: number): void {
     this.syncedBytes = Math.min(this.syncedBytes, sizeBytes)
     this.journaledBytes = Math.min(this.journaledBytes, sizeBytes)
-    this.isEndSynced = false
+    this.isLengthSynced = false
     this.#truncations += 1
   }
 
@@ -61,7 +61,7 @@ export class SegmentDurability {
     await log.sync()
     // After a truncation, the same positions hold other bytes.
     if (this.#truncations !== truncations) return
-    this.isEndSynced = true
+    this.isLengthSynced = true
     this.syncedBytes = Math.max(this.syncedBytes, sizeBytes)
   }
 }

@@ -1,20 +1,20 @@
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { LogFile } from '../disk/log-file.ts'
-import type { EntryFile } from './entry-file.ts'
+import type { IndexFile } from './index-file.ts'
 import type { IndexContents } from './index-builder.ts'
 import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
 import { OffsetIndex } from './offset-index.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 import { TimeIndex } from './time-index.ts'
-import type { TimesBelow, TimestampOffset } from './time-index.ts'
+import type { TimeEntriesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
 
 /** The entries that stay when the indexes are cut at an offset. */
-export interface IndexCut {
+export interface IndexTruncation {
   readonly offsetCount: number
   /** The position in the last of those offset entries; 0 if there is none. */
   readonly position: number
-  readonly times: TimesBelow
+  readonly times: TimeEntriesBelow
   readonly txnCount: number
 }
 
@@ -26,63 +26,71 @@ export class SegmentIndexes {
    * This process built or checked the offset index. If it disagrees with the log, the log is
    * damaged.
    */
-  offsetsTrusted = false
+  isOffsetIndexVerified = false
   /** This process checked the last entry of the time index. */
-  timesTrusted = false
+  isTimeIndexVerified = false
   /** The largest timestamp and the last offset of its batch; null while empty or not yet read. */
-  largest: TimestampOffset | null = null
+  maxTimestampSoFar: TimestampOffset | null = null
   readonly #writer: DirWriter
-  readonly #stem: string
+  readonly #pathPrefix: string
   readonly #baseOffset: number
   #offsets: OffsetIndex | null = null
   #times: TimeIndex | null = null
   #txns: TxnIndex | null = null
   /** The transaction index was dropped while it had no entries and no file. */
-  #wereTxnsAbsent = false
+  #isTxnIndexKnownAbsent = false
   /** The position in the last entry of the offset index. */
   #indexedPosition = 0
 
-  /** @param stem the path of the segment's files without their suffix */
-  constructor(writer: DirWriter, stem: string, baseOffset: number) {
+  /** @param pathPrefix the path of the segment's files without their suffix */
+  constructor(writer: DirWriter, pathPrefix: string, baseOffset: number) {
     this.#writer = writer
-    this.#stem = stem
+    this.#pathPrefix = pathPrefix
     this.#baseOffset = baseOffset
   }
 
   get offsets(): OffsetIndex {
-    this.#offsets ??= new OffsetIndex(this.#writer, this.#stem + INDEX_SUFFIX, this.#baseOffset)
+    this.#offsets ??= new OffsetIndex(
+      this.#writer,
+      this.#pathPrefix + INDEX_SUFFIX,
+      this.#baseOffset,
+    )
     return this.#offsets
   }
 
   get times(): TimeIndex {
-    this.#times ??= new TimeIndex(this.#writer, this.#stem + TIME_INDEX_SUFFIX, this.#baseOffset)
+    this.#times ??= new TimeIndex(
+      this.#writer,
+      this.#pathPrefix + TIME_INDEX_SUFFIX,
+      this.#baseOffset,
+    )
     return this.#times
   }
 
   get txns(): TxnIndex {
     if (this.#txns !== null) return this.#txns
-    this.#txns = new TxnIndex(this.#writer, this.#stem + TXN_INDEX_SUFFIX)
-    if (this.#wereTxnsAbsent) this.#txns.file.assumeMissing()
+    this.#txns = new TxnIndex(this.#writer, this.#pathPrefix + TXN_INDEX_SUFFIX)
+    if (this.#isTxnIndexKnownAbsent) this.#txns.file.assumeMissing()
     return this.#txns
   }
 
   /** False if the transaction index is known to be empty. */
   get mayHaveAborts(): boolean {
-    if (this.#txns === null) return !this.#wereTxnsAbsent
+    if (this.#txns === null) return !this.#isTxnIndexKnownAbsent
     return !this.#txns.file.isOpen || this.#txns.file.count > 0
   }
 
   /** The largest timestamp, or -Infinity for none; null until it is read and checked. */
-  get checkedLargestMs(): number | null {
-    if (!this.timesTrusted) return null
-    if (this.largest !== null) return this.largest.timestampMs
+  get verifiedMaxTimestampMs(): number | null {
+    if (!this.isTimeIndexVerified) return null
+    if (this.maxTimestampSoFar !== null) return this.maxTimestampSoFar.timestampMs
     const { file } = this.times
     return file.isOpen && file.count === 0 ? -Infinity : null
   }
 
-  /** True if {@link spill}, {@link takeIsTxnFileNew} and {@link sync} have nothing to do. */
+  /** True if {@link writePending}, {@link getAndClearIsTxnFileNew} and {@link sync} have nothing to do. */
   get isFullySynced(): boolean {
-    const isSynced = (index: { readonly file: EntryFile } | null): boolean =>
+    const isSynced = (index: { readonly file: IndexFile } | null): boolean =>
       index?.file.isFullySynced !== false
     const isTxnFileNew = this.#txns?.file.isNew === true
     return isSynced(this.#offsets) && isSynced(this.#times) && isSynced(this.#txns) && !isTxnFileNew
@@ -92,37 +100,37 @@ export class SegmentIndexes {
   create(): void {
     for (const { file } of [this.offsets, this.times, this.txns]) file.assumeMissing()
     this.reset()
-    this.offsetsTrusted = true
+    this.isOffsetIndexVerified = true
   }
 
   /**
-   * Empties all three indexes. Unless the segment is new, {@link cut} must follow, which resets
-   * {@link largest} and the last indexed position.
+   * Empties all three indexes. Unless the segment is new, {@link truncateFile} must follow, which resets
+   * {@link maxTimestampSoFar} and the last indexed position.
    */
   reset(): void {
     this.offsets.file.reset()
     this.times.reset()
     this.txns.file.reset()
-    this.#dropAbsentTxns()
+    this.#releaseAbsentTxnIndex()
   }
 
   /**
-   * Reads what {@link indexBatch} needs to continue existing indexes. {@link cut} must also have run
+   * Reads what {@link indexBatch} needs to continue existing indexes. {@link truncateFile} must also have run
    * once: it sets the last indexed position.
    */
-  *open(hot: boolean): ReadSteps<void> {
-    yield* this.offsets.file.open(hot)
-    yield* this.times.open(hot)
-    yield* this.readLargest(hot)
+  *open(inPageCache: boolean): ReadSteps<void> {
+    yield* this.offsets.file.open(inPageCache)
+    yield* this.times.open(inPageCache)
+    yield* this.readMaxTimestamp(inPageCache)
   }
 
-  /** Returns {@link largest}, from the time index if necessary. */
-  *readLargest(hot: boolean): ReadSteps<TimestampOffset | null> {
-    if (this.largest !== null) return this.largest
-    const last = yield* this.times.last(hot)
+  /** Returns {@link maxTimestampSoFar}, from the time index if necessary. */
+  *readMaxTimestamp(inPageCache: boolean): ReadSteps<TimestampOffset | null> {
+    if (this.maxTimestampSoFar !== null) return this.maxTimestampSoFar
+    const last = yield* this.times.last(inPageCache)
     // A rebuild may have set it during the read.
-    this.largest ??= last
-    return this.largest
+    this.maxTimestampSoFar ??= last
+    return this.maxTimestampSoFar
   }
 
   /** Indexes the segment's next batch. `IndexBuilder` applies the same rule to a whole segment. */
@@ -132,8 +140,8 @@ export class SegmentIndexes {
     maxTimestamp: number,
     intervalBytes: number,
   ): void {
-    if (this.largest === null || maxTimestamp > this.largest.timestampMs) {
-      this.largest = { timestampMs: maxTimestamp, offset: lastOffset }
+    if (this.maxTimestampSoFar === null || maxTimestamp > this.maxTimestampSoFar.timestampMs) {
+      this.maxTimestampSoFar = { timestampMs: maxTimestamp, offset: lastOffset }
     }
     if (position - this.#indexedPosition <= intervalBytes) return
     this.offsets.add(lastOffset, position)
@@ -146,9 +154,9 @@ export class SegmentIndexes {
    * entry.
    */
   addTimeEntry(): void {
-    const { largest } = this
-    if (largest !== null && largest.timestampMs >= 0)
-      this.times.add(largest.timestampMs, largest.offset)
+    const { maxTimestampSoFar } = this
+    if (maxTimestampSoFar !== null && maxTimestampSoFar.timestampMs >= 0)
+      this.times.add(maxTimestampSoFar.timestampMs, maxTimestampSoFar.offset)
   }
 
   isFull(sizeMaxBytes: number): boolean {
@@ -156,20 +164,25 @@ export class SegmentIndexes {
   }
 
   /** Finds the entries below `offset`. Only reads, so a failure leaves the indexes as they are. */
-  *planCut(offset: number, hot: boolean): ReadSteps<IndexCut> {
-    const offsetCount = yield* this.offsets.countBelow(offset, hot)
-    const position = (yield* this.offsets.floor(offset - 1, hot))?.position ?? 0
-    const times = yield* this.times.below(offset, hot)
-    return { offsetCount, position, times, txnCount: yield* this.txns.countBelow(offset, hot) }
+  *planTruncation(offset: number, inPageCache: boolean): ReadSteps<IndexTruncation> {
+    const offsetCount = yield* this.offsets.countBelow(offset, inPageCache)
+    const position = (yield* this.offsets.floor(offset - 1, inPageCache))?.position ?? 0
+    const times = yield* this.times.entriesBelow(offset, inPageCache)
+    return {
+      offsetCount,
+      position,
+      times,
+      txnCount: yield* this.txns.countBelow(offset, inPageCache),
+    }
   }
 
   /** Removes all other entries. The batches from `plan.position` on must then be indexed again. */
-  cut(plan: IndexCut): void {
-    this.offsets.file.cut(plan.offsetCount)
-    this.times.cut(plan.times)
-    this.txns.file.cut(plan.txnCount)
-    this.#dropAbsentTxns()
-    this.largest = plan.times.last
+  truncateFile(plan: IndexTruncation): void {
+    this.offsets.file.truncateToEntries(plan.offsetCount)
+    this.times.truncate(plan.times)
+    this.txns.file.truncateToEntries(plan.txnCount)
+    this.#releaseAbsentTxnIndex()
+    this.maxTimestampSoFar = plan.times.last
     this.#indexedPosition = plan.position
   }
 
@@ -179,23 +192,23 @@ export class SegmentIndexes {
     for (const { offset, position } of contents.offsets) this.offsets.add(offset, position)
     this.times.reset()
     for (const { timestampMs, offset } of contents.times) this.times.add(timestampMs, offset)
-    this.spill()
+    this.writePending()
     this.#indexedPosition = contents.indexedPosition
-    this.largest = contents.times.at(-1) ?? this.largest
+    this.maxTimestampSoFar = contents.times.at(-1) ?? this.maxTimestampSoFar
   }
 
   /** Writes the entries that wait in memory to their files. */
-  spill(): void {
-    for (const file of this.#usedFiles()) file.spill()
+  writePending(): void {
+    for (const file of this.#usedFiles()) file.writePending()
   }
 
-  /** See {@link EntryFile.takeIsNew}. */
-  takeIsTxnFileNew(): boolean {
-    return this.#txns?.file.takeIsNew() ?? false
+  /** See {@link IndexFile.getAndClearIsNew}. */
+  getAndClearIsTxnFileNew(): boolean {
+    return this.#txns?.file.getAndClearIsNew() ?? false
   }
 
-  spillIfNeeded(): void {
-    if (this.#offsets?.file.needsSpill === true) this.spill()
+  writePendingIfMany(): void {
+    if (this.#offsets?.file.hasManyPending === true) this.writePending()
   }
 
   /** Adds the final time entry and brings each file to its true size. */
@@ -203,10 +216,10 @@ export class SegmentIndexes {
     this.addTimeEntry()
     this.offsets.file.seal()
     this.times.file.seal()
-    this.#txns?.file.spill()
+    this.#txns?.file.writePending()
   }
 
-  /** Syncs the files that changed. Call {@link spill} first. */
+  /** Syncs the files that changed. Call {@link writePending} first. */
   sync(): Promise<void>[] {
     return this.#usedFiles().map((file) => file.sync())
   }
@@ -216,16 +229,16 @@ export class SegmentIndexes {
     return [this.offsets, this.times, this.txns].map(({ file }) => file.logFile)
   }
 
-  /** See {@link EntryFile.continueFrom}. */
-  continueFrom(other: SegmentIndexes): void {
-    this.offsetsTrusted = other.offsetsTrusted
-    this.timesTrusted = other.timesTrusted
-    this.largest = other.largest
+  /** See {@link IndexFile.copyStateFrom}. */
+  copyStateFrom(other: SegmentIndexes): void {
+    this.isOffsetIndexVerified = other.isOffsetIndexVerified
+    this.isTimeIndexVerified = other.isTimeIndexVerified
+    this.maxTimestampSoFar = other.maxTimestampSoFar
     this.#indexedPosition = other.#indexedPosition
-    this.offsets.file.continueFrom(other.offsets.file)
-    this.times.continueFrom(other.times)
-    this.txns.file.continueFrom(other.txns.file)
-    this.#dropAbsentTxns()
+    this.offsets.file.copyStateFrom(other.offsets.file)
+    this.times.copyStateFrom(other.times)
+    this.txns.file.copyStateFrom(other.txns.file)
+    this.#releaseAbsentTxnIndex()
   }
 
   close(): void {
@@ -233,13 +246,13 @@ export class SegmentIndexes {
   }
 
   /** Most segments never have an aborted transaction, so they keep no index for them in memory. */
-  #dropAbsentTxns(): void {
+  #releaseAbsentTxnIndex(): void {
     if (!this.txns.file.isAbsent) return
     this.#txns = null
-    this.#wereTxnsAbsent = true
+    this.#isTxnIndexKnownAbsent = true
   }
 
-  #usedFiles(): EntryFile[] {
+  #usedFiles(): IndexFile[] {
     return [this.#offsets, this.#times, this.#txns].flatMap((index) => index?.file ?? [])
   }
 }

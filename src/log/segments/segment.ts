@@ -34,18 +34,18 @@ export class Segment {
    */
   onDisk = false
   /** The segment was removed from its log, or replaced by compaction. Its files are closed. */
-  retired = false
+  isRemoved = false
   /**
    * This process has checked the whole segment once; everything outside {@link damage} was valid.
    */
-  wasScanned = false
+  wasScannedForDamage = false
   /** Known damaged ranges, ascending. */
   damage: readonly Damage[] = NO_ITEMS
   /**
    * Counts the writes of repairs, so that a damage scan can tell that the bytes changed while it
    * ran.
    */
-  repairWrites = 0
+  repairWriteCount = 0
   /** When this process last appended to the segment, or else found it (monotonic). */
   appendedMs: number
 
@@ -62,8 +62,8 @@ export class Segment {
    * The last turn of the event loop with an append that could be gathered, and whether it had
    * several.
    */
-  #appendTurn = 0
-  #hadSeveral = false
+  #lastAppendTurn = 0
+  #hadSeveralAppends = false
 
   constructor(writer: DirWriter, dirPath: string, baseOffset: number) {
     this.baseOffset = baseOffset
@@ -84,14 +84,14 @@ export class Segment {
   }
 
   /** The time since {@link appendedMs}. */
-  get quietMs(): number {
+  get msSinceLastAppend(): number {
     return this.#writer.clock.monotonicMs() - this.appendedMs
   }
 
   /** True if the bytes, the file's length and the indexes are all durable. */
   get isFullySynced(): boolean {
-    const { isEndSynced, syncedBytes } = this.durability
-    return isEndSynced && syncedBytes >= this.sizeBytes && this.#indexes?.isFullySynced !== false
+    const { isLengthSynced, syncedBytes } = this.durability
+    return isLengthSynced && syncedBytes >= this.sizeBytes && this.#indexes?.isFullySynced !== false
   }
 
   /** Creates the `.log` file. `random` in [0, 1) picks this segment's `segment.jitter.ms`. */
@@ -105,16 +105,16 @@ export class Segment {
 
   /**
    * Reads what {@link indexBatch} and {@link mustRoll} need to continue an existing segment. Its indexes
-   * must also have been cut once, as {@link rewind} does: that finds the last indexed position.
+   * must also have been cut once, as {@link truncateIndexesTo} does: that finds the last indexed position.
    */
-  *prepare(hot: boolean): ReadSteps<void> {
-    yield* this.indexes.open(hot)
+  *loadAppendState(inPageCache: boolean): ReadSteps<void> {
+    yield* this.indexes.open(inPageCache)
     if (this.#firstTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
     const first = yield {
       file: this.log,
       position: 0,
       sizeBytes: BATCH_HEADER_SIZE,
-      inPageCache: hot,
+      inPageCache,
     }
     if (first.length === BATCH_HEADER_SIZE) {
       this.#firstTimestamp = readBatchHeader(first, 0).maxTimestamp
@@ -126,13 +126,13 @@ export class Segment {
    * journal. With `mayGather`, the write may wait for the other appends of this turn of the event
    * loop.
    */
-  append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayGather: boolean): void {
-    this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayGather && this.#expectsMore())
+  append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayCoalesce: boolean): void {
+    this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayCoalesce && this.#expectsMoreAppends())
     if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
   }
 
   /** Hands over the copy of the bytes from `start` to the end; null when there is none. */
-  takeRecent(start: number): readonly Buffer[] | null {
+  takeRecentBytes(start: number): readonly Buffer[] | null {
     return this.#recent?.take(start, this.sizeBytes) ?? null
   }
 
@@ -179,7 +179,7 @@ export class Segment {
     if (!this.onDisk) return
     this.indexes.seal()
     this.log.truncate(this.sizeBytes)
-    this.durability.truncated(this.sizeBytes)
+    this.durability.onTruncated(this.sizeBytes)
   }
 
   /**
@@ -187,9 +187,9 @@ export class Segment {
    * offset entry that stays. Returns that position, from which the caller must {@link indexBatch} the
    * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
-  *rewind(offset: number, hot: boolean): ReadSteps<number> {
-    const plan = yield* this.indexes.planCut(offset, hot)
-    this.indexes.cut(plan)
+  *truncateIndexesTo(offset: number, inPageCache: boolean): ReadSteps<number> {
+    const plan = yield* this.indexes.planTruncation(offset, inPageCache)
+    this.indexes.truncateFile(plan)
     this.sizeBytes = plan.position
     return this.sizeBytes
   }
@@ -198,7 +198,7 @@ export class Segment {
   cut(): void {
     const { sizeBytes } = this
     this.log.truncate(sizeBytes)
-    this.durability.truncated(sizeBytes)
+    this.durability.onTruncated(sizeBytes)
     this.#recent = null
     if (sizeBytes === 0) this.#firstTimestamp = null
     this.damage = this.damage.filter(({ positionEnd }) => positionEnd <= sizeBytes)
@@ -206,7 +206,7 @@ export class Segment {
 
   /** Writes over damaged bytes. A sealed segment whose end was lost grows again. */
   overwriteDamage(bytes: Buffer, position: number): void {
-    this.repairWrites += 1
+    this.repairWriteCount += 1
     this.log.overwrite(bytes, position)
     this.sizeBytes = Math.max(this.sizeBytes, position + bytes.length)
   }
@@ -222,30 +222,30 @@ export class Segment {
    * would mistake them for damage, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
-    return this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()
+    return this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()
   }
 
   /** Syncs the `.log` file in any case, as a truncation or a repair needs. */
   sync(): Promise<void> {
     // The journal will not ask for these bytes, and a small copy pins a whole slab of Node's pool.
     this.#recent = null
-    return this.#unlessRetired(this.durability.sync())
+    return this.#ignoreErrorIfRemoved(this.durability.sync())
   }
 
   /** Begins a sync for each index that has changed. */
   syncIndexes(): Promise<void>[] {
-    return this.indexes.sync().map((sync) => this.#unlessRetired(sync))
+    return this.indexes.sync().map((sync) => this.#ignoreErrorIfRemoved(sync))
   }
 
   /** Retires the segment and removes its files. */
-  discard(): void {
-    this.retire()
+  deleteFiles(): void {
+    this.markRemoved()
     for (const suffix of SEGMENT_SUFFIXES) this.#writer.remove(this.#pathOf(suffix))
   }
 
   /** Retires the segment and moves its files into another directory. */
   moveTo(directory: string): void {
-    this.retire()
+    this.markRemoved()
     for (const suffix of SEGMENT_SUFFIXES) {
       const target = `${directory}/${offsetFileName(this.baseOffset, suffix)}`
       this.#writer.rename(this.#pathOf(suffix), target)
@@ -256,31 +256,31 @@ export class Segment {
    * Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later.
    */
   markDeleted(): string[] {
-    this.retire()
+    this.markRemoved()
     const paths = SEGMENT_SUFFIXES.map((suffix) => this.#pathOf(suffix))
     try {
       for (const path of paths) this.#writer.rename(path, path + DELETED_SUFFIX)
     } catch (error) {
       // A longer name may need space. A removal does not.
       if (!(error instanceof DiskError) || error.code !== 'NO_SPACE') throw error
-      this.discard()
+      this.deleteFiles()
     }
     return paths.map((path) => path + DELETED_SUFFIX)
   }
 
   /** The segment that takes this one's place, in a directory that has the same files. */
-  continuedIn(writer: DirWriter, dirPath: string): Segment {
+  cloneForDir(writer: DirWriter, dirPath: string): Segment {
     const next = new Segment(writer, dirPath, this.baseOffset)
     next.sizeBytes = this.sizeBytes
     next.onDisk = this.onDisk
-    next.wasScanned = this.wasScanned
+    next.wasScannedForDamage = this.wasScannedForDamage
     next.damage = this.damage
     next.appendedMs = this.appendedMs
     next.durability.syncedBytes = this.durability.syncedBytes
-    next.durability.isEndSynced = this.durability.isEndSynced
+    next.durability.isLengthSynced = this.durability.isLengthSynced
     next.#jitterMs = this.#jitterMs
     next.#firstTimestamp = this.#firstTimestamp
-    next.indexes.continueFrom(this.indexes)
+    next.indexes.copyStateFrom(this.indexes)
     return next
   }
 
@@ -291,18 +291,18 @@ export class Segment {
   }
 
   /** Marks the segment as removed from its log, and closes its files. */
-  retire(): void {
-    this.retired = true
+  markRemoved(): void {
+    this.isRemoved = true
     this.close()
   }
 
   /** Counts an append. True if this turn has had one before, or the last turn with any had several. */
-  #expectsMore(): boolean {
+  #expectsMoreAppends(): boolean {
     const turn = this.#writer.currentTurn()
-    const hadSeveral = this.#hadSeveral
-    this.#hadSeveral = turn === this.#appendTurn
-    this.#appendTurn = turn
-    return this.#hadSeveral || hadSeveral
+    const hadSeveralAppends = this.#hadSeveralAppends
+    this.#hadSeveralAppends = turn === this.#lastAppendTurn
+    this.#lastAppendTurn = turn
+    return this.#hadSeveralAppends || hadSeveralAppends
   }
 
   #pathOf(suffix: string): string {
@@ -311,9 +311,9 @@ export class Segment {
   }
 
   /** Retention may close the files while a sync is queued. Nobody needs them then. */
-  #unlessRetired(sync: Promise<void>): Promise<void> {
+  #ignoreErrorIfRemoved(sync: Promise<void>): Promise<void> {
     return sync.catch((error: unknown) => {
-      if (!this.retired || !(error instanceof LogError)) throw error
+      if (!this.isRemoved || !(error instanceof LogError)) throw error
     })
   }
 }
@@ -342,10 +342,10 @@ export class RecentBytes {
   /** Empties the copy. Returns its parts if they cover exactly `start` to `end`, else null. */
   take(start: number, end: number): readonly Buffer[] | null {
     const parts = this.#parts
-    const isAll = start === this.#position && end === start + this.#sizeBytes
+    const coversRange = start === this.#position && end === start + this.#sizeBytes
     this.#parts = []
     this.#position = end
     this.#sizeBytes = 0
-    return isAll && parts.length > 0 ? parts : null
+    return coversRange && parts.length > 0 ? parts : null
   }
 }

@@ -4,7 +4,7 @@
  * Both ascend (org.apache.kafka.storage.internals.log.TimeIndex).
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
-import { encodeEntries, EntryFile } from './entry-file.ts'
+import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 
@@ -15,13 +15,13 @@ export interface TimestampOffset {
   readonly offset: number
 }
 
-export interface TimesBelow {
+export interface TimeEntriesBelow {
   readonly count: number
   readonly last: TimestampOffset | null
 }
 
 export class TimeIndex {
-  readonly file: EntryFile
+  readonly file: IndexFile
   readonly #baseOffset: number
   /**
    * The last entry's timestamp, or -1 if there is none. Null until {@link open} or {@link reset}
@@ -30,20 +30,20 @@ export class TimeIndex {
   #lastTimestamp: number | null = null
 
   constructor(writer: DirWriter, path: string, baseOffset: number) {
-    this.file = new EntryFile(writer, path, ENTRY_BYTES)
+    this.file = new IndexFile(writer, path, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 
   /** Must have run before {@link add}. */
-  *open(hot: boolean): ReadSteps<void> {
+  *open(inPageCache: boolean): ReadSteps<void> {
     if (this.#lastTimestamp !== null) return
-    const last = yield* this.last(hot)
+    const last = yield* this.last(inPageCache)
     this.#lastTimestamp ??= last?.timestampMs ?? -1
   }
 
-  /** See {@link EntryFile.continueFrom}. */
-  continueFrom(other: TimeIndex): void {
-    this.file.continueFrom(other.file)
+  /** See {@link IndexFile.copyStateFrom}. */
+  copyStateFrom(other: TimeIndex): void {
+    this.file.copyStateFrom(other.file)
     this.#lastTimestamp = other.#lastTimestamp
   }
 
@@ -66,31 +66,38 @@ export class TimeIndex {
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): ReadSteps<TimestampOffset[]> {
-    return timeEntries(yield* this.file.all(hot), this.#baseOffset)
+  *entries(inPageCache: boolean): ReadSteps<TimestampOffset[]> {
+    return decodeTimeEntries(yield* this.file.readAll(inPageCache), this.#baseOffset)
   }
 
-  *last(hot: boolean): ReadSteps<TimestampOffset | null> {
-    yield* this.file.open(hot)
+  *last(inPageCache: boolean): ReadSteps<TimestampOffset | null> {
+    yield* this.file.open(inPageCache)
     const { count } = this.file
-    return count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot))
+    return count === 0 ? null : this.#parse(yield* this.file.readEntry(count - 1, inPageCache))
   }
 
   /** The entry with the largest timestamp at or below `timestampMs`; null when there is none. */
-  *floor(timestampMs: number, hot: boolean): ReadSteps<TimestampOffset | null> {
-    const count = yield* this.file.countUpTo(timestampMs, readInt64, hot)
-    return count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot))
+  *floor(timestampMs: number, inPageCache: boolean): ReadSteps<TimestampOffset | null> {
+    const count = yield* this.file.countUpTo(timestampMs, readInt64, inPageCache)
+    return count === 0 ? null : this.#parse(yield* this.file.readEntry(count - 1, inPageCache))
   }
 
   /** How many entries lie below `offset`, and the last of them. */
-  *below(offset: number, hot: boolean): ReadSteps<TimesBelow> {
-    const count = yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
-    return { count, last: count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot)) }
+  *entriesBelow(offset: number, inPageCache: boolean): ReadSteps<TimeEntriesBelow> {
+    const count = yield* this.file.countUpTo(
+      offset - 1 - this.#baseOffset,
+      relativeOffsetAt,
+      inPageCache,
+    )
+    return {
+      count,
+      last: count === 0 ? null : this.#parse(yield* this.file.readEntry(count - 1, inPageCache)),
+    }
   }
 
-  /** Keeps only the entries that {@link below} has found. */
-  cut({ count, last }: TimesBelow): void {
-    this.file.cut(count)
+  /** Keeps only the entries that {@link entriesBelow} has found. */
+  truncate({ count, last }: TimeEntriesBelow): void {
+    this.file.truncateToEntries(count)
     this.#lastTimestamp = last?.timestampMs ?? -1
   }
 
@@ -103,7 +110,7 @@ export class TimeIndex {
 }
 
 /** The entries in the bytes of an index file, up to the zeros of preallocation. */
-export function timeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[] {
+export function decodeTimeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[] {
   const entries: TimestampOffset[] = []
   const hasSecond = bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES).some((byte) => byte !== 0)
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {

@@ -4,7 +4,7 @@
  * (int64 each). Missing while there is none (org.apache.kafka.storage.internals.log.AbortedTxn).
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
-import { encodeEntries, EntryFile } from './entry-file.ts'
+import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 
@@ -21,10 +21,10 @@ export interface AbortedTxn {
 }
 
 export class TxnIndex {
-  readonly file: EntryFile
+  readonly file: IndexFile
 
   constructor(writer: DirWriter, path: string) {
-    this.file = new EntryFile(writer, path, ENTRY_BYTES)
+    this.file = new IndexFile(writer, path, ENTRY_BYTES)
   }
 
   /** The file must be new, or opened by an earlier read. */
@@ -41,29 +41,29 @@ export class TxnIndex {
   replace(stored: readonly AbortedTxn[], wanted: readonly AbortedTxn[]): void {
     const firstWrong = stored.findIndex((txn, index) => !isSame(txn, wanted[index]))
     const kept = firstWrong === -1 ? stored.length : firstWrong
-    this.file.cut(kept)
+    this.file.truncateToEntries(kept)
     for (const txn of wanted.slice(kept)) this.add(txn)
-    this.file.spill()
+    this.file.writePending()
   }
 
   /** The entries in the file, without those pending in memory. */
-  *entries(hot: boolean): ReadSteps<AbortedTxn[]> {
-    return abortedTxns(yield* this.file.all(hot))
+  *entries(inPageCache: boolean): ReadSteps<AbortedTxn[]> {
+    return decodeAbortedTxns(yield* this.file.readAll(inPageCache))
   }
 
   /**
    * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. Returns true if an entry's
    * last stable offset has reached `offsetEnd`, so that later segments need no search.
    */
-  *collect(
+  *collectAbortedTxns(
     offset: number,
     offsetEnd: number,
     found: { producerId: number; firstOffset: number }[],
-    hot: boolean,
+    inPageCache: boolean,
   ): ReadSteps<boolean> {
-    const first = yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot)
+    const first = yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
     for (let index = first; index < this.file.count; index++) {
-      const txn = parse(yield* this.file.entry(index, hot))
+      const txn = parse(yield* this.file.readEntry(index, inPageCache))
       if (txn.firstOffset < offsetEnd) {
         found.push({ producerId: txn.producerId, firstOffset: txn.firstOffset })
       }
@@ -73,11 +73,11 @@ export class TxnIndex {
   }
 
   /** How many transactions have their marker below `offset`. */
-  *countBelow(offset: number, hot: boolean): ReadSteps<number> {
-    const stored = yield* this.entries(hot)
+  *countBelow(offset: number, inPageCache: boolean): ReadSteps<number> {
+    const stored = yield* this.entries(inPageCache)
     // Only a segment that is new or recovered has pending entries, so its file has no garbage.
     const hasPending = this.file.count > stored.length
-    if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot)
+    if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
     // A power cut can leave zeros or garbage at the end, which would mislead a binary search.
     const last = stored.findLastIndex(
       ({ firstOffset, lastOffset }) =>
@@ -88,7 +88,7 @@ export class TxnIndex {
 }
 
 /** The entries in the bytes of an index file. */
-export function abortedTxns(bytes: Buffer): AbortedTxn[] {
+export function decodeAbortedTxns(bytes: Buffer): AbortedTxn[] {
   const txns: AbortedTxn[] = []
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
     txns.push(parse(bytes.subarray(at, at + ENTRY_BYTES)))

@@ -5,7 +5,7 @@ export class Throttler {
   readonly #clock: Clock
   readonly #bytesPerSecond: () => number
   /** When the next piece of work may begin (monotonic). */
-  #dueMs = 0
+  #nextAllowedAtMs = 0
   #wake: (() => void) | null = null
   #stopped = false
 
@@ -15,10 +15,11 @@ export class Throttler {
   }
 
   /** Waits until `sizeBytes` may be processed. False after {@link stop}. One caller at a time. */
-  async next(sizeBytes: number): Promise<boolean> {
+  async acquire(sizeBytes: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
-    const waitMs = this.#dueMs - nowMs
-    this.#dueMs = Math.max(this.#dueMs, nowMs) + (sizeBytes * 1000) / this.#bytesPerSecond()
+    const waitMs = this.#nextAllowedAtMs - nowMs
+    this.#nextAllowedAtMs =
+      Math.max(this.#nextAllowedAtMs, nowMs) + (sizeBytes * 1000) / this.#bytesPerSecond()
     if (waitMs > 0 && !this.#stopped) {
       await new Promise<void>((resolve) => {
         const timer = this.#clock.after(waitMs, resolve)

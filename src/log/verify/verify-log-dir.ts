@@ -43,9 +43,9 @@ export async function* verifyLogDir(
     yield* verifyPartition(disk, dir, unknown, totals)
     return
   }
-  yield* identity(disk, dir)
+  yield* verifyMetaProperties(disk, dir)
   const clean = disk.exists(`${dir}/${CLEAN_SHUTDOWN_FILE}`)
-  const maps = new Map<string, Map<string, number>>()
+  const checkpoints = new Map<string, Map<string, number>>()
   for (const name of [
     RECOVERY_POINT_CHECKPOINT_FILE,
     LOG_START_CHECKPOINT_FILE,
@@ -55,7 +55,7 @@ export async function* verifyLogDir(
     const file = `${dir}/${name}`
     const text = disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
     const offsets = decodeOffsets(text)
-    if (offsets !== null) maps.set(name, offsets)
+    if (offsets !== null) checkpoints.set(name, offsets)
     else if (!isEmptyCheckpoint(text)) {
       yield { severity: 'derived', file, message: 'it is no checkpoint of offsets' }
     }
@@ -64,7 +64,7 @@ export async function* verifyLogDir(
     return kind === 'directory' && parsePartitionDirName(name) !== null
   })
   for (const { name } of partitions.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    const offsetIn = (map: string): number | null => maps.get(map)?.get(name) ?? null
+    const offsetIn = (map: string): number | null => checkpoints.get(map)?.get(name) ?? null
     const offsets = {
       recoveryPoint: offsetIn(RECOVERY_POINT_CHECKPOINT_FILE),
       logStart: offsetIn(LOG_START_CHECKPOINT_FILE),
@@ -73,7 +73,7 @@ export async function* verifyLogDir(
       clean,
     }
     const path = `${dir}/${name}`
-    yield* whileItExists(disk, path, verifyPartition(disk, path, offsets, totals))
+    yield* ignoringDeletedPartition(disk, path, verifyPartition(disk, path, offsets, totals))
   }
   for (const { name } of entries) {
     const fate = parseSuffixedDirName(name)?.suffix
@@ -84,7 +84,7 @@ export async function* verifyLogDir(
 }
 
 /** A running node may delete a partition. From then on, its missing files are no damage. */
-async function* whileItExists(
+async function* ignoringDeletedPartition(
   disk: Disk,
   path: string,
   findings: AsyncGenerator<Finding>,
@@ -98,7 +98,7 @@ async function* whileItExists(
   if (isGone()) yield { severity: 'note', file: path, message: 'it was removed during this run' }
 }
 
-function* identity(disk: Disk, dir: string): Generator<Finding> {
+function* verifyMetaProperties(disk: Disk, dir: string): Generator<Finding> {
   const file = `${dir}/${META_PROPERTIES}`
   try {
     if (readMetaProperties(disk, dir) !== null) return

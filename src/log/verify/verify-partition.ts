@@ -54,13 +54,13 @@ export async function* verifyPartition(
   const snapshots = new Map<number, readonly ProducerEntry[]>()
   for (const offset of offsetsOfFileNames(names, SNAPSHOT_SUFFIX)) {
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
-    const bytes = await unlessRemoved(() => disk.readFile(file))
+    const bytes = await nullIfRemoved(() => disk.readFile(file))
     if (bytes === null) continue
     const entries = decodeSnapshot(bytes, 0, affectsTransactions)
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)
   }
-  yield* leftovers(dir, names)
+  yield* reportCompactionLeftovers(dir, names)
   const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
   const exists = (offset: number): boolean =>
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
@@ -77,16 +77,16 @@ export async function* verifyPartition(
       isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
       producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
     }
-    const verified = await unlessRemoved(() => verifySegment(segment, totals))
+    const verified = await nullIfRemoved(() => verifySegment(segment, totals))
     if (verified === null) continue
     yield* verified.findings
     logEnd = Math.max(verified.offsetEnd, baseOffset)
   }
-  yield* bounds(dir, offsets, baseOffsets[0] ?? 0, logEnd)
+  yield* verifyCheckpointedOffsets(dir, offsets, baseOffsets[0] ?? 0, logEnd)
 }
 
 /** Returns null if a running node has compacted or deleted the file since the listing. */
-async function unlessRemoved<T>(read: () => T | Promise<T>): Promise<T | null> {
+async function nullIfRemoved<T>(read: () => T | Promise<T>): Promise<T | null> {
   try {
     return await read()
   } catch (error) {
@@ -95,7 +95,7 @@ async function unlessRemoved<T>(read: () => T | Promise<T>): Promise<T | null> {
   }
 }
 
-function* leftovers(dir: string, names: readonly string[]): Generator<Finding> {
+function* reportCompactionLeftovers(dir: string, names: readonly string[]): Generator<Finding> {
   for (const name of names) {
     if (![CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) => name.endsWith(LOG_SUFFIX + suffix)))
       continue
@@ -105,7 +105,7 @@ function* leftovers(dir: string, names: readonly string[]): Generator<Finding> {
   }
 }
 
-function* bounds(
+function* verifyCheckpointedOffsets(
   dir: string,
   { recoveryPoint, logStart, highWatermark, cleanEnd }: PartitionOffsets,
   first: number,

@@ -14,9 +14,9 @@ import {
   TXN_INDEX_SUFFIX,
 } from '../names.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
-import { offsetEntries } from '../segments/offset-index.ts'
-import { timeEntries } from '../segments/time-index.ts'
-import { abortedTxns } from '../segments/txn-index.ts'
+import { decodeOffsetEntries } from '../segments/offset-index.ts'
+import { decodeTimeEntries } from '../segments/time-index.ts'
+import { decodeAbortedTxns } from '../segments/txn-index.ts'
 
 /** One result of verifying a log dir. */
 export interface Finding {
@@ -79,8 +79,8 @@ export async function verifySegment(
     disk.exists(path(suffix)) ? disk.readFile(path(suffix)) : null
   const [index, times, txns] = [read(INDEX_SUFFIX), read(TIME_INDEX_SUFFIX), read(TXN_INDEX_SUFFIX)]
   const check = new IndexCheck(
-    offsetEntries(index ?? NO_BYTES, baseOffset),
-    timeEntries(times ?? NO_BYTES, baseOffset),
+    decodeOffsetEntries(index ?? NO_BYTES, baseOffset),
+    decodeTimeEntries(times ?? NO_BYTES, baseOffset),
   )
   const txnCheck = TxnIndexCheck.of(segment.producers, segment.isCompacted)
   const file = disk.open(path(LOG_SUFFIX), 'read')
@@ -123,7 +123,7 @@ export async function verifySegment(
     // Indexes can be compared only if all damage lies after the last valid batch.
     const isValidBeforeTail = damage.every(({ position }) => position === positionEnd)
     if (!isValidBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
-    const derived = (suffix: string, message: string): void =>
+    const reportIndexProblem = (suffix: string, message: string): void =>
       void findings.push({ severity: 'derived', file: path(suffix), message })
     // A node keeps the newest index entries of the last segment in memory, and creates the files at
     // their first write. So these may lag or be missing; recovery rebuilds them.
@@ -132,11 +132,11 @@ export async function verifySegment(
       [INDEX_SUFFIX, index, problems.offsetIndex],
       [TIME_INDEX_SUFFIX, times, problems.timeIndex],
     ] as const) {
-      if (bytes === null && nextOffset !== null) derived(suffix, 'it is missing')
-      else if (problem !== null) derived(suffix, problem)
+      if (bytes === null && nextOffset !== null) reportIndexProblem(suffix, 'it is missing')
+      else if (problem !== null) reportIndexProblem(suffix, problem)
     }
-    const aborted = txnCheck?.findMismatch(abortedTxns(txns ?? NO_BYTES)) ?? null
-    if (aborted !== null && nextOffset !== null) derived(TXN_INDEX_SUFFIX, aborted)
+    const aborted = txnCheck?.findMismatch(decodeAbortedTxns(txns ?? NO_BYTES)) ?? null
+    if (aborted !== null && nextOffset !== null) reportIndexProblem(TXN_INDEX_SUFFIX, aborted)
     return { findings, offsetEnd }
   } finally {
     file.close()

@@ -8,8 +8,8 @@ import { BatchWalker, isControl, readBatchHeader, stampBatch } from '../../recor
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import { activeSegment, producerTimeOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import type { ProducerTime } from '../producers/stale-producers.ts'
-import { findForgotten } from '../producers/find-forgotten.ts'
+import type { ProducerExpiryContext } from '../producers/stale-producers.ts'
+import { searchForEvictedProducer } from '../producers/evicted-producer-search.ts'
 import { lastSequence } from '../producers/producer-entry.ts'
 import type {
   AppendResult,
@@ -19,7 +19,7 @@ import type {
 } from '../results.ts'
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
-import { HotRange } from '../read/hot-range.ts'
+import { RecentlyWrittenRange } from '../read/recently-written-range.ts'
 import { RECOVERY_BYTES_MAX } from '../flush/backlog.ts'
 
 export interface AppendOptions {
@@ -31,9 +31,9 @@ export interface AppendOptions {
   readonly origin?: 'client' | 'coordinator'
   /**
    * The write may wait for the end of this turn of the event loop, to be shared with other appends.
-   * The ack end then stays behind until it is done.
+   * The ackable offset then stays behind until it is done.
    */
-  readonly mayGather?: boolean
+  readonly mayCoalesce?: boolean
 }
 
 /**
@@ -58,7 +58,7 @@ export function appendLeader(
   const lastOffset = baseOffset + header.lastOffsetDelta
   stampBatch(buffer, 0, baseOffset, options.leaderEpoch)
 
-  const segment = prepare(log, {
+  const segment = prepareSegmentFor(log, {
     baseOffset,
     lastOffset,
     sizeBytes: buffer.length,
@@ -66,9 +66,9 @@ export function appendLeader(
     leaderEpoch: options.leaderEpoch,
   })
   const nowMs = log.env.clock.monotonicMs()
-  writeBatches(log, segment, buffer, nowMs, options.mayGather)
+  writeBatches(log, segment, buffer, nowMs, options.mayCoalesce)
   applyBatch(log, segment, header, baseOffset, buffer, null)
-  noteAppended(log, baseOffset, buffer, nowMs)
+  recordAppend(log, baseOffset, buffer, nowMs)
   return { kind: 'appended', baseOffset, lastOffset }
 }
 
@@ -82,7 +82,7 @@ function checkProducer(
   const duplicate = origin === 'client' ? log.producers.findDuplicate(header) : null
   if (duplicate === null) {
     const refusal = log.producers.check(header, buffer, origin)
-    return origin === 'client' ? (checkForgotten(log, header, refusal) ?? refusal) : refusal
+    return origin === 'client' ? (checkEvictedProducer(log, header, refusal) ?? refusal) : refusal
   }
   const { lastOffset, offsetDelta, timestampMs } = duplicate
   const baseOffset = lastOffset - offsetDelta
@@ -93,18 +93,18 @@ function checkProducer(
  * If forgotten batches of the producer could change the result of the sequence check, starts a
  * search for them and refuses for now.
  */
-function checkForgotten(
+function checkEvictedProducer(
   log: LogState,
   { producerId }: BatchHeader,
   refusal: RefusedAppend | null,
 ): RefusedAppend | null {
-  const { forgotten } = log.producers
-  if (forgotten === null || forgotten.unsearchedRangeOf(producerId) === null) return null
+  const { evicted } = log.producers
+  if (evicted === null || evicted.unsearchedRangeOf(producerId) === null) return null
   // A known batch is newer than all forgotten ones. What may follow it is no retry of those.
   const hasBatch = (log.producers.find(producerId)?.batches.length ?? 0) > 0
   const isCertain = refusal === null ? hasBatch : refusal.reason !== 'outOfOrderSequence'
   if (isCertain) return null
-  findForgotten(log, forgotten, producerId)
+  searchForEvictedProducer(log, evicted, producerId)
   const message = `Cannot append to ${log.name} yet: it is being searched for earlier batches of producer ${producerId}`
   return { kind: 'refused', reason: 'searchingProducer', message }
 }
@@ -120,8 +120,8 @@ function assertInSequence(
   if (entry === undefined || producerEpoch > entry.epoch) return
   const isNext = baseSequence === (lastSequence(entry) + 1) % (INT32_MAX + 1)
   const hasSequence = origin === 'client' && !isControl(header)
-  const isFree = isNext || !hasSequence || !log.producers.knowsNextSequence(producerId)
-  if (producerEpoch === entry.epoch && isFree) return
+  const isSequenceAllowed = isNext || !hasSequence || !log.producers.knowsNextSequence(producerId)
+  if (producerEpoch === entry.epoch && isSequenceAllowed) return
   throw log.ends.failAssertion(
     `append sequence ${baseSequence} in epoch ${producerEpoch} of producer ${producerId} after ${lastSequence(entry)} in epoch ${entry.epoch}`,
   )
@@ -131,13 +131,13 @@ function assertInSequence(
  * Like {@link appendLeader}, for several batches without sequence numbers. Appends as many as fit
  * one segment (at least one) with one write, and returns their count.
  */
-export function appendTogether(
+export function appendLeaderBatches(
   log: LogState,
   batches: readonly Buffer[],
   { leaderEpoch }: AppendOptions,
 ): number {
   const { buffers } = log.env.writer
-  const buffer = batches.length === 1 ? (batches[0] as Buffer) : joined(batches, buffers)
+  const buffer = batches.length === 1 ? (batches[0] as Buffer) : concatBatches(batches, buffers)
   const headers: BatchHeader[] = []
   let offset = log.ends.logEnd
   for (let position = 0; position < buffer.length;) {
@@ -148,12 +148,12 @@ export function appendTogether(
     offset += header.lastOffsetDelta + 1
     position += header.sizeBytes
   }
-  const count = appendRun(log, headers, 0, buffer, 0)
+  const count = appendToOneSegment(log, headers, 0, buffer, 0)
   if (batches.length > 1) buffers.give(buffer)
   return count
 }
 
-function joined(batches: readonly Buffer[], pool: BufferPool): Buffer {
+function concatBatches(batches: readonly Buffer[], pool: BufferPool): Buffer {
   const buffer = pool.take(batches.reduce((sum, { length }) => sum + length, 0))
   let position = 0
   for (const batch of batches) {
@@ -168,18 +168,18 @@ function joined(batches: readonly Buffer[], pool: BufferPool): Buffer {
  * full response (LogSegment.read). If a whole batch precedes it, such a partial batch is dropped
  * and fetched again.
  *
- * @param pastEnd the batches below this offset may have been written long ago
+ * @param catchUpEnd the batches below this offset may have been written long ago
  */
 export function appendFollower(
   log: LogState,
   buffer: Buffer,
-  pastEnd: number,
+  catchUpEnd: number,
 ): FollowerAppendResult {
-  const headers = checkFetched(buffer, log.ends.logEnd, log.isDataLog)
+  const headers = validateFetchedBatches(buffer, log.ends.logEnd, log.isDataLog)
   if (!Array.isArray(headers)) return headers
   const baseOffset = headers[0]?.baseOffset ?? log.ends.logEnd
   for (let index = 0; index < headers.length;) {
-    index = appendRun(log, headers, index, buffer, pastEnd)
+    index = appendToOneSegment(log, headers, index, buffer, catchUpEnd)
   }
   return { kind: 'appended', baseOffset, lastOffset: log.ends.logEnd - 1 }
 }
@@ -188,15 +188,15 @@ export function appendFollower(
  * Appends batches from `first` on with one write, as many as fit one segment and share one leader
  * epoch. Returns the index of the first batch that it did not append.
  */
-function appendRun(
+function appendToOneSegment(
   log: LogState,
   headers: readonly BatchHeader[],
   first: number,
   buffer: Buffer,
-  pastEnd: number,
+  catchUpEnd: number,
 ): number {
   const start = headers[first] as BatchHeader
-  const segment = prepare(log, {
+  const segment = prepareSegmentFor(log, {
     baseOffset: start.baseOffset,
     lastOffset: start.baseOffset + start.lastOffsetDelta,
     sizeBytes: start.sizeBytes,
@@ -218,21 +218,21 @@ function appendRun(
     if (segment.mustRoll(candidate, log.config)) break
     sizeBytes = candidate.sizeBytes
   }
-  if (sizeBytes > start.sizeBytes) checkRoom(log, sizeBytes)
+  if (sizeBytes > start.sizeBytes) checkDiskSpace(log, sizeBytes)
   const nowMs = log.env.clock.monotonicMs()
   const bytes = buffer.subarray(start.position, start.position + sizeBytes)
   writeBatches(log, segment, bytes, nowMs)
-  const now = start.baseOffset < pastEnd ? producerTimeOf(log) : null
+  const now = start.baseOffset < catchUpEnd ? producerTimeOf(log) : null
   for (const header of headers.slice(first, next)) {
     const { baseOffset } = header
-    applyBatch(log, segment, header, baseOffset, buffer, baseOffset < pastEnd ? now : null)
+    applyBatch(log, segment, header, baseOffset, buffer, baseOffset < catchUpEnd ? now : null)
   }
-  noteAppended(log, start.baseOffset, bytes, nowMs)
+  recordAppend(log, start.baseOffset, bytes, nowMs)
   return next
 }
 
 /** Only the metadata log may use the reserve, because every deletion begins with a record there. */
-function checkRoom({ env, isDataLog, path }: LogState, sizeBytes: number): void {
+function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
     if (isDataLog) env.writer.budget.checkSpaceForData(sizeBytes, path)
   } catch (error) {
@@ -240,7 +240,7 @@ function checkRoom({ env, isDataLog, path }: LogState, sizeBytes: number): void 
   }
 }
 
-interface Incoming {
+interface IncomingBatch {
   readonly baseOffset: number
   readonly lastOffset: number
   readonly sizeBytes: number
@@ -252,19 +252,19 @@ interface Incoming {
  * Returns the segment for the append, with its file created and room in its indexes. Records the
  * epoch.
  */
-function prepare(log: LogState, incoming: Incoming): Segment {
+function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
   const { env, config } = log
-  checkRoom(log, incoming.sizeBytes)
+  checkDiskSpace(log, incoming.sizeBytes)
   try {
     let segment = activeSegment(log)
     if (segment.mustRoll(incoming, config)) {
       // Start the new segment at the log end, so that a gap in the offsets lies inside it: recovery
       // could mistake a gap between two segments for a lost tail. Only if the batch's offsets would
       // not fit such a segment, start it at the batch.
-      const isTooWide = incoming.lastOffset - log.ends.logEnd > INT32_MAX
-      segment = rollTo(log, isTooWide ? incoming.baseOffset : log.ends.logEnd)
+      const overflowsRelativeOffset = incoming.lastOffset - log.ends.logEnd > INT32_MAX
+      segment = rollTo(log, overflowsRelativeOffset ? incoming.baseOffset : log.ends.logEnd)
       // Skip the gap now, or a failed write would leave the log ending before its active segment.
-      if (isTooWide) moveEnd(log, incoming.baseOffset, incoming.baseOffset)
+      if (overflowsRelativeOffset) advanceLogEnd(log, incoming.baseOffset, incoming.baseOffset)
     }
     if (incoming.baseOffset < Math.max(log.ends.logEnd, segment.baseOffset)) {
       throw log.ends.failAssertion(
@@ -274,7 +274,7 @@ function prepare(log: LogState, incoming: Incoming): Segment {
     if (!segment.onDisk) createSegment(log, segment)
     // Write out the index entries before the batch. If the disk is full, the append then fails
     // before any of its bytes are in the log.
-    segment.indexes.spillIfNeeded()
+    segment.indexes.writePendingIfMany()
     const { leaderEpoch, baseOffset } = incoming
     if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)
     return segment
@@ -291,12 +291,12 @@ function writeBatches(
   segment: Segment,
   bytes: Buffer,
   nowMs: number,
-  mayGather = false,
+  mayCoalesce = false,
 ): void {
   const { env } = log
   try {
     const isForJournal = log.config.flushBeforeAck && env.journal?.isReady === true
-    segment.append(bytes, nowMs, isForJournal, mayGather)
+    segment.append(bytes, nowMs, isForJournal, mayCoalesce)
   } catch (error) {
     const failure = env.health.handleError(error)
     if (failure.code === 'NO_SPACE') {
@@ -321,7 +321,7 @@ function applyBatch(
   header: BatchHeader,
   baseOffset: number,
   buffer: Buffer,
-  replayedAt: ProducerTime | null,
+  replayedAt: ProducerExpiryContext | null,
 ): void {
   const lastOffset = baseOffset + header.lastOffsetDelta
   segment.indexBatch(header, segment.sizeBytes, log.config, lastOffset)
@@ -332,39 +332,40 @@ function applyBatch(
         : log.producers.replay(header, buffer, replayedAt)
     if (aborted !== null) segment.indexes.txns.add(aborted)
   }
-  moveEnd(log, baseOffset, lastOffset + 1)
+  advanceLogEnd(log, baseOffset, lastOffset + 1)
 }
 
 /** Moves the log end past the offsets from `baseOffset` up to `offsetEnd`, and past a gap before. */
-function moveEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
+function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
   // This is the first gap that the log copies from a compacted leader. A clean end of 0 allows
   // gaps.
   if (baseOffset > log.ends.logEnd && log.isDataLog && log.compaction.firstDirtyOffset === null) {
     log.compaction.firstDirtyOffset = 0
-    log.flushState.hasUnsavedGap = true
+    log.flushState.hasUncheckpointedGap = true
   }
   if (activeSegment(log).log.hasQueuedChanges) log.pageCacheEnd.recordAppend(log.ends.logEnd)
   log.ends.advanceLogEnd(offsetEnd)
 }
 
 /** Records that these batches were appended from `baseOffset` on: readers may want them, and they need a flush. */
-function noteAppended(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
+function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
   const { env, flushState } = log
   const sizeBytes = bytes.length
   log.tailCache?.onAppend(log, bytes, baseOffset)
   activeSegment(log).appendedMs = Math.ceil(nowMs)
-  log.pageCacheRange ??= new HotRange(baseOffset)
-  log.pageCacheRange.appended(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
+  log.pageCacheRange ??= new RecentlyWrittenRange(baseOffset)
+  log.pageCacheRange.recordAppend(baseOffset, log.ends.logEnd, sizeBytes, nowMs)
   flushState.needsFlushOnClose = true
-  flushState.recoveryBytes += sizeBytes
-  flushState.unsnapshottedBytes += sizeBytes
+  flushState.bytesSinceFullFlush += sizeBytes
+  flushState.bytesSinceSnapshot += sizeBytes
   const wasFullyFlushed = flushState.dirtySinceMs === null
   flushState.dirtySinceMs ??= nowMs
-  if (wasFullyFlushed || flushState.recoveryBytes >= RECOVERY_BYTES_MAX) env.enqueueFullFlush(log)
+  if (wasFullyFlushed || flushState.bytesSinceFullFlush >= RECOVERY_BYTES_MAX)
+    env.enqueueFullFlush(log)
 }
 
 /** The headers of the whole batches that were fetched, or why they may not be appended. */
-export function checkFetched(
+export function validateFetchedBatches(
   buffer: Buffer,
   logEnd: number,
   listed: boolean,

@@ -6,7 +6,7 @@
  * no checkpoint (metadata log, full disk), each deletion is synced before the next.
  */
 import { LogError } from '../errors.ts'
-import { saveCleanEnd } from '../flush/log-flush.ts'
+import { saveCleanerCheckpoint } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
@@ -16,18 +16,19 @@ import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
  * the metadata log, once the whole segments below it are durably gone. Rejects with LogError.
  */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
-  moveStart(log, offset)
+  incrementLogStart(log, offset)
   const { logStart } = log.ends
   rollIfAllDeleted(log)
   // If the disk was full, try once more, and let NO_SPACE reach the caller.
-  if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')
+  if (!(await persistLogStart(log))) await log.env.checkpoints.write('logStart')
   return logStart
 }
 
 /** Like {@link deleteBefore}, at a client's request. {@link expiredEndOf} remembers that. */
-export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
+export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
-  if (offsetEnd > logStart) log.deleteRecordsRange = { offset: trimmedFrom(log), offsetEnd }
+  if (offsetEnd > logStart)
+    log.deleteRecordsRange = { offset: deleteRecordsRangeStart(log), offsetEnd }
   return deleteBefore(log, offsetEnd)
 }
 
@@ -40,10 +41,12 @@ export function trimBefore(log: LogState, offsetEnd: number): Promise<number> {
 export function expiredEndOf(log: LogState): number {
   const { cleanupDelete, retentionMs, retentionBytes } = log.config
   const hasRetention = cleanupDelete && (retentionMs >= 0 || retentionBytes >= 0)
-  return hasRetention ? trimmedFrom(log) : Math.min(log.logStartAfterRetention, log.ends.logStart)
+  return hasRetention
+    ? deleteRecordsRangeStart(log)
+    : Math.min(log.logStartAfterRetention, log.ends.logStart)
 }
 
-function trimmedFrom({ deleteRecordsRange, ends: { logStart } }: LogState): number {
+function deleteRecordsRangeStart({ deleteRecordsRange, ends: { logStart } }: LogState): number {
   return deleteRecordsRange?.offsetEnd === logStart ? deleteRecordsRange.offset : logStart
 }
 
@@ -51,7 +54,7 @@ function trimmedFrom({ deleteRecordsRange, ends: { logStart } }: LogState): numb
  * Deletes the first `count` segments, which may be all. Returns how many it could delete. Rejects
  * with LogError.
  */
-export async function dropSegments(log: LogState, count: number): Promise<number> {
+export async function deleteOldestSegments(log: LogState, count: number): Promise<number> {
   // A roll writes a producer snapshot, but a truncation may have reloaded only part of that state.
   if (log.flushState.isTruncationIncomplete) count = Math.min(count, log.segments.length - 1)
   if (count === 0) return 0
@@ -66,13 +69,13 @@ export async function dropSegments(log: LogState, count: number): Promise<number
   }
   const offset = log.segments[count]?.baseOffset ?? 0
   if (offset > log.ends.logStart) log.logStartAfterRetention = offset
-  moveStart(log, offset)
-  await commitStart(log)
+  incrementLogStart(log, offset)
+  await persistLogStart(log)
   return count
 }
 
 /** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
-export function checkpointStart(log: LogState, offset: number): Promise<void> {
+export function checkpointLogStart(log: LogState, offset: number): Promise<void> {
   log.ends.setCheckpointLogStart(offset)
   return log.env.checkpoints.writeIfChanged(log.name, 'logStart')
 }
@@ -95,7 +98,7 @@ function rollIfAllDeleted(log: LogState): void {
   }
 }
 
-function moveStart(log: LogState, offset: number): void {
+function incrementLogStart(log: LogState, offset: number): void {
   if (offset <= log.ends.logStart) return
   log.ends.advanceLogStart(offset)
   log.onLogStartChange?.()
@@ -106,27 +109,27 @@ function moveStart(log: LogState, offset: number): void {
  * Makes the log start durable and deletes the segments below it. Returns false if the disk has no
  * room for the checkpoint.
  */
-function commitStart(log: LogState): Promise<boolean> {
+function persistLogStart(log: LogState): Promise<boolean> {
   const { health, writer } = log.env
   const work = async (): Promise<boolean> => {
     checkUsable(log)
     const { logStart } = log.ends
     const expired = segmentsBelow(log, logStart)
     await writer.whenWritten()
-    await syncStart(log, logStart)
+    await syncUpToLogStart(log, logStart)
     if (expired.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.awaitOrFailDir(log.snapshots.sync())
       await health.awaitOrFailDir(log.directorySync.sync())
     }
-    let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+    let isCommitted = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     // The checkpoint may not fit on a full disk, and never lists the metadata log. Without it, sync
     // each deletion before the next, so that a power cut leaves no gap between segments.
     while (!(isCommitted && log.isDataLog) && expired.length > 0) {
-      expired.shift()?.discard()
+      expired.shift()?.deleteFiles()
       log.segments = log.segments.slice(1)
       await health.awaitOrFailDir(writer.syncDirectory(log.path))
-      isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+      isCommitted = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
     }
     deleteSegments(log, expired)
     const firstOffset = log.segments[0]?.baseOffset ?? 0
@@ -145,17 +148,17 @@ function commitStart(log: LogState): Promise<boolean> {
  * Makes sure that the log still reaches `logStart` after a power cut. Otherwise recovery would
  * mistake it for an older copy that somebody has restored, and keep the deleted records for good.
  */
-async function syncStart(log: LogState, logStart: number): Promise<void> {
+async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)
   if (!log.isDataLog || logStart <= log.ends.durableEnd) return
   if (segment === null || segment.baseOffset === logStart) return
   // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
-  if (log.flushState.hasUnsavedGap) await unlessDiskFull(saveCleanEnd(log))
+  if (log.flushState.hasUncheckpointedGap) await succeedsUnlessDiskFull(saveCleanerCheckpoint(log))
   await log.env.health.awaitOrFailDir(segment.syncAppends())
   await log.env.health.awaitOrFailDir(log.directorySync.sync())
 }
 
-async function unlessDiskFull(write: Promise<void>): Promise<boolean> {
+async function succeedsUnlessDiskFull(write: Promise<void>): Promise<boolean> {
   try {
     await write
     return true

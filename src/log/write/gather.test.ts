@@ -6,7 +6,7 @@ import type { PartitionLog } from '../partition-log.ts'
 
 const KIB = 1024
 const CONFIG = { ...SMALL, segmentBytes: 1024 * KIB, indexIntervalBytes: 1024 * KIB }
-const GATHER = { leaderEpoch: 0, mayGather: true }
+const GATHER = { leaderEpoch: 0, mayCoalesce: true }
 const TOPIC_IDS = ['AAAAAAAAAAAAAAAAAAAAAQ', 'AAAAAAAAAAAAAAAAAAAAAg'] as const
 
 /** Two logs of one log dir, each with one batch. */
@@ -41,17 +41,17 @@ function appendMany(log: PartitionLog, count: number): void {
   for (let mark = 0; mark < count; mark++) log.append(batch({ valueBytes: 500, mark }), GATHER)
 }
 
-test('the appends of a turn share a write, and the ack end waits for it', async () => {
+test('the appends of a turn share a write, and the ackable offset waits for it', async () => {
   const { world, log, fileBytes, endTurn } = await start()
   appendMany(log, 40)
-  expect([log.ackEnd, log.logEnd]).toEqual([2, 41])
+  expect([log.ackableOffset, log.logEnd]).toEqual([2, 41])
   expect(log.coalescedWrite).not.toBeNull()
   expect(await endTurn()).toBe(2)
-  expect([log.ackEnd, fileBytes(), log.coalescedWrite]).toEqual([41, log.sizeBytes, null])
+  expect([log.ackableOffset, fileBytes(), log.coalescedWrite]).toEqual([41, log.sizeBytes, null])
 
   // After such a turn, even the first append expects more.
   appendMany(log, 40)
-  expect(log.ackEnd).toBe(41)
+  expect(log.ackableOffset).toBe(41)
   const early = readAll(log, 100 * KIB)
   expect(await endTurn()).toBe(1)
   const batches = await world.settle(readAll(log))
@@ -64,7 +64,7 @@ test('a lone append is written at once, even while another log gathers', async (
   for (let turn = 0; turn < 3; turn++) {
     appendMany(log, 5)
     appendMany(other, 1)
-    expect([other.ackEnd, other.coalescedWrite]).toEqual([other.logEnd, null])
+    expect([other.ackableOffset, other.coalescedWrite]).toEqual([other.logEnd, null])
     await endTurn()
   }
 })
@@ -74,14 +74,14 @@ test('the reserve takes gathered appends that find the disk full', async () => {
   appendMany(log, 40)
   volume.capacityBytes = volume.usedBytes
   await endTurn()
-  await world.settle(log.advanceAckEnd())
-  expect([log.ackEnd, fileBytes()]).toEqual([41, log.sizeBytes])
+  await world.settle(log.advanceAckableOffset())
+  expect([log.ackableOffset, fileBytes()]).toEqual([41, log.sizeBytes])
   expect(() => appendMany(log, 1)).toThrow(/the disk is full/)
 })
 
 test('without a reserve nothing is gathered, so that a full disk can refuse each batch', async () => {
   const { log, endTurn } = await start(0)
   appendMany(log, 10)
-  expect(log.ackEnd).toBe(11)
+  expect(log.ackableOffset).toBe(11)
   expect(await endTurn()).toBe(10)
 })

@@ -7,7 +7,7 @@ import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
  */
 export type LockMode = 'flush' | 'fullFlush' | 'start' | 'end'
 
-interface Claim {
+interface LockRequest {
   readonly mode: LockMode
   /** Null until later work waits for this claim. */
   released: PromiseWithResolvers<void> | null
@@ -16,25 +16,25 @@ interface Claim {
 /** Orders the work on one log that spans several disk calls. Appends and reads take no lock. */
 export class LogLock {
   /** Running and waiting work, oldest first. */
-  #claims: readonly Claim[] = NO_ITEMS
+  #requests: readonly LockRequest[] = NO_ITEMS
 
   /** True if work in this mode need not wait. Synchronous work may then run without a claim. */
-  isFree(mode: LockMode): boolean {
-    return !this.#claims.some((other) => conflicts(mode, other.mode))
+  isAvailable(mode: LockMode): boolean {
+    return !this.#requests.some((other) => conflicts(mode, other.mode))
   }
 
-  /** Claims a mode that {@link isFree}, until the result is called. Needs no promise. */
-  hold(mode: LockMode): () => void {
-    assert(this.isFree(mode), 'only a free lock is held without waiting')
-    return this.#claim(mode)
+  /** Claims a mode that {@link isAvailable}, until the result is called. Needs no promise. */
+  acquireNow(mode: LockMode): () => void {
+    assert(this.isAvailable(mode), 'only a free lock is held without waiting')
+    return this.#enqueue(mode)
   }
 
   /** Runs `work` after all earlier work that conflicts with it; synchronously if there is none. */
   async run<T>(mode: LockMode, work: () => Promise<T>): Promise<T> {
-    const earlier = this.#claims
+    const earlier = this.#requests
       .filter((other) => conflicts(mode, other.mode))
       .map((other) => (other.released ??= Promise.withResolvers()).promise)
-    const release = this.#claim(mode)
+    const release = this.#enqueue(mode)
     try {
       for (const released of earlier) await released
       return await work()
@@ -43,12 +43,12 @@ export class LogLock {
     }
   }
 
-  #claim(mode: LockMode): () => void {
-    const claim: Claim = { mode, released: null }
-    this.#claims = [...this.#claims, claim]
+  #enqueue(mode: LockMode): () => void {
+    const request: LockRequest = { mode, released: null }
+    this.#requests = [...this.#requests, request]
     return () => {
-      this.#claims = shrinkToFit(this.#claims.filter((other) => other !== claim))
-      claim.released?.resolve()
+      this.#requests = shrinkToFit(this.#requests.filter((other) => other !== request))
+      request.released?.resolve()
     }
   }
 }

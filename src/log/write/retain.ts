@@ -5,38 +5,44 @@ import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 import { offsetEndOfSegment, sizeOfSegments } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { segmentTimestamp } from '../read/timestamps.ts'
+import { largestTimestampOf } from '../read/timestamps.ts'
 import { ageOf } from '../retention-clock.ts'
 import type { WallTime } from '../retention-clock.ts'
 import { sizeOfLog } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
-import { dropSegments } from './drop-front.ts'
+import { deleteOldestSegments } from './drop-front.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
-export async function retain(log: LogState, now: WallTime): Promise<number> {
+export async function deleteExpiredSegments(log: LogState, now: WallTime): Promise<number> {
   // An empty last segment stays in any case. Looking at it would set up its files in memory.
   if (log.segments.length === 1 && sizeOfSegments(log) === 0) return 0
   // Only the first segment that stays matters, so look at twice as many each time until one does.
-  for (let wanted = 4; ; wanted *= 2) {
-    const front = log.segments.slice(0, wanted)
-    for (const segment of front) await loadLargestTimestamp(log, segment)
+  for (let windowSize = 4; ; windowSize *= 2) {
+    const oldestSegments = log.segments.slice(0, windowSize)
+    for (const segment of oldestSegments) await loadLargestTimestamp(log, segment)
     // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
     if (log.phase !== 'open' || log.compaction.runningSwap !== null) return 0
-    if (!isSameList(front, log.segments.slice(0, front.length))) continue
+    if (!isSameList(oldestSegments, log.segments.slice(0, oldestSegments.length))) continue
     const { logStart, highWatermark } = log.ends
-    const hasMore = front.length < log.segments.length
-    const restBytes = hasMore ? sizeOfLog(log) - sizeOfSegments({ segments: front }) : undefined
-    const facts = front.map((segment) => factsOf(log, segment))
-    const count = countExpired(facts, { ...now, logStart, highWatermark, restBytes }, log.config)
-    const next = front[count]
+    const hasMore = oldestSegments.length < log.segments.length
+    const restBytes = hasMore
+      ? sizeOfLog(log) - sizeOfSegments({ segments: oldestSegments })
+      : undefined
+    const segmentInfos = oldestSegments.map((segment) => retentionInfoOf(log, segment))
+    const count = countExpired(
+      segmentInfos,
+      { ...now, logStart, highWatermark, restBytes },
+      log.config,
+    )
+    const next = oldestSegments[count]
     if (next === undefined && hasMore) continue
-    if (next !== undefined) warnOfFuture(log, next, facts[count]?.timestampMs ?? -1)
-    return dropSegments(log, count)
+    if (next !== undefined) warnOfFutureTimestamp(log, next, segmentInfos[count]?.timestampMs ?? -1)
+    return deleteOldestSegments(log, count)
   }
 }
 
 /** Allowed clock skew: a timestamp may be this far ahead of the local clock. */
-const AHEAD_MS_MAX = 60_000
+const CLOCK_SKEW_MS_MAX = 60_000
 const warnedOfFuture = new WeakSet<Segment>()
 
 /**
@@ -44,10 +50,14 @@ const warnedOfFuture = new WeakSet<Segment>()
  * Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`). `next` is the first
  * segment that stays.
  */
-function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampMs: number): void {
+function warnOfFutureTimestamp(
+  { env, name, config }: LogState,
+  next: Segment,
+  timestampMs: number,
+): void {
   const { cleanupDelete, retentionMs } = config
   if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
-  if (timestampMs <= env.clock.wallMs() + AHEAD_MS_MAX) return
+  if (timestampMs <= env.clock.wallMs() + CLOCK_SKEW_MS_MAX) return
   warnedOfFuture.add(next)
   const date = new Date(timestampMs)
   const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
@@ -57,26 +67,31 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
 
 /**
  * Checks the time index, and leaves the largest timestamp in `segment.indexes.largest`, where
- * {@link factsOf} reads it without waiting. It may stay null if the segment is unreadable.
+ * {@link retentionInfoOf} reads it without waiting. It may stay null if the segment is unreadable.
  */
 async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
-    await runReadsAsync(restartOnTruncation(log, () => segmentTimestamp(log, segment)))
+    await runReadsAsync(restartOnTruncation(log, () => largestTimestampOf(log, segment)))
   } catch (error) {
     // The segment was removed meanwhile.
-    if (segment.retired) return
+    if (segment.isRemoved) return
     const failure = error instanceof DamagedLog ? error : log.env.health.handleError(error)
     if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure
   }
 }
 
 /** Uses the file's modification time if the segment has no readable timestamps. */
-function factsOf(log: LogState, segment: Segment): SegmentFacts {
-  const { sizeBytes, indexes, quietMs } = segment
-  const known = indexes.largest?.timestampMs ?? -1
+function retentionInfoOf(log: LogState, segment: Segment): SegmentRetentionInfo {
+  const { sizeBytes, indexes, msSinceLastAppend } = segment
+  const known = indexes.maxTimestampSoFar?.timestampMs ?? -1
   try {
     const timestampMs = known >= 0 ? known : segment.modifiedMs()
-    return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs, quietMs }
+    return {
+      sizeBytes,
+      offsetEnd: offsetEndOfSegment(log, segment),
+      timestampMs,
+      msSinceLastAppend,
+    }
   } catch (error) {
     throw log.env.health.handleError(error)
   }
@@ -84,17 +99,17 @@ function factsOf(log: LogState, segment: Segment): SegmentFacts {
 
 // Decides which segments have expired (`retention.ms`, `retention.bytes`, the log start). Pure.
 
-interface SegmentFacts {
+interface SegmentRetentionInfo {
   readonly sizeBytes: number
   /** Offset where its records end (exclusive). */
   readonly offsetEnd: number
   /** Largest timestamp of its records, or when the file was last written if they have none. */
   readonly timestampMs: number
   /** How long this process has not appended to it. Default 0. */
-  readonly quietMs?: number
+  readonly msSinceLastAppend?: number
 }
 
-export interface LogFacts extends WallTime {
+export interface LogRetentionInfo extends WallTime {
   readonly logStart: number
   readonly highWatermark: number
   /** The size of the segments after the given ones, if the log has more. */
@@ -106,8 +121,8 @@ export interface LogFacts extends WallTime {
  * high watermark, and an empty last segment.
  */
 export function countExpired(
-  segments: readonly SegmentFacts[],
-  log: LogFacts,
+  segments: readonly SegmentRetentionInfo[],
+  log: LogRetentionInfo,
   config: LogConfig,
 ): number {
   const { retentionMs, retentionBytes, cleanupDelete } = config
@@ -121,7 +136,7 @@ export function countExpired(
   for (const segment of segments) {
     const isLast = restBytes === undefined && count === segments.length - 1
     if (segment.offsetEnd > log.highWatermark || (isLast && segment.sizeBytes === 0)) break
-    const ageMs = ageOf(segment.timestampMs, segment.quietMs ?? 0, log)
+    const ageMs = ageOf(segment.timestampMs, segment.msSinceLastAppend ?? 0, log)
     const isOld = cleanupDelete && retentionMs >= 0 && ageMs > retentionMs
     const isExcess = excessBytes >= segment.sizeBytes
     const isBeforeStart = !isLast && segment.offsetEnd <= log.logStart

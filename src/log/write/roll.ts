@@ -21,7 +21,7 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   active.seal()
   // Otherwise a power cut could keep only the new segment, which would be mistaken for the log's
   // start.
-  if (!isStartDurable(log)) log.env.writer.enqueueDirectorySyncBarrier(log.path)
+  if (!isFirstSegmentNameDurable(log)) log.env.writer.enqueueDirectorySyncBarrier(log.path)
   const segment = newSegment(log, baseOffset)
   try {
     createSegment(log, segment)
@@ -29,20 +29,20 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   } catch (error) {
     // Remove the new segment's files. Smaller batches may still be appended to the old segment, and
     // their offsets would then overlap the new one.
-    segment.discard()
+    segment.deleteFiles()
     throw error
   }
   log.segments = log.segments.concat(segment)
-  flushState.unsnapshottedBytes = 0
+  flushState.bytesSinceSnapshot = 0
   // The cleaner compacts only below the recovery point, so schedule a full flush for a compacted
   // log.
   if (log.config.cleanupCompact) scheduleFullFlush(log)
-  else if (flushState.recoveryBytes > 0) log.env.enqueueFullFlush(log)
+  else if (flushState.bytesSinceFullFlush > 0) log.env.enqueueFullFlush(log)
   return segment
 }
 
 /** True if the name of the first segment survives a power cut, or will before any later one. */
-function isStartDurable(log: LogState): boolean {
+function isFirstSegmentNameDurable(log: LogState): boolean {
   const { segments, directorySync, ends } = log
   const isFlushed = ends.durableEnd > activeSegment(log).baseOffset
   const hasRolled = segments.at(-2)?.onDisk === true
@@ -56,7 +56,7 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 
 export function createSegment(log: LogState, segment: Segment): void {
   // Even a creation that fails may have made a file, whose removal a flush or a shutdown must sync.
-  log.directorySync.changed()
+  log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true
   segment.create(log.config, log.env.entropy.random())
 }
@@ -76,7 +76,7 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
     // again at the next startup.
     throw health.handleSyncError(error)
   }
-  log.segments = shrinkToFit(log.segments.filter(({ retired }) => !retired))
+  log.segments = shrinkToFit(log.segments.filter(({ isRemoved }) => !isRemoved))
 }
 
 /** The segments that hold only records below `offset`, oldest first. Never the active one. */

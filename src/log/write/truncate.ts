@@ -6,12 +6,12 @@
  * verifies whatever a crash leaves above it and keeps a valid prefix of the old log.
  */
 import { present } from '../../base/index.ts'
-import { findEnd, planSegmentCut } from './cut-segment.ts'
-import type { SegmentCut } from './cut-segment.ts'
-import { checkpointStart } from './drop-front.ts'
+import { findLogEndAfterTruncation, planSegmentTruncation } from './truncate-segment.ts'
+import type { SegmentTruncation } from './truncate-segment.ts'
+import { checkpointLogStart } from './drop-front.ts'
 import { damageAt } from '../damage/damage.ts'
 import { LogError } from '../errors.ts'
-import { lowerCleanEnd, saveEpochs } from '../flush/log-flush.ts'
+import { lowerCleanerCheckpoint, saveEpochs } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
@@ -19,9 +19,9 @@ import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runReadsAsync, runReadsSync } from '../disk/steps.ts'
 
-interface EndChange {
+interface TruncationPlan {
   /** The recovery point must come down to here first. It is at most the new log end. */
-  readonly trustedEnd: number
+  readonly recoveryPointMax: number
   /**
    * Synchronous, so that no reader sees half of the change. Call it right after planning, with no
    * `await` in between.
@@ -35,32 +35,32 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
     // epoch, so that the next leader's records are not counted as part of it.
     log.epochs.truncateFromEnd(log.ends.logEnd)
-    if (!log.epochFile.isAhead) return
-    return exclusively(log, async () => {
+    if (!log.epochFile.hasTruncatedEpoch) return
+    return runExclusively(log, async () => {
       log.flushState.isTruncationIncomplete = true
       await syncEpochs(log)
       log.flushState.isTruncationIncomplete = false
     })
   }
-  await exclusively(log, async () => {
-    const end = await runReadsAsync(findEnd(log, offset))
-    await changeEnd(log, () => planTruncation(log, offset, end))
+  await runExclusively(log, async () => {
+    const end = await runReadsAsync(findLogEndAfterTruncation(log, offset))
+    await runTruncation(log, () => planTruncation(log, offset, end))
   })
 }
 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
-export async function restartAt(log: LogState, offset: number): Promise<void> {
+export async function truncateFullyAndStartAt(log: LogState, offset: number): Promise<void> {
   // No checkpoint says where the metadata log starts, so a later segment that survives a power cut
   // alone would be mistaken for its start. Remove those durably while the first one still exists.
   if (!log.isDataLog) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
-  const change = { trustedEnd: 0, apply: () => emptyAt(log, offset) }
-  return exclusively(log, () => changeEnd(log, () => change))
+  const change = { recoveryPointMax: 0, apply: () => truncateFullyAt(log, offset) }
+  return runExclusively(log, () => runTruncation(log, () => change))
 }
 
 /** Makes the log's end durable, so that a power cut cannot bring truncated records back. */
-export async function syncEnd(log: LogState): Promise<void> {
+export async function syncLogEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const active = activeSegment(log)
   if (active.onDisk) await health.awaitOrFailDir(active.sync())
@@ -68,7 +68,7 @@ export async function syncEnd(log: LogState): Promise<void> {
 }
 
 /** Runs `work` while nothing flushes, then rejects the callers that wait for removed records. */
-function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
+function runExclusively(log: LogState, work: () => Promise<void>): Promise<void> {
   return log.lock.run('end', async () => {
     checkUsable(log)
     try {
@@ -82,14 +82,14 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
 }
 
 /** The steps of every truncation. */
-async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
+async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise<void> {
   const { flushState, env } = log
   flushState.needsFlushOnClose = true
   let change = plan()
   // Plan again after waiting, because retention may have moved the log start meanwhile.
-  for (let loweredTo = Infinity; change.trustedEnd < loweredTo; change = plan()) {
-    loweredTo = change.trustedEnd
-    await lowerCleanEnd(log, loweredTo)
+  for (let loweredTo = Infinity; change.recoveryPointMax < loweredTo; change = plan()) {
+    loweredTo = change.recoveryPointMax
+    await lowerCleanerCheckpoint(log, loweredTo)
     await lowerRecoveryPoint(log, loweredTo)
     await env.journal?.release(log)
     checkUsable(log)
@@ -107,7 +107,7 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   await runReadsAsync(reloadProducers(log, logEnd))
   log.producers.onHighWatermark(log.ends.highWatermark)
 
-  await syncEnd(log)
+  await syncLogEnd(log)
   await syncEpochs(log)
   // If the log now ends in damage, start a new segment. The repair may need more or fewer bytes
   // than the damaged range has, which is possible only at the end of a sealed segment.
@@ -117,7 +117,7 @@ async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
     // a power cut could bring them back, and recovery would trust their unflushed records.
     log.ends.advanceDurableEnd(target)
     log.ends.advanceRecoveryPoint(logEnd)
-    await checkpointStart(log, logStart)
+    await checkpointLogStart(log, logStart)
   }
   flushState.isTruncationIncomplete = false
 }
@@ -140,40 +140,44 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
   }
 }
 
-function emptyAt(log: LogState, offset: number): void {
+function truncateFullyAt(log: LogState, offset: number): void {
   deleteSegments(log, log.segments.toReversed())
   log.segments = [newSegment(log, offset)]
   log.ends.resetTo(offset)
   log.onLogStartChange?.()
   log.producers.clear()
   log.epochs.truncateFromEnd(0)
-  forgetFrom(log, offset)
+  truncateDerivedState(log, offset)
   log.snapshots.remove(() => true)
   createSegment(log, activeSegment(log))
 }
 
-/** `foundEnd` is the result of {@link findEnd}. Changes nothing. */
-function planTruncation(log: LogState, offset: number, foundEnd: number): EndChange {
+/** `foundEnd` is the result of {@link findLogEndAfterTruncation}. Changes nothing. */
+function planTruncation(log: LogState, offset: number, foundEnd: number): TruncationPlan {
   const { logStart } = log.ends
-  const empty = (): void => emptyAt(log, Math.min(offset, logStart))
-  if (foundEnd < logStart) return { trustedEnd: foundEnd, apply: empty }
+  const empty = (): void => truncateFullyAt(log, Math.min(offset, logStart))
+  if (foundEnd < logStart) return { recoveryPointMax: foundEnd, apply: empty }
   // The segment with the log start stays even if it becomes empty. Without it, later segments that
   // a power cut brings back would look like the start of the log.
   const removed = log.segments.filter(
     ({ baseOffset }) => baseOffset >= offset && baseOffset > logStart,
   )
   const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
-  const plan = runReadsSync(planSegmentCut(log, last, offset))
+  const plan = runReadsSync(planSegmentTruncation(log, last, offset))
   // Damage or an unknown gap before the cut may end the log earlier, even below its start.
   return {
-    trustedEnd: Math.min(foundEnd, plan.offsetEnd),
-    apply: plan.offsetEnd < logStart ? empty : () => cut(log, removed, plan),
+    recoveryPointMax: Math.min(foundEnd, plan.offsetEnd),
+    apply: plan.offsetEnd < logStart ? empty : () => applyTruncation(log, removed, plan),
   }
 }
 
-function cut(log: LogState, removed: readonly Segment[], plan: SegmentCut): void {
+function applyTruncation(
+  log: LogState,
+  removed: readonly Segment[],
+  plan: SegmentTruncation,
+): void {
   deleteSegments(log, removed.toReversed())
-  if (removed.length > 0) log.directorySync.changed()
+  if (removed.length > 0) log.directorySync.markDirty()
   try {
     plan.apply()
   } catch (error) {
@@ -183,12 +187,12 @@ function cut(log: LogState, removed: readonly Segment[], plan: SegmentCut): void
     throw health.takeOffline(health.handleError(error))
   }
   log.ends.truncateTo(plan.offsetEnd)
-  forgetFrom(log, plan.offsetEnd)
+  truncateDerivedState(log, plan.offsetEnd)
 }
 
 /** Drops what derives from the removed records, except for the producers. */
-function forgetFrom(log: LogState, offset: number): void {
-  log.flushState.recoveryBytes = unsyncedBytesOf(log)
+function truncateDerivedState(log: LogState, offset: number): void {
+  log.flushState.bytesSinceFullFlush = unsyncedBytesOf(log)
   log.pageCacheRange = null
   log.readHints = null
   log.pageCacheEnd.recordTruncation(offset)
@@ -199,10 +203,10 @@ function forgetFrom(log: LogState, offset: number): void {
 /** Makes the first segment of a newly opened log durable, and its end. */
 export function syncStartAndEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
-  const confirm = (): Promise<void> => {
-    if (activeSegment(log).onDisk) return syncEnd(log)
+  const sync = (): Promise<void> => {
+    if (activeSegment(log).onDisk) return syncLogEnd(log)
     createSegment(log, activeSegment(log))
     return health.awaitOrFailDir(writer.syncDirectory(log.path))
   }
-  return log.lock.run('flush', () => health.withErrorHandling(confirm))
+  return log.lock.run('flush', () => health.withErrorHandling(sync))
 }

@@ -9,8 +9,8 @@ import { manualPage } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
 import {
-  refusePartOfRestore,
-  refuseUnfinishedRestore,
+  checkAllRestoredDirsPresent,
+  checkNoUnfinishedRestore,
   RESTORED_MARKER_FILE,
   inspectLogDir,
 } from '../../log/index.ts'
@@ -38,7 +38,7 @@ interface Directory {
 
 /** Runs before anything is formatted or opened. Throws ConfigError, LogError, QuorumError. */
 export function checkEvidence(deps: Deps, config: NodeConfig): void {
-  for (const path of allDirectories(config)) refuseUnfinishedRestore(deps.disk, path)
+  for (const path of allDirectories(config)) checkNoUnfinishedRestore(deps.disk, path)
   const dirs = allDirectories(config).flatMap((path) =>
     unlessUnreadable(() => ({
       path,
@@ -49,7 +49,7 @@ export function checkEvidence(deps: Deps, config: NodeConfig): void {
   checkDirectoryIds(dirs)
   const home = dirs.find(({ path }) => path === config.metadataLogDir)
   if (home === undefined) return
-  if (!home.metadata.hasRecords) refusePartOfRestore(deps.disk, allDirectories(config))
+  if (!home.metadata.hasRecords) checkAllRestoredDirsPresent(deps.disk, allDirectories(config))
   for (const other of dirs) if (other !== home) checkOtherMetadata(deps, config, home, other)
   // A broker copies the metadata log from the controllers.
   if (!config.isController) return

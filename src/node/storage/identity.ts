@@ -6,7 +6,7 @@ import { randomUuid } from '../../base/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
 import {
   ZOOKEEPER_LOG_DIR_MESSAGE,
-  refuseUnfinishedRestore,
+  checkNoUnfinishedRestore,
   withLockedDirs,
 } from '../../log/index.ts'
 import { formatDirectories, METADATA_LOG_DIRECTORY, readIdentity } from '../../quorum/index.ts'
@@ -93,7 +93,7 @@ async function readOrFormat(io: Io, config: NodeConfig): Promise<Identity> {
  */
 function checkNoCluster(disk: Disk, dir: string): void {
   const first = `${dir}/node-1`
-  refuseUnfinishedRestore(disk, first)
+  checkNoUnfinishedRestore(disk, first)
   if (readIdentity(disk, first) === null) return
   throw new ConfigError(
     `Cannot start with ${dir}: it holds a cluster of several nodes, the first one in ${first}. Start it with --nodes, or choose another directory with --data`,

@@ -5,7 +5,7 @@ import type { Clock, Disk, Entropy } from '../../io/index.ts'
 import {
   encodeMetaProperties,
   parseMetaProperties,
-  refuseUnfinishedRestore,
+  checkNoUnfinishedRestore,
   syncAncestors,
   withLockedDirs,
 } from '../../log/index.ts'
@@ -97,7 +97,7 @@ function checkedIdentities(
   options: FormatOptions,
 ): Array<readonly [path: string, identity: DirectoryIdentity | null]> {
   const paths = [...new Set([...options.dirs, options.metadataLogDir])]
-  if (options.isRestore !== true) for (const path of paths) refuseUnfinishedRestore(disk, path)
+  if (options.isRestore !== true) for (const path of paths) checkNoUnfinishedRestore(disk, path)
   const known = paths.map((path) => [path, readIdentity(disk, path)] as const)
   for (const [path, identity] of known) checkFormattable(disk, path, identity, options)
   return known

@@ -154,7 +154,7 @@ export class Follower {
     if (!this.isReady) return false
     const { log } = this.replica
     try {
-      return log.ackEnd < log.logEnd
+      return log.ackableOffset < log.logEnd
     } catch (error) {
       this.#handleLogError(error)
       return false
@@ -166,7 +166,9 @@ export class Follower {
    * topic's settings demand a flush to disk, it waits only for the page cache.
    */
   flush(): Promise<void> {
-    return this.replica.log.advanceAckEnd().catch((error: unknown) => this.#handleLogError(error))
+    return this.replica.log
+      .advanceAckableOffset()
+      .catch((error: unknown) => this.#handleLogError(error))
   }
 
   /** Applies the response to a fetch from `fetchOffset`. Ignores a stale one (KAFKA-18991). */

@@ -63,8 +63,8 @@ export function appendAsLeader(
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
     // A producer with acks=0 does not wait for the write, so nothing would hold it back.
-    const mayGather = origin === 'client' && acks !== 0
-    result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayGather })
+    const mayCoalesce = origin === 'client' && acks !== 0
+    result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayCoalesce })
   } catch (error) {
     return handleStorageError(leader, error)
   }
@@ -78,7 +78,7 @@ export function appendAsLeader(
     leader.advanceHighWatermark()
   }
   const offsetEnd = result.lastOffset + 1
-  const ackedEnd = acks === -1 ? replica.highWatermark : replica.log.ackEnd
+  const ackedEnd = acks === -1 ? replica.highWatermark : replica.log.ackableOffset
   return {
     ok: true,
     baseOffset: result.baseOffset,

@@ -80,8 +80,9 @@ export class FollowerWatch {
       (replica.highWatermark < replica.log.logEnd || lease.hasPendingConfirmation)
     if (!this.#isRunning) return false
     const nowMs = env.clock.monotonicMs()
-    const { ackEnd, logEnd } = replica.log
-    if (ackEnd <= replica.highWatermark && ackEnd < logEnd) this.#silenceCountsFromMs = nowMs
+    const { ackableOffset, logEnd } = replica.log
+    if (ackableOffset <= replica.highWatermark && ackableOffset < logEnd)
+      this.#silenceCountsFromMs = nowMs
     leader.proposeIsrChange(
       state.maybeRemoveDeadFollowers(
         (follower) => this.#livenessOf(follower),

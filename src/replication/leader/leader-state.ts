@@ -43,7 +43,7 @@ export interface BrokerLookup {
 /** The leader's own log. */
 export interface LeaderOffsets {
   readonly logEnd: number
-  /** How far the leader itself may acknowledge: the log's `ackEnd`. */
+  /** How far the leader itself may acknowledge: the log's `ackableOffset`. */
   readonly ackedEnd: number
   readonly highWatermark: number
 }

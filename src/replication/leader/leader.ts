@@ -3,7 +3,7 @@
  * {@link LeaderState} makes the decisions. The leader's other jobs are beside this file:
  * `append.ts`, `restore.ts`, `follower-watch.ts`, `idle-follower.ts` and `sending.ts`.
  *
- * The log says how far this replica may acknowledge (`ackEnd`). With `flush.before.ack` that is its
+ * The log says how far this replica may acknowledge (`ackableOffset`). With `flush.before.ack` that is its
  * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
  * page cache counts, as in Kafka.
  */
@@ -50,7 +50,7 @@ export class Leader {
   sequenceGaps: UnconfirmedSequenceGaps | null = null
   #policy: TopicPolicy
   /** True while a write or flush is awaited, after which the high watermark is looked at again. */
-  #awaitsAckEnd = false
+  #awaitsAckableOffset = false
   #hasResigned = false
   #recovery: Promise<void> | null = null
   /** An estimate of the bytes above the high watermark, for consumers that wait for `minBytes`. */
@@ -191,8 +191,8 @@ export class Leader {
         ackedEnd,
         durableEnd: flushBeforeAck ? ackedEnd : -1,
       }))
-    const { ackEnd, durableEnd } = log
-    return [{ nodeId: this.state.nodeId, ackedEnd: ackEnd, durableEnd }, ...followers]
+    const { ackableOffset, durableEnd } = log
+    return [{ nodeId: this.state.nodeId, ackedEnd: ackableOffset, durableEnd }, ...followers]
   }
 
   /** The preferred read replica for a consumer in `rack`; null means the leader. */
@@ -212,7 +212,7 @@ export class Leader {
   /** Proposes removing followers that have lagged for too long. Call it periodically. */
   maybeShrinkIsr(): void {
     if (this.state.followers.length === 0) {
-      // A background flush can move the ack end without notifying the leader.
+      // A background flush can move the ackable offset without notifying the leader.
       this.advanceHighWatermark()
       return
     }
@@ -260,19 +260,19 @@ export class Leader {
   }
 
   /** Starts a write or flush, unless one is running. It covers all appends that came before it. */
-  #awaitAckEnd(): void {
-    if (this.#awaitsAckEnd || this.#hasResigned) return
-    this.#awaitsAckEnd = true
-    void this.#advanceAfterWrite(this.replica.log.advanceAckEnd())
+  #awaitAckableOffset(): void {
+    if (this.#awaitsAckableOffset || this.#hasResigned) return
+    this.#awaitsAckableOffset = true
+    void this.#advanceAfterWrite(this.replica.log.advanceAckableOffset())
   }
 
   async #advanceAfterWrite(localWrite: Promise<void>): Promise<void> {
     try {
       await localWrite
-      this.#awaitsAckEnd = false
+      this.#awaitsAckableOffset = false
       if (!this.#hasResigned) this.advanceHighWatermark()
     } catch (error) {
-      this.#awaitsAckEnd = false
+      this.#awaitsAckableOffset = false
       if (!this.#hasResigned) this.replica.failWaiters('storageFailed')
       if (!(error instanceof LogError)) throw error
     }
@@ -282,15 +282,15 @@ export class Leader {
    * Raises the high watermark as far as the ISR has acknowledged, which answers waiting producers
    * and consumers. Call it after anything that may allow that.
    *
-   * It also starts the write or flush that the leader's own ack end needs, and answers acks=1. So
+   * It also starts the write or flush that the leader's own ackable offset needs, and answers acks=1. So
    * an append must call it even if the high watermark cannot move yet.
    */
   advanceHighWatermark(): void {
     const { replica, state } = this
-    const { logEnd, ackEnd: ackedEnd } = replica.log
+    const { logEnd, ackableOffset: ackedEnd } = replica.log
     this.lease.completeConfirmations()
-    if (ackedEnd < logEnd) this.#awaitAckEnd()
-    replica.ackEndWaiters.advance(ackedEnd)
+    if (ackedEnd < logEnd) this.#awaitAckableOffset()
+    replica.ackableOffsetWaiters.advance(ackedEnd)
     const oldHighWatermark = replica.highWatermark
     if (oldHighWatermark < logEnd) this.followerWatch.start()
     if (ackedEnd <= oldHighWatermark) return

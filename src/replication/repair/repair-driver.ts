@@ -157,7 +157,7 @@ export class RepairScheduler {
   }
 
   async #fetch(connection: NodeConnection, range: FetchRange): ReturnType<FetchBatches> {
-    if (!(await this.#throttler.next(range.maxBytes))) return { problem: 'the node stops' }
+    if (!(await this.#throttler.acquire(range.maxBytes))) return { problem: 'the node stops' }
     try {
       const timeoutMs = this.#env.settings().get('replica.socket.timeout.ms')
       return await fetchCommitted(connection, range, timeoutMs)

@@ -102,7 +102,7 @@ export class PendingAcks {
 }
 
 function waitersOf({ partition, acks }: PendingAck): CommitWaiters {
-  return acks === -1 ? partition.replica.commitWaiters : partition.replica.ackEndWaiters
+  return acks === -1 ? partition.replica.commitWaiters : partition.replica.ackableOffsetWaiters
 }
 
 function errorOfOutcome(

@@ -20,7 +20,7 @@ const COMPACT_AFTER_REMOVALS = 64
 const NO_WAITERS: CommitWaiter[] = []
 
 /**
- * Produce requests that wait for the high watermark or the ack end to pass their records. The list
+ * Produce requests that wait for the high watermark or the ackable offset to pass their records. The list
  * is sorted by offset, so an advance visits only the waiters that it wakes.
  */
 export class CommitWaiters {

@@ -238,7 +238,7 @@ class Group {
       return send({ kind: 'error', errorCode: errorCodes.FENCED_LEADER_EPOCH })
     }
     if (lastEpoch >= 0) {
-      const end = epochs.endOf(lastEpoch, log.length)
+      const end = epochs.endOffsetFor(lastEpoch, log.length)
       if (end.leaderEpoch < 0) return send({ kind: 'range', logEnd: log.length })
       if (end.leaderEpoch !== lastEpoch || end.endOffset < fetch.fetchOffset) {
         return send({ kind: 'diverging', epoch: end.leaderEpoch, endOffset: end.endOffset })
@@ -266,7 +266,9 @@ class Group {
       const known = Math.min(answer.highWatermark, log.length)
       replica.highWatermark = Math.max(replica.highWatermark, known)
     } else if (answer.kind === 'diverging') {
-      replica.cut(truncationOffset(answer, epochs.endOf(answer.epoch, log.length), log.length))
+      replica.cut(
+        truncationOffset(answer, epochs.endOffsetFor(answer.epoch, log.length), log.length),
+      )
     } else if (answer.kind === 'range') {
       const own = { logStart: 0, logEnd: log.length }
       const repair = actionForOutOfRange(own, { logStart: 0, logEnd: answer.logEnd })

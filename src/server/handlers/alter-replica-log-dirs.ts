@@ -70,7 +70,7 @@ async function startMove(broker: Broker, move: RequestedMove): Promise<number> {
   const isLocalReplica = partition?.replicas.includes(nodeId) === true
   // The reassignment tool sends this request before the replica exists on this broker, and retries
   // until it does. Remember the preferred log dir for when the log is created.
-  if (!isLocalReplica || logs.get(name, index) === null) logs.moves.prefer(move, path)
+  if (!isLocalReplica || logs.get(name, index) === null) logs.moves.setPreferredLogDir(move, path)
   if (topic === undefined || partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (!isLocalReplica) return errorCodes.REPLICA_NOT_AVAILABLE
   if (!(await ensureReplicaLog(broker, topic.id, index))) return errorCodes.KAFKA_STORAGE_ERROR

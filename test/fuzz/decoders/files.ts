@@ -109,7 +109,7 @@ const producerSnapshot = roundTrip({
         ...newProducerEntry(id, 0),
         epoch: prng.int(0, 9),
         lastTimestampMs: 1_700_000_000_000,
-        txnFirstOffset: prng.int(-1, 50),
+        currentTxnFirstOffset: prng.int(-1, 50),
         batches: [
           {
             lastSequence: 4,

@@ -4,7 +4,7 @@ import type { Prng } from '../../../src/base/index.ts'
 import { nodeClock } from '../../../src/io/index.ts'
 import { DirWriter } from '../../../src/log/disk/dir-writer.ts'
 import { LogFile } from '../../../src/log/disk/log-file.ts'
-import type { EntryFile } from '../../../src/log/segments/entry-file.ts'
+import type { IndexFile } from '../../../src/log/segments/index-file.ts'
 import { OffsetIndex } from '../../../src/log/segments/offset-index.ts'
 import { findNextBatch, scanBatches } from '../../../src/log/segments/scan.ts'
 import { runReadsSync } from '../../../src/log/disk/steps.ts'
@@ -34,7 +34,7 @@ function filesWith(bytes: Buffer): DirWriter {
 }
 
 /** Every question has an answer, and cutting makes it no longer. */
-function checkEntries(file: EntryFile, entryBytes: number, sizeBytes: number): void {
+function checkEntries(file: IndexFile, entryBytes: number, sizeBytes: number): void {
   runReadsSync(file.open(HOT))
   must(file.count >= 0 && file.count * entryBytes <= sizeBytes, `${file.count} entries`)
   for (const key of [0, 8, entryBytes - 8]) {
@@ -71,7 +71,7 @@ const offsetIndex: Target = {
     const copy = new OffsetIndex(filesWith(Buffer.alloc(0)), PATH, BASE_OFFSET)
     copy.file.reset()
     for (let i = 0; i < count; i++) {
-      const entry = runReadsSync(index.file.entry(i, HOT))
+      const entry = runReadsSync(index.file.readEntry(i, HOT))
       copy.add(BASE_OFFSET + entry.readInt32BE(0), entry.readInt32BE(4))
     }
     copy.file.seal()
@@ -83,7 +83,7 @@ const offsetIndex: Target = {
     }
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      index.file.cut(runReadsSync(index.countBelow(question, HOT)))
+      index.file.truncateToEntries(runReadsSync(index.countBelow(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 8, input)
@@ -95,11 +95,11 @@ function fateOf(readBytes: number, input: Buffer): Fate {
   return readBytes === input.length ? 'read' : 'refused'
 }
 
-function copied(file: EntryFile): Buffer {
+function copied(file: IndexFile): Buffer {
   return runReadsSync(
     (function* () {
       const parts: Buffer[] = []
-      for (let i = 0; i < file.count; i++) parts.push(Buffer.from(yield* file.entry(i, HOT)))
+      for (let i = 0; i < file.count; i++) parts.push(Buffer.from(yield* file.readEntry(i, HOT)))
       return Buffer.concat(parts)
     })(),
   )
@@ -130,7 +130,7 @@ const timeIndex: Target = {
     must((runReadsSync(index.last(HOT)) === null) === (count === 0), 'the last of none')
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      index.cut(runReadsSync(index.below(question, HOT)))
+      index.truncate(runReadsSync(index.entriesBelow(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 12, input)
@@ -163,11 +163,11 @@ const txnIndex: Target = {
     const { count } = index.file
     for (const from of QUESTIONS) {
       const found: { producerId: number; firstOffset: number }[] = []
-      runReadsSync(index.collect(from, from + 1000, found, HOT))
+      runReadsSync(index.collectAbortedTxns(from, from + 1000, found, HOT))
       must(found.length <= count, `${found.length} of ${count} transactions`)
     }
     for (const question of QUESTIONS.toReversed())
-      index.file.cut(runReadsSync(index.countBelow(question, HOT)))
+      index.file.truncateToEntries(runReadsSync(index.countBelow(question, HOT)))
     must(index.file.count <= count, 'longer after a cut')
     return fateOf(count * TXN_BYTES, input)
   },
@@ -200,7 +200,7 @@ const segment: Target = {
       let next = BASE_OFFSET
       let endOfLast = 0
       const end = runReadsSync(
-        scanBatches(range, { verify, hot: HOT }, (header, position) => {
+        scanBatches(range, { verify, inPageCache: HOT }, (header, position) => {
           must(position === endOfLast, `a batch at ${position} behind ${endOfLast}`)
           must(header.baseOffset >= next, `offset ${header.baseOffset} after ${next}`)
           if (verify) same('what is wrong', verifyBatch(input, position, input.length), null)

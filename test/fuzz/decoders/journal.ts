@@ -10,14 +10,14 @@ import {
   entryBytes,
   frameBytes,
   PAGE_BYTES,
-  positionOf,
+  filePositionOf,
 } from '../../../src/log/journal/format.ts'
 import type {
   Frame,
   JournalHeader,
-  VoidEntry,
-  WrittenDraft,
-  WrittenEntry,
+  InvalidationEntry,
+  PendingDataEntry,
+  DataEntry,
 } from '../../../src/log/journal/format.ts'
 import { replayJournal } from '../../../src/log/journal/replay.ts'
 import { JournalRing } from '../../../src/log/journal/ring.ts'
@@ -43,12 +43,12 @@ const FLUSHED = buildBatch([{ key: null, value: Buffer.from('flushed') }], { tim
 /** What each segment holds when the journal is replayed: a batch that was flushed before, and of what came then the length only. */
 const SEGMENT = Buffer.concat([FLUSHED, Buffer.alloc(PAGE_BYTES)])
 
-function draftOf({ topicId, bytes, ...place }: WrittenEntry): WrittenDraft {
+function draftOf({ topicId, bytes, ...place }: DataEntry): PendingDataEntry {
   const fill = (target: Buffer): boolean => bytes.copy(target) === bytes.length
   return { ...place, topicId: uuidToBytes(topicId), sizeBytes: bytes.length, fill }
 }
 
-function drafts(entries: Frame['entries']): (WrittenDraft | VoidEntry)[] {
+function drafts(entries: Frame['entries']): (PendingDataEntry | InvalidationEntry)[] {
   return entries.map((entry) => (entry.kind === 'void' ? entry : draftOf(entry)))
 }
 
@@ -63,19 +63,23 @@ function journalOf(prng: Prng, pages: number, frames: number): Buffer {
   for (let count = 0; count < frames; count++) {
     const entries = drafts(PARTITIONS.map((name) => entryOf(prng, name, ends)))
     const sizeBytes = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
-    const place = ring.place(sizeBytes, last, true)
+    const place = ring.allocate(sizeBytes, last, true)
     must(place !== null, 'the ring is full')
     encodeFrame(uuidToBytes(id), place, entries)?.copy(
       file,
-      positionOf(place.number, ring.ringBytes),
+      filePositionOf(place.logicalPosition, ring.ringBytes),
     )
-    ring.committed(place, sizeBytes)
-    last = place.number
+    ring.markDurable(place, sizeBytes)
+    last = place.logicalPosition
   }
   return file
 }
 
-function entryOf(prng: Prng, name: string, ends: Map<string, number>): WrittenEntry | VoidEntry {
+function entryOf(
+  prng: Prng,
+  name: string,
+  ends: Map<string, number>,
+): DataEntry | InvalidationEntry {
   if (prng.chance(0.1)) return { kind: 'void', name }
   const position = ends.get(name) ?? 0
   const bytes = buildBatch([{ key: null, value: prng.bytes(prng.int(0, 60)) }], { timestampMs: 1 })
@@ -120,7 +124,7 @@ function encodeAll(header: JournalHeader, frames: readonly Frame[], sizeBytes: n
   encodeHeader(header).copy(file)
   for (const frame of frames) {
     const bytes = encodeFrame(uuidToBytes(header.id), frame, drafts(frame.entries))
-    bytes?.copy(file, positionOf(frame.number, header.ringBytes))
+    bytes?.copy(file, filePositionOf(frame.logicalPosition, header.ringBytes))
   }
   return file
 }

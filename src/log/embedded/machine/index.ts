@@ -4,7 +4,7 @@
  */
 export { LogError } from '../../errors.ts'
 export type { LogErrorCode } from '../../errors.ts'
-export { SharedTask } from '../../tasks/shared-task.ts'
+export { CoalescingTask } from '../../tasks/coalescing-task.ts'
 export type { Log as EmbeddedLog, ReadOptions, SaveSnapshotOptions } from '../contracts.ts'
 export { encodeRecords } from '../encoding.ts'
 export type { Bytes, RecordInput, RecordParts } from '../encoding.ts'

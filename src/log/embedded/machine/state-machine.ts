@@ -8,7 +8,7 @@
  */
 import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
-import { SharedTask } from '../../tasks/shared-task.ts'
+import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import type { Log } from '../contracts.ts'
 import { validateOpenArguments, emitOrWarn, openForReading, openForWriting } from '../open-log.ts'
 import type { OpenLogOptions } from '../options.ts'
@@ -72,7 +72,7 @@ class OpenedMachine<State extends object, Change, Result> implements StateMachin
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #state: State
   #appliedEnd: number
-  readonly #snapshotTask = new SharedTask(() => this.#saveSnapshot())
+  readonly #snapshotTask = new CoalescingTask(() => this.#saveSnapshot())
   /** The size of the last snapshot, and the approximate size of the records after it. */
   #lastSnapshotBytes: number
   #bytesSinceSnapshot = 0

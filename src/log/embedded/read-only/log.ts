@@ -6,8 +6,8 @@
 import { DiskError, keepingAlive, sleep } from '../../../io/index.ts'
 import { offsetEndOf } from '../../../records/index.ts'
 import { LogError } from '../../errors.ts'
-import { refuseUnfinishedRestore } from '../../restore/log-dir.ts'
-import { SharedTask } from '../../tasks/shared-task.ts'
+import { checkNoUnfinishedRestore } from '../../restore/log-dir.ts'
+import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import type { ReadOptions } from '../contracts.ts'
 import { hasLog } from '../inside.ts'
 import { throwIfMoved } from '../move-mark.ts'
@@ -38,7 +38,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   readonly #io: LogIo
   readonly #onEvent: OpenLogOptions['onEvent']
   readonly #files: LogFiles
-  readonly #syncTask = new SharedTask(() =>
+  readonly #syncTask = new CoalescingTask(() =>
     this.#withErrorHandling(() => this.#refreshStartAndEnd()),
   )
   #start = 0
@@ -67,7 +67,7 @@ export class OpenedReadOnlyLog implements ReadOnlyLog {
   ): Promise<OpenedReadOnlyLog> {
     const log = new OpenedReadOnlyLog(path, io, onEvent)
     await log.#withErrorHandling(async () => {
-      refuseUnfinishedRestore(io.disk, path)
+      checkNoUnfinishedRestore(io.disk, path)
       if (!hasLog(io.disk, path))
         throw new LogError('NOT_FOUND', `Cannot read ${path}: it has no log`)
       await log.#files.checkRecovered()

@@ -4,7 +4,7 @@
  * the members.
  */
 import { LogError } from '../../errors.ts'
-import { SharedTask } from '../../tasks/shared-task.ts'
+import { CoalescingTask } from '../../tasks/coalescing-task.ts'
 import type { MachineDefinition } from '../machine/definition.ts'
 import type { ReadOnlyLog, ReadOnlyStateMachine } from './contracts.ts'
 import { disableWriteMethods } from './log.ts'
@@ -16,7 +16,7 @@ export class ReadOnlyMachine<
 > implements ReadOnlyStateMachine<State> {
   readonly log: ReadOnlyLog
   readonly #definition: MachineDefinition<State, Change, Result>
-  readonly #syncTask = new SharedTask(() => this.#catchUp())
+  readonly #syncTask = new CoalescingTask(() => this.#catchUp())
   #state: State
   #appliedEnd = 0
   #needsSnapshot = true

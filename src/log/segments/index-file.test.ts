@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { World } from '../../../sim/index.ts'
-import { EntryFile } from './entry-file.ts'
+import { IndexFile } from './index-file.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 import { encodeTimeEntries } from './time-index.ts'
 import { runReadsSync, runReadsThrottled } from '../disk/steps.ts'
@@ -15,17 +15,17 @@ function machineWithIndex() {
   const machine = world.machine('a')
   machine.process('setup').io.disk.makeDirectory('/d')
   let lives = 0
-  const open = (): EntryFile => {
+  const open = (): IndexFile => {
     const { disk, clock } = machine.process(`life ${lives++}`).io
-    const file = new EntryFile(writerOn(disk, { clock }), PATH, ENTRY_BYTES)
+    const file = new IndexFile(writerOn(disk, { clock }), PATH, ENTRY_BYTES)
     runReadsSync(file.open(true))
     return file
   }
   const first = open()
   first.add().fill(1)
   first.add().fill(2)
-  first.spill()
-  const sync = (file: EntryFile): Promise<void> => world.settle(file.sync())
+  first.writePending()
+  const sync = (file: IndexFile): Promise<void> => world.settle(file.sync())
   const storedEntries = (): number => machine.volume.durableBytes(PATH).length / ENTRY_BYTES
   return { machine, open, first, sync, storedEntries }
 }
@@ -33,8 +33,8 @@ function machineWithIndex() {
 it('an index truncation that failed on a full disk succeeds when it is repeated', async () => {
   const { machine, first, sync, storedEntries } = machineWithIndex()
   machine.volume.inject({ operations: ['truncate'], effect: { kind: 'fail', code: 'NO_SPACE' } })
-  expect(() => first.cut(1)).toThrow(/full|space/i)
-  first.cut(1)
+  expect(() => first.truncateToEntries(1)).toThrow(/full|space/i)
+  first.truncateToEntries(1)
   await sync(first)
   expect(storedEntries()).toBe(1)
 })
@@ -48,8 +48,8 @@ it('a second sync of an index waits for the one that is running', async () => {
 
 describe('index entries that a process truncated without a sync', () => {
   it.each([
-    ['all of it', 0, (file: EntryFile) => file.reset()],
-    ['the last entry', 1, (file: EntryFile) => file.cut(1)],
+    ['all of it', 0, (file: IndexFile) => file.reset()],
+    ['the last entry', 1, (file: IndexFile) => file.truncateToEntries(1)],
   ])(
     'are gone for good once the next process has truncated and synced them: %s',
     async (_, left, cut) => {
@@ -80,6 +80,6 @@ it('a read of the largest timestamp keeps the one that an index rebuild has foun
 
   // The rebuilt index is shorter, so the waiting read of its second entry finds nothing.
   const rebuild = async () => indexes.replace({ offsets: [], times: [largest], indexedPosition: 0 })
-  const found = await world.settle(runReadsThrottled(indexes.readLargest(false), rebuild))
-  expect([found, indexes.largest]).toEqual([largest, largest])
+  const found = await world.settle(runReadsThrottled(indexes.readMaxTimestamp(false), rebuild))
+  expect([found, indexes.maxTimestampSoFar]).toEqual([largest, largest])
 })

@@ -10,7 +10,7 @@ import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixtur
 import { runCompaction } from '../maintenance.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { AppendResult } from '../results.ts'
-import { findForgotten } from './find-forgotten.ts'
+import { searchForEvictedProducer } from './evicted-producer-search.ts'
 
 const HOUR_MS = 3_600_000
 const OLD = { timestampMs: 1000 }
@@ -86,11 +86,11 @@ test('only a producer whose id lies in a forgotten range waits for a search, and
 
 test('a forgotten producer that finds the search queue full gets into it with a retry', async () => {
   const { lives, log } = await replicaOf(crowd())
-  const forgotten = present(log.state.producers.forgotten, 'It has forgotten some')
-  forgotten.add({ idMin: 100, idMax: 1_000_000, offset: 0, offsetEnd: 1, seenMs: Infinity })
-  for (let id = 500_000; id < 510_100; id++) findForgotten(log.state, forgotten, id)
+  const forgotten = present(log.state.producers.evicted, 'It has forgotten some')
+  forgotten.add({ idMin: 100, idMax: 1_000_000, offset: 0, offsetEnd: 1, lastSeenMs: Infinity })
+  for (let id = 500_000; id < 510_100; id++) searchForEvictedProducer(log.state, forgotten, id)
   expect(log.append(old(104, 0), EPOCH)).toMatchObject(SEARCHING)
-  expect(forgotten.wanted?.size).toBe(10_000)
+  expect(forgotten.pendingSearchIds?.size).toBe(10_000)
   expect(await send(lives, log, old(104, 0))).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
 })
 

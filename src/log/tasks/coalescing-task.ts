@@ -2,7 +2,7 @@
  * Runs one task for many callers, like group commit. A run serves all callers that asked before it
  * began, and those that ask while it runs share the next run.
  */
-export class SharedTask {
+export class CoalescingTask {
   readonly #work: () => Promise<void>
   readonly #onIdle: (() => void) | undefined
   #running: Promise<void> | null = null

@@ -1,6 +1,6 @@
 /**
  * A compact summary of the producers that a log has forgotten before they expired (see
- * stale-producers.ts), so that it can find them again in its batches (find-forgotten.ts). Pure.
+ * stale-producers.ts), so that it can find them again in its batches (evicted-producer-search.ts). Pure.
  *
  * Neighbouring ids share a range. Producers get their ids in rising order, so the batches of a
  * range tend to lie together, and a new producer's id tends to lie in no range.
@@ -15,24 +15,24 @@ const RANGES_MAX = 512
 const SEARCHED_MAX = 20_000
 
 /** Some producers with these ids were forgotten. Their last batches lie at these offsets. */
-export interface ForgottenRange {
+export interface EvictedRange {
   readonly idMin: number
   readonly idMax: number
   readonly offset: number
   /** Exclusive. A batch ends here. */
   readonly offsetEnd: number
   /** When this replica last got a batch of one of them (monotonic). Expiry uses this time. */
-  readonly seenMs: number
+  readonly lastSeenMs: number
 }
 
-export class ForgottenProducers {
+export class EvictedProducers {
   /** The producers that wait for a search. Null while no search runs. */
-  wanted: Set<number> | null = null
+  pendingSearchIds: Set<number> | null = null
   /** By `id / width`. A range that changes becomes another object. */
-  #ranges = new Map<number, ForgottenRange>()
-  #width = 1
+  #ranges = new Map<number, EvictedRange>()
+  #idsPerRange = 1
   /** The ids that a range was searched for. */
-  #searched = new WeakMap<ForgottenRange, Set<number>>()
+  #searched = new WeakMap<EvictedRange, Set<number>>()
   /** No less than the number of ids in `#searched`, and at most {@link SEARCHED_MAX}. */
   #searchedCount = 0
 
@@ -40,24 +40,24 @@ export class ForgottenProducers {
     return this.#ranges.size === 0
   }
 
-  ranges(): ForgottenRange[] {
+  ranges(): EvictedRange[] {
     return [...this.#ranges.values()]
   }
 
   /** Null if the producer is surely not forgotten. */
-  rangeOf(producerId: number): ForgottenRange | null {
+  rangeOf(producerId: number): EvictedRange | null {
     const range = this.#ranges.get(this.#keyOf(producerId))
     if (range === undefined) return null
     return range.idMin <= producerId && producerId <= range.idMax ? range : null
   }
 
   /** The producer's range, unless it was searched for that producer. */
-  unsearchedRangeOf(producerId: number): ForgottenRange | null {
+  unsearchedRangeOf(producerId: number): EvictedRange | null {
     const range = this.rangeOf(producerId)
     return range === null || this.#searched.get(range)?.has(producerId) ? null : range
   }
 
-  noteSearched(range: ForgottenRange, producerId: number): void {
+  markSearched(range: EvictedRange, producerId: number): void {
     if (this.#searchedCount === SEARCHED_MAX) {
       this.#searched = new WeakMap()
       this.#searchedCount = 0
@@ -66,34 +66,35 @@ export class ForgottenProducers {
     this.#searched.set(range, (this.#searched.get(range) ?? new Set<number>()).add(producerId))
   }
 
-  add(range: ForgottenRange): void {
-    while (this.#keyOf(range.idMin) !== this.#keyOf(range.idMax)) this.#widen()
+  add(range: EvictedRange): void {
+    while (this.#keyOf(range.idMin) !== this.#keyOf(range.idMax)) this.#doubleRangeWidth()
     this.#merge(range)
-    this.trim(RANGES_MAX)
+    this.mergeDownTo(RANGES_MAX)
   }
 
   /** Joins neighbouring ranges until at most so many are left. A search then reads more. */
-  trim(rangesMax: number): void {
-    while (this.#ranges.size > rangesMax) this.#widen()
+  mergeDownTo(rangesMax: number): void {
+    while (this.#ranges.size > rangesMax) this.#doubleRangeWidth()
   }
 
   /** Drops the ranges whose producers have all been silent since `seenMsMin`. */
-  expire(seenMsMin: number): void {
-    for (const [key, { seenMs }] of this.#ranges) if (seenMs < seenMsMin) this.#ranges.delete(key)
+  expire(lastSeenMsMin: number): void {
+    for (const [key, { lastSeenMs }] of this.#ranges)
+      if (lastSeenMs < lastSeenMsMin) this.#ranges.delete(key)
   }
 
   #keyOf(producerId: number): number {
-    return Math.floor(producerId / this.#width)
+    return Math.floor(producerId / this.#idsPerRange)
   }
 
-  #widen(): void {
+  #doubleRangeWidth(): void {
     const ranges = this.#ranges.values()
     this.#ranges = new Map()
-    this.#width *= 2
+    this.#idsPerRange *= 2
     for (const range of ranges) this.#merge(range)
   }
 
-  #merge(range: ForgottenRange): void {
+  #merge(range: EvictedRange): void {
     const key = this.#keyOf(range.idMin)
     const other = this.#ranges.get(key) ?? range
     this.#ranges.set(key, {
@@ -101,7 +102,7 @@ export class ForgottenProducers {
       idMax: Math.max(range.idMax, other.idMax),
       offset: Math.min(range.offset, other.offset),
       offsetEnd: Math.max(range.offsetEnd, other.offsetEnd),
-      seenMs: Math.max(range.seenMs, other.seenMs),
+      lastSeenMs: Math.max(range.lastSeenMs, other.lastSeenMs),
     })
   }
 }

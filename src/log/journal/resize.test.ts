@@ -6,8 +6,8 @@ import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, SMALL } from '../logs.fixture.ts'
-import { largerJournalPath } from './file.ts'
-import { firstRingBytes, GROWTH } from './growth.ts'
+import { resizeTempPath } from './file.ts'
+import { initialRingBytes, GROWTH_FACTOR } from './resize.ts'
 
 const KIB = 1024
 const MIB = 1024 * KIB
@@ -30,7 +30,7 @@ class Run {
   }
 
   get isGrowing(): boolean {
-    return this.machine.volume.has(largerJournalPath(DIR))
+    return this.machine.volume.has(resizeTempPath(DIR))
   }
 
   get hasGrown(): boolean {
@@ -97,13 +97,13 @@ test.each([
   [4 * MIB, MIB],
   [128 * KIB, 128 * KIB],
 ])('a journal of at most %i bytes begins with a ring of %i bytes', (bytesMax, bytes) => {
-  expect(firstRingBytes(bytesMax)).toBe(bytes)
+  expect(initialRingBytes(bytesMax)).toBe(bytes)
 })
 
 test('the largest journal stays below 2 GiB, so that a replay can read it', () => {
   const bytesMax = 2 ** 31
-  let ringBytes = firstRingBytes(bytesMax)
-  while (ringBytes * GROWTH <= bytesMax) ringBytes *= GROWTH
+  let ringBytes = initialRingBytes(bytesMax)
+  while (ringBytes * GROWTH_FACTOR <= bytesMax) ringBytes *= GROWTH_FACTOR
   expect(ringBytes).toBe(bytesMax - 4 * MIB)
 })
 

@@ -22,7 +22,7 @@ export class StrayDir {
   }
 
   /** Moves the segment's files. Throws DiskError. */
-  keepSegment(segment: Segment): void {
+  moveSegmentIn(segment: Segment): void {
     segment.moveTo((this.#path ??= this.#createDirectory()))
   }
 
@@ -31,7 +31,7 @@ export class StrayDir {
    * `end`, from the first batch with a matching CRC on. A torn tail has no such batch. Rejects with
    * DiskError.
    */
-  async keepTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
+  async copyTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
     const position = await runReadsAsync(findNextBatch({ file, from, end, baseOffset }))
     if (position === null) return
     const { disk, writer, path: logDir } = this.#log.env
@@ -60,13 +60,13 @@ export class StrayDir {
   }
 
   /** Durably copies batches into one segment, and returns its directory. Rejects with DiskError. */
-  async keepBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
+  async copyBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
     const { disk, writer, path: logDir } = this.#log.env
     const directory = (this.#path ??= this.#createDirectory())
     await writer.whenWritten()
     const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     const copy = await disk.openAsync(path, 'exclusive')
-    let isWhole = false
+    let isComplete = false
     try {
       let position = 0
       for await (const chunk of chunks) {
@@ -75,11 +75,11 @@ export class StrayDir {
         position += chunk.length
       }
       await copy.sync()
-      isWhole = true
+      isComplete = true
     } finally {
       copy.close()
       // Half a copy would leave the disk full.
-      if (!isWhole) await disk.removeAsync(path)
+      if (!isComplete) await disk.removeAsync(path)
     }
     await disk.syncDirectory(directory)
     await disk.syncDirectory(logDir)
@@ -88,8 +88,12 @@ export class StrayDir {
 
   #createDirectory(): string {
     const { env, name } = this.#log
-    const which = parsePartitionDirName(name) ?? { topic: name, partition: 0 }
-    const stray = suffixedDirName(which, env.entropy.randomBytes(16).toString('hex'), 'stray')
+    const topicPartition = parsePartitionDirName(name) ?? { topic: name, partition: 0 }
+    const stray = suffixedDirName(
+      topicPartition,
+      env.entropy.randomBytes(16).toString('hex'),
+      'stray',
+    )
     const path = `${env.path}/${stray}`
     env.writer.makeDirectory(path)
     const message = `${name}: kept in ${path} what its log cannot hold: records that nobody has deleted`

@@ -7,7 +7,7 @@
 import { assert, NO_ITEMS, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
-import type { VoidEntry, WrittenDraft } from './format.ts'
+import type { InvalidationEntry, PendingDataEntry } from './format.ts'
 import { activeSegment } from '../log-state.ts'
 import type { FlushTarget } from '../log-ends.ts'
 import type { LogState } from '../log-state.ts'
@@ -19,11 +19,11 @@ import type { Segment } from '../segments/segment.ts'
 const FRAME_BYTES_MAX = 1024 * 1024
 
 /** A log whose current records become durable with this frame. */
-interface Member {
+interface CommittingLog {
   readonly log: LogState
   readonly segment: Segment
   /** With this frame, the journal covers the segment up to this position. */
-  readonly end: number
+  readonly positionEnd: number
   /** Taken when the log was added. The durable end moves here once the frame is synced. */
   readonly target: FlushTarget
 }
@@ -32,41 +32,42 @@ interface Member {
 const topicIds = new WeakMap<LogState, Buffer>()
 
 /** The entries of the journal's next frame, and the logs that it makes durable. */
-export class JournalDraft {
-  readonly entries: (WrittenDraft | VoidEntry)[] = []
-  readonly members: Member[] = []
+export class FrameBuilder {
+  readonly entries: (PendingDataEntry | InvalidationEntry)[] = []
+  readonly logs: CommittingLog[] = []
   entriesBytes = 0
 
-  /** @param voids the names of the partitions whose older entries the frame cancels */
-  constructor(voids: readonly string[] = NO_ITEMS) {
-    for (const name of voids) this.#push({ kind: 'void', name })
+  /** @param invalidatedNames the names of the partitions whose older entries the frame cancels */
+  constructor(invalidatedNames: readonly string[] = NO_ITEMS) {
+    for (const name of invalidatedNames) this.#push({ kind: 'void', name })
   }
 
   /** Returns false if the frame is full. The log must pass {@link isJournalable}. */
   add(log: LogState): boolean {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
-    const end = segment.sizeBytes
+    const positionEnd = segment.sizeBytes
     assert(log.directorySync.isDurable, 'a replay finds the segment file that it must write to')
-    assert(segment.durability.isEndSynced, 'no old bytes can follow those that a replay writes')
+    assert(segment.durability.isLengthSynced, 'no old bytes can follow those that a replay writes')
     // An empty frame takes any entry, so that no commit waits for ever.
-    if (this.entriesBytes > 0 && this.entriesBytes + end - from > FRAME_BYTES_MAX) return false
-    this.members.push({ log, segment, end, target: log.ends.flushTarget() })
+    if (this.entriesBytes > 0 && this.entriesBytes + positionEnd - from > FRAME_BYTES_MAX)
+      return false
+    this.logs.push({ log, segment, positionEnd, target: log.ends.flushTarget() })
     // The log needs no entry: another commit made its bytes durable, or it has none to flush.
-    if (from >= end) return true
+    if (from >= positionEnd) return true
     this.#push({
       kind: 'written',
       name: log.name,
       topicId: topicIdOf(log),
       segmentBaseOffset: segment.baseOffset,
       position: from,
-      sizeBytes: end - from,
-      fill: filler(segment, from),
+      sizeBytes: positionEnd - from,
+      fill: createEntryFiller(segment, from),
     })
     return true
   }
 
-  #push(entry: WrittenDraft | VoidEntry): void {
+  #push(entry: PendingDataEntry | InvalidationEntry): void {
     this.entries.push(entry)
     this.entriesBytes += entryBytes(entry)
   }
@@ -78,18 +79,18 @@ export class JournalDraft {
  * that allows gaps. Only the active segment may have unflushed bytes, up to `bytesMax`.
  */
 export function isJournalable(log: LogState, bytesMax: number): boolean {
-  if (log.phase !== 'open' || !log.directorySync.isDurable || log.flushState.hasUnsavedGap)
+  if (log.phase !== 'open' || !log.directorySync.isDurable || log.flushState.hasUncheckpointedGap)
     return false
   const active = activeSegment(log)
   return segmentsToSync(log).every((segment) => {
-    const { isEndSynced, durableBytes } = segment.durability
-    return isEndSynced && segment.sizeBytes - durableBytes <= (segment === active ? bytesMax : 0)
+    const { isLengthSynced, durableBytes } = segment.durability
+    return isLengthSynced && segment.sizeBytes - durableBytes <= (segment === active ? bytesMax : 0)
   })
 }
 
-function filler(segment: Segment, from: number): WrittenDraft['fill'] {
-  const recent = segment.takeRecent(from)
-  if (recent === null) return (into) => read(segment, from, into)
+function createEntryFiller(segment: Segment, from: number): PendingDataEntry['fill'] {
+  const recent = segment.takeRecentBytes(from)
+  if (recent === null) return (into) => readFromSegment(segment, from, into)
   return (into) => {
     let at = 0
     for (const bytes of recent) {
@@ -101,7 +102,7 @@ function filler(segment: Segment, from: number): WrittenDraft['fill'] {
   }
 }
 
-function read(segment: Segment, position: number, target: Buffer): boolean {
+function readFromSegment(segment: Segment, position: number, target: Buffer): boolean {
   try {
     return segment.log.read(target, position) === target.length
   } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * Searches a log for the last batches of producers that it may have forgotten (forgotten.ts).
+ * Searches a log for the last batches of producers that it may have forgotten (evicted-producers.ts).
  *
  * No request waits for that. The log refuses the producer's batches meanwhile, and the producer
  * sends them again. So a search that a truncation, a compaction or a move disturbs simply ends: the
@@ -12,53 +12,57 @@ import { restartOnTruncation, runReadsAsync } from '../disk/steps.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 import { segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import type { VisitAll } from '../segments/scan.ts'
+import type { BatchCallback } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import type { ForgottenProducers, ForgottenRange } from './forgotten.ts'
-import { readBetween, loadEarlierBatches } from './producer-replay.ts'
+import type { EvictedProducers, EvictedRange } from './evicted-producers.ts'
+import { visitBatchesInRange, loadEarlierBatches } from './producer-replay.ts'
 import { Producers } from './producers.ts'
 
 /** At most this many producers wait for a search. A further one is queued at a later retry. */
-const WANTED_MAX = 10_000
+const PENDING_SEARCHES_MAX = 10_000
 
 /** Starts a search of the log for the producer, or adds it to the running search. */
-export function findForgotten(
+export function searchForEvictedProducer(
   log: LogState,
-  forgotten: ForgottenProducers,
+  evicted: EvictedProducers,
   producerId: number,
 ): void {
-  if (forgotten.wanted === null) void searchAll(log, forgotten, new Set([producerId]))
-  else if (forgotten.wanted.size < WANTED_MAX) forgotten.wanted.add(producerId)
+  if (evicted.pendingSearchIds === null)
+    void runPendingSearches(log, evicted, new Set([producerId]))
+  else if (evicted.pendingSearchIds.size < PENDING_SEARCHES_MAX)
+    evicted.pendingSearchIds.add(producerId)
 }
 
-async function searchAll(
+async function runPendingSearches(
   log: LogState,
-  forgotten: ForgottenProducers,
-  wanted: Set<number>,
+  evicted: EvictedProducers,
+  pendingIds: Set<number>,
 ): Promise<void> {
   const isUnchanged = watchChanges(log)
-  forgotten.wanted = wanted
+  evicted.pendingSearchIds = pendingIds
   try {
     // The loop also visits the ids that are added while it waits.
-    for (const producerId of wanted) {
-      const range = forgotten.unsearchedRangeOf(producerId)
+    for (const producerId of pendingIds) {
+      const range = evicted.unsearchedRangeOf(producerId)
       if (range === null) {
-        wanted.delete(producerId)
+        pendingIds.delete(producerId)
         continue
       }
-      const ids = new Set([...wanted].filter((id) => forgotten.unsearchedRangeOf(id) === range))
-      const found = await runReadsAsync(restartOnTruncation(log, () => search(log, range, ids)))
+      const ids = new Set([...pendingIds].filter((id) => evicted.unsearchedRangeOf(id) === range))
+      const found = await runReadsAsync(
+        restartOnTruncation(log, () => searchRange(log, range, ids)),
+      )
       if (found === null || !isUnchanged()) return
       for (const id of ids) {
-        log.producers.restoreForgotten(id, range, found.find(id))
-        wanted.delete(id)
+        log.producers.restoreEvicted(id, range, found.find(id))
+        pendingIds.delete(id)
       }
     }
   } catch (error) {
     // A failed log dir logs its own error.
     if (isUnchanged()) log.env.health.handleError(error)
   } finally {
-    forgotten.wanted = null
+    evicted.pendingSearchIds = null
   }
 }
 
@@ -66,15 +70,15 @@ async function searchAll(
  * Rebuilds the state of these producers from the range's batches. Null if the log has changed
  * meanwhile.
  */
-function* search(
+function* searchRange(
   log: LogState,
-  range: ForgottenRange,
+  range: EvictedRange,
   ids: ReadonlySet<number>,
 ): ReadSteps<Producers | null> {
   const found = new Producers()
-  const apply: VisitAll = (header, _position, buffer) => {
+  const apply: BatchCallback = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
-    found.apply(header, header.baseOffset, buffer, range.seenMs)
+    found.apply(header, header.baseOffset, buffer, range.lastSeenMs)
     // Forget ended transactions at once, so that memory does not grow with the range.
     if (isControl(header)) found.onHighWatermark(Infinity)
   }
@@ -92,18 +96,20 @@ function* search(
 function* searchSegment(
   log: LogState,
   segment: Segment,
-  range: ForgottenRange,
-  visit: VisitAll,
+  range: EvictedRange,
+  visit: BatchCallback,
 ): ReadSteps<boolean> {
   const { producers } = log
-  const { repairWrites } = segment
+  const { repairWriteCount } = segment
   const isUnchanged = watchChanges(log)
-  const damage = yield* readBetween(log, segment, range, visit)
-  if (!isUnchanged([segment]) || segment.repairWrites !== repairWrites) return false
+  const damage = yield* visitBatchesInRange(log, segment, range, visit)
+  if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
   // Damage may hide a batch that was forgotten. The state then lacks it, as after a recovery.
   const newDamage = damage.filter(
     ({ offset, offsetEnd }) =>
-      !producers.missing.some((known) => known.offset <= offset && offsetEnd <= known.offsetEnd),
+      !producers.missingRanges.some(
+        (known) => known.offset <= offset && offsetEnd <= known.offsetEnd,
+      ),
   )
   if (newDamage.length === 0) return true
   for (const lost of newDamage) producers.markMissing(lost)

@@ -1,14 +1,14 @@
 /** The range drops its older part after this many bytes or this much time. */
-const HOT_BYTES = 8 * 1024 * 1024
-const HOT_MS = 1000
+const WINDOW_BYTES = 8 * 1024 * 1024
+const WINDOW_MS = 1000
 
 /**
  * The newest offsets of a log. This process wrote them so recently that they are still in the page
  * cache, so the event loop may read them directly and without verifying them. Times are monotonic.
  */
-export class HotRange {
+export class RecentlyWrittenRange {
   #start: number
-  /** The range will start here after the next {@link HOT_BYTES} or {@link HOT_MS}. */
+  /** The range will start here after the next {@link WINDOW_BYTES} or {@link WINDOW_MS}. */
   #nextStart: number
   #nextSinceMs = 0
   #nextBytes = 0
@@ -20,15 +20,15 @@ export class HotRange {
   }
 
   includes(offset: number, nowMs: number): boolean {
-    return offset >= this.#start && nowMs - this.#appendedAtMs < HOT_MS
+    return offset >= this.#start && nowMs - this.#appendedAtMs < WINDOW_MS
   }
 
-  appended(baseOffset: number, offsetEnd: number, sizeBytes: number, nowMs: number): void {
+  recordAppend(baseOffset: number, offsetEnd: number, sizeBytes: number, nowMs: number): void {
     this.#appendedAtMs = nowMs
     this.#nextBytes += sizeBytes
     const ageMs = nowMs - this.#nextSinceMs
-    if (this.#nextBytes < HOT_BYTES && ageMs < HOT_MS) return
-    this.#start = ageMs < 2 * HOT_MS ? this.#nextStart : baseOffset
+    if (this.#nextBytes < WINDOW_BYTES && ageMs < WINDOW_MS) return
+    this.#start = ageMs < 2 * WINDOW_MS ? this.#nextStart : baseOffset
     this.#nextStart = offsetEnd
     this.#nextSinceMs = nowMs
     this.#nextBytes = 0

@@ -7,59 +7,62 @@
  */
 import { assert } from '../../base/index.ts'
 import type { LogEnv } from '../log-state.ts'
-import { largerJournalPath, STEP_BYTES, writeEmptyJournal } from './file.ts'
+import { resizeTempPath, WRITE_BYTES_MAX, writeEmptyJournal } from './file.ts'
 import type { JournalFile } from './file.ts'
-import { PAGE_BYTES, positionOf } from './format.ts'
+import { PAGE_BYTES, filePositionOf } from './format.ts'
 
 /** A ring starts small, and grows by this factor when it forces segment flushes too often. */
-export const GROWTH = 4
+export const GROWTH_FACTOR = 4
 const FIRST_BYTES_MAX = 4 * 1024 * 1024
 const FIRST_BYTES_MIN = 64 * 1024
 /** A replay reads the file whole, with its header page. Node does that only below 2 GiB. */
 const RING_BYTES_MAX = 2 ** 31 - 2 * PAGE_BYTES
 
 /** The size from which a ring grows to `bytesMax` in one or more steps, unless that is tiny. */
-export function firstRingBytes(bytesMax: number): number {
-  let bytes = Math.min(bytesMax, RING_BYTES_MAX) / GROWTH
+export function initialRingBytes(bytesMax: number): number {
+  let bytes = Math.min(bytesMax, RING_BYTES_MAX) / GROWTH_FACTOR
   if (bytes < FIRST_BYTES_MIN) return bytesMax
-  while (bytes > FIRST_BYTES_MAX) bytes /= GROWTH
+  while (bytes > FIRST_BYTES_MAX) bytes /= GROWTH_FACTOR
   return Math.floor(bytes / PAGE_BYTES) * PAGE_BYTES
 }
 
 /** The larger file, until it takes the journal's name. Its methods reject with DiskError, LogError. */
-export class LargerJournal {
+export class JournalResize {
   readonly path: string
   readonly ringBytes: number
-  readonly #host: LogEnv
-  readonly #old: JournalFile
+  readonly #logDir: LogEnv
+  readonly #oldFile: JournalFile
   /** The needed frames below this number are in the file. */
   #copiedEnd = 0
 
-  constructor(host: LogEnv, old: JournalFile, ringBytes: number) {
-    assert(ringBytes % old.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
-    this.path = largerJournalPath(host.path)
+  constructor(logDir: LogEnv, oldFile: JournalFile, ringBytes: number) {
+    assert(ringBytes % oldFile.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
+    this.path = resizeTempPath(logDir.path)
     this.ringBytes = ringBytes
-    this.#host = host
-    this.#old = old
+    this.#logDir = logDir
+    this.#oldFile = oldFile
   }
 
   /** Does all that is possible while frames are being written, so that little is left to copy. */
   async prepare(): Promise<void> {
-    const header = { id: this.#old.id, ringBytes: this.ringBytes }
-    await writeEmptyJournal(this.#host.disk, this.path, header)
+    const header = { id: this.#oldFile.id, ringBytes: this.ringBytes }
+    await writeEmptyJournal(this.#logDir.disk, this.path, header)
     await this.#copyFrames()
   }
 
   /** Copies the last frames, and takes the old file's name. No frame may be written meanwhile. */
-  async replaceOld(): Promise<void> {
-    const old = this.#old
+  async replaceOldFile(): Promise<void> {
+    const oldFile = this.#oldFile
     await this.#copyFrames()
-    this.#host.health.throwIfFailed()
-    assert(this.#copiedEnd === old.ring.head, 'the larger journal has all frames of the old one')
+    this.#logDir.health.throwIfFailed()
+    assert(
+      this.#copiedEnd === oldFile.ring.head,
+      'the larger journal has all frames of the old one',
+    )
     // Windows cannot replace an open file.
-    old.release()
-    await this.#host.disk.renameAsync(this.path, old.path)
-    old.ring.ringBytes = this.ringBytes
+    oldFile.closeDescriptors()
+    await this.#logDir.disk.renameAsync(this.path, oldFile.path)
+    oldFile.ring.ringBytes = this.ringBytes
   }
 
   /**
@@ -67,16 +70,21 @@ export class LargerJournal {
    * meanwhile is no longer needed, and a replay skips whatever was copied in its place.
    */
   async #copyFrames(): Promise<void> {
-    const { ring } = this.#old
+    const { ring } = this.#oldFile
     const { head } = ring
-    const target = await this.#host.disk.openAsync(this.path, 'write')
+    const target = await this.#logDir.disk.openAsync(this.path, 'write')
     try {
-      for (let number = Math.max(this.#copiedEnd, ring.oldestDurable); number < head;) {
-        const leftBytes = ring.ringBytes - (number % ring.ringBytes)
-        const bytes = Buffer.alloc(Math.min(STEP_BYTES, leftBytes, head - number))
-        await this.#old.read(bytes, number)
-        await target.writeAsync([bytes], positionOf(number, this.ringBytes))
-        number += bytes.length
+      for (
+        let logicalPosition = Math.max(this.#copiedEnd, ring.replayStart);
+        logicalPosition < head;
+      ) {
+        const bytesToRingEnd = ring.ringBytes - (logicalPosition % ring.ringBytes)
+        const bytes = Buffer.alloc(
+          Math.min(WRITE_BYTES_MAX, bytesToRingEnd, head - logicalPosition),
+        )
+        await this.#oldFile.read(bytes, logicalPosition)
+        await target.writeAsync([bytes], filePositionOf(logicalPosition, this.ringBytes))
+        logicalPosition += bytes.length
       }
       await target.sync()
     } finally {

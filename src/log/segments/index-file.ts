@@ -1,7 +1,7 @@
 /**
  * An append-only file of entries of one size: what the three indexes of a segment have in common.
  *
- * New entries stay in memory until {@link EntryFile.spill}, so that an append costs one write and
+ * New entries stay in memory until {@link IndexFile.writePending}, so that an append costs one write and
  * not three. Losing them costs nothing: recovery rebuilds the entries above the recovery point, and
  * the recovery point moves only after a spill and a sync.
  */
@@ -13,18 +13,18 @@ import type { ReadStep, ReadSteps } from '../disk/steps.ts'
  * Entries are searched in the file one by one until the rest fits into one read of about a page.
  */
 const BLOCK_BYTES = 4096
-/** With this many entries waiting, {@link EntryFile.needsSpill} asks for a spill. */
+/** With this many entries waiting, {@link IndexFile.hasManyPending} asks for a spill. */
 const PENDING_MAX = 256
 const PENDING_MIN = 8
 const UNKNOWN = -1
 
-export class EntryFile {
+export class IndexFile {
   readonly #writer: DirWriter
   readonly #path: string
   readonly #entryBytes: number
-  #usedFile: LogFile | null = null
+  #lazyFile: LogFile | null = null
   /** Entries in the file; {@link UNKNOWN} until the file is opened. */
-  #stored = UNKNOWN
+  #storedCount = UNKNOWN
   #pending: Buffer | null = null
   #pendingCount = 0
   #unsynced = false
@@ -32,7 +32,7 @@ export class EntryFile {
   #isOnDisk = false
   #isNew = false
   /** Zeros, or the rest of a failed write, follow the last entry. */
-  #hasTail = false
+  #hasTrailingBytes = false
 
   constructor(writer: DirWriter, path: string, entryBytes: number) {
     this.#writer = writer
@@ -42,11 +42,11 @@ export class EntryFile {
 
   /** Call {@link open} before anything that depends on what is in the file. */
   get count(): number {
-    return this.#stored + this.#pendingCount
+    return this.#storedCount + this.#pendingCount
   }
 
   get isOpen(): boolean {
-    return this.#stored !== UNKNOWN
+    return this.#storedCount !== UNKNOWN
   }
 
   /** True if the index is known to have neither entries nor a file. */
@@ -59,13 +59,13 @@ export class EntryFile {
     return this.#pendingCount === 0 && !this.#unsynced && this.#lastSync === null
   }
 
-  /** See {@link takeIsNew}. */
+  /** See {@link getAndClearIsNew}. */
   get isNew(): boolean {
     return this.#isNew
   }
 
-  /** Time to {@link spill}. */
-  get needsSpill(): boolean {
+  /** Time to {@link writePending}. */
+  get hasManyPending(): boolean {
     return this.#pendingCount >= PENDING_MAX
   }
 
@@ -74,28 +74,28 @@ export class EntryFile {
    * segment: after an unclean shutdown a tail of zeros follows the last entry. The only true entry
    * of all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
    */
-  *open(hot: boolean): ReadSteps<void> {
+  *open(inPageCache: boolean): ReadSteps<void> {
     if (this.isOpen) return
     const sizeBytes = this.#file.size()
     const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
     let [low, high] = [0, wholeEntries]
-    if (wholeEntries > 0 && isZero(yield* this.#readStored(wholeEntries - 1, hot))) {
+    if (wholeEntries > 0 && isZero(yield* this.#readStored(wholeEntries - 1, inPageCache))) {
       while (low < high) {
         const middle = (low + high) >>> 1
-        if (isZero(yield* this.#readStored(middle, hot))) high = middle
+        if (isZero(yield* this.#readStored(middle, inPageCache))) high = middle
         else low = middle + 1
       }
     }
     // A concurrent call may have opened the file meanwhile.
     if (this.isOpen) return
-    this.#stored = high
+    this.#storedCount = high
     this.#isOnDisk = sizeBytes !== null
-    this.#hasTail = high < wholeEntries
+    this.#hasTrailingBytes = high < wholeEntries
   }
 
   /** The index has no file yet, and nobody needs to look for one. */
   assumeMissing(): void {
-    this.#stored = 0
+    this.#storedCount = 0
   }
 
   /** Removes all entries. */
@@ -104,9 +104,9 @@ export class EntryFile {
     if (this.#isOnDisk) this.#file.create()
     this.#pending = null
     this.#pendingCount = 0
-    this.#stored = 0
-    this.#hasTail = false
-    this.#noteCut()
+    this.#storedCount = 0
+    this.#hasTrailingBytes = false
+    this.#markUnsyncedAfterTruncation()
   }
 
   /**
@@ -114,7 +114,7 @@ export class EntryFile {
    * point. This is needed even if there was nothing to remove: a killed process may have truncated
    * the file without syncing it.
    */
-  #noteCut(): void {
+  #markUnsyncedAfterTruncation(): void {
     this.#unsynced ||= this.#isOnDisk
   }
 
@@ -132,17 +132,17 @@ export class EntryFile {
   }
 
   /** Writes the pending entries to the file. After a DiskError they are still pending. */
-  spill(): void {
+  writePending(): void {
     if (this.#pending === null || this.#pendingCount === 0) return
     const bytes = this.#pending.subarray(0, this.#pendingCount * this.#entryBytes)
     this.#createIfMissing()
     try {
-      this.#file.append(bytes, this.#stored * this.#entryBytes)
+      this.#file.append(bytes, this.#storedCount * this.#entryBytes)
     } catch (error) {
-      this.#hasTail = true
+      this.#hasTrailingBytes = true
       throw error
     }
-    this.#stored += this.#pendingCount
+    this.#storedCount += this.#pendingCount
     this.#pending = null
     this.#pendingCount = 0
     this.#unsynced = true
@@ -153,15 +153,15 @@ export class EntryFile {
    * at a roll and a clean shutdown.
    */
   seal(): void {
-    this.spill()
+    this.writePending()
     this.#createIfMissing()
-    this.#file.truncate(this.#stored * this.#entryBytes)
-    this.#unsynced ||= this.#hasTail
-    this.#hasTail = false
+    this.#file.truncate(this.#storedCount * this.#entryBytes)
+    this.#unsynced ||= this.#hasTrailingBytes
+    this.#hasTrailingBytes = false
   }
 
   /** True if the file was created since the last call, so that its name is not durable yet. */
-  takeIsNew(): boolean {
+  getAndClearIsNew(): boolean {
     const isNew = this.#isNew
     this.#isNew = false
     return isNew
@@ -186,30 +186,30 @@ export class EntryFile {
   }
 
   /** Keeps the first `count` entries, and nothing after them. */
-  cut(count: number): void {
-    this.#pendingCount = Math.min(this.#pendingCount, Math.max(0, count - this.#stored))
-    this.#noteCut()
-    if (count >= this.#stored && !this.#hasTail) return
-    this.#stored = Math.min(count, this.#stored)
+  truncateToEntries(count: number): void {
+    this.#pendingCount = Math.min(this.#pendingCount, Math.max(0, count - this.#storedCount))
+    this.#markUnsyncedAfterTruncation()
+    if (count >= this.#storedCount && !this.#hasTrailingBytes) return
+    this.#storedCount = Math.min(count, this.#storedCount)
     // If the truncation fails, the next call must try it again.
-    this.#hasTail = true
-    this.#file.truncate(this.#stored * this.#entryBytes)
-    this.#hasTail = false
+    this.#hasTrailingBytes = true
+    this.#file.truncate(this.#storedCount * this.#entryBytes)
+    this.#hasTrailingBytes = false
   }
 
   /** The bytes of all entries in the file; those that wait in memory are not among them. */
-  *all(hot: boolean): ReadSteps<Buffer> {
-    yield* this.open(hot)
-    if (this.#stored === 0) return Buffer.alloc(0)
-    const bytes = yield this.#read(0, this.#stored, hot)
+  *readAll(inPageCache: boolean): ReadSteps<Buffer> {
+    yield* this.open(inPageCache)
+    if (this.#storedCount === 0) return Buffer.alloc(0)
+    const bytes = yield this.#read(0, this.#storedCount, inPageCache)
     return bytes.subarray(0, bytes.length - (bytes.length % this.#entryBytes))
   }
 
   /** The bytes of one entry. Zeros if a rebuild has shortened the index since it was searched. */
-  *entry(index: number, hot: boolean): ReadSteps<Buffer> {
+  *readEntry(index: number, inPageCache: boolean): ReadSteps<Buffer> {
     if (index >= this.count) return Buffer.alloc(this.#entryBytes)
-    if (index < this.#stored) return yield* this.#readStored(index, hot)
-    const start = (index - this.#stored) * this.#entryBytes
+    if (index < this.#storedCount) return yield* this.#readStored(index, inPageCache)
+    const start = (index - this.#storedCount) * this.#entryBytes
     return (this.#pending as Buffer).subarray(start, start + this.#entryBytes)
   }
 
@@ -221,33 +221,33 @@ export class EntryFile {
   *countUpTo(
     target: number,
     keyAt: (buffer: Buffer, position: number) => number,
-    hot: boolean,
+    inPageCache: boolean,
   ): ReadSteps<number> {
-    yield* this.open(hot)
+    yield* this.open(inPageCache)
     const size = this.#entryBytes
     if (this.#pending !== null && this.#pendingCount > 0 && keyAt(this.#pending, 0) <= target) {
-      return this.#stored + countUpTo(this.#pending, this.#pendingCount, size, target, keyAt)
+      return this.#storedCount + countUpTo(this.#pending, this.#pendingCount, size, target, keyAt)
     }
-    let [low, high] = [0, this.#stored]
+    let [low, high] = [0, this.#storedCount]
     while ((high - low) * size > BLOCK_BYTES) {
       const middle = (low + high) >>> 1
-      if (keyAt(yield* this.#readStored(middle, hot), 0) <= target) low = middle + 1
+      if (keyAt(yield* this.#readStored(middle, inPageCache), 0) <= target) low = middle + 1
       else high = middle
     }
     if (low === high) return low
-    const block = yield this.#read(low, high - low, hot)
+    const block = yield this.#read(low, high - low, inPageCache)
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
   /** Takes over the state of `other`, because its file was copied to this path. */
-  continueFrom(other: EntryFile): void {
-    this.#stored = other.#stored
+  copyStateFrom(other: IndexFile): void {
+    this.#storedCount = other.#storedCount
     this.#pending = other.#pending === null ? null : Buffer.from(other.#pending)
     this.#pendingCount = other.#pendingCount
     this.#unsynced = other.#unsynced
     this.#isOnDisk = other.#isOnDisk
     this.#isNew = other.#isNew
-    this.#hasTail = other.#hasTail
+    this.#hasTrailingBytes = other.#hasTrailingBytes
   }
 
   /** For a move, which copies the bytes. */
@@ -261,7 +261,7 @@ export class EntryFile {
 
   /** Set up at its first use, because the indexes of a small segment have no files. */
   get #file(): LogFile {
-    return (this.#usedFile ??= new LogFile(this.#writer, this.#path))
+    return (this.#lazyFile ??= new LogFile(this.#writer, this.#path))
   }
 
   #createIfMissing(): void {
@@ -271,15 +271,15 @@ export class EntryFile {
     this.#isNew = true
   }
 
-  *#readStored(index: number, hot: boolean): ReadSteps<Buffer> {
-    const bytes = yield this.#read(index, 1, hot)
+  *#readStored(index: number, inPageCache: boolean): ReadSteps<Buffer> {
+    const bytes = yield this.#read(index, 1, inPageCache)
     // If another program has shortened the file, return zeros. The caller's check rejects them.
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
   }
 
-  #read(index: number, count: number, hot: boolean): ReadStep {
+  #read(index: number, count: number, inPageCache: boolean): ReadStep {
     const position = index * this.#entryBytes
-    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, inPageCache: hot }
+    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, inPageCache }
   }
 }
 

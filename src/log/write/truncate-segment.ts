@@ -9,14 +9,14 @@ import type { ReadSteps } from '../disk/steps.ts'
 import { DamagedLog } from '../errors.ts'
 import { mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { locate } from '../read/locate.ts'
-import type { Located } from '../read/locate.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import { locateBatch } from '../read/locate.ts'
+import type { BatchLocation } from '../read/locate.ts'
+import { HEADERS_ONLY_ASYNC, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 
-const HOT_HEADERS = { verify: false, hot: true }
+const HEADERS_ONLY_BLOCKING = { verify: false, inPageCache: true }
 
-export interface SegmentCut {
+export interface SegmentTruncation {
   /** The offset where the segment ends afterwards. */
   readonly offsetEnd: number
   /**
@@ -27,19 +27,19 @@ export interface SegmentCut {
 
 /**
  * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
- * the indexes and the batches around the cut into the page cache, because {@link planSegmentCut}
+ * the indexes and the batches around the cut into the page cache, because {@link planSegmentTruncation}
  * reads them on the event loop.
  */
-export function* findEnd(log: LogState, offset: number): ReadSteps<number> {
+export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadSteps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
-  const found = yield* locateCut(log, segment, offset, false)
+  const found = yield* locateFirstRemovedBatch(log, segment, offset, false)
   const entry = yield* indexes.offsets.floor(offset - 1, false)
   yield* indexes.times.entries(false)
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
-  const scan = yield* scanBatches(range, COLD_HEADERS, () => true)
+  const scan = yield* scanBatches(range, HEADERS_ONLY_ASYNC, () => true)
   // Record any damage before the cut position, so that the plan skips it. Otherwise its scan would
   // stop at the damage, and the cut would remove the valid batches after it.
   if (scan.problem !== null) yield* checkAndReindex(log, segment)
@@ -53,36 +53,37 @@ export function* findEnd(log: LogState, offset: number): ReadSteps<number> {
  * Plans the removal of all batches that reach `offset`. The indexes lose their entries from the
  * last one before the cut on, so the batches between that entry and the cut are indexed again.
  */
-export function* planSegmentCut(
+export function* planSegmentTruncation(
   log: LogState,
   segment: Segment,
   offset: number,
-): ReadSteps<SegmentCut> {
+): ReadSteps<SegmentTruncation> {
   const { log: file, baseOffset, indexes } = segment
   if (!segment.onDisk) return { offsetEnd: baseOffset, apply: () => {} }
-  const end = (yield* locateCut(log, segment, offset, true))?.position ?? segment.sizeBytes
-  yield* segment.prepare(true)
-  const indexCut = yield* indexes.planCut(offset, true)
+  const end =
+    (yield* locateFirstRemovedBatch(log, segment, offset, true))?.position ?? segment.sizeBytes
+  yield* segment.loadAppendState(true)
+  const indexTruncation = yield* indexes.planTruncation(offset, true)
   const damage = segment.damage
-    .filter((one) => one.offset < offset && one.positionEnd <= end)
-    .map((one) => ({ ...one, offsetEnd: Math.min(one.offsetEnd, offset) }))
+    .filter((range) => range.offset < offset && range.positionEnd <= end)
+    .map((range) => ({ ...range, offsetEnd: Math.min(range.offsetEnd, offset) }))
 
   const batches: { header: BatchHeader; position: number }[] = []
   const collect = (header: BatchHeader, position: number): boolean => {
     batches.push({ header, position })
     return true
   }
-  let from = indexCut.position
+  let from = indexTruncation.position
   for (const { position, positionEnd } of damage) {
-    yield* scanBatches({ file, from, end: position, baseOffset }, HOT_HEADERS, collect)
+    yield* scanBatches({ file, from, end: position, baseOffset }, HEADERS_ONLY_BLOCKING, collect)
     from = Math.max(from, positionEnd)
   }
-  const scan = yield* scanBatches({ file, from, end, baseOffset }, HOT_HEADERS, collect)
+  const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS_ONLY_BLOCKING, collect)
 
   return {
     offsetEnd: Math.max(scan.offsetEnd, damage.at(-1)?.offsetEnd ?? 0),
     apply() {
-      indexes.cut(indexCut)
+      indexes.truncateFile(indexTruncation)
       for (const { header, position } of batches) segment.indexBatch(header, position, log.config)
       segment.sizeBytes = scan.position
       segment.damage = damage
@@ -95,14 +96,14 @@ export function* planSegmentCut(
  * Finds the first batch to remove. A damaged range that also holds lower offsets stays whole: those
  * records may be committed, so they must keep their offsets until they are repaired.
  */
-function* locateCut(
+function* locateFirstRemovedBatch(
   log: LogState,
   segment: Segment,
   offset: number,
-  hot: boolean,
-): ReadSteps<Pick<Located, 'position' | 'baseOffset'> | null> {
+  inPageCache: boolean,
+): ReadSteps<Pick<BatchLocation, 'position' | 'baseOffset'> | null> {
   try {
-    return yield* locate(log, segment, offset, hot)
+    return yield* locateBatch(log, segment, offset, inPageCache)
   } catch (error) {
     const damage = damageAt(segment, offset)
     if (damage === null || !(error instanceof DamagedLog)) throw error
