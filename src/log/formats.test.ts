@@ -220,7 +220,7 @@ describe('names and small files', () => {
       const name = suffixedDirName({ topic: 't'.repeat(249), partition: 12 }, id, fate)
       expect(name.length).toBe(255)
       expect(name.endsWith(`-12.${id}-${fate}`)).toBe(true)
-      expect(parseSuffixedDirName(name)).toMatchObject({ partition: 12, fate })
+      expect(parseSuffixedDirName(name)).toMatchObject({ partition: 12, suffix: fate })
       expect(parsePartitionDirName(name)).toBeNull()
     }
     const short = suffixedDirName({ topic: 'a-b', partition: 0 }, id, 'stray')
