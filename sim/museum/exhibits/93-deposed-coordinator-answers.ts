@@ -12,12 +12,12 @@ export const deposedCoordinatorAnswers: Exhibit = {
   patches: [
     {
       file: 'src/node/storage/partition-shard-log.ts',
-      find: 'return this.#opened?.isInDoubt ?? false',
+      find: 'return this.#opened?.isLeaseExpired ?? false',
       replace: 'return false',
     },
     {
       file: 'src/node/storage/partition-shard-log.ts',
-      find: 'return this.#partition.leader?.lease.confirm(waitMsMax) ?? false',
+      find: 'return this.#partition.leader?.lease.confirmLeadership(waitMsMax) ?? false',
       replace: 'return waitMsMax > 0',
     },
   ],
