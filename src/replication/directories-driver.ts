@@ -28,7 +28,7 @@ interface Assignment {
   readonly directoryId: Uuid
 }
 
-/** Keeps a request from growing too large. Kafka's brokers use the same limit. */
+/** Bounds the size of a request. Apache Kafka's brokers use the same limit. */
 const PARTITIONS_PER_REQUEST_MAX = 2_250
 const BACKOFF_MS_MAX = 10_000
 /** These errors mean that the replica no longer exists, so there is nothing to retry. */
@@ -48,13 +48,16 @@ export class DirectoryAssignments {
   #isInFlight = false
   #isClosed = false
 
-  /** @param onConfirmed called when the newest report for a replica needs no retry */
+  /**
+   * @param onConfirmed called when the controller has accepted the latest assignment of a replica,
+   *   or has responded that the replica no longer exists
+   */
   constructor(env: DirectoriesEnv, onConfirmed: (assignment: Assignment) => void) {
     this.#env = env
     this.#onConfirmed = onConfirmed
   }
 
-  /** Queues a report for a replica whose log dir differs from the one in the metadata. */
+  /** Queues an assignment for a replica whose log dir differs from the one in the metadata. */
   enqueue(topicId: Uuid, index: number, directoryId: Uuid): void {
     this.#unconfirmed.set(partitionKey(topicId, index), { topicId, index, directoryId })
     this.#scheduleSend(0)
@@ -83,6 +86,7 @@ export class DirectoryAssignments {
     this.#scheduleSend(isSuccess ? 0 : retryDelayMs(this.#retryCount++, BACKOFF_MS_MAX))
   }
 
+  /** Returns false if the request or one of its partitions failed, so the caller backs off. */
   async #send(sent: ReadonlyMap<string, Assignment>): Promise<boolean> {
     try {
       const response = await this.#env.assignReplicasToDirs(this.#buildRequest(sent.values()))
@@ -105,6 +109,7 @@ export class DirectoryAssignments {
     }
   }
 
+  /** Dequeues the assignment, unless a newer one was queued while the request was in flight. */
   #confirm(key: string, sent: Assignment | undefined): void {
     if (sent === undefined || this.#unconfirmed.get(key) !== sent) return
     this.#unconfirmed.delete(key)

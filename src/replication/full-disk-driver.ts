@@ -1,13 +1,14 @@
 /**
- * Takes a replica out of its in-sync replica set (ISR) when its disk has no room for the next
- * record, so that commits do not wait until the leader removes it.
+ * Removes a replica from its in-sync replica set (ISR) when its disk is too full for the next
+ * record (ENOSPC), so that commits do not stall until the leader shrinks the ISR.
  *
- * Kafka's protocol has one way for a replica to leave by itself: it tells the controller that its
- * log dir is offline (KIP-858). So this works with any leader and any controller. Once the metadata
- * shows the change, `Partitions` reports the real log dir again, and the replica can rejoin by
- * catching up.
+ * Kafka's protocol has one way for a replica to remove itself: it tells the controller that its log
+ * dir is offline (KIP-858). So this works with any leader and any controller. Once the metadata
+ * shows the change, `Partitions` reports the real log dir again, and the replica can rejoin the ISR
+ * by catching up.
  *
- * A replica that gets no records stays in sync. It holds nobody up, and is still a complete copy.
+ * A replica that receives no new records stays in the ISR: it delays no commit, and its log is
+ * still complete.
  */
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -18,8 +19,9 @@ import type { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
 
 /**
- * The controller does not check `min.insync.replicas` for such a report. So the members of an ISR
- * leave this far apart, the leader first, and each sees whether an earlier one has left.
+ * The controller does not check `min.insync.replicas` when a log dir is reported offline. So the
+ * members of an ISR leave at this interval, the leader first, and each sees in the metadata whether
+ * an earlier member has already left.
  */
 const STAGGER_MS = 150
 
@@ -32,10 +34,13 @@ interface FullDiskEnv {
   policyOf(topic: string, partition: PartitionImage): TopicPolicy
 }
 
+/** What this handler needs from `Partitions`. */
 interface PartitionOwner {
   /** Undefined unless the replica is open. */
   getIfOpen(topicId: Uuid, index: number): Partition | undefined
+  /** True if the controller has recently acknowledged a heartbeat of this broker as unfenced. */
   hasControllerLease(): boolean
+  /** Reports the replica's log dir as offline, which removes the replica from the ISR. */
   reportDiskFull(topicId: Uuid, index: number): void
 }
 
@@ -45,9 +50,9 @@ export class FullDiskHandler {
   /** The timers of the replicas that are about to leave, by `partitionKey`. */
   readonly #timers = new Map<string, Timer>()
   /**
-   * The {@link #progressOf} at which each replica last left. If it is back in the ISR without
-   * having stored more, the others could not commit without it either, and leaving again would only
-   * fill the metadata log.
+   * The {@link #progressKeyOf} of each replica when it last left the ISR. If the replica has
+   * rejoined without appending anything, the other replicas could not commit without it either, and
+   * leaving again would only fill the metadata log.
    */
   readonly #progressAtLastExit = new Map<string, string>()
 
@@ -56,7 +61,9 @@ export class FullDiskHandler {
     this.#owner = owner
   }
 
-  /** Call it whenever a full disk keeps the replica from storing records. */
+  /**
+   * Call this whenever an append to the replica, or the creation of its log, fails on a full disk.
+   */
   onDiskFull(topicId: Uuid, index: number): void {
     const { nodeId, clock } = this.#env
     const key = partitionKey(topicId, index)
@@ -72,7 +79,7 @@ export class FullDiskHandler {
     this.#timers.set(key, timer)
   }
 
-  /** The replica is no longer on this node. */
+  /** Drops the state of a replica that is no longer on this node. */
   onReplicaRemoved(topicId: Uuid, index: number): void {
     if (this.#progressAtLastExit.size > 0)
       this.#progressAtLastExit.delete(partitionKey(topicId, index))
@@ -92,11 +99,15 @@ export class FullDiskHandler {
     this.#env.telemetry.log('info', 'replica.disk.full', message, { partition })
   }
 
-  /** Null unless the replica is in an ISR that can commit without it. */
+  /**
+   * Returns the partition's metadata if this replica is in the ISR, and the ISR would still meet
+   * `min.insync.replicas` without it. Otherwise returns null.
+   */
   #imageIfMayLeaveIsr(topicId: Uuid, index: number): PartitionImage | null {
     const env = this.#env
-    // Without probation the leader goes on waiting for a replica that has left. Without the
-    // controller, the report would take effect later, when the ISR may be another.
+    // Without `watchesFollowers`, a leader has no probation (a delay before a removed follower may
+    // rejoin), so its high watermark would keep waiting for the replica that has left. Without a
+    // reachable controller, the report would take effect later, when the ISR may have changed.
     if (!env.detector.timing.watchesFollowers || !this.#owner.hasControllerLease()) return null
     const topic = env.image().topics.byId(topicId)
     const image = topic?.partitions[index]
@@ -105,7 +116,7 @@ export class FullDiskHandler {
     return image.isr.length > env.policyOf(topic.name, image).minInsyncReplicas ? image : null
   }
 
-  /** Changes when the replica stores a record, or gets another leader. */
+  /** Returns a key that changes when the replica's log end or leader epoch changes. */
   #progressKeyOf(topicId: Uuid, { index, leaderEpoch }: PartitionImage): string {
     const partition = this.#owner.getIfOpen(topicId, index)
     return `${leaderEpoch}/${partition?.isUsable === true ? partition.log.logEnd : -1}`

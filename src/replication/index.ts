@@ -1,3 +1,4 @@
+/** Runs this node's replicas: leads or follows each partition, and maintains its ISR. */
 export { PendingAcks } from './requests/acks.ts'
 export type { PendingAck } from './requests/acks.ts'
 export { countRecordsLostOnPowerLoss, countRecordsOnFewerDisks } from './leader/exposure.ts'

@@ -1,7 +1,7 @@
 /**
- * What holds for a replica with a usable log between any two events. The simulator checks it after
- * each step, and it assumes a correct controller. The cheap checks, which run in production and
- * assume nothing about other nodes, stand where the state changes.
+ * Invariants that hold between any two events for a replica with a usable log. The simulator checks
+ * them after each step, and they assume a correct controller. The cheap assertions, which run in
+ * production and assume nothing about other nodes, are in the code that changes the state.
  */
 import { AssertionError } from '../base/index.ts'
 import type { TopicsImage } from '../metadata/index.ts'
@@ -14,7 +14,8 @@ export function checkPartition(partition: Partition): void {
   check(partition, leader === null || follower === null, 'this node leads and follows')
   const roleEpoch = leader?.epoch ?? follower?.leaderEpoch ?? leaderEpoch
   check(partition, roleEpoch === leaderEpoch, 'the role belongs to another leader epoch')
-  // A truncation moves the log's ends first, and the replica's high watermark when it has finished.
+  // Skipped during a truncation, which updates the log's offsets first, and the replica's high
+  // watermark only when it has finished.
   if (leader !== null || follower?.isReady === true) {
     check(partition, highWatermark === log.highWatermark, 'its log has another high watermark')
     check(partition, highWatermark <= log.logEnd, 'the high watermark is beyond the log end')
@@ -42,7 +43,8 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
       !(isMemberWithoutFetch && hasCommitted),
       'it has committed without a member of the ISR',
     )
-    // The fetches of its session would keep it in sync.
+    // An idle follower (one whose fetch session skips this partition) counts as caught up with
+    // every fetch of the session. That is only correct if the follower is at the log end.
     check(
       partition,
       idleSessionTimes === null || ackedEnd === logEnd,
@@ -52,7 +54,10 @@ function checkLeader(partition: Partition, { state, replica, initialHighWatermar
   check(partition, memberCount === isr.maximalCount, 'a member of the ISR is no replica')
 }
 
-/** For a partition that the newest metadata has reached. Its role may be yet to start. */
+/**
+ * Checks the role against the metadata. Call it only after the latest metadata was applied to the
+ * partition. The new role need not have started yet.
+ */
 export function checkRole(partition: Partition, topics: TopicsImage, nodeId: number): void {
   const { leader, follower } = partition
   const image = topics.partition(partition.topicId, partition.index)
@@ -64,7 +69,9 @@ export function checkRole(partition: Partition, topics: TopicsImage, nodeId: num
   check(partition, partitionEpoch >= image.partitionEpoch, 'the leader has missed a change')
 }
 
-/** Builds the message only on failure, because a seed runs these checks millions of times. */
+/**
+ * Builds the message only on failure, because one simulation runs these checks millions of times.
+ */
 function check({ replica }: Partition, condition: boolean, problem: string): asserts condition {
   if (!condition) throw new AssertionError(`Partition ${replica.name} is broken: ${problem}`)
 }

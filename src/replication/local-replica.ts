@@ -5,24 +5,29 @@ import type { PartitionLog } from '../log/index.ts'
 import type { AbandonedAppends } from './requests/waiting.ts'
 import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
 
+/** The roles in which a replica is subject to the replication quota (KIP-73). */
 export interface ThrottledRoles {
   readonly asLeader: boolean
   readonly asFollower: boolean
 }
 
-/** Nearly all replicas share this object. */
+/** Shared by all unthrottled replicas, to save memory. */
 export const UNTHROTTLED: ThrottledRoles = { asLeader: false, asFollower: false }
 
 /**
- * Totals for metrics. The local replicas of a topic share them, so that they do not fall when one
- * replica moves away. A request counts once for each partition in it.
+ * Per-topic counters for metrics (BrokerTopicMetrics in Apache Kafka). The local replicas of a
+ * topic share one instance, so that the counters do not decrease when a replica moves to another
+ * broker. A request counts once for each partition in it.
  */
 export class TopicTraffic {
   recordsIn = 0
   bytesIn = 0
-  /** Sent to consumers. */
+  /** Bytes sent to consumers. */
   bytesOut = 0
-  /** Sent to the backup, to a repair or to the console. What followers get is counted in neither. */
+  /**
+   * Bytes sent to internal readers: the backup, a replica that repairs its log, or the web console.
+   * Bytes sent to followers are counted neither here nor in `bytesOut`.
+   */
   internalBytesOut = 0
   produces = 0
   failedProduces = 0
@@ -39,8 +44,8 @@ export class LocalReplica {
   /** Requests that wait for the high watermark (acks=all). */
   readonly commitWaiters = new CommitWaiters()
   /**
-   * Requests that wait for the leader's own ackable offset (acks=1): for a required flush, or for a queued
-   * write to reach the page cache.
+   * Requests with acks=1 that wait for the leader's local write (the log's ackable offset): for an
+   * fsync if the configuration requires one, or for a queued write to reach the page cache.
    */
   readonly ackableOffsetWaiters = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
@@ -53,16 +58,18 @@ export class LocalReplica {
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   throttled = UNTHROTTLED
   /**
-   * The leader from which a compacted log, empty at first, is being copied. Null once the copy has
-   * reached that leader's high watermark, so never set for a replica that is in sync.
+   * The id of the leader from which this replica copies a compacted log, having started with an
+   * empty log. Reset to null when the replica reaches that leader's high watermark, so it is never
+   * set for an in-sync replica.
    */
   initialSyncLeaderId: number | null = null
   /**
-   * The leader's high watermark when this replica last copied compacted batches. The records that
-   * replaced the missing ones lie below it. 0 if it has copied none since the node started.
+   * The leader's high watermark when this replica last fetched batches with compaction gaps. The
+   * newer records that superseded the removed ones are all below this offset. 0 if the replica has
+   * fetched no such batches since startup.
    */
   highWatermarkAtCompactedCopy = 0
-  /** Uncommitted appends whose producers have stopped waiting. Null until there is one. */
+  /** Uncommitted acks=all appends whose requests no longer wait. Allocated on first use. */
   abandonedAppends: AbandonedAppends | null = null
   #highWatermark: number
 
@@ -89,7 +96,10 @@ export class LocalReplica {
     return this.#highWatermark
   }
 
-  /** Also wakes waiting requests. `newBytes` estimates how much more consumers can now read. */
+  /**
+   * Advances the high watermark to `end`, and completes the requests that wait for it. `newBytes`
+   * estimates how many more bytes consumers can now read.
+   */
   raiseHighWatermark(end: number, newBytes: number): void {
     const { log } = this
     if (end <= this.#highWatermark || end > log.logEnd) {
@@ -103,18 +113,20 @@ export class LocalReplica {
     log.highWatermark = end
     const bytes = Math.max(1, newBytes)
     let stableBytes = bytes
-    // Records behind an open transaction become visible all at once, and we do not know their size.
+    // When the last stable offset passes a transaction, all records that it held back become
+    // visible at once. Their size is unknown, so Infinity wakes every read_committed fetch.
     if (oldStableOffset !== null)
       stableBytes = log.lastStableOffset > oldStableOffset ? Infinity : 0
     this.commitWaiters.advance(end)
     this.consumerFetchWaiters.notify(bytes, stableBytes)
-    // A follower's request may have read the old value, and be about to make the partition idle.
+    // A follower's fetch may have read the old high watermark, and be about to mark the partition
+    // as idle (skipped by its fetch session). This notification makes the session read it again.
     this.followerFetchWaiters.notify(0)
   }
 
   /**
-   * Makes the fetch sessions read this replica again. Call it after any change that brings no
-   * records but may change an answer: role, ISR, log start.
+   * Makes the incremental fetch sessions read this replica again. Call it after any change that
+   * adds no records but may change a fetch response: role, ISR or log start offset.
    */
   invalidateFetchSessions(): void {
     this.consumerFetchWaiters.notify(0)

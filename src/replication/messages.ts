@@ -1,3 +1,4 @@
+/** The types of the protocol messages that replication sends and receives. */
 import type {
   AlterPartitionRequest,
   AlterPartitionResponse,
@@ -12,15 +13,15 @@ type EncodedBy<M extends { toBuffer(version: number, draft: never): unknown }> =
   M['toBuffer']
 >[1]
 
-/** AlterPartition as the controller gets it. */
+/** A decoded AlterPartition request, as the controller receives it. */
 export type AlterPartitionRequestData = DecodedBy<typeof AlterPartitionRequest>
-/** Its answer. */
+/** The controller's AlterPartition response. */
 export type AlterPartitionResponseData = EncodedBy<typeof AlterPartitionResponse>
-/** AssignReplicasToDirs as the controller gets it. */
+/** A decoded AssignReplicasToDirs request, as the controller receives it. */
 export type AssignReplicasToDirsRequestData = DecodedBy<typeof AssignReplicasToDirsRequest>
-/** Its answer. */
+/** The controller's AssignReplicasToDirs response. */
 export type AssignReplicasToDirsResponseData = EncodedBy<typeof AssignReplicasToDirsResponse>
-/** A leader's answer to a fetch. */
+/** A decoded Fetch response. */
 export type FetchResponseData = DecodedBy<typeof FetchResponse>
-/** RestoreAppend as a leader gets it. */
+/** A decoded RestoreAppend request: Highwater's own API that appends batches from a backup. */
 export type RestoreAppendRequestData = DecodedBy<typeof RestoreAppendRequest>

@@ -1,27 +1,31 @@
 import { partitionKey, present } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 
-/** Enough to keep a log dir busy, and few enough that a request's own open does not wait long. */
+/**
+ * High enough to keep a log dir busy, and low enough that an open which a request triggers does not
+ * queue for long.
+ */
 const CONCURRENT_OPENS_MAX = 256
 
 /**
- * Replicas that wait to be opened although no request has asked for them. If all began at once, each
- * would hold kilobytes while it waits, and the open for a request would come after all of them.
+ * Limits the concurrency of background log opens, which no request is waiting for. If all started
+ * at once, each would hold kilobytes of memory while it waits, and an open that a request triggers
+ * would queue behind all of them.
  */
 export class OpenQueue {
   readonly #open: (topicId: Uuid, index: number) => Promise<unknown> | null
   readonly #queued = new Map<string, readonly [Uuid, number]>()
-  /** Kept, because a new iterator would step over all deleted entries again. */
+  /** A long-lived iterator, because a new one would have to skip all deleted Map entries again. */
   #iterator = this.#queued.entries()
   #runningCount = 0
   #hasProgressed = false
 
-  /** @param open returns null if the replica needs no opening any more. Must not reject. */
+  /** @param open opens a replica, or returns null if that is no longer needed. Must not reject. */
   constructor(open: (topicId: Uuid, index: number) => Promise<unknown> | null) {
     this.#open = open
   }
 
-  /** Opens the replica now if there is room, and otherwise queues it. */
+  /** Opens the replica now if the concurrency limit allows, and otherwise queues it. */
   add(topicId: Uuid, index: number): void {
     if (this.#queued.size === 0) this.#iterator = this.#queued.entries()
     this.#queued.set(partitionKey(topicId, index), [topicId, index])
@@ -29,8 +33,8 @@ export class OpenQueue {
   }
 
   /**
-   * Call it periodically. If no open has finished since the last call, it starts all queued ones: a
-   * stalled log dir must not keep the replicas in the other log dirs closed.
+   * Call this periodically. If no open has finished since the last call, it starts all queued
+   * opens: a stalled log dir must not block the replicas in the other log dirs.
    */
   startAllIfStalled(): void {
     if (!this.#hasProgressed) this.#startUpTo(Infinity)

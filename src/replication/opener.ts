@@ -1,7 +1,7 @@
 /**
- * Opens the logs of this node's replicas. A replicated partition opens as soon as it has a leader.
- * One without other replicas opens at its first use, so that ten thousand idle ones cost next to
- * nothing.
+ * Opens the logs of this node's replicas. A partition with several replicas is opened as soon as it
+ * has a leader. A partition with a single replica is opened lazily, on first use, so that ten
+ * thousand unused partitions cost almost nothing.
  */
 import { partitionKey, partitionName } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -25,7 +25,9 @@ interface OpenerEnv {
 /** What the opener needs from `Partitions`, which holds the partitions once they are open. */
 interface PartitionOwner {
   readonly refusedTopics: RefusedTopics
-  /** Keeps opens in order with the owner's deletions. */
+  /**
+   * A FIFO task queue that is shared with log deletions, so that opens and deletions stay ordered.
+   */
   readonly logTaskQueue: Turns
   isOpen(topicId: Uuid, index: number): boolean
   addPartition(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
@@ -104,13 +106,13 @@ export class ReplicaOpener {
     return opening
   }
 
-  /** Makes a running open fail, and forgets a failed one. */
+  /** Makes an open in flight reject, and clears the record of an earlier failure. */
   cancel(topic: TopicImage, index: number): void {
     this.#opening.delete(partitionKey(topic.id, index))
     this.#openFailures.delete(partitionKey(topic.id, index))
   }
 
-  /** Call it periodically: see {@link OpenQueue.startAllIfStalled}. */
+  /** Call this periodically: see {@link OpenQueue.startAllIfStalled}. */
   startAllIfStalled(): void {
     this.#queue.startAllIfStalled()
   }
@@ -128,7 +130,10 @@ export class ReplicaOpener {
     return this.open(topic, image).catch(ignoreLogError)
   }
 
-  /** A partition with one replica waits for its first use, unless its high watermark lags. */
+  /**
+   * A partition with a single replica is opened only on first use, unless its high watermark is
+   * below its log end.
+   */
   #needsOpening(topic: TopicImage, { index, leader, replicas }: PartitionImage): boolean {
     if (this.#isClosed || leader < 0 || !replicas.includes(this.#env.nodeId)) return false
     if (this.#owner.isOpen(topic.id, index) || this.isOpening(topic, index)) return false
@@ -137,8 +142,9 @@ export class ReplicaOpener {
   }
 
   /**
-   * True if background recovery has found records above the checkpointed high watermark. Retention
-   * and compaction stop there, and only a leader moves it.
+   * True if background log recovery has found records above the checkpointed high watermark.
+   * Retention and compaction stop at the high watermark, and only a leader advances it, so such a
+   * partition must be opened.
    */
   #hasRecordsAboveHighWatermark(topic: string, index: number): boolean {
     try {
@@ -150,7 +156,7 @@ export class ReplicaOpener {
     }
   }
 
-  /** Logs each new cause once, because clients only get KAFKA_STORAGE_ERROR and retry. */
+  /** Logs each distinct error once, because clients only see KAFKA_STORAGE_ERROR and retry. */
   #recordOpenFailure(topic: TopicImage, partition: number, error: LogError): void {
     const { code, message: problem } = error
     if (isDiskFull(error)) this.#owner.onDiskFull(topic.id, partition)
@@ -171,8 +177,9 @@ function replicaRemovedError({ name }: TopicImage, { index }: PartitionImage): L
 }
 
 /**
- * For calls whose failure is recovered from later: a periodic check retries an open or a role, and
- * the next partition of the same name sets aside a directory that could not be renamed.
+ * Swallows a LogError and rethrows any other error. Use it where the failure is recovered from
+ * later: a periodic check retries a failed open or role change, and a directory that could not be
+ * renamed as a stray is renamed when the next partition of the same name is created.
  */
 export function ignoreLogError(error: unknown): void {
   if (!(error instanceof LogError)) throw error

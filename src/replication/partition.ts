@@ -1,4 +1,7 @@
-/** A local replica and its current role: leader, follower or neither. Handlers use this class. */
+/**
+ * A local replica and its current role: leader, follower or neither (Partition in Apache Kafka).
+ * Request handlers append and fetch through this class.
+ */
 import { assert } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import type { Clock } from '../io/index.ts'
@@ -30,9 +33,9 @@ import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import type { TopicPolicy, TopicProduceRules } from './policy.ts'
 
 /**
- * For this long after an election, requests wait for the followers to confirm the leader's log.
- * Live followers need milliseconds. A dead one would delay the request's other partitions for
- * seconds.
+ * How long after an election requests may wait for the new leader's high watermark to reach the
+ * start of its epoch. With live followers that takes milliseconds. With a dead follower, an
+ * unbounded wait would delay the request's other partitions for seconds.
  */
 const RECOVERY_WAIT_MS = 500
 
@@ -45,17 +48,21 @@ const NOT_LEADER: AppendOutcome = {
 export class Partition {
   readonly replica: LocalReplica
   /**
-   * Where the log ended from the node's start until its first use. Null once the partition has had
-   * other replicas, because then it may have grown elsewhere.
+   * The log end offset when the partition was opened. A single replica is opened lazily, so this
+   * was also its log end at any time since startup. Null once the partition has had other replicas,
+   * because it may then have grown on another broker.
    */
   logEndAtOpen: number | null
-  /** The leader epoch in which this replica last began to lead with a log that may have lost records. */
+  /**
+   * The last leader epoch in which this replica became leader with a log that may have lost
+   * records.
+   */
   possibleLossEpoch = -1
   #policy: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null
   #leaderEpoch = -1
-  /** Monotonic; see {@link awaitRecovery}. */
+  /** When requests stop waiting in {@link awaitRecovery}, on the monotonic clock. */
   #recoveryDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
@@ -112,18 +119,20 @@ export class Partition {
     return this.replica.isUsable
   }
 
-  /** The newest leader epoch that this node knows, whichever node leads. */
+  /** The latest leader epoch that this node knows, whichever node is the leader. */
   get leaderEpoch(): number {
     return this.#leaderEpoch
   }
 
+  /** The topic's effective configuration. */
   get policy(): TopicPolicy {
     return this.#policy
   }
 
   /**
-   * True while the topic is being restored from a backup. Only {@link appendFromBackup} appends then, and
-   * `leading/lookup.ts` keeps clients away. It never becomes true later in a topic's life.
+   * True while the topic is being restored from a backup. Only {@link appendFromBackup} may append
+   * then, and `leading/lookup.ts` rejects client requests. It can only be true from the topic's
+   * creation: it never changes from false to true.
    */
   get isRestoring(): boolean {
     return this.#policy.isRestoring === true
@@ -139,8 +148,8 @@ export class Partition {
   }
 
   /**
-   * Exclusive end of what read_committed consumers see: where the first open transaction begins, at
-   * most the high watermark.
+   * The exclusive end of what read_committed consumers may read: the first offset of the oldest
+   * open transaction, or the high watermark if that is lower.
    */
   get lastStableOffset(): number {
     return this.replica.log.lastStableOffset
@@ -157,8 +166,9 @@ export class Partition {
   }
 
   /**
-   * Resolves when a request should look at a recovering leader again; null if it should not wait.
-   * A single replica needs only its own flush, so that wait has no limit.
+   * Returns a promise that resolves when a request should check a recovering leader again, or null
+   * if the request should not wait. The leader of a single-replica partition only waits for its own
+   * flush, so that wait has no timeout.
    */
   awaitRecovery(clock: Clock): Promise<void> | null {
     const recovery = this.#leader?.recovery ?? null
@@ -172,14 +182,17 @@ export class Partition {
   }
 
   /**
-   * True if more may be committed than this leader knows of, by an earlier leader or a later one,
-   * or if a restore is still bringing records back.
+   * True if the partition's committed end may be above this leader's high watermark: an earlier or
+   * a later leader may have committed more, or a restore from a backup is still appending.
    */
   get isHighWatermarkUnconfirmed(): boolean {
     return this.isRecovering || this.isLeaseExpired || this.isRestoring
   }
 
-  /** True if this node leads as far as it knows, but may have been replaced. See `LeaderLease`. */
+  /**
+   * True if this node acts as leader but may have been replaced: neither its in-sync followers nor
+   * the controller have confirmed it recently. See `LeaderLease`.
+   */
   get isLeaseExpired(): boolean {
     return this.#leader?.lease.isExpired ?? false
   }
@@ -233,28 +246,33 @@ export class Partition {
     })
   }
 
-  /** Archived batches keep their older epochs, so a leader's own begins in the log only after them. */
+  /**
+   * Adds the epoch to the leader epoch cache, except during a restore: batches from a backup keep
+   * their original, older epochs, so the current epoch may start only after them.
+   */
   #assignEpoch(leaderEpoch: number): void {
     if (!this.isRestoring) this.log.assignEpoch(leaderEpoch)
   }
 
   #applyPolicy(policy: TopicPolicy): void {
-    // A producer that still runs has advanced since the backup, or has restarted at sequence 0. So
-    // after a restore it may begin at any sequence number, as in a new topic.
+    // A producer that is still running has advanced its sequence since the backup, or has restarted
+    // at sequence 0. So the end of a restore expires all producer state, and each producer may
+    // start at any sequence number, as in a new topic.
     if (this.isRestoring && !policy.isRestoring) this.log.expireProducers(Infinity)
     this.#policy = policy
     this.replica.invalidateFetchSessions()
   }
 
-  /** Neither leads nor follows: the partition has no leader. */
+  /** Ends the current role without starting another, because the partition has no leader. */
   becomeLeaderless(leaderEpoch: number): void {
     this.replica.invalidateFetchSessions()
     if (leaderEpoch > this.#leaderEpoch) this.#changeRole(leaderEpoch, () => {})
   }
 
   /**
-   * This node is elected, but its log may have lost records. It leads only after `vetting/` has
-   * compared that log with the other replicas'.
+   * Call this when this node was elected but its log may have lost records. The partition stays
+   * without a role during vetting, in which this log is compared with those of the other replicas
+   * (see `vetting/`).
    */
   awaitVetting(leaderEpoch: number, policy: TopicPolicy): void {
     this.#applyPolicy(policy)
@@ -262,14 +280,16 @@ export class Partition {
     this.#vetting ??= Promise.withResolvers()
   }
 
-  /** Resolves when the vetting ends with any change of role. Null unless it is being vetted. */
+  /**
+   * Resolves at the next role change, which ends the vetting. Null unless vetting is in progress.
+   */
   get vetting(): Promise<void> | null {
     return this.#vetting?.promise ?? null
   }
 
   /**
-   * Ends the role for good and fails the waiting requests. Resolves when a running truncation has
-   * finished; null if none is running.
+   * Ends the role permanently and fails the waiting requests. Returns a promise that resolves when
+   * a running truncation has finished, or null if none is running.
    */
   close(): Promise<void> | null {
     this.#isClosed = true
@@ -307,7 +327,7 @@ export class Partition {
 
   #stopRole(leadsNextEpoch: boolean): Promise<void> | null {
     const [leader, follower] = [this.#leader, this.#follower]
-    // Clear the roles first: the requests that are woken below read them.
+    // Clear the roles first: the callbacks of the requests that are completed below read them.
     this.#leader = null
     this.#follower = null
     this.#vetting?.resolve()
@@ -317,7 +337,7 @@ export class Partition {
     return follower?.pendingWork ?? null
   }
 
-  /** Appends one checked batch as leader. */
+  /** Appends one validated batch as leader. */
   append(batch: CheckedBatch, acks: Acks, origin?: AppendOptions['origin']): AppendOutcome {
     if (this.#leader === null || this.isRestoring) return NOT_LEADER
     assert(this.#leader.epoch === this.#leaderEpoch, 'Cannot append in an older leader epoch')
@@ -334,7 +354,7 @@ export class Partition {
     return { ok: false, errorCode: errorCodes.POLICY_VIOLATION, message }
   }
 
-  /** Asserts that acks=all may be answered for this node's appends below `offsetEnd`. */
+  /** Asserts that this node's acks=all appends below `offsetEnd` may be acknowledged. */
   assertCommitted(offsetEnd: number): void {
     assert(offsetEnd <= this.highWatermark, 'Cannot answer acks=all above the high watermark')
     assert(
@@ -344,8 +364,8 @@ export class Partition {
   }
 
   /**
-   * Reads for a consumer: up to the high watermark, or the last stable offset. Followers serve, too
-   * (KIP-392).
+   * Reads for a consumer: up to the high watermark, or the last stable offset for read_committed.
+   * Followers serve consumers too (KIP-392).
    */
   fetchForConsumer(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
     const earlyOutcome = this.#validateFetch(spec)
@@ -357,7 +377,8 @@ export class Partition {
   /**
    * Reads up to the log end for a follower. The fetch acknowledges all records before its offset.
    *
-   * @param isReread true when a request reads again after waiting; its progress is already recorded
+   * @param isReread true when a delayed fetch reads again; the follower's progress was already
+   *   recorded by the first read
    */
   fetchForFollower(
     spec: FetchSpec,
@@ -377,8 +398,8 @@ export class Partition {
       const errorCode = isReread ? 0 : leader.onFollowerFetch(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (exceedsThrottle(leader, follower.nodeId)) return emptyFetch(this.replica)
-      // Wait until the buffered appends of this event loop turn are in the page cache, and send
-      // them together.
+      // The appends of this event loop iteration are coalesced into one write. Wait until it has
+      // reached the page cache, so that one response carries them all.
       const { coalescedWrite } = this.log
       if (coalescedWrite !== null)
         return coalescedWrite.then(() => this.fetchForFollower(spec, follower, true))
@@ -388,7 +409,10 @@ export class Partition {
     }
   }
 
-  /** FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH (KIP-320), or 0. */
+  /**
+   * Validates a request's leader epoch (KIP-320). Returns 0, FENCED_LEADER_EPOCH or
+   * UNKNOWN_LEADER_EPOCH.
+   */
   checkLeaderEpoch(currentLeaderEpoch: number): number {
     if (currentLeaderEpoch === -1 || currentLeaderEpoch === this.leaderEpoch) return 0
     return currentLeaderEpoch < this.leaderEpoch
@@ -396,6 +420,10 @@ export class Partition {
       : errorCodes.UNKNOWN_LEADER_EPOCH
   }
 
+  /**
+   * Returns the outcome of a fetch whose leader epoch is wrong or whose log diverges. Returns null
+   * if the read may proceed.
+   */
   #validateFetch(spec: FetchSpec): FetchOutcome | null {
     const errorCode = this.checkLeaderEpoch(spec.currentLeaderEpoch)
     if (errorCode !== 0) return failedFetch(errorCode)
@@ -409,7 +437,10 @@ export class Partition {
   }
 }
 
-/** Starts a role. After a LogError it is retried later: see {@link Partition.hasNoRole}. */
+/**
+ * Starts a role. After a LogError, the periodic check of `Partitions` finds
+ * {@link Partition.hasNoRole} and retries.
+ */
 function tryStartRole(startRole: (() => void) | null): void {
   try {
     startRole?.()

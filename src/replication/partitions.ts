@@ -1,7 +1,7 @@
 /**
- * The partitions that this node has replicas of, and their roles, following the metadata image
- * (ReplicaManager.applyDelta in Apache Kafka). A new leader arrives in {@link Partitions.apply},
- * and `#assign` starts the role.
+ * Holds the partitions of which this node has a replica, and assigns their roles from the metadata
+ * image (ReplicaManager in Apache Kafka). A leader change arrives in {@link Partitions.applyDelta},
+ * and `#assignRole` starts the new role.
  */
 import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -68,24 +68,26 @@ export interface PartitionsOptions {
   readonly clock: Clock
   readonly telemetry: Telemetry
   readonly detector: FailureDetector
-  /** The policy of a topic in the newest image, for a partition with these replicas. */
+  /**
+   * The topic's effective configuration in the latest image, for a partition with these replicas.
+   */
   policyOf(topic: string, partition: PartitionImage): TopicPolicy
   /** The newest committed metadata. */
   image(): MetadataImage
   settings(): BrokerSettings
   /** The epoch of this broker's registration; -1 until it has registered. */
   brokerEpoch(): number
-  /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
+  /** When this broker sent the last heartbeat whose response said that it is not fenced. */
   lastUnfencedHeartbeatMs(): number
-  /** Asks the controller for a change of in-sync sets. */
+  /** Sends ISR changes to the controller. */
   alterPartition(request: AlterPartitionRequestData): Promise<AlterPartitionResponseData>
   /** Tells the controller which log dirs hold the replicas. */
   assignReplicasToDirs(
     request: AssignReplicasToDirsRequestData,
   ): Promise<AssignReplicasToDirsResponseData>
   /**
-   * A new connection to another broker, which the caller keeps and closes. Rejects with
-   * NetworkError or RpcError.
+   * Opens a connection to another broker, which the caller must close. Rejects with NetworkError or
+   * RpcError.
    */
   connectTo(brokerId: number): Promise<NodeConnection>
 }
@@ -101,18 +103,23 @@ export class Partitions {
   readonly #opener: ReplicaOpener
   readonly #repairScheduler: RepairScheduler
   readonly #refusedTopics: RefusedTopics
+  /**
+   * Keeps an elected replica that may have lost records from leading until it has compared its log
+   * with those of the other replicas.
+   */
   readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
+  /** Keeps a broker that was removed from an ISR out until it has fetched steadily for a while. */
   readonly #probation = new Probation()
-  /** The last fetch of each follower's node, whatever partitions it named. */
+  /** The time of each broker's last replica fetch, for any partition. */
   readonly #lastFetchMsByBroker = new Map<number, number>()
-  /** Runs the opens and deletions of logs in order, a few per turn of the event loop. */
+  /** Runs the opens and deletions of logs in FIFO order, a few per event loop iteration. */
   readonly #logTaskQueue: Turns
   /** A separate queue for metadata changes, which must not wait behind thousands of opens. */
   readonly #metadataTaskQueue: Turns
-  /** Open partitions for which a change waits in {@link #changes}. */
+  /** Open partitions whose metadata change is still queued in {@link #metadataTaskQueue}. */
   readonly #stalePartitions = new Set<Partition>()
-  /** How many partitions the newest change has touched. */
+  /** How many partitions the latest metadata delta has affected so far. */
   #refreshCount = 0
   #timer: Timer | null = null
   #isClosed = false
@@ -202,12 +209,15 @@ export class Partitions {
     return this.#traffic.get(topicId)
   }
 
-  /** While this is true, no partition {@link Partition.isLeaseExpired}. */
+  /**
+   * True if the controller has recently confirmed that this broker is unfenced. While it is true,
+   * {@link Partition.isLeaseExpired} is false for all partitions.
+   */
   get hasControllerLease(): boolean {
     return hasControllerLease(this.#leaderEnv)
   }
 
-  /** Call it for each fetch of a follower, whatever partitions it names. */
+  /** Call this once for each replica fetch request, whichever partitions it contains. */
   recordFetchFrom(brokerId: number): void {
     const { clock, detector } = this.#options
     if (this.#options.image().cluster.broker(brokerId) === undefined) return
@@ -217,7 +227,7 @@ export class Partitions {
     this.#probation.fetched(brokerId, isSteady ? nowMs - lastMs : null)
   }
 
-  /** The costly checks, for the simulator. Throws AssertionError. */
+  /** Runs the expensive invariant checks, for the simulator. Throws AssertionError. */
   checkInvariants(): void {
     if (this.#isClosed) return
     const { topics } = this.#options.image()
@@ -231,6 +241,7 @@ export class Partitions {
     }
   }
 
+  /** The replicas whose logs could not be created or opened. */
   openFailures(): OpenFailure[] {
     return this.#opener.openFailures()
   }
@@ -265,7 +276,10 @@ export class Partitions {
     return partition?.follower?.isReady === true ? partition : null
   }
 
-  /** Answers the probe of an elected replica that compares its log: see `vetting/probes.ts`. */
+  /**
+   * Responds to a log end probe: a Fetch by which an elected replica learns this replica's last
+   * epoch and log end. See `vetting/probes.ts`.
+   */
   answerLogEndProbe(probe: FetchTarget): FetchOutcome {
     const { topicId, topic: name, partition: index } = probe
     const partition = this.getIfFollower(topicId, name, index)
@@ -290,24 +304,27 @@ export class Partitions {
   }
 
   /**
-   * Call it when this node has found a controller, before {@link start}.
+   * Call this when this node has found a controller, before {@link start}.
    *
-   * @param wasCleanShutdown the log dirs have the clean-shutdown marker of this broker's previous
-   *   registration
+   * @param wasCleanShutdown true if the log dirs have the clean-shutdown marker of this broker's
+   *   previous registration
    */
   setPreviousShutdown(wasCleanShutdown: boolean): void {
     this.#vetting.setPreviousShutdown(wasCleanShutdown)
   }
 
-  /** True if a replica that can be elected may have lost records, and is not vetted yet. */
+  /**
+   * True if an electable replica may have lost records, and has not yet compared its log with the
+   * other replicas' logs.
+   */
   get hasUnvettedReplicas(): boolean {
     return this.#vetting.hasUnvettedReplicas
   }
 
   /**
-   * Starts the replicas in the image; pass later changes to {@link applyDelta}. The image must contain
-   * this process's registration. Otherwise leaders would credit our fetches to the previous
-   * process, which may have had other disks.
+   * Starts the replicas in the image; pass later changes to {@link applyDelta}. The image must
+   * contain this process's broker registration. Otherwise leaders would attribute our fetches to
+   * the previous process, which may have had different disks.
    */
   start(image: MetadataImage): void {
     this.#vetting.start()
@@ -320,16 +337,17 @@ export class Partitions {
   }
 
   /**
-   * Tells the controller that this node's replica has lost its data. It may lead again once it has
-   * reported a log dir for it. Call it before {@link start}.
+   * Tells the controller that this node's replica has lost its data. The replica becomes electable
+   * again once this node has reported a log dir for it. Call this before {@link start}.
    */
   reportLost(topicId: Uuid, index: number): void {
     this.#directories.reportLost(topicId, index)
   }
 
   /**
-   * Keeps, but stops managing, logs that the metadata does not assign to this node. They may be
-   * copies that an operator has restored. `node/storage/last-run.ts` knows those that are not.
+   * Marks the logs that the metadata does not assign to this node as strays: their files are kept,
+   * but no longer managed. They may be copies that an operator has restored.
+   * `node/storage/last-run.ts` identifies the logs that are not such copies.
    */
   #markStrayLogs(topics: TopicsImage): void {
     const { logs, nodeId } = this.#options
@@ -340,8 +358,8 @@ export class Partitions {
   }
 
   /**
-   * Follows a change of the metadata: new leaders, replicas, epochs and configurations, topics that
-   * are gone. Thousands of partitions take several turns of the event loop.
+   * Applies a metadata delta: new leaders, replicas, epochs and configurations, and deleted topics.
+   * A delta with thousands of partitions is spread over several event loop iterations.
    */
   applyDelta(delta: MetadataDelta): void {
     const { nodeId, clock, detector } = this.#options
@@ -362,7 +380,10 @@ export class Partitions {
     else this.#metadataTaskQueue.do(() => this.#fetchers.shutdownIdleFetchers())
   }
 
-  /** Their policy may depend on other topics: see `metadata/configs/transaction-flush.ts`. */
+  /**
+   * The effective configuration of the coordinators' internal topics may depend on other topics:
+   * see `metadata/configs/transaction-flush.ts`.
+   */
   #reconfigureCoordinatorTopics({ topics }: MetadataImage): void {
     if (!topics.byName(TRANSACTIONS_TOPIC) && !topics.byName(SHARE_STATE_TOPIC)) return
     for (const name of COORDINATOR_TOPICS) {
@@ -412,7 +433,10 @@ export class Partitions {
     this.#scheduleCheck()
   }
 
-  /** Checks the in-sync set, and retries what has failed: a full disk may have space by now. */
+  /**
+   * The periodic check of one replica. Shrinks the ISR if followers lag, and retries a failed open
+   * or role change, because a full disk may have free space again.
+   */
   #checkReplica(topicId: Uuid, index: number): void {
     const partition = this.#getUpToDate(topicId, index)
     if (partition === undefined) return this.#retryOpen(topicId, index)
@@ -421,7 +445,10 @@ export class Partitions {
       this.#refreshNow(topicId, index)
   }
 
-  /** Retries a partition whose log could not be opened or, without a leader, be identified. */
+  /**
+   * Retries a replica that is not open: opens its log or, if the partition has no leader, checks
+   * the log's topic id and reports its log dir.
+   */
   #retryOpen(topicId: Uuid, index: number): void {
     const topic = this.#options.image().topics.byId(topicId)
     const image = topic?.partitions[index]
@@ -462,7 +489,10 @@ export class Partitions {
     })
   }
 
-  /** If the role cannot start (no file handles, no space), a later check retries. */
+  /**
+   * Applies the latest metadata to one partition. If its role cannot start (out of file
+   * descriptors, or disk full), the periodic check retries.
+   */
   #refreshNow(topicId: Uuid, index: number): void {
     const partition = this.#byTopic.get(topicId)?.get(index)
     if (partition !== undefined) this.#stalePartitions.delete(partition)
@@ -488,7 +518,7 @@ export class Partitions {
     if (partition === undefined) {
       const { logs } = this.#options
       logs.renameConflictingStray(topic.name, image.index, topic.id).catch(ignoreLogError)
-      // The only replica that can lead may be here, in a log dir unknown to the controller.
+      // The only electable replica may be this one, in a log dir that the controller does not know.
       const storedLog = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (storedLog !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
         this.#directories.reportIfChanged(topic.id, storedLog.logDir, image, () =>
@@ -502,7 +532,10 @@ export class Partitions {
     this.#assignRole(partition, image, policy)
   }
 
-  /** Stops serving a replica and keeps its files. Another in-sync replica takes over. */
+  /**
+   * Stops serving a replica of an unsupported topic, and disables retention and compaction to keep
+   * its files. Another in-sync replica takes over.
+   */
   #stopRefusedReplica(topic: TopicImage, { index, isr }: PartitionImage): void {
     const log = this.#closeReplica(topic, index)?.log
     log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
@@ -565,7 +598,8 @@ export class Partitions {
     const isListed = (key: string): boolean =>
       isThrottledReplica(topicConfigs.get(key), replica.index, nodeId)
     const asLeader = isListed('leader.replication.throttled.replicas')
-    // Never throttle an in-sync follower: commits wait for it, and its leader would think it dead.
+    // Never throttle an in-sync follower: commits wait for it, and the leader's failure detector
+    // would consider it dead.
     const asFollower = !isr.includes(nodeId) && isListed('follower.replication.throttled.replicas')
     replica.throttled = asLeader || asFollower ? { asLeader, asFollower } : UNTHROTTLED
   }

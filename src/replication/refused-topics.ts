@@ -7,17 +7,23 @@ interface RefusedTopicsEnv {
   image(): MetadataImage
 }
 
-/** The topics whose replicas this broker must not open, such as tiered ones. */
+/**
+ * Identifies the topics whose configuration this broker does not support, such as topics with
+ * tiered storage. The broker refuses to open their replicas.
+ */
 export class RefusedTopics {
   readonly #env: RefusedTopicsEnv
-  /** The settings whose refusal has been logged. A change of them makes a new object. */
+  /**
+   * The topic configurations whose refusal has been logged, by object identity. A configuration
+   * change creates a new object, so the refusal is then logged again.
+   */
   readonly #loggedConfigs = new WeakSet<object>()
 
   constructor(env: RefusedTopicsEnv) {
     this.#env = env
   }
 
-  /** Why the topic is refused, and what the operator can do. Null if it is not. */
+  /** Returns why the topic is refused and what the operator can do, or null if it is supported. */
   refusalReason(topic: string): string | null {
     const refusal = topicRefusal(this.#env.image().configs.ofTopic(topic))
     return refusal && `Cannot lead or follow the topic ${topic}: ${refusal}`

@@ -20,7 +20,7 @@ export class ReplicaDirectories {
   readonly #onDirFailure: () => void
   readonly #assignments: DirectoryAssignments
 
-  /** @param onDirFailure called when a move has ended in a log dir that has failed */
+  /** @param onDirFailure called when a log was moved into a log dir that has since failed */
   constructor(env: Env, refusedTopics: RefusedTopics, onDirFailure: () => void) {
     this.#env = env
     this.#refusedTopics = refusedTopics
@@ -31,7 +31,10 @@ export class ReplicaDirectories {
     })
   }
 
-  /** Reports the log dir if the image names another. `isOurs` may read a file, so it is last. */
+  /**
+   * Reports the replica's log dir if the metadata names a different one. `matchesTopicId` may read
+   * a file, so it is evaluated last.
+   */
   reportIfChanged(
     topicId: Uuid,
     logDir: string,
@@ -44,25 +47,34 @@ export class ReplicaDirectories {
     this.#assignments.enqueue(topicId, image.index, directoryId)
   }
 
+  /** Assigns the replica to the reserved directory id LOST, which takes the replica offline. */
   reportLost(topicId: Uuid, index: number): void {
     this.#assignments.enqueue(topicId, index, directoryIds.LOST)
   }
 
-  /** Keeps the controller from electing the replica, until its log dir is reported again. */
+  /**
+   * Reports that the replica's log has lost records, by assigning it to SHORT, a reserved directory
+   * id that no broker has. The controller does not elect the replica until its real log dir is
+   * reported again.
+   */
   reportMissingRecords(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     this.#assignments.enqueue(topicId, index, directoryIds.SHORT)
   }
 
   /**
-   * Takes the replica out of the ISR. Unlike {@link reportMissingRecords}, it does not make it a suspect.
+   * Removes the replica from the ISR, by assigning it to the reserved directory id FULL. Unlike
+   * {@link reportMissingRecords}, this does not mark the replica as having lost records.
    */
   reportDiskFull(topicId: Uuid, index: number): void {
     if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
     this.#assignments.enqueue(topicId, index, directoryIds.FULL)
   }
 
-  /** Reports the log dir even if the image names it, which makes the controller try an election. */
+  /**
+   * Reports the log dir even if the metadata already names it, which makes the controller try to
+   * elect a leader.
+   */
   reportToTriggerElection({ topicId, index, log }: Partition): void {
     const directoryId = this.#directoryIdOf(log.logDir)
     if (directoryId !== null) this.#assignments.enqueue(topicId, index, directoryId)
@@ -91,15 +103,15 @@ export class ReplicaDirectories {
     this.#assignments.close()
   }
 
-  /** Null if the log dir has failed. */
+  /** Returns the log dir's directory id, or null if the log dir has failed. */
   #directoryIdOf(logDir: string): Uuid | null {
     const dir = this.#env.logs.dirs.find(({ path }) => path === logDir)
     return dir?.failure === null ? dir.directoryId : null
   }
 
   /**
-   * Reports even the log dir that the image names: the replica may have moved there and back, and
-   * the first report may still arrive.
+   * Reports the new log dir even if the metadata already names it: the replica may have moved away
+   * and back, and the report of the first move may still be in flight.
    */
   #onLogMoved(log: StoredLog): void {
     const { logs, nodeId } = this.#env

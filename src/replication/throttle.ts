@@ -7,7 +7,7 @@ import { TokenBucket } from '../base/index.ts'
 
 const BURST_SECONDS = 1
 
-/** A transfer may overdraw the bucket; the next one then waits. */
+/** A token bucket of bytes. A transfer may take it below zero, which delays the next transfer. */
 export class ReplicationThrottle {
   readonly #bytesPerSecond: () => number
   #bucket: TokenBucket | null = null
@@ -33,8 +33,8 @@ export class ReplicationThrottle {
 }
 
 /**
- * Whether a topic's `*.replication.throttled.replicas` names the replica: `*`, or
- * `partition:broker` among others.
+ * True if `list`, the value of a topic's `*.replication.throttled.replicas`, is `*` or contains
+ * this replica as `partition:broker`.
  */
 export function isThrottledReplica(
   list: string | undefined,

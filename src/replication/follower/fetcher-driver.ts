@@ -1,12 +1,12 @@
 /**
  * Fetches the partitions that this node follows from one leader (ReplicaFetcherThread in Apache
- * Kafka); `Partition.fetchForFollower` answers there. Uses one connection, one request at a time,
- * and an incremental fetch session. A round looks only at the dirty partitions: for all others the
- * leader's session already has the follower's current position.
+ * Kafka). On the leader, `Partition.fetchForFollower` serves the request. Uses one connection, one
+ * request at a time, and an incremental fetch session. Each request considers only the dirty
+ * partitions: for all others, the leader's session already has the current fetch position.
  *
- * Partitions with `flush.before.ack` have a separate fetcher. It flushes before it fetches again,
- * because the next fetch tells the leader that the records are on disk. Other partitions do not
- * wait for that flush.
+ * Partitions with `flush.before.ack` have a separate fetcher. It fsyncs before it fetches again,
+ * because the next fetch tells the leader that the records are on disk. The other partitions do not
+ * wait for that fsync.
  */
 import { partitionKey, retryDelayMs } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -55,14 +55,16 @@ type PartitionResponse = FetchResponseData['responses'][number]['partitions'][nu
 interface PartitionFetchState {
   readonly follower: Follower
   retryCount: number
+  /** The end of the partition's backoff, on the monotonic clock. */
   notBeforeMs: number
 }
 
 /** When another partition becomes ready, the fetch in flight is cancelled after this delay. */
 const CANCEL_DELAY_MS = 10
 /**
- * A cancellation ends the session, and the next one lists all partitions. The delay must be several
- * times what that costs, or a node that opens thousands of logs does little else.
+ * Added to the delay for each partition. A cancellation ends the fetch session, so the next request
+ * is a full fetch that lists all partitions. The delay must be several times the cost of that
+ * request, or a node that opens thousands of logs would spend its time on full fetches.
  */
 const CANCEL_DELAY_MS_PER_PARTITION = 0.25
 /** Delay before the fetcher checks a throttled partition again. */
@@ -74,7 +76,10 @@ export class Fetcher implements FollowerListener {
   readonly leaderId: number
   readonly #env: FetcherEnv
   readonly #partitionStates = new Map<string, PartitionFetchState>()
-  /** Keys of partitions that have changed or gone since the last request, or are held back. */
+  /**
+   * The keys of the partitions that were changed or removed since the last request, or are delayed
+   * by a backoff or the throttle.
+   */
   readonly #dirty = new Set<string>()
   readonly #session = new FetcherSession()
   #retryCount = 0
@@ -206,7 +211,10 @@ export class Fetcher implements FollowerListener {
       .filter(({ needsFlush }) => needsFlush)
   }
 
-  /** What to ask for each unsettled partition. Null if no partition at all is to be fetched. */
+  /**
+   * Returns the fetch parameters (the target) of each dirty partition, or null for a partition that
+   * must leave the session. Returns null instead of a map if no partition can be fetched now.
+   */
   #takeChanges(): Map<string, FetchTarget | null> | null {
     this.#wakeup.clear()
     const nowMs = this.#env.clock.monotonicMs()
@@ -228,7 +236,7 @@ export class Fetcher implements FollowerListener {
     }
     if (delayed.length === this.#partitionStates.size) return null
     this.#dirty.clear()
-    // Backoff and throttling end without an event, so these partitions stay dirty.
+    // No event signals the end of a backoff or of throttling, so these partitions stay dirty.
     for (const key of [...delayed, ...throttled]) this.#dirty.add(key)
     return changes
   }
@@ -344,7 +352,7 @@ export class Fetcher implements FollowerListener {
       case 'busy':
         state.retryCount = 0
         return
-      case 'later':
+      case 'backOff':
         return this.#backOff(state)
       case 'outOfRange':
         return this.#handleOutOfRange(state)
@@ -359,12 +367,15 @@ export class Fetcher implements FollowerListener {
     const { backoffMs, waitMsMax } = this.#env.settings()
     const delayMs = retryDelayMs(state.retryCount++, backoffMs)
     state.notBeforeMs = clock.monotonicMs() + delayMs
-    // By then a fetch for the other partitions may be waiting at the leader, so cancel it. A
-    // partition that keeps failing has a long delay and waits for that fetch to return.
+    // When the backoff ends, a long poll for the other partitions may be in flight, so cancel it. A
+    // partition that keeps failing has a long backoff, and waits for that fetch to return instead.
     if (delayMs < waitMsMax / 2) clock.after(delayMs, () => this.#onPartitionReady())
   }
 
-  /** Asks the leader for its log start and end, while the other partitions keep fetching. */
+  /**
+   * Handles OFFSET_OUT_OF_RANGE: requests the leader's log start and end offsets, while the other
+   * partitions keep fetching.
+   */
   #handleOutOfRange(state: PartitionFetchState): void {
     const { follower } = state
     const connection = this.#connection
@@ -402,13 +413,16 @@ export class Fetcher implements FollowerListener {
     this.#env.telemetry.log('debug', 'replica.fetch.failed', message, { leader: this.leaderId })
   }
 
-  /** A partition has become ready: wakes the loop, or cancels the fetch in flight that lacks it. */
+  /**
+   * Called when a partition has become fetchable. Wakes the fetch loop, or schedules the
+   * cancellation of the fetch in flight, which does not include that partition.
+   */
   #onPartitionReady(): void {
     if (!this.#isInFlight) return this.#wakeup.wake()
     const delayMs =
       CANCEL_DELAY_MS + Math.floor(this.partitionCount * CANCEL_DELAY_MS_PER_PARTITION)
-    // A fetch that takes longer than its wait is transferring records, and cancelling it would only
-    // repeat that.
+    // A fetch that takes longer than `replica.fetch.wait.max.ms` is transferring records, and
+    // cancelling it would only repeat the transfer.
     if (delayMs >= this.#env.settings().waitMsMax) return
     this.#cancelTimer ??= this.#env.clock.after(delayMs, () => {
       if (!this.#isInFlight) return
@@ -440,8 +454,9 @@ function groupByTopic<T>(
 }
 
 /**
- * Asks the leader for a partition's log start and end. Returns null if the broker answers with an
- * error, for example because it is not the leader now. Rejects with RpcError.
+ * Gets a partition's log start and end offsets from the leader, with ListOffsets. Returns null if
+ * the broker responds with an error, for example because it is no longer the leader. Rejects with
+ * RpcError.
  */
 async function fetchLeaderLogRange(
   connection: NodeConnection,

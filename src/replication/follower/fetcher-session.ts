@@ -1,6 +1,7 @@
 /**
- * The follower's side of an incremental fetch session (KIP-227). Tracks what the leader already
- * knows, so that requests carry only changes. Pure.
+ * The follower's side of an incremental fetch session (KIP-227; FetchSessionHandler in Apache
+ * Kafka). Tracks each partition's fetch parameters (its `FetchTarget`) as last sent to the leader,
+ * so that requests carry only changes. Pure.
  */
 import { errorCodes } from '../../protocol/index.ts'
 import type { FetchTarget } from '../requests/session-partitions.ts'
@@ -19,19 +20,19 @@ export class FetcherSession {
   #epoch = 0
   readonly #sentTargets = new Map<string, FetchTarget>()
 
-  /** True if the next request starts a session, and so must be given all partitions. */
+  /** True if the next request is a full fetch, so `buildRequest` must be given all partitions. */
   get isNew(): boolean {
     return this.#epoch === 0
   }
 
-  /** What the leader was last asked for this partition. */
+  /** The fetch parameters that were last sent for this partition. */
   lastSentTarget(key: string): FetchTarget | undefined {
     return this.#sentTargets.get(key)
   }
 
   /**
-   * @param changes the partitions that may differ from the last request, under keys that the caller
-   *   chooses; null for one that is not to be fetched
+   * @param changes the partitions that may have changed since the last request, under keys that the
+   *   caller chooses. A null value removes the partition from the session.
    */
   buildRequest(changes: ReadonlyMap<string, FetchTarget | null>): SessionRequest {
     if (this.isNew) this.#sentTargets.clear()
@@ -50,7 +51,7 @@ export class FetcherSession {
     return { sessionId: this.#id, sessionEpoch: this.#epoch, targets, forgotten }
   }
 
-  /** Handles the response. Returns false if the whole request failed and must be sent again. */
+  /** Handles the response. Returns false if it has a top-level error, so the caller must retry. */
   handleResponse(errorCode: number, sessionId: number): boolean {
     if (errorCode !== 0) {
       if (errorCode === errorCodes.FETCH_SESSION_ID_NOT_FOUND) this.#id = 0

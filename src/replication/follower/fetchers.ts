@@ -1,6 +1,6 @@
 /**
- * All fetchers of a node. Each leader has up to two: one for partitions with `flush.before.ack` and
- * one for the others.
+ * Manages this node's replica fetchers (ReplicaFetcherManager in Apache Kafka). There are up to two
+ * for each leader broker: one for the partitions with `flush.before.ack`, and one for the others.
  */
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { Fetcher } from './fetcher-driver.ts'
@@ -34,8 +34,8 @@ export class Fetchers {
   }
 
   /**
-   * Stops fetchers without partitions. Call it after a whole metadata change, so that a partition
-   * that only changes its epoch keeps its fetcher.
+   * Stops the fetchers that have no partitions. Call it after a whole metadata delta was applied,
+   * so that a partition whose leader epoch merely changes keeps its fetcher.
    */
   shutdownIdleFetchers(): void {
     for (const [key, fetcher] of this.#byKey) {

@@ -8,13 +8,13 @@ export interface LocalEpochEnd {
 }
 
 /**
- * Returns where to truncate a log that diverges from the leader's (KIP-101, KIP-279, KIP-595). What
- * remains may still diverge: the next fetch will say so.
+ * Returns the offset to which to truncate a log that diverges from the leader's (KIP-101, KIP-279,
+ * KIP-595). The remaining log may still diverge; the next fetch detects that.
  *
- * @param diverging the largest epoch that the leader has, at or below the follower's, and where it
- *   ends there
- * @param local the largest epoch that the follower has, at or below `diverging.epoch`, and where it
- *   ends
+ * @param diverging the leader's largest epoch that is at most the follower's last epoch, and its
+ *   end offset on the leader
+ * @param local the follower's largest epoch that is at most `diverging.epoch`, and its end offset
+ *   on the follower
  */
 export function truncationOffset(
   diverging: { readonly epoch: number; readonly endOffset: number },
@@ -28,8 +28,8 @@ export function truncationOffset(
 
 /** What the fetcher does with a partition after a fetch error. */
 export type FetchErrorAction =
-  /** Retry soon. Usually one of the two nodes has stale metadata. */
-  | 'later'
+  /** Back off and retry. Usually one of the two nodes has stale metadata. */
+  | 'backOff'
   /** The fetch offset is outside the leader's log. */
   | 'outOfRange'
   /** This node's leader epoch is stale. Stop fetching until new metadata arrives. */
@@ -42,7 +42,7 @@ export function actionForError(errorCode: number): FetchErrorAction {
     case errorCodes.FENCED_LEADER_EPOCH:
       return 'fenced'
     default:
-      return 'later'
+      return 'backOff'
   }
 }
 
@@ -57,10 +57,12 @@ export type OutOfRangeAction =
   | { readonly kind: 'none' }
 
 /**
- * An empty log has no epoch that could show where it diverges. After an unclean election its start
- * may come from a diverged log, and would hide the leader's records below it once this replica
- * leads. So it takes the leader's start. It keeps its own if both end alike, because then it may be
- * in sync.
+ * True if the follower's log is empty and must restart at the leader's lower log start offset.
+ *
+ * An empty log has no epoch from which divergence could be detected. After an unclean election, its
+ * log start offset may stem from a diverged log, and would hide the leader's records below that
+ * offset once this replica becomes leader. The follower keeps its log start offset if both logs
+ * have the same end offset, because it may then be in the ISR.
  */
 export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boolean {
   const isEmpty = local.logStart === local.logEnd
@@ -68,8 +70,8 @@ export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boole
 }
 
 /**
- * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log can end after the leader's
- * because of an unclean election. It can end before the leader's start if the follower was away for
+ * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log end can be above the leader's
+ * after an unclean election. It can be below the leader's log start if the follower was offline for
  * longer than the retention time. See also {@link isEmptyPastLeaderStart}.
  */
 export function actionForOutOfRange(local: LogRange, leader: LogRange): OutOfRangeAction {

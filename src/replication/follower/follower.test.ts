@@ -99,7 +99,7 @@ test('a follower appends nothing from a response with only a partial batch, and 
     const { log } = follower.replica
     if (logStart > 0) await log.truncateFully(logStart)
     for (const sizeBytes of [1, 7, 8, 12, 17, 61, whole.length - 1]) {
-      expect(take(follower, whole.subarray(0, sizeBytes), logStart)).toBe('later')
+      expect(take(follower, whole.subarray(0, sizeBytes), logStart)).toBe('backOff')
       expect([log.logStart, log.logEnd, follower.isReady]).toEqual([logStart, logStart, true])
     }
   }
@@ -127,7 +127,7 @@ test('a follower logs a non-retriable fetch error once, and keeps retrying', asy
   const log = vi.spyOn(io.telemetry, 'log')
   const { NOT_LEADER_OR_FOLLOWER: passing, OFFSET_MOVED_TO_TIERED_STORAGE: lasting } = errorCodes
   for (const errorCode of [passing, lasting, lasting]) {
-    expect(take(follower, Buffer.alloc(0), 0, errorCode)).toBe('later')
+    expect(take(follower, Buffer.alloc(0), 0, errorCode)).toBe('backOff')
   }
   expect(log.mock.calls.map(([level, , message]) => [level, message])).toEqual([
     ['warn', expect.stringContaining('t-0: broker 2 answers OFFSET_MOVED_TO_TIERED_STORAGE')],
@@ -143,7 +143,7 @@ test.each([
   await log.truncateFully(7)
   const records = recordsFrom(7)
   records[records.length - recordsFrom(9).length + position] = 0x55
-  expect(take(follower, records, 7)).toBe('later')
+  expect(take(follower, records, 7)).toBe('backOff')
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([7, 7, true])
 })
 

@@ -22,12 +22,12 @@ import type { LocalReplica } from '../local-replica.ts'
 /** Where a follower's next fetch starts. */
 export interface FetchPosition {
   readonly fetchOffset: number
-  /** Epoch of the last record; -1: the log is empty. */
+  /** The leader epoch of the last record; -1 if the log is empty. */
   readonly lastFetchedEpoch: number
   readonly logStart: number
 }
 
-/** A leader's answer for one partition. */
+/** One partition of the leader's fetch response. */
 export interface FetchedPartition {
   readonly errorCode: number
   readonly records: Buffer | null
@@ -38,8 +38,8 @@ export interface FetchedPartition {
 }
 
 /**
- * `ok`: go on. `busy`: go on when {@link Follower.isReady}. `failed`: the log cannot be used any
- * more.
+ * What the fetcher does next. `ok`: keep fetching. `busy`: resume when {@link Follower.isReady} is
+ * true again. `failed`: stop, because the log is unusable.
  */
 export type ApplyResult = 'ok' | 'busy' | 'failed' | FetchErrorAction
 
@@ -47,9 +47,9 @@ export interface FollowerOptions {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly telemetry: Telemetry
-  /** Called once, when the leader first has nothing more to send. */
+  /** Called once, at the first response without records after reaching the high watermark. */
   readonly onCaughtUp?: (replica: LocalReplica) => void
-  /** Called each time that a full disk keeps the follower from storing what it has fetched. */
+  /** Called each time that a write fails because the disk is full. */
   readonly onDiskFull?: (replica: LocalReplica) => void
 }
 
@@ -58,7 +58,7 @@ export interface FollowerListener {
   onReady(follower: Follower): void
   /** The follower's position has changed without a response, or its log has become unusable. */
   markDirty(follower: Follower): void
-  /** The epoch is over. */
+  /** The follower role has ended. */
   remove(follower: Follower): void
 }
 
@@ -70,12 +70,16 @@ export class Follower {
   readonly leaderId: number
   readonly leaderEpoch: number
   /**
-   * Followers that wait for their disk get a fetcher of their own, so that they delay no others.
+   * True if the follower fsyncs before its next fetch. Such followers have a separate fetcher, so
+   * that they do not delay the other partitions.
    */
   readonly flushBeforeAck: boolean
-  /** The fetcher, which skips this follower until a response or this listener reports a change. */
+  /**
+   * The fetcher. It does not look at this follower again until a response contains the partition,
+   * or the follower reports a change through this listener.
+   */
   listener: FollowerListener | null = null
-  /** From the last response; -1 before the first. */
+  /** The leader's high watermark in the last response; -1 before the first response. */
   #leaderHighWatermark = -1
   readonly #telemetry: Telemetry
   #pendingWork: Promise<void> | null = null
@@ -121,7 +125,10 @@ export class Follower {
     return this.#isFailed
   }
 
-  /** Resolves when the running truncation has finished. Null if none is running. */
+  /**
+   * Resolves when the running truncation, or the pause for a log dir move, ends. Null if there is
+   * none.
+   */
   get pendingWork(): Promise<void> | null {
     return this.#pendingWork
   }
@@ -133,12 +140,12 @@ export class Follower {
     this.replica.failWaiters('leadershipLost')
   }
 
-  /** Call it when the log start has moved, or the log has become unusable. */
+  /** Call this when the log start offset has changed, or the log has become unusable. */
   markDirty(): void {
     this.listener?.markDirty(this)
   }
 
-  /** Throws LogError. */
+  /** Returns where the next fetch starts. Throws LogError. */
   fetchPosition(): FetchPosition {
     const { log } = this.replica
     const { logStart, logEnd } = log
@@ -178,8 +185,8 @@ export class Follower {
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (response.divergingEpoch.epoch >= 0) return this.#handleDivergence(response.divergingEpoch)
-      // A replica that lacks committed records is not in sync, so it may restart its log at the
-      // leader's log start.
+      // A replica that lacks committed records cannot be in the ISR, so it is safe to restart its
+      // empty log at the leader's log start offset.
       if (response.highWatermark > fetchOffset) {
         const committed = { logStart: response.logStartOffset, logEnd: response.highWatermark }
         if (committed.logStart >= 0 && isEmptyPastLeaderStart(this.replica.log, committed))
@@ -187,14 +194,15 @@ export class Follower {
       }
       const { movePause } = this.replica.log
       if (movePause === null || (response.records?.length ?? 0) === 0) return this.#append(response)
-      // The log is about to change its log dir. Fetch these records again afterwards.
+      // The log is about to move to another log dir. Drop these records and refetch them
+      // afterwards.
       this.#pauseUntil(movePause)
       return 'busy'
     } catch (error) {
-      // Nothing was appended. Later the full disk may have space again, or the pause may be over.
+      // Nothing was appended, so retry: disk space may be freed, or the log dir move may finish.
       if (error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code)) {
         if (isDiskFull(error)) this.#onDiskFull?.(this.replica)
-        return 'later'
+        return 'backOff'
       }
       this.#handleLogError(error)
       return 'failed'
@@ -222,12 +230,12 @@ export class Follower {
   }
 
   /**
-   * Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to
-   * tiered storage.
+   * Maps a partition's error code to an action. Logs a non-retriable error once, because it needs
+   * an operator: for example, an Apache Kafka leader has moved the records to tiered storage.
    */
   #handleFetchError(errorCode: number): FetchErrorAction {
     const action = actionForError(errorCode)
-    if (action === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
+    if (action === 'backOff' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
       this.#loggedErrorCode = errorCode
       const fields = { partition: this.replica.name, leader: this.leaderId }
       const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} answers ${errorName(errorCode)}`
@@ -238,13 +246,14 @@ export class Follower {
 
   async #prepareLog(): Promise<void> {
     const { log, initialSyncLeaderId } = this.replica
-    // An unfinished first copy starts again under another leader. The old leader may have sent a
-    // record whose tombstone or marker the new leader has already removed, and so will never send.
+    // If the leader changes during the initial sync of a compacted log, start again from an empty
+    // log. The old leader may have sent a record whose tombstone or transaction marker the new
+    // leader has already compacted away, and so will never send.
     if (initialSyncLeaderId !== null && initialSyncLeaderId !== this.leaderId) {
       await log.truncateFully(log.logStart)
       this.replica.initialSyncLeaderId = null
     }
-    // Drops the epochs in which this node led but appended no record.
+    // Removes the leader epoch cache entries of epochs in which this node led but appended nothing.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()
   }
@@ -265,7 +274,8 @@ export class Follower {
       try {
         result = log.appendFollower(records, highWatermark)
       } catch (error) {
-        // A full disk gets space back only if deletions go on, and they stop at the high watermark.
+        // Advance the high watermark and log start offset anyway. Only deleting segments frees disk
+        // space, and deletion stops at the high watermark.
         const isFull = error instanceof LogError && error.code === 'NO_SPACE'
         if (isFull) this.#updateOffsetsFromLeader(highWatermark, logStartOffset, 0)
         throw error
@@ -281,7 +291,7 @@ export class Follower {
     return 'ok'
   }
 
-  /** Takes over the leader's high watermark and log start, after appending `sizeBytes`. */
+  /** Applies the leader's high watermark and log start offset, after appending `sizeBytes`. */
   #updateOffsetsFromLeader(highWatermark: number, logStartOffset: number, sizeBytes: number): void {
     const { replica } = this
     const { log } = replica
@@ -295,8 +305,9 @@ export class Follower {
   }
 
   /**
-   * The share coordinator deletes records that later ones have replaced. Those must be on disk
-   * first, or a power cut would leave neither.
+   * Advances the log start offset. In the share state topic, the coordinator deletes records that
+   * newer records have superseded. The newer records must be fsynced first, or a power failure
+   * could lose both.
    */
   #deleteBefore(offset: number): Promise<unknown> {
     const { log, topic } = this.replica
@@ -304,7 +315,10 @@ export class Follower {
     return log.flush().then(() => (this.#isStopped ? null : log.deleteRecordsBefore(offset)))
   }
 
-  /** Call this after appending `records` at `offset`. See {@link LocalReplica.highWatermarkAtCompactedCopy}. */
+  /**
+   * Records whether compaction has left offset gaps in `records`. Call it after appending them at
+   * `offset`. See {@link LocalReplica.highWatermarkAtCompactedCopy}.
+   */
   #recordCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
     // The leader compacts only committed records, so a follower that keeps up copies no gaps.
@@ -322,12 +336,13 @@ export class Follower {
     const { name } = this.replica
     const fields = { partition: name, leader: this.leaderId, epoch: this.leaderEpoch }
     this.#telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
-    return 'later'
+    return 'backOff'
   }
 
   /**
-   * True if our log is empty and starts inside the first fetched batch. Checks all batches, so
-   * that we never truncate for a response that cannot be appended.
+   * True if the local log is empty and its start offset is inside the first fetched batch.
+   * Validates all batches, so that the log is never truncated for a response that cannot be
+   * appended.
    */
   #startsInsideFirstBatch(records: Buffer): boolean {
     const { logStart, logEnd } = this.replica.log
@@ -356,7 +371,10 @@ export class Follower {
     return 'busy'
   }
 
-  /** No leader has batches of an epoch later than its own (KAFKA-18723). */
+  /**
+   * Returns an error message if a batch has a higher leader epoch than the one that this follower
+   * fetches in (KAFKA-18723). Otherwise returns null.
+   */
   #validateBatchEpochs(records: Buffer): string | null {
     for (let position = 0; position + LEADER_EPOCH_POSITION + 4 <= records.length;) {
       const epoch = records.readInt32BE(position + LEADER_EPOCH_POSITION)
@@ -385,7 +403,10 @@ export class Follower {
     return this.#copyToStrayDir(offset).then(() => this.#truncateOrReset(offset))
   }
 
-  /** The leader lacks committed records, so this may be their last copy. */
+  /**
+   * Saves the records from `offset` on in a stray directory before they are truncated. They were
+   * committed but the leader lacks them, so this may be their last copy.
+   */
   async #copyToStrayDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
     const copyResult = await copyToStrayDir(log, offset).then(
@@ -400,9 +421,10 @@ export class Follower {
   }
 
   /**
-   * After an unclean election, the follower may have to truncate committed records. If a cleaner
-   * has removed older values of their keys, the follower would be left with no value for those keys.
-   * So it empties its log instead, and fetches all records from the new leader.
+   * Truncates the log to `offset`, or empties it. After an unclean election, the follower may have
+   * to truncate committed records. If compaction has removed the older values of their keys, the
+   * follower would be left with no value for those keys. In that case it empties its log, and
+   * fetches all records from the new leader.
    */
   #truncateOrReset(offset: number): Promise<void> {
     const { log, highWatermarkAtCompactedCopy } = this.replica

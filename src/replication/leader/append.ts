@@ -1,7 +1,8 @@
 /**
- * A leader's append of one checked batch (Partition.appendRecordsToLeader in Apache Kafka): whether
- * it may take the batch now, the append itself, and whether the producer can be answered at once.
- * If not, the request waits in `requests/acks.ts` for {@link Leader.advanceHighWatermark}.
+ * Appends one validated batch on the leader (Partition.appendRecordsToLeader in Apache Kafka):
+ * checks that the leader may accept the batch, appends it, and decides whether it can be
+ * acknowledged immediately. If not, the request waits in `requests/acks.ts` until
+ * {@link Leader.advanceHighWatermark} completes it.
  */
 import { assert } from '../../base/index.ts'
 import { isDiskFull, LogError } from '../../log/index.ts'
@@ -12,8 +13,9 @@ import type { Leader } from './leader.ts'
 import { UnconfirmedSequenceGaps } from './lease.ts'
 
 /**
- * For this long after its election, a leader makes idempotent producers wait for the repair of a
- * damaged range. The wait is limited because it is possible that no live replica has a valid copy.
+ * For this long after its election, a leader rejects idempotent producers with a retriable error
+ * while a corrupt range of its log awaits repair from another replica. The wait is bounded because
+ * no live replica may have a valid copy.
  */
 const REPAIR_WAIT_MS_MAX = 10_000
 
@@ -26,7 +28,7 @@ export type AppendOutcome =
       readonly offsetEnd: number
       /** -1 for CreateTime. */
       readonly logAppendTimeMs: number
-      /** True if the producer can be answered at once. */
+      /** True if the append already satisfies `acks`, so the response need not wait. */
       readonly isAcked: boolean
     }
   | { readonly ok: false; readonly errorCode: number; readonly message: string }
@@ -38,7 +40,8 @@ const errorCodeByReason = {
   invalidProducerEpoch: errorCodes.INVALID_PRODUCER_EPOCH,
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
   transactionCoordinatorFenced: errorCodes.TRANSACTION_COORDINATOR_FENCED,
-  // All clients retry this. `RefusedBatches` keeps their later batches from overtaking.
+  // The log is still being scanned for this producer's earlier batches. All clients retry this
+  // error, and `RefusedBatches` keeps their later batches from being appended out of order.
   searchingProducer: errorCodes.NOT_ENOUGH_REPLICAS,
 } as const
 
@@ -62,7 +65,8 @@ export function appendAsLeader(
       const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
-    // A producer with acks=0 does not wait for the write, so nothing would hold it back.
+    // Coalescing defers the write to the end of the event loop iteration. A producer with acks=0
+    // does not wait for the write, so there would be no backpressure on it.
     const mayCoalesce = origin === 'client' && acks !== 0
     result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayCoalesce })
   } catch (error) {
@@ -94,7 +98,8 @@ export function notEnoughReplicas({ replica, state }: Leader): AppendOutcome {
 }
 
 /**
- * Turns an append's LogError into a response. A leader whose disk is full hands the partition over.
+ * Converts an append's LogError into KAFKA_STORAGE_ERROR. If the disk is full, the leader also
+ * tries to give up its leadership to another in-sync replica.
  */
 export function handleStorageError(leader: Leader, error: unknown): AppendOutcome {
   if (!(error instanceof LogError)) throw error
@@ -103,8 +108,9 @@ export function handleStorageError(leader: Leader, error: unknown): AppendOutcom
 }
 
 /**
- * A producer may resend a batch that damage hides. If we appended it now, the log would hold it
- * twice after the repair. Throws LogError.
+ * True if duplicates cannot be detected yet. A producer may resend a batch whose original is in a
+ * corrupt range, and so missing from the producer state. If we appended it now, the log would
+ * contain it twice after the repair. Throws LogError.
  */
 function mustWaitForRepair({ state, replica, env, startedMs }: Leader): boolean {
   return (
@@ -114,7 +120,11 @@ function mustWaitForRepair({ state, replica, env, startedMs }: Leader): boolean 
   )
 }
 
-/** A gap in sequence numbers is reported only after the followers have confirmed this leader. */
+/**
+ * Maps the log's refusal to an error code. OUT_OF_ORDER_SEQUENCE_NUMBER is returned only after the
+ * followers have confirmed that this node is still the leader: a stale leader may merely lack
+ * batches that the new leader has.
+ */
 function handleLogRefusal(leader: Leader, producerId: number, refusal: LogRefusal): AppendOutcome {
   if (refusal.reason === 'outOfOrderSequence') {
     const { env, state, replica } = leader

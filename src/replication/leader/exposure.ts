@@ -1,9 +1,9 @@
 /**
- * Counts the committed records that a power cut would lose, as far as the leader knows. Pure.
+ * Counts the committed records that a power failure would lose, as far as the leader knows. Pure.
  *
- * The leader knows its own durable end, but only the acknowledged end of each follower. With
- * `flush.before.ack` acknowledged records are on the follower's disk. Without it they may be only
- * in its page cache, so they count as lost.
+ * The leader knows its own fsynced offset, but only the acknowledged offset of each follower. With
+ * `flush.before.ack`, a follower has fsynced the records that it acknowledges. Without it, they may
+ * be only in the follower's page cache, so they count as lost.
  */
 
 export interface ReplicaOffsets {
@@ -33,7 +33,7 @@ export function countRecordsLostOnPowerLoss(
   return Math.max(0, highWatermark - end)
 }
 
-/** How many committed records are on fewer than `count` disks. */
+/** Counts the committed records that are fsynced on fewer than `diskCount` replicas. */
 export function countRecordsOnFewerDisks(
   replicas: readonly ReplicaOffsets[],
   diskCount: number,

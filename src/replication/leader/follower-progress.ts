@@ -1,11 +1,12 @@
-/** When a follower's fetches came. Times are monotonic; -Infinity: never. */
+/** What a leader tracks about each follower: its offsets, and the times of its fetches. */
+/** The times of a follower's fetches, on the monotonic clock. -Infinity means never. */
 export interface FetchTimes {
   lastFetchMs: number
   /** The connection of the last fetch; null before the first one. */
   connection: object | null
   /** When the leader last read the log for a fetch on that connection. */
   lastReadMs: number
-  /** The follower still followed this leader at this time. */
+  /** The latest time at which the follower is known to have still accepted this leader. */
   leaderConfirmedMs: number
 }
 
@@ -18,18 +19,22 @@ export interface FollowerProgress extends FetchTimes {
    * the replica's log end offset.
    */
   ackedEnd: number
-  /** -1: unknown. */
+  /** The follower's log start offset; -1 if unknown. */
   logStart: number
-  /** From the last fetch; -1 if that had none, null before the first fetch in this leader epoch. */
+  /**
+   * The broker epoch in the last fetch; -1 if the request had none, and null before the first fetch
+   * in this leader epoch.
+   */
   brokerEpoch: number | null
   /** The leader's log end at the last fetch (lastFetchLeaderLogEndOffset in Apache Kafka). */
   leaderEndAtLastFetch: number
   lastCaughtUpMs: number
-  /** When it was first sent the records at `ackedEnd`; null if it has not been. */
+  /** When the records at `ackedEnd` were first sent to the follower; null if not sent yet. */
   unackedSinceMs: number | null
   /**
-   * The times of the fetch session in which the partition is idle; else null. The follower is then
-   * in the ISR and at the log end, and the times here are out of date until {@link applySessionFetchTimes}.
+   * Set while the follower is idle: it is in the ISR and at the log end, and its incremental fetch
+   * session skips this partition. The value is the session's fetch times. The follower's own times
+   * are then stale until {@link applySessionFetchTimes} copies them.
    */
   idleSessionTimes: FetchTimes | null
 }
@@ -41,7 +46,7 @@ export interface FollowerFetch {
   readonly brokerEpoch: number
   readonly fetchOffset: number
   readonly logStart: number
-  /** Any object that stands for the connection on which the request came. */
+  /** An object whose identity represents the connection on which the request arrived. */
   readonly connection: object
 }
 
@@ -76,15 +81,19 @@ export function initialFetchTimes(): FetchTimes {
 }
 
 export function recordFetchArrival(times: FetchTimes, connection: object, nowMs: number): void {
-  // The time of arrival proves nothing, because the network may have held the request for long. But
-  // a follower sends a fetch only after the answer to its previous one on that connection.
+  // The arrival time does not prove that the follower still accepts this leader, because the
+  // network may have delayed the request. But a follower sends a fetch only after it has received
+  // the previous response on that connection, so the fetch proves it for the time of that read.
   if (connection === times.connection) times.leaderConfirmedMs = times.lastReadMs
   times.connection = connection
   times.lastFetchMs = nowMs
   times.lastReadMs = nowMs
 }
 
-/** Credits an idle follower with the fetches of its session. Each of them was at the log end. */
+/**
+ * Copies the fetch session's times to an idle follower. Every fetch of the session counts as a
+ * fetch at the log end of this partition.
+ */
 export function applySessionFetchTimes(follower: FollowerProgress): FollowerProgress {
   const times = follower.idleSessionTimes
   if (times === null) return follower
@@ -121,7 +130,7 @@ export function updateFetchState(
   recordFetchArrival(follower, fetch.connection, nowMs)
 }
 
-/** True for a follower that is at the leader's log end, or was lately. */
+/** True if the follower is at the leader's log end, or was caught up within `lagMsMax`. */
 export function isCaughtUp(
   follower: FollowerProgress,
   leaderLogEnd: number,
@@ -132,8 +141,9 @@ export function isCaughtUp(
 }
 
 /**
- * The follower that a consumer should read `offset` from: the most advanced one that has it
- * (KIP-392; RackAwareReplicaSelector in Apache Kafka). Null if none has it.
+ * Selects the follower from which a consumer should read `offset`: the most caught-up follower
+ * whose log contains the offset (KIP-392; RackAwareReplicaSelector in Apache Kafka). Returns null
+ * if no follower's log contains it.
  */
 export function selectReadReplica(
   followers: readonly FollowerProgress[],

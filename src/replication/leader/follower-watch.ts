@@ -1,7 +1,8 @@
 /**
- * Asks the failure detector about a leader's followers while a commit or the lease waits for them.
- * So a dead follower leaves the ISR long before `replica.lag.time.max.ms`, which
- * `Leader.checkIsr` applies. A partition that waits for nothing is not watched.
+ * Polls the failure detector for a leader's followers while uncommitted records or a leadership
+ * confirmation wait for them. This removes a dead follower from the ISR long before
+ * `replica.lag.time.max.ms`, which `Leader.maybeShrinkIsr` enforces. A partition in which nothing
+ * waits for the followers is not watched.
  */
 import type { FailureDetector } from '../../liveness/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
@@ -13,7 +14,7 @@ import type { LeaderLease, LeaseEnv } from './lease.ts'
 
 export interface WatchEnv extends LeaseEnv {
   readonly detector: FailureDetector
-  /** When the broker last sent a fetch, whatever partitions it named; -Infinity: never. */
+  /** When the broker last sent a replica fetch, for any partition; -Infinity if never. */
   lastFetchMsOf(brokerId: number): number
 }
 
@@ -33,8 +34,9 @@ export class FollowerWatch {
   readonly #leader: WatchingLeader
   #isRunning = false
   /**
-   * No follower's silence counts before this time: the start of the epoch, or when commits last
-   * waited only for the leader's own disk. Its followers may share that disk.
+   * Follower timeouts are measured from this time at the earliest: the start of the leader epoch,
+   * or the last time that commits waited only for the leader's own disk. The followers may share
+   * that disk, and so be stalled by the same cause.
    */
   #silenceCountsFromMs: number
 
@@ -43,7 +45,7 @@ export class FollowerWatch {
     this.#silenceCountsFromMs = leader.startedMs
   }
 
-  /** Call it whenever something waits for the followers. The watch ends by itself. */
+  /** Call this whenever something waits for the followers. The watch stops when nothing waits. */
   start(): void {
     if (this.#isRunning || this.#leader.state.followers.length === 0) return
     this.#isRunning = true
@@ -52,12 +54,14 @@ export class FollowerWatch {
   }
 
   /**
-   * True if the controller and an in-sync follower are both gone, so that another node probably
-   * leads. That is a reason to refuse new records, but never to fail those in the log: they may yet
-   * be committed, and their producer would send them again.
+   * True if the leader lease has expired (neither the controller nor all in-sync followers have
+   * confirmed this leader recently) and an in-sync follower is dead. Another node is then probably
+   * the leader. That is a reason to reject new records, but never to fail records that are already
+   * in the log: they may still be committed, and the producer's retry would duplicate them.
    *
-   * Once a producer has given up waiting, an expired lease alone is enough. Its retry would only be
-   * stored once more, and keep it from the new leader for another timeout.
+   * Once a producer has stopped waiting for an uncommitted append, an expired lease alone is
+   * enough. Its retry would only be appended here once more, and would keep the producer from
+   * finding the new leader for another request timeout.
    */
   isLeaderIsolated(): boolean {
     const { env, lease, state, replica } = this.#leader
@@ -70,7 +74,10 @@ export class FollowerWatch {
     )
   }
 
-  /** Acts on followers that the detector finds dead. Returns false if nothing waits for them. */
+  /**
+   * Proposes removing dead followers from the ISR. Returns false, which stops the watch, if nothing
+   * waits for the followers.
+   */
   #checkFollowers(): boolean {
     const leader = this.#leader
     const { state, replica, lease, env } = leader
@@ -98,7 +105,7 @@ export class FollowerWatch {
     const { env } = this.#leader
     const peerStateSince = (lastHeardMs: number) =>
       env.detector.stateOf(nodeId, Math.max(this.#silenceCountsFromMs, lastHeardMs), 'unconfirmed')
-    // Any fetch of a follower's node counts, because it may not have opened this partition yet.
+    // A fetch for any partition counts, because the follower may not have opened this one yet.
     const lastFetchMs = Math.max(lastReadMs, env.lastFetchMsOf(nodeId))
     return {
       byFetches: peerStateSince(lastFetchMs),

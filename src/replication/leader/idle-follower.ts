@@ -1,15 +1,15 @@
 /**
- * A follower that has all records of a partition is idle in its fetch session (KIP-227). The
- * session's fetches then keep it in sync without naming the partition, and the leader does no work
- * for it.
+ * A follower that has fetched all records of a partition is called idle: its incremental fetch
+ * session (KIP-227) skips the partition. The session's fetches then keep the follower in the ISR
+ * without listing the partition, and the leader does no per-fetch work for that partition.
  */
 import type { DataListener, DataSubscription } from '../requests/waiting.ts'
 import type { FetchTimes } from './follower-progress.ts'
 import type { Leader } from './leader.ts'
 
 /**
- * Makes the follower idle until the partition's next change, of which `session` is notified.
- * Returns null if it cannot be idle: see `LeaderState.beginIdle`.
+ * Marks the follower as idle until the partition next changes, and then notifies `session`. Returns
+ * null if the follower cannot be idle: see `LeaderState.beginIdle`.
  *
  * @param sessionTimes the times of the session's fetches
  */
@@ -25,7 +25,10 @@ export function markFollowerIdle(
   return new IdleFollower(leader, nodeId, sessionTimes, session)
 }
 
-/** Forwards a replica's changes to a fetch session. Either side can end the idle state. */
+/**
+ * Forwards a replica's change notifications to a fetch session. The idle state ends when the
+ * replica changes or the session unsubscribes.
+ */
 class IdleFollower implements DataListener, DataSubscription {
   readonly #leader: Leader
   readonly #nodeId: number

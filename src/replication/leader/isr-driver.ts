@@ -31,7 +31,7 @@ export class AlterPartitionManager {
   /** Unsent proposals, one per partition. A newer leader epoch's proposal replaces an older one. */
   readonly #unsent = new Map<string, QueuedProposal>()
   #retryCount = 0
-  /** Accepted and refused changes, for metrics. */
+  /** Counts of accepted and rejected ISR changes, for metrics. */
   readonly counts = { expands: 0, shrinks: 0, failed: 0 }
   #isInFlight = false
   #isClosed = false
@@ -46,7 +46,7 @@ export class AlterPartitionManager {
   propose(leader: Leader, proposal: IsrProposal): void {
     this.#unsent.set(keyOf(leader), { leader, proposal })
     if (this.#isInFlight || this.#timer !== null) return
-    // The timer collects all proposals of this event loop turn, and waits for the backoff.
+    // The timer batches all proposals of this event loop iteration, and waits out any backoff.
     const { clock } = this.#env
     this.#timer = clock.after(Math.max(0, this.#backoffUntilMs - clock.monotonicMs()), () => {
       void this.#sendQueued()
@@ -147,7 +147,7 @@ export class AlterPartitionManager {
     const message = `Cannot change the in-sync replicas of ${name} to ${proposal.isr.join(', ')}: ${errorName(result.errorCode)}`
     this.#env.telemetry.log('debug', 'isr.refused', message, fields)
     if (outcome === 'retry') this.#requeue({ leader, proposal })
-    return outcome === 'waits'
+    return outcome === 'awaitMetadata'
   }
 
   #requeueAll(proposals: ReadonlyMap<string, QueuedProposal>, reason: string): void {

@@ -7,7 +7,7 @@ import { errorCodes } from '../../protocol/index.ts'
 
 /** A change that the controller is asked to make. */
 export interface IsrProposal {
-  /** A `handover` is a set without the leader. */
+  /** A `handover` is an ISR without the leader, which makes the controller elect another member. */
   readonly kind: 'expand' | 'shrink' | 'handover'
   readonly isr: readonly number[]
   /**
@@ -16,11 +16,11 @@ export interface IsrProposal {
    */
   readonly brokerEpochs: readonly number[]
   readonly leaderEpoch: number
-  /** The epoch that the change is based on. */
+  /** The partition epoch that the change is based on. */
   readonly partitionEpoch: number
 }
 
-/** What the controller says to a proposal: the partition as it is now, or an error code. */
+/** The controller's response to a proposal: the partition's current state, or an error code. */
 export type IsrResponse = IsrSuccess | { readonly errorCode: Exclude<number, 0> }
 
 interface IsrSuccess {
@@ -34,11 +34,11 @@ interface IsrSuccess {
  * The result of a proposal:
  * - `committed`: the controller made the change.
  * - `reverted`: the controller definitely refused it.
- * - `waits`: the result is unknown until new metadata arrives.
+ * - `awaitMetadata`: the result is unknown until new metadata arrives.
  * - `retry`: send the proposal again.
  * - `ignored`: the response is stale.
  */
-export type IsrOutcome = 'committed' | 'reverted' | 'waits' | 'retry' | 'ignored'
+export type IsrOutcome = 'committed' | 'reverted' | 'awaitMetadata' | 'retry' | 'ignored'
 
 const REVERTING_ERRORS: ReadonlySet<number> = new Set([
   errorCodes.OPERATION_NOT_ATTEMPTED,
@@ -76,8 +76,8 @@ export class Isr {
   }
 
   /**
-   * A joining replica counts as soon as it is proposed. A leaving replica counts until its removal
-   * is committed.
+   * True if the replica is in the maximal ISR (KIP-497). A joining replica counts as soon as it is
+   * proposed. A leaving replica counts until its removal is committed.
    */
   isMaximalMember(nodeId: number): boolean {
     return (
@@ -105,7 +105,8 @@ export class Isr {
   }
 
   /**
-   * The controller has answered (Partition.handleAlterPartitionUpdate and -Error in Apache Kafka).
+   * Handles the controller's response (Partition.handleAlterPartitionUpdate and
+   * handleAlterPartitionError in Apache Kafka).
    */
   handleResponse(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
     if (this.#pending !== proposal)
@@ -114,7 +115,7 @@ export class Isr {
       const { leaderEpoch, partitionEpoch, isr } = response as IsrSuccess
       // The response is stale. Wait for the metadata to show the result.
       if (leaderEpoch !== proposal.leaderEpoch || partitionEpoch < this.#partitionEpoch) {
-        return 'waits'
+        return 'awaitMetadata'
       }
       this.#commit(isr, partitionEpoch)
       return 'committed'
@@ -124,7 +125,7 @@ export class Isr {
       this.#pending = null
       return 'reverted'
     }
-    return AWAIT_METADATA_ERRORS.has(response.errorCode) ? 'waits' : 'retry'
+    return AWAIT_METADATA_ERRORS.has(response.errorCode) ? 'awaitMetadata' : 'retry'
   }
 
   #commit(isr: readonly number[], partitionEpoch: number): void {

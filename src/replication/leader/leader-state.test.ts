@@ -247,11 +247,11 @@ describe("the controller's response to an ISR proposal", () => {
   test.each([
     [errorCodes.INELIGIBLE_REPLICA, 'reverted', null],
     [errorCodes.OPERATION_NOT_ATTEMPTED, 'reverted', null],
-    [errorCodes.FENCED_LEADER_EPOCH, 'waits', 'pending'],
-    [errorCodes.INVALID_UPDATE_VERSION, 'waits', 'pending'],
-    [errorCodes.INVALID_REQUEST, 'waits', 'pending'],
-    [errorCodes.NEW_LEADER_ELECTED, 'waits', 'pending'],
-    [errorCodes.UNKNOWN_TOPIC_ID, 'waits', 'pending'],
+    [errorCodes.FENCED_LEADER_EPOCH, 'awaitMetadata', 'pending'],
+    [errorCodes.INVALID_UPDATE_VERSION, 'awaitMetadata', 'pending'],
+    [errorCodes.INVALID_REQUEST, 'awaitMetadata', 'pending'],
+    [errorCodes.NEW_LEADER_ELECTED, 'awaitMetadata', 'pending'],
+    [errorCodes.UNKNOWN_TOPIC_ID, 'awaitMetadata', 'pending'],
     [errorCodes.NOT_CONTROLLER, 'retry', 'pending'],
     [errorCodes.REQUEST_TIMED_OUT, 'retry', 'pending'],
   ])('with error code %i has the outcome %s', (errorCode, verdict, pending) => {
@@ -273,7 +273,9 @@ describe("the controller's response to an ISR proposal", () => {
     const stale = { ...late, partitionEpoch: 10 }
     expect(state.handleIsrResponse(proposal, stale)).toBe('ignored')
     const other = proposed()
-    expect(other.state.handleIsrResponse(other.proposal, { ...late, leaderEpoch: 6 })).toBe('waits')
+    expect(other.state.handleIsrResponse(other.proposal, { ...late, leaderEpoch: 6 })).toBe(
+      'awaitMetadata',
+    )
     expect(other.state.isr.committed).toEqual([1, 2])
   })
 

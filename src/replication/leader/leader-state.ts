@@ -3,8 +3,10 @@
  * watermark (Partition.scala in Apache Kafka, without the log). Pure: the caller supplies the time
  * and the broker metadata.
  *
- * A method that returns an `IsrProposal` has already made it the pending one, which blocks all
- * others. So the caller must pass it to `Leader.propose`, which sends it.
+ * A method that returns an `IsrProposal` has already recorded it as pending, which blocks all other
+ * proposals. So the caller must pass it to `Leader.proposeIsrChange`, which sends it.
+ *
+ * A handover is a proposal for an ISR without the leader, so that another member is elected.
  */
 import { assert, AssertionError } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
@@ -20,7 +22,7 @@ import type { FetchTimes, FollowerFetch, FollowerProgress } from './follower-pro
 import { Isr, isHandoverUnsupported } from './isr.ts'
 import type { IsrResponse, IsrProposal, IsrOutcome } from './isr.ts'
 
-/** What the cluster has decided about the partition. */
+/** The partition's state in the cluster metadata. */
 export interface LeaderAssignment {
   readonly leaderEpoch: number
   readonly partitionEpoch: number
@@ -30,29 +32,30 @@ export interface LeaderAssignment {
 
 /** Looks up brokers in the cluster metadata. */
 export interface BrokerLookup {
-  /** Epoch of the broker's registration; null: there is none. */
+  /** The epoch of the broker's registration; null if it is not registered. */
   epochOf(nodeId: number): number | null
   /** True if the broker is registered, not fenced and not shutting down. */
   isActive(nodeId: number): boolean
   /**
-   * True if the broker has lately left an ISR, and has not fetched regularly for long enough since.
+   * True if the broker was recently removed from an ISR, and has not yet fetched steadily for long
+   * enough to rejoin.
    */
   isOnProbation(nodeId: number): boolean
 }
 
-/** The leader's own log. */
+/** The offsets of the leader's own log. */
 export interface LeaderOffsets {
   readonly logEnd: number
-  /** How far the leader itself may acknowledge: the log's `ackableOffset`. */
+  /** The offset up to which the leader's local write is complete, so that it may acknowledge. */
   readonly ackedEnd: number
   readonly highWatermark: number
 }
 
-/** What the failure detector says of a follower. */
+/** The failure detector's two assessments of a follower. */
 export interface FollowerLiveness {
-  /** Judged by its fetches. */
+  /** Based on the time since the follower's last fetch. */
   readonly byFetches: PeerState
-  /** Judged also by whether it acknowledges what it is sent. */
+  /** Also based on how long records that were sent to the follower have been unacknowledged. */
   readonly byAcks: PeerState
 }
 
@@ -94,19 +97,22 @@ export class LeaderState {
     return this.#followers
   }
 
-  /** As {@link followers}, but changes nothing. So the times of idle followers are out of date. */
+  /**
+   * Like {@link followers}, but without side effects. So the times of idle followers (see
+   * {@link beginIdle}) are stale.
+   */
   get rawFollowers(): readonly Readonly<FollowerProgress>[] {
     return this.#followers
   }
 
-  /** All replicas are in sync. */
+  /** True if all replicas are in the ISR. */
   get isFullyInSync(): boolean {
     return this.isr.committed.length > this.#followers.length
   }
 
   /**
-   * No other replica can have led before this time, because every follower in the maximal ISR still
-   * followed this leader then. Infinity if there is no such follower.
+   * The latest time at which this node is known to have been the only leader, because every
+   * follower in the maximal ISR still accepted it then. Infinity if there is no such follower.
    */
   get leadershipConfirmedMs(): number {
     const electable = this.followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
@@ -114,14 +120,18 @@ export class LeaderState {
   }
 
   /**
-   * Records that a confirmation waits for {@link leadershipConfirmedMs} to reach `nowMs`. A follower that
-   * has not confirmed yet counts as lagging, as if it lacked a record.
+   * Records that a caller waits for {@link leadershipConfirmedMs} to reach `nowMs`. Until a
+   * follower has confirmed the leadership by fetching again, it counts as lagging, as if it lacked
+   * a record.
    */
   requestConfirmation(nowMs: number): void {
     this.#confirmationRequestedMs = nowMs
   }
 
-  /** True if the follower's fetch must be answered at once, because its next one is awaited. */
+  /**
+   * True if a leadership confirmation waits for this follower's next fetch, so its current fetch
+   * must be completed immediately.
+   */
   needsConfirmationFrom(nodeId: number): boolean {
     return (
       (this.#findFollower(nodeId)?.leaderConfirmedMs ?? Infinity) < this.#confirmationRequestedMs
@@ -164,8 +174,8 @@ export class LeaderState {
   }
 
   /**
-   * Notes a follower's fetch, which the caller has checked against the log: its offset is one that
-   * this log has, and the logs agree up to there.
+   * Records a follower's fetch. The caller has validated it: the fetch offset is in range, and the
+   * logs do not diverge before it.
    *
    * @returns 0, or the error code for the follower
    */
@@ -183,9 +193,10 @@ export class LeaderState {
   }
 
   /**
-   * Lets the fetches of a session count for this partition without naming it, until
-   * {@link endIdle}. Returns false if the leader must process each fetch: the follower lacks
-   * records, is outside the ISR, has changed its connection, or has yet to confirm the leader.
+   * Marks the follower as idle until {@link endIdle}: each fetch of its incremental fetch session
+   * then counts as a caught-up fetch of this partition, without listing it. Returns false if the
+   * leader must process each fetch: the follower lacks records, is outside the ISR, has changed its
+   * connection, or has yet to confirm the leadership.
    */
   beginIdle(nodeId: number, sessionTimes: FetchTimes, logEnd: number): boolean {
     const follower = this.#findFollower(nodeId)
@@ -200,13 +211,13 @@ export class LeaderState {
     return (this.#findFollower(nodeId)?.idleSessionTimes ?? null) !== null
   }
 
-  /** The session's later fetches say nothing about this partition. */
+  /** Ends the idle state: later fetches of the session no longer count for this partition. */
   endIdle(nodeId: number, sessionTimes: FetchTimes): void {
     const follower = this.#findFollower(nodeId)
     if (follower?.idleSessionTimes === sessionTimes) follower.idleSessionTimes = null
   }
 
-  /** Notes that a fetch which has waited reads the log again, just before its answer. */
+  /** Records that a delayed fetch reads the log again, just before its response is sent. */
   recordReread({ nodeId, connection }: FollowerFetch, nowMs: number): void {
     const follower = this.#findFollower(nodeId)
     if (follower?.connection === connection) follower.lastReadMs = nowMs
@@ -231,8 +242,8 @@ export class LeaderState {
   }
 
   /**
-   * Asserts that the records below `end` may be committed now. It holds only at that moment: a
-   * member that loses its disk later fetches from a lower offset.
+   * Asserts that the records below `end` may be committed now. The condition holds only at the
+   * moment of the commit: an ISR member that later loses its disk fetches from a lower offset.
    */
   assertCanCommit(end: number, ownAckedEnd: number): void {
     assert(!this.isUnderMinIsr, 'Cannot commit with fewer replicas than min.insync.replicas')
@@ -288,14 +299,17 @@ export class LeaderState {
     return this.#propose('shrink', remaining)
   }
 
-  /** Notes that the follower has been sent records, which its next fetch should acknowledge. */
+  /** Records that the follower was sent records, which its next fetch should acknowledge. */
   recordSent(nodeId: number, logEnd: number, nowMs: number): void {
     const follower = this.#findFollower(nodeId)
-    // A slow read may end after the follower has got the records by a newer request.
+    // A slow read may complete after the follower has received the records through a newer fetch.
     if (follower !== null && follower.ackedEnd < logEnd) follower.unackedSinceMs ??= nowMs
   }
 
-  /** When the records that this fetch of an ISR member acknowledges were sent. Null if none. */
+  /**
+   * Returns when the leader sent the records that this fetch acknowledges. Null if the fetch
+   * acknowledges no new records, or the follower is outside the ISR.
+   */
   ackedRecordsSentMs({ nodeId, fetchOffset }: FollowerFetch): number | null {
     const follower = this.#findFollower(nodeId)
     if (follower === null || fetchOffset <= follower.ackedEnd) return null
@@ -303,12 +317,13 @@ export class LeaderState {
   }
 
   /**
-   * Proposes an ISR without its dead members. If they are most of it, the fault is probably here,
-   * and it proposes a handover to them, which the controller makes only if it knows them to be
-   * alive. Neither goes below `min.insync.replicas`.
+   * Proposes an ISR without the members that the failure detector considers dead. If they are the
+   * majority of the ISR, this leader is probably the faulty node, so it proposes a handover to them
+   * instead. The controller accepts a handover only if it knows those brokers to be alive. Neither
+   * proposal takes the ISR below `min.insync.replicas`.
    *
-   * @param hasControllerLease if false, a proposal would wait, and take effect when the fault is
-   *   over
+   * @param hasControllerLease true if the controller was recently reachable. If false, nothing is
+   *   proposed, because the proposal would be delayed and take effect after the fault has ended.
    */
   maybeRemoveDeadFollowers(
     livenessOf: (follower: FollowerProgress) => FollowerLiveness,
@@ -320,19 +335,21 @@ export class LeaderState {
     for (const follower of this.followers) {
       const liveness = livenessOf(follower)
       if (committed.includes(follower.nodeId)) members.set(follower.nodeId, liveness)
-      // It stops counting as about to join, so that it does not hold back the high watermark.
+      // An unresponsive follower outside the ISR must stop counting as caught up, or it would hold
+      // back the high watermark.
       else if (liveness.byAcks !== 'alive') follower.lastCaughtUpMs = -Infinity
     }
     const dead = committed.filter((id) => members.get(id)?.byAcks === 'dead')
-    // If the leader itself is cut off, its followers time out one after the other. So wait until
-    // none is merely suspected, to tell that case from a dead follower.
+    // If the leader itself is isolated, its followers time out one after the other. To tell that
+    // case from a single dead follower, wait until no member is in the intermediate state
+    // 'suspect'.
     const hasSuspectMember = committed.some((id) => members.get(id)?.byAcks === 'suspect')
     if (dead.length === 0 || hasSuspectMember || !hasControllerLease) return null
     const alive = committed.filter((id) => !dead.includes(id))
     if (alive.length >= dead.length) {
       return alive.length >= this.minIsr ? this.#propose('shrink', alive) : null
     }
-    // Followers that fetch and store nothing would be no better as leaders.
+    // Followers that still fetch but fail to append would be no better as leaders.
     const haveAllStoppedFetching = dead.every((id) => members.get(id)?.byFetches === 'dead')
     return haveAllStoppedFetching ? this.#proposeHandover(dead, nowMs) : null
   }
@@ -342,7 +359,7 @@ export class LeaderState {
     return this.#nextHandoverMs < Infinity
   }
 
-  /** Proposes that the other members of the ISR go on without this leader, if they are enough. */
+  /** Proposes a handover to the other ISR members, if they meet `min.insync.replicas`. */
   maybeHandOver(nowMs: number): IsrProposal | null {
     const others = this.isr.committed.filter((id) => id !== this.nodeId)
     return this.#proposeHandover(others, nowMs)

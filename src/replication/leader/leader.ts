@@ -1,11 +1,11 @@
 /**
- * The leader role for one leader epoch: moves the high watermark and maintains the ISR.
- * {@link LeaderState} makes the decisions. The leader's other jobs are beside this file:
- * `append.ts`, `restore.ts`, `follower-watch.ts`, `idle-follower.ts` and `sending.ts`.
+ * The leader role for one leader epoch: advances the high watermark and maintains the ISR.
+ * {@link LeaderState} makes the decisions. The leader's other jobs are in `append.ts`,
+ * `restore.ts`, `follower-watch.ts`, `idle-follower.ts` and `sending.ts`.
  *
- * The log says how far this replica may acknowledge (`ackableOffset`). With `flush.before.ack` that is its
- * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
- * page cache counts, as in Kafka.
+ * The log's ackable offset is the offset up to which this replica may acknowledge. With
+ * `flush.before.ack` it is the fsynced offset, so the high watermark means "on the disks of all
+ * in-sync replicas". Without that setting, a write to the page cache is enough, as in Kafka.
  */
 import { LogError } from '../../log/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
@@ -30,9 +30,9 @@ export interface LeaderEnv extends WatchEnv {
   lagMsMax(): number
   /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
-  /** Asks the controller for an ISR change. {@link Leader.handleIsrResponse} receives the response. */
+  /** Queues an AlterPartition request. {@link Leader.handleIsrResponse} receives the response. */
   submitIsrProposal(leader: Leader, proposal: IsrProposal): void
-  /** Leaves the ISR without a handover: see `../full-disk-driver.ts`. */
+  /** Leaves the ISR by reporting the log dir as offline: see `../full-disk-driver.ts`. */
   onDiskFull(replica: LocalReplica): void
 }
 
@@ -46,10 +46,13 @@ export class Leader {
   /** When the epoch began here, on the monotonic clock. */
   readonly startedMs: number
   readonly followerWatch: FollowerWatch
-  /** Sequence gaps that `append.ts` may not report yet. Allocated at the first gap. */
+  /**
+   * Gaps in producers' sequence numbers that `append.ts` may not report until the followers have
+   * confirmed this leader. Allocated at the first gap.
+   */
   sequenceGaps: UnconfirmedSequenceGaps | null = null
   #policy: TopicPolicy
-  /** True while a write or flush is awaited, after which the high watermark is looked at again. */
+  /** True while a write or flush is in flight. The high watermark is recomputed when it ends. */
   #awaitsAckableOffset = false
   #hasResigned = false
   #recovery: Promise<void> | null = null
@@ -102,16 +105,17 @@ export class Leader {
   }
 
   /**
-   * Resolves when the high watermark reaches the start of this epoch, or the wait fails; null after
-   * that. Until then the high watermark may be below what the previous leader acknowledged.
+   * Resolves when the high watermark reaches the start of this epoch, or the leadership or the disk
+   * is lost; null after that. Until then the high watermark may be below what the previous leader
+   * acknowledged.
    */
   get recovery(): Promise<void> | null {
     return this.#recovery
   }
 
   /**
-   * Applies newer metadata of the same leader epoch. The ISR and the policy change together, so
-   * that no record is committed under a mix of old and new.
+   * Applies newer metadata of the same leader epoch. The ISR and the topic configuration change
+   * atomically, so that no record is committed under a mix of old and new values.
    */
   updateAssignment(assignment: LeaderAssignment, policy: TopicPolicy): void {
     this.state.applyAssignment(assignment, this.env.clock.monotonicMs())
@@ -133,7 +137,7 @@ export class Leader {
     if (!leadsNextEpoch) this.replica.failWaiters('leadershipLost')
   }
 
-  /** Call it after the log has grown. Wakes the followers' fetches. */
+  /** Call this after an append. Also completes the followers' delayed fetches. */
   onAppend(sizeBytes: number): void {
     this.#uncommittedBytes += sizeBytes
     this.replica.traffic.bytesIn += sizeBytes
@@ -148,8 +152,8 @@ export class Leader {
    */
   onFollowerFetch(fetch: FollowerFetch): number {
     const { state, replica } = this
-    // If the follower is idle in another fetch session, this fetch makes that session's state
-    // stale.
+    // If an older fetch session of this follower skips the partition as caught up (idle), this
+    // fetch makes that session's state stale.
     if (state.isIdle(fetch.nodeId)) replica.invalidateFetchSessions()
     const { clock, detector, brokers } = this.env
     const ackedRecordsSentMs = state.ackedRecordsSentMs(fetch)
@@ -178,8 +182,8 @@ export class Leader {
   }
 
   /**
-   * The known ends of each ISR member, for metrics. Other replicas do not count because they cannot
-   * be elected. Throws LogError.
+   * The known offsets of each ISR member, for metrics. Other replicas do not count because they
+   * cannot be elected. Throws LogError.
    */
   isrOffsets(): ReplicaOffsets[] {
     const { log } = this.replica
@@ -212,7 +216,7 @@ export class Leader {
   /** Proposes removing followers that have lagged for too long. Call it periodically. */
   maybeShrinkIsr(): void {
     if (this.state.followers.length === 0) {
-      // A background flush can move the ackable offset without notifying the leader.
+      // A background flush can advance the ackable offset without notifying the leader.
       this.advanceHighWatermark()
       return
     }
@@ -225,24 +229,30 @@ export class Leader {
     this.advanceHighWatermark()
   }
 
-  /** Lets another member of the ISR take over, if the others are enough. */
+  /**
+   * Tries a handover: removes this leader from the ISR, so that the controller elects another
+   * member. Does nothing unless the other members meet `min.insync.replicas`.
+   */
   onDiskFull(): void {
     const { env, state } = this
     if (!env.detector.timing.watchesFollowers) return
     const nowMs = env.clock.monotonicMs()
     if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))
-    // This controller supports no handover, so the leader declares its log dir offline instead. The
-    // controller does not check that the followers are alive then, so the leader does.
+    // This controller does not support handovers, so the leader reports its log dir as offline
+    // instead. The controller then does not check that the followers are alive, so check it here.
     if (state.leadershipConfirmedMs >= nowMs - env.leaseMs) env.onDiskFull(this.replica)
   }
 
-  /** Answers the followers' waiting fetches, because a confirmation needs their next ones. */
+  /**
+   * Completes the followers' delayed fetches, because a leadership confirmation needs a new fetch
+   * from each follower.
+   */
   #wakeFollowerFetches(): void {
     this.followerWatch.start()
     this.replica.followerFetchWaiters.notify(Infinity)
   }
 
-  /** Sends the controller a change of the ISR, if there is one. */
+  /** Sends an ISR change to the controller. Does nothing if `proposal` is null. */
   proposeIsrChange(proposal: IsrProposal | null): void {
     if (proposal === null) return
     this.state.assertSafeProposal(proposal, this.replica.highWatermark)
@@ -254,12 +264,12 @@ export class Leader {
     // The high watermark must not move after the log dir has failed.
     if (this.#hasResigned || !this.replica.isUsable) return 'ignored'
     const outcome = this.state.handleIsrResponse(proposal, response)
-    // A joining replica held back the high watermark, so a refusal can move it too.
+    // A joining replica held back the high watermark, so a rejected expansion can advance it too.
     if (outcome === 'committed' || outcome === 'reverted') this.advanceHighWatermark()
     return outcome
   }
 
-  /** Starts a write or flush, unless one is running. It covers all appends that came before it. */
+  /** Starts a write or flush that covers all earlier appends, unless one is already in flight. */
   #awaitAckableOffset(): void {
     if (this.#awaitsAckableOffset || this.#hasResigned) return
     this.#awaitsAckableOffset = true
@@ -279,11 +289,12 @@ export class Leader {
   }
 
   /**
-   * Raises the high watermark as far as the ISR has acknowledged, which answers waiting producers
-   * and consumers. Call it after anything that may allow that.
+   * Advances the high watermark as far as the ISR has acknowledged, which completes delayed produce
+   * and fetch requests (maybeIncrementLeaderHW in Apache Kafka). Call it after any event that may
+   * allow the high watermark to advance.
    *
-   * It also starts the write or flush that the leader's own ackable offset needs, and answers acks=1. So
-   * an append must call it even if the high watermark cannot move yet.
+   * It also starts the write or flush that the leader's own ackable offset needs, and completes
+   * acks=1 requests. So an append must call it even if the high watermark cannot advance yet.
    */
   advanceHighWatermark(): void {
     const { replica, state } = this

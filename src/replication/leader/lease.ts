@@ -1,27 +1,29 @@
 /**
- * Tells whether this node still leads a partition. A leader that is cut off learns late that it was
- * replaced. Until then its records cannot be committed, but nothing stops it from serving stale
- * state from memory. There are two defences:
+ * Determines whether this node is still the leader of a partition. An isolated leader learns late
+ * that it was replaced. Until then it cannot commit records, but it could serve stale state from
+ * memory. There are two defences:
  *
- * - A confirmation proves the leadership. Only a member of the ISR can take over, so nobody had
- *   done that at a given time if all members fetched from this leader afterwards. It costs one
- *   round trip, and needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
- * - The lease costs no request, and limits how long a replaced leader keeps serving. The followers'
- *   fetches and the controller's heartbeat responses renew it. A leader whose lease has expired is
- *   "in doubt".
+ * - A confirmation proves the leadership. Only an ISR member can be elected, so no other leader
+ *   existed at a given time if all members fetched from this leader afterwards. It costs one round
+ *   trip, and needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
+ * - The lease costs no extra request, and bounds how long a replaced leader keeps serving. The
+ *   followers' fetches and the controller's heartbeat responses renew it.
  */
 import type { Clock } from '../../io/index.ts'
 import type { LeaderState } from './leader-state.ts'
 
 export interface LeaseEnv {
   readonly clock: Clock
-  /** See `Timing.leaseMs`. */
+  /** How long a lease lasts after its renewal. See `Timing.leaseMs`. */
   readonly leaseMs: number
-  /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
+  /** When this broker sent the last heartbeat whose response said that it is not fenced. */
   lastUnfencedHeartbeatMs(): number
 }
 
-/** True if the controller has lately said that this broker is unfenced. No leader is in doubt then. */
+/**
+ * True if the controller has confirmed within `leaseMs` that this broker is unfenced. The leases of
+ * all partitions that this broker leads are then valid.
+ */
 export function hasControllerLease(env: LeaseEnv): boolean {
   return env.lastUnfencedHeartbeatMs() >= oldestValidRenewalMs(env)
 }
@@ -44,14 +46,14 @@ export class LeaderLease {
   #pending: Set<PendingConfirmation> | null = null
   #isClosed = false
 
-  /** @param wakeFollowerFetches answers the fetches of followers that wait for records */
+  /** @param wakeFollowerFetches completes the followers' delayed fetches */
   constructor(state: LeaderState, env: LeaseEnv, wakeFollowerFetches: () => void) {
     this.#state = state
     this.#env = env
     this.#wakeFollowerFetches = wakeFollowerFetches
   }
 
-  /** True if another node may have taken over, as far as this one can tell without asking. */
+  /** True if the lease has expired, so that another node may have become leader. Sends nothing. */
   get isExpired(): boolean {
     const state = this.#state
     const env = this.#env
@@ -66,8 +68,9 @@ export class LeaderLease {
   }
 
   /**
-   * Resolves with true once it is certain that this node led at the time of the call, and with false
-   * if its role ends or `waitMsMax` passes first. Returns the answer itself if it needs no wait.
+   * Resolves with true once it is certain that this node was the leader at the time of the call,
+   * and with false if its role ends or `waitMsMax` passes first. Returns synchronously if no wait
+   * is needed.
    */
   confirmLeadership(waitMsMax: number): boolean | Promise<boolean> {
     if (this.#isClosed || this.isExpired) return false
@@ -88,7 +91,10 @@ export class LeaderLease {
     })
   }
 
-  /** Call it after a follower's fetch, and after a change of the ISR. */
+  /**
+   * Completes the confirmations that are now proven. Call it after a follower's fetch, and after an
+   * ISR change.
+   */
   completeConfirmations(): void {
     if (this.#pending === null || this.#pending.size === 0) return
     const { leadershipConfirmedMs } = this.#state
@@ -104,23 +110,26 @@ export class LeaderLease {
   }
 }
 
-/** Clients choose producer ids, so the number that we remember needs a limit. */
+/** Bounds the number of tracked producers, because clients can send arbitrary producer ids. */
 const PRODUCERS_MAX = 1_000
 
 /**
- * Decides when a leader may report a gap in a producer's sequence numbers. If it has been replaced,
- * the new leader may have the missing batches, and a producer with stale metadata would be told,
- * wrongly, that its records are lost. So the leader reports a gap only after every replica that
- * could replace it has fetched again. One instance per leader epoch.
+ * Decides when a leader may report a gap in a producer's sequence numbers
+ * (OUT_OF_ORDER_SEQUENCE_NUMBER). If this leader has been replaced, the new leader may have the
+ * missing batches, and a producer with stale metadata would wrongly be told that its records are
+ * lost. So the leader reports a gap only after every replica that could replace it has fetched
+ * again. One instance per leader epoch.
  */
 export class UnconfirmedSequenceGaps {
   /** When each producer's gap was first seen, by producer id. */
   readonly #firstSeenMs = new Map<number, number>()
 
   /**
-   * Returns false if the producer should refresh its metadata and send the batch again.
+   * Returns true if the gap may be reported, and false if the producer should refresh its metadata
+   * and resend the batch.
    *
-   * @param leadershipConfirmedMs no other replica can have led before this time; Infinity if none can lead
+   * @param leadershipConfirmedMs the latest time at which this node is known to have been the only
+   *   leader; Infinity if no other replica can be elected
    */
   mayReport(producerId: number, nowMs: number, leadershipConfirmedMs: number): boolean {
     const firstSeenMs = this.#firstSeenMs.get(producerId) ?? nowMs

@@ -1,14 +1,16 @@
 /**
- * An idempotent producer has several batches in flight. When the node refuses one, the next ones
- * must get an error that clients simply retry. The log alone would answer wrongly in two ways:
+ * Keeps an idempotent producer's batches in order after one of them has failed. The producer has
+ * several batches in flight. When the broker refuses one, the following batches must get a
+ * retriable error. The log's own sequence check would respond wrongly in two ways:
  *
- * - It accepts any sequence number from a producer that it does not know. If sequence 4 gets in
- *   after 0 was refused, records 0 to 3 can never be appended, and librdkafka reports them as
+ * - It accepts any sequence number from an unknown producer. If sequence 4 is appended after
+ *   sequence 0 was refused, records 0 to 3 can never be appended, and librdkafka reports them as
  *   delivered.
- * - It reports the gap to a producer that it knows. librdkafka then takes a new epoch, and sends
- *   what has timed out on other partitions again, where the log cannot recognize it as a duplicate.
+ * - It returns OUT_OF_ORDER_SEQUENCE_NUMBER to a known producer. librdkafka then bumps its producer
+ *   epoch and resends the batches that have timed out on other partitions, whose logs can no longer
+ *   recognize them as duplicates.
  *
- * So the node remembers what it has just refused.
+ * So the broker keeps a record of the batches that it has recently refused.
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -18,13 +20,13 @@ import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import type { Acks, AppendOutcome } from './append.ts'
 import type { Partition } from '../partition.ts'
 
-/** A refused batch may never come again. After this time it no longer holds up its producer. */
+/** A refused batch may never be resent. After this time it no longer blocks later batches. */
 const REFUSAL_TTL_MS = 10_000
-/** For each producer and partition: as many as a client may have in flight. */
+/** Refused batches kept per producer and partition: the most that a client may have in flight. */
 const BATCHES_MAX = 5
-/** Pairs of producer and partition. Clients choose both, so the number needs a limit. */
+/** Bounds the number of (producer, partition) keys, because clients can send arbitrary values. */
 const KEYS_MAX = 10_000
-/** No topic has a longer name. */
+/** Kafka's maximum length of a topic name. */
 const TOPIC_LENGTH_MAX = 249
 
 type BatchIdentity = Pick<BatchHeader, 'producerId' | 'producerEpoch' | 'baseSequence'>
@@ -35,7 +37,10 @@ interface RefusedBatch {
   readonly expiresMs: number
 }
 
-/** One for each node, because it also refuses batches for topics that it has not heard of yet. */
+/**
+ * One instance per broker, not per partition, because the broker also refuses batches for topics
+ * that are not in its metadata yet.
+ */
 export class RefusedBatches {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   /** Both the keys and the batches are ordered by their last refusal, oldest first. */
@@ -46,7 +51,7 @@ export class RefusedBatches {
   }
 
   /**
-   * The node has answered the batch with an error. `topic` is the name or the id, whichever the
+   * Records that the batch got an error response. `topic` is the topic's name or id, whichever the
    * request uses.
    */
   recordRefusal(topic: string, index: number, batch: BatchIdentity, errorCode: number): void {
@@ -68,8 +73,8 @@ export class RefusedBatches {
   }
 
   /**
-   * Like {@link Partition.append}, but a batch that would overtake a refused one gets an error that
-   * clients retry.
+   * Like {@link Partition.append}, but returns a retriable error for a batch that would be appended
+   * ahead of an earlier, refused batch.
    */
   appendInOrder(partition: Partition, batch: CheckedBatch, acks: Acks): AppendOutcome {
     const { header } = batch
@@ -78,7 +83,8 @@ export class RefusedBatches {
     const { topic, topicId, index } = partition
     const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
     const followsRefused = keys.some((key) => this.#hasEarlierRefusal(key, header))
-    // A log that checks the order gets the batch: another leader may have taken the refused one.
+    // If the log knows the producer's next sequence number, let the log decide: another leader may
+    // have appended the refused batch in the meantime.
     if (followsRefused && !logKnowsNextSequence(partition, header))
       return retriableRefusal(partition, header)
     const outcome = partition.append(batch, acks)
@@ -87,7 +93,10 @@ export class RefusedBatches {
     return isGap && followsRefused ? retriableRefusal(partition, header) : outcome
   }
 
-  /** The log has this batch, and therefore all before it. Later ones still have to come again. */
+  /**
+   * Drops the refusals up to `batch`. The log contains that batch, and therefore all earlier ones.
+   * Later refused batches must still be resent.
+   */
   #removeUpTo(key: string, batch: BatchIdentity): void {
     const later = this.#refused
       .get(key)

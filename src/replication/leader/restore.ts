@@ -1,7 +1,8 @@
 /**
- * The leader's side of a restore. The final content of a partition depends only on the backup's
- * restore point, so each replica always has a prefix of the same bytes. That makes a step safe to
- * repeat, at any leader: it appends only what the log lacks.
+ * The leader's side of restoring a topic from a backup. The batches arrive in steps, one per
+ * RestoreAppend request. The final content of a partition depends only on the chosen restore point,
+ * so each replica always holds a prefix of the same bytes. That makes a step idempotent, on any
+ * leader: it appends only the batches that the log lacks.
  */
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -16,11 +17,17 @@ import { notEnoughReplicas, handleStorageError } from './append.ts'
 import type { AppendOutcome } from './append.ts'
 import type { Leader } from './leader.ts'
 
-/** What one RestoreAppend request brings for one partition. */
+/**
+ * One partition's data in a RestoreAppend request. The log must already reach the offset `after`.
+ * Only the last step has an `ending`, and that step has no batches.
+ */
 export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
 type RestoreEnding = NonNullable<RestoreStep['ending']>
 
-/** Appends what the log lacks of the step, as for acks=all. The outcome's `offsetEnd` is the log end. */
+/**
+ * Appends the step's batches that the log lacks, with acks=all semantics. The outcome's `offsetEnd`
+ * is the log end offset.
+ */
 export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcome {
   const { log } = leader.replica
   if (log.logEnd < step.after) {
@@ -37,7 +44,7 @@ export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcom
   return appendArchived(leader, batches.subarray(skipBytesOrError))
 }
 
-/** The batches keep their offsets and leader epochs. */
+/** Appends batches from the backup. As on a follower, they keep their offsets and leader epochs. */
 function appendArchived(leader: Leader, batches: Buffer): AppendOutcome {
   const { replica } = leader
   const { log } = replica
@@ -50,7 +57,7 @@ function appendArchived(leader: Leader, batches: Buffer): AppendOutcome {
   } catch (error) {
     return handleStorageError(leader, error)
   } finally {
-    // A full disk may have taken some of the batches.
+    // Some of the batches may have been appended before the disk became full.
     if (log.isUsable && log.logEnd > baseOffset) leader.onAppend(batches.length)
   }
   if (problem !== null) return restoreError(leader, errorCodes.INVALID_RECORD, problem)
@@ -66,8 +73,8 @@ function restoreError({ replica }: Leader, errorCode: number, reason: string): A
 }
 
 /**
- * The batches' epochs must not fall, and must lie below the leader's, or replicas could not tell
- * where their logs diverge. Returns what is wrong, or null.
+ * The batches' leader epochs must not decrease, and must be below the current epoch, or replicas
+ * could not detect where their logs diverge. Returns an error message, or null.
  */
 function validateEpochs(batches: Buffer, latestEpoch: number, currentEpoch: number): string | null {
   for (const { baseOffset, leaderEpoch } of wholeBatches(batches)) {
@@ -86,7 +93,10 @@ function isValidEnding({ start, end, timestampMs }: RestoreEnding, batches: Buff
   return isInRange && start <= end && batches.length === 0
 }
 
-/** How many bytes at the front lie below `logEnd`, or what is wrong with the batches. */
+/**
+ * Returns the size of the leading batches that are below `logEnd`, or an error message if the
+ * batches are invalid.
+ */
 function bytesAlreadyInLog(batches: Buffer, logEnd: number): number | string {
   const walker = new BatchWalker({ offsetMin: 0, mayHaveGaps: true })
   let sizeBytes = 0
@@ -100,8 +110,10 @@ function bytesAlreadyInLog(batches: Buffer, logEnd: number): number | string {
 }
 
 /**
- * An empty batch, as the cleaner leaves them, if the log ended beyond its last batch. Then a marker
- * for each open transaction. Their order is fixed, so a leader that has some adds the same others.
+ * Builds the batches that finish a restore. If the original log end offset is beyond the last
+ * restored batch, an empty batch, like those that the log cleaner retains, advances the log to it.
+ * A commit or abort marker for each open transaction follows. The markers are ordered by producer
+ * id, so a new leader that already has some of them appends exactly the remaining ones.
  */
 function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
   const { end, committing, timestampMs, leaderEpoch } = ending
@@ -114,7 +126,7 @@ function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
     .filter((producer) => producer.currentTxnStartOffset !== -1)
   let baseOffset = Math.max(log.logEnd, end)
   for (const producer of openTransactions.sort((a, b) => a.producerId - b.producerId)) {
-    // The lowest coordinator epoch fences no current coordinator.
+    // Coordinator epoch 0 cannot fence the current transaction coordinator.
     const marker = {
       ...producer,
       commit: committing.includes(producer.producerId),

@@ -1,15 +1,18 @@
-/** What a leader sends to a follower: all up to the log end, within the throttle (KIP-73). */
+/** Reads records for a follower: up to the log end, within the replication quota (KIP-73). */
 import { readReplica } from '../requests/partition-read.ts'
 import type { FetchOutcome, FetchSpec } from '../requests/partition-read.ts'
 import type { Leader } from './leader.ts'
 
-/** True if the follower gets no records now. An in-sync follower is never throttled. */
+/**
+ * True if the quota is exceeded, so that the follower gets an empty response. An in-sync follower
+ * is never throttled.
+ */
 export function exceedsThrottle(leader: Leader, followerId: number): boolean {
   const { throttle, clock } = leader.env
   return isThrottled(leader, followerId) && throttle.isExceeded(clock.monotonicMs())
 }
 
-/** Throws LogError. */
+/** Reads up to the log end, and records what was sent to the follower. Throws LogError. */
 export function readForFollower(
   leader: Leader,
   followerId: number,
@@ -31,7 +34,7 @@ async function recordSentAsync(
   return recordSent(leader, followerId, await reading)
 }
 
-/** Records that these records await the follower's acknowledgement, and charges the throttle. */
+/** Marks the records as sent but unacknowledged, and counts their bytes against the quota. */
 function recordSent(leader: Leader, followerId: number, outcome: FetchOutcome): FetchOutcome {
   const { replica, state, env } = leader
   const sizeBytes = outcome.records.length

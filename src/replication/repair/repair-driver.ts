@@ -1,6 +1,8 @@
 /**
- * Repairs this node's damaged logs from other replicas, one range at a time. Uses the rate limit of
- * the scrub, which finds most damage. The log validates the fetched bytes (log/damage/repair.ts).
+ * Repairs damage in this node's logs (flushed bytes that fail validation) by fetching the affected
+ * offset ranges from other replicas, one range at a time. Uses the rate limit of the scrub, the
+ * background scan of all logs that finds most damage. The log validates the fetched bytes
+ * (log/damage/repair.ts).
  */
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'

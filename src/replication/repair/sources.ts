@@ -1,4 +1,4 @@
-/** Which replicas to ask for a damaged range, and how to ask them. */
+/** Chooses the replicas from which to repair a corrupt range of a log, and fetches from them. */
 import type { Uuid } from '../../base/index.ts'
 import type { PartitionImage } from '../../metadata/index.ts'
 import { errorName, FetchRequest, FetchResponse } from '../../protocol/index.ts'
@@ -9,9 +9,9 @@ import type { NodeConnection } from '../../rpc/index.ts'
 const FETCH_VERSION_MIN = 13
 
 /**
- * Lists the other live replicas in the order to ask them: the leader, the ISR, then the rest. An
- * out-of-sync replica may still have old records. Asking it is safe, because the log verifies the
- * batches whoever sends them.
+ * Lists the other live replicas in order of preference: the leader, the ISR, then the rest. An
+ * out-of-sync replica may still have old records. Fetching from it is safe, because the log
+ * validates the batches regardless of their source.
  */
 export function repairSources(
   { replicas, isr, leader }: Pick<PartitionImage, 'replicas' | 'isr' | 'leader'>,

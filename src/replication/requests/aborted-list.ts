@@ -1,11 +1,11 @@
 /**
- * Arranges the aborted transactions of a fetch response so that every client filters correctly.
- * Apache Kafka lists them in the order of their markers, which two clients get wrong:
+ * Orders the aborted transactions of a fetch response so that every client filters correctly.
+ * Apache Kafka lists them in the order of their abort markers, which two clients mishandle:
  *
- * - kafkajs takes at most one entry for each record, from the front of the list. So the entries must
+ * - kafkajs consumes at most one entry per record, from the front of the list. So the entries must
  *   be in the order in which their transactions first appear in the response.
- * - `@platformatic/kafka` 2.11 crashes at an abort marker without an entry. So a marker without data
- *   gets an entry that starts at the marker itself.
+ * - `@platformatic/kafka` 2.11 crashes on an abort marker that has no entry. So the marker of a
+ *   transaction without data batches gets an entry whose first offset is the marker's own.
  */
 import type { AbortedTransaction } from '../../log/index.ts'
 import {

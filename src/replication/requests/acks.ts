@@ -1,3 +1,4 @@
+/** Delays the response to a produce request until its appends satisfy `acks`. */
 import type { Clock, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Acks } from '../leader/append.ts'
@@ -9,7 +10,9 @@ export interface PendingAck {
   readonly partition: Partition
   readonly acks: Acks
   readonly offsetEnd: number
-  /** Called at most once, before {@link PendingAcks.waitForAll} resolves, with 0 or the error code. */
+  /**
+   * Called at most once, with 0 or the error code, before {@link PendingAcks.waitForAll} resolves.
+   */
   done(errorCode: number): void
 }
 
@@ -33,19 +36,20 @@ class AckWaiter implements CommitWaiter {
 
   expire(): void {
     if (!this.isWaiting) return
-    // Otherwise the request would stay in memory for as long as the partition is stalled.
+    // Remove the waiter, or it would keep the request in memory while the partition is stalled.
     waitersOf(this.ack).remove(this)
     this.#onComplete(this.ack, errorCodes.REQUEST_TIMED_OUT)
   }
 }
 
 /**
- * The unacknowledged appends of one request (DelayedProduce in Apache Kafka). Each starts waiting
- * at once, even while the request still appends to other partitions. That way it misses no event,
- * and the appends of different requests wait in offset order.
+ * The unacknowledged appends of one request (DelayedProduce in Apache Kafka). Each append registers
+ * its waiter immediately, even while the request is still appending to other partitions. So no
+ * waiter misses a high watermark update, and the waiters of different requests are in offset order.
  *
- * There is no purgatory: the waiters are on the replica, and `Leader.advanceHighWatermark` wakes
- * them. For acks=all, `Leader.fetched` calls it at each fetch of a follower.
+ * There is no central purgatory: the waiters are stored on the replica, and
+ * `Leader.advanceHighWatermark` completes them. For acks=all, `Leader.onFollowerFetch` calls it on
+ * each fetch of a follower.
  */
 export class PendingAcks {
   #waiters: AckWaiter[] = []
@@ -64,26 +68,26 @@ export class PendingAcks {
     return this.#pendingCount
   }
 
-  /** To be called in the same turn of the event loop as the append. */
+  /** Call this in the same event loop iteration as the append. */
   add(ack: PendingAck): void {
     const waiter = new AckWaiter(ack, this.#onComplete)
     waitersOf(ack).insert(waiter)
-    // The first push would make room for 17 elements.
+    // Use an array literal to save memory: V8 grows an empty array to 17 slots on the first push.
     if (this.#waiters.length === 0) this.#waiters = [waiter]
     else this.#waiters.push(waiter)
     this.#pendingCount += 1
   }
 
   /**
-   * Resolves when every append is acknowledged, has failed, or `timeoutMs` has passed. After the
-   * time-out the records stay in the log and may still be committed: REQUEST_TIMED_OUT says
-   * "unknown".
+   * Resolves when every append is acknowledged or has failed, or `timeoutMs` has passed. After a
+   * timeout the records stay in the log and may still be committed: REQUEST_TIMED_OUT means that
+   * the outcome is unknown.
    *
-   * As in Kafka, the timeout limits only the wait for other replicas. With acks=1 the answer waits
-   * for the leader's disk however long it takes: a timeout would make the client send a stored
-   * record again.
+   * As in Kafka, the timeout limits only the wait for other replicas. With acks=1, the response
+   * waits for the leader's disk without a limit, because a timeout would make the client resend a
+   * record that is already in the log.
    *
-   * For the same reason, a leader that only suspects that it was replaced goes on waiting.
+   * For the same reason, the wait continues on a leader that only suspects that it was replaced.
    */
   waitForAll(clock: Clock, timeoutMs: number): Promise<void> {
     if (this.#pendingCount === 0) return Promise.resolve()
@@ -91,7 +95,7 @@ export class PendingAcks {
     return new Promise((resolve) => (this.#onAllComplete = resolve))
   }
 
-  /** Stops waiting, because the client is gone. */
+  /** Stops waiting. Call it when the client has disconnected. */
   cancel(): void {
     for (const waiter of this.#waiters) waiter.expire()
   }

@@ -26,17 +26,18 @@ export interface FetchSessionRequest {
   readonly usesTopicIds: boolean
   /** Null for a consumer. */
   readonly followerId: number | null
+  /** The requested partitions with their fetch parameters. */
   readonly targets: readonly FetchTarget[]
   readonly forgotten: readonly PartitionRef[]
 }
 
-/** How to answer a request. */
+/** Which partitions to read for a request, and how to respond (FetchContext in Apache Kafka). */
 export interface FetchPlan {
   /** 0 without a session. */
   readonly sessionId: number
   /** Null without a session: the request's own partitions are read. */
   readonly partitions: SessionPartitions | null
-  /** The response names every partition, not only those that changed. */
+  /** True if the response lists every partition, not only those that changed. */
   readonly isFull: boolean
 }
 
@@ -44,11 +45,11 @@ const NO_SESSION: FetchPlan = { sessionId: 0, partitions: null, isFull: true }
 const INITIAL_EPOCH = 0
 const SESSIONLESS_EPOCH = -1
 const INT32_LAST = 0x7fff_ffff
-/** Limit for all sessions together. Each partition takes about 600 bytes. */
+/** The most partitions that all sessions together may cache. Each takes about 600 bytes. */
 const PARTITIONS_MAX = 500_000
 /**
- * No topic has a longer name (org.apache.kafka.common.internals.Topic). Longer names are not
- * cached, because each partition may keep its own copy.
+ * Kafka's maximum length of a topic name (org.apache.kafka.common.internals.Topic). A request with
+ * a longer name gets no session, because each cached partition may hold its own copy of the name.
  */
 const TOPIC_NAME_LENGTH_MAX = 249
 
@@ -56,6 +57,7 @@ function nextEpoch(epoch: number): number {
   return epoch === INT32_LAST ? 1 : epoch + 1
 }
 
+/** The cache of fetch sessions (FetchSessionCache in Apache Kafka). */
 export class FetchSessions {
   readonly #slotsMax: number
   readonly #evictionMsMin: number
@@ -65,9 +67,9 @@ export class FetchSessions {
   readonly #sessions = new Map<number, Session>()
 
   /**
-   * @param slotsMax sessions kept (`max.incremental.fetch.session.cache.slots`)
+   * @param slotsMax the maximum number of sessions (`max.incremental.fetch.session.cache.slots`)
    * @param evictionMsMin how long a session must be unused before any other may evict it
-   * @param partitionsMax partitions that all sessions together remember
+   * @param partitionsMax the maximum number of cached partitions, across all sessions
    */
   constructor(slotsMax: number, evictionMsMin = 120_000, partitionsMax = PARTITIONS_MAX) {
     this.#slotsMax = slotsMax
@@ -80,9 +82,11 @@ export class FetchSessions {
   }
 
   /**
-   * @param nowMs monotonic
-   * @param randomId a random int32 above 0, used when a session is made
-   * @returns the plan, or an error code for the whole response
+   * Creates, updates or closes the request's session.
+   *
+   * @param nowMs the monotonic time
+   * @param randomId returns a random positive int32, for the id of a new session
+   * @returns the plan, or a top-level error code
    */
   planFetch(
     request: FetchSessionRequest,
@@ -129,9 +133,10 @@ export class FetchSessions {
   }
 
   /**
-   * A follower that has restarted, or has missed a session's first response, cannot close that
-   * session. It fetches each partition in only one session, so an older session with one of the new
-   * session's partitions is obsolete.
+   * Removes the follower's obsolete sessions. A follower that has restarted, or has missed a
+   * session's first response, does not know the session id and cannot close the session. It fetches
+   * each partition in only one session, so an older session that shares a partition with the new
+   * request is obsolete.
    */
   #removeSuperseded({ followerId, principal, targets }: FetchSessionRequest): void {
     for (const session of this.#sessions.values()) {
@@ -141,8 +146,8 @@ export class FetchSessions {
   }
 
   /**
-   * Evicts stale sessions; a follower may also evict those of consumers. Evicts nothing and returns
-   * false if that would not free enough.
+   * Evicts stale sessions to make room. For a follower's session, it may also evict active sessions
+   * of consumers. Evicts nothing and returns false if that would not free enough room.
    */
   #makeRoom(slots: number, partitions: number, forFollower: boolean, nowMs: number): boolean {
     let excessSlots = this.#sessions.size + slots - this.#slotsMax

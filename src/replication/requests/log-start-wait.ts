@@ -5,7 +5,8 @@ import type { Partition } from '../partition.ts'
 
 /**
  * Waits until every live replica has deleted the records before `offset`, so that a new leader
- * cannot serve them again (KIP-107). This node must be the leader.
+ * cannot serve them again (KIP-107; DelayedDeleteRecords in Apache Kafka). This node must be the
+ * leader.
  *
  * @returns 0 or the error code
  */

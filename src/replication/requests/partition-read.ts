@@ -13,15 +13,17 @@ type ReadOptionKeys =
   | 'buffers'
   | 'cache'
 
+/** The parameters for reading one partition. */
 export interface FetchSpec extends Pick<CachedReadOptions, ReadOptionKeys> {
   readonly offset: number
   readonly readCommitted: boolean
-  /** -1: unchecked. */
+  /** The fetcher's leader epoch (KIP-320); -1 skips the check. */
   readonly currentLeaderEpoch: number
-  /** -1: unchecked (KIP-595 truncation detection). */
+  /** The epoch of the fetcher's last batch, to detect divergence (KIP-595); -1 skips the check. */
   readonly lastFetchedEpoch: number
 }
 
+/** The result of reading one partition. */
 export interface FetchOutcome {
   readonly errorCode: number
   readonly records: Buffer
@@ -42,7 +44,8 @@ const EMPTY = Buffer.alloc(0)
 /**
  * Reads up to `offsetEndMax`.
  *
- * @param isConsumer read ahead, and list aborted transactions if asked
+ * @param isConsumer enables the cache's read-ahead and, for read_committed, the list of aborted
+ *   transactions
  */
 export function readReplica(
   replica: LocalReplica,
@@ -91,7 +94,7 @@ export function findDivergingEpoch(
   return { epoch: leaderEpoch, endOffset }
 }
 
-/** The answer without records. */
+/** A successful outcome without records. */
 export function emptyFetch(
   replica: LocalReplica,
   divergingEpoch: FetchOutcome['divergingEpoch'] = null,
@@ -99,7 +102,7 @@ export function emptyFetch(
   return successOutcome(replica, EMPTY, null, divergingEpoch)
 }
 
-/** The answer for a partition that cannot be read. */
+/** The outcome for a partition that cannot be read. */
 export function failedFetch(errorCode: number): FetchOutcome {
   return {
     errorCode,
@@ -114,13 +117,16 @@ export function failedFetch(errorCode: number): FetchOutcome {
   }
 }
 
-/** A log that cannot be used is KAFKA_STORAGE_ERROR; anything else is a bug, and thrown. */
+/** Converts a LogError to KAFKA_STORAGE_ERROR. Any other error is a bug, and is rethrown. */
 export function storageError(error: unknown): FetchOutcome {
   if (error instanceof LogError) return failedFetch(errorCodes.KAFKA_STORAGE_ERROR)
   throw error
 }
 
-/** The log may have failed during the read, or lost committed records to an unclean election. */
+/**
+ * Checks the replica again after an asynchronous read. In the meantime its log dir may have failed,
+ * or committed records may have been truncated after an unclean election.
+ */
 function finishAsyncRead(
   replica: LocalReplica,
   result: ReadResult,

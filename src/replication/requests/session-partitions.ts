@@ -1,10 +1,10 @@
 /**
  * The partitions of one fetch session on the leader, and which of them a request has to read.
  *
- * A partition is either due, so that the next request reads it, or idle. It becomes idle when the
+ * A partition is either dirty, so that the next request reads it, or idle. It becomes idle when the
  * fetcher has received all its records and offsets. The session then subscribes to the replica, and
- * no request reads it until the replica changes or the fetcher names it again. So the cost of a
- * request depends on the partitions that changed, not on the size of its session.
+ * no request reads the partition until the replica changes or the fetcher lists it again. So the
+ * cost of a request depends on the number of changed partitions, not on the size of the session.
  */
 import { partitionKey, partitionName, ZERO_UUID } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -21,7 +21,7 @@ export interface PartitionRef {
   readonly partition: number
 }
 
-/** One partition as the fetcher wants it read. */
+/** A partition with its fetch parameters (FetchRequest.PartitionData in Apache Kafka). */
 export interface FetchTarget extends PartitionRef {
   readonly currentLeaderEpoch: number
   readonly fetchOffset: number
@@ -30,7 +30,7 @@ export interface FetchTarget extends PartitionRef {
   readonly partitionMaxBytes: number
 }
 
-/** Subscribes to a replica. Returns null if the partition must stay due. */
+/** Subscribes to a replica's changes. Returns null if the partition must stay dirty. */
 export type Subscribe = (listener: DataListener) => DataSubscription | null
 
 /** One partition of a session. */
@@ -39,7 +39,7 @@ class CachedPartition implements DataListener {
   highWatermark = -1
   logStartOffset = -1
   hadError = false
-  /** Null unless the session listens to the replica. */
+  /** Null unless the session is subscribed to the replica. */
   subscription: DataSubscription | null = null
   readonly #onReplicaChange: OnReplicaChange
 
@@ -61,12 +61,15 @@ class CachedPartition implements DataListener {
 type OnReplicaChange = (cached: CachedPartition, newBytes: number, stableBytes: number) => void
 
 export class SessionPartitions {
-  /** When the requests came. For a follower they count for every idle partition. */
+  /**
+   * The times of the session's requests. For a follower, each request counts as a caught-up fetch
+   * of every idle partition.
+   */
   readonly fetchTimes = initialFetchTimes()
-  /** Notifies a waiting request of new bytes in the partitions that were idle when it read. */
+  /** Notifies a delayed fetch of new bytes in the idle partitions, which it has not read. */
   readonly waiters = new DataWaiters()
   readonly #byKey = new Map<string, CachedPartition>()
-  /** In the order in which they are read. */
+  /** The dirty partitions, in the order in which they are read. */
   readonly #dirty = new Set<CachedPartition>()
   #dependencies: readonly unknown[] = []
   #hasChanged = false
@@ -88,7 +91,7 @@ export class SessionPartitions {
     return this.#byKey.has(keyOf(partition))
   }
 
-  /** Adds a partition, or changes what the fetcher wants of it. */
+  /** Adds a partition or updates its fetch parameters, and marks it as dirty. */
   addOrUpdate(target: FetchTarget): void {
     const key = keyOf(target)
     let cached = this.#byKey.get(key)
@@ -96,7 +99,8 @@ export class SessionPartitions {
       cached = new CachedPartition(target, this.#onReplicaChange)
       this.#byKey.set(key, cached)
     }
-    // A fetcher that goes back or changes its leader epoch may have missed the last response.
+    // A fetcher that lowers its fetch offset or changes its leader epoch may have missed the last
+    // response, so send the high watermark and log start offset again.
     const { currentLeaderEpoch, fetchOffset } = cached.target
     if (target.currentLeaderEpoch !== currentLeaderEpoch || target.fetchOffset < fetchOffset) {
       Object.assign(cached, NOTHING_SENT)
@@ -114,7 +118,9 @@ export class SessionPartitions {
     this.#dirty.delete(cached)
   }
 
-  /** Removes all partitions. Also wakes a waiting request, which no record could wake any more. */
+  /**
+   * Removes all partitions. Also wakes a delayed fetch, because no append would wake it any more.
+   */
   clear(): void {
     for (const cached of this.#byKey.values()) cached.unsubscribe()
     this.#byKey.clear()
@@ -127,8 +133,9 @@ export class SessionPartitions {
    * Records the arrival of a request. Call it after applying the request's changes, so that the
    * fetch does not count for partitions that it has removed from the session.
    *
-   * @param dependencies everything that a response depends on besides the replica and the target,
-   *   such as the ACLs. If one of them has changed, all partitions become due.
+   * @param dependencies all inputs to a response other than the replica and the fetch parameters,
+   *   such as the ACLs. They are compared by identity. If one has changed, all partitions become
+   *   dirty.
    */
   beginFetch(connection: object, nowMs: number, dependencies: readonly unknown[]): void {
     if (dependencies.some((value, index) => value !== this.#dependencies[index])) {
@@ -138,12 +145,15 @@ export class SessionPartitions {
     recordFetchArrival(this.fetchTimes, connection, nowMs)
   }
 
-  /** Notes that a request reads again after a wait. */
+  /** Records that a delayed fetch reads its partitions again. */
   recordReread(connection: object, nowMs: number): void {
     if (this.fetchTimes.connection === connection) this.fetchTimes.lastReadMs = nowMs
   }
 
-  /** The partitions to read now. A request that waits must listen to these itself. */
+  /**
+   * Returns the dirty partitions and unsubscribes the session from them. A request that then waits
+   * for data must subscribe to these partitions itself.
+   */
   takeDirtyPartitions(): FetchTarget[] {
     this.#hasChanged = false
     const targets: FetchTarget[] = []
@@ -155,9 +165,9 @@ export class SessionPartitions {
   }
 
   /**
-   * Returns true if an incremental response must name the partition. Remembers the values sent.
+   * Returns true if an incremental response must include the partition. Caches the values sent.
    *
-   * @param isRedirected the response sends the consumer to a follower
+   * @param isRedirected true if the response names a preferred read replica
    */
   mustIncludeInResponse(target: FetchTarget, outcome: FetchOutcome, isRedirected = false): boolean {
     const cached = this.#byKey.get(keyOf(target))
@@ -174,7 +184,7 @@ export class SessionPartitions {
     cached.highWatermark = highWatermark
     cached.logStartOffset = logStart
     cached.hadError = errorCode !== 0
-    // Fairness (KIP-74): a partition that got bytes goes to the end of the line.
+    // Fairness (KIP-74): a partition that returned records moves to the end of the read order.
     if (records.length > 0 && this.#dirty.delete(cached)) this.#dirty.add(cached)
     return mustInclude
   }
@@ -192,8 +202,8 @@ export class SessionPartitions {
   readonly #onReplicaChange: OnReplicaChange = (cached, newBytes, stableBytes) => {
     this.#hasChanged = true
     this.#dirty.add(cached)
-    // If no request waits, unsubscribe: the fetcher may be gone, and later appends must not keep
-    // paying for it.
+    // If no fetch is waiting, unsubscribe: the fetcher may be gone, and later appends should not
+    // pay for notifying its session.
     if (this.waiters.count === 0) cached.unsubscribe()
     else this.waiters.notify(newBytes, stableBytes)
   }

@@ -1,6 +1,6 @@
 /**
- * Requests that wait on a partition until its log has advanced far enough. They take the place of
- * Apache Kafka's purgatories, and nothing here polls.
+ * Per-partition lists of delayed requests, which wait until the log has advanced far enough. They
+ * replace Apache Kafka's purgatories. Waiters are completed by callbacks; nothing here polls.
  */
 import { countWhile } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -9,7 +9,7 @@ export type CommitOutcome = 'committed' | 'leadershipLost' | 'storageFailed'
 
 export interface CommitWaiter {
   readonly offsetEnd: number
-  /** The list clears it when it wakes or removes the waiter. */
+  /** Set to false by {@link CommitWaiters} when it completes or removes the waiter. */
   isWaiting: boolean
   done(outcome: CommitOutcome): void
 }
@@ -20,8 +20,9 @@ const COMPACT_AFTER_REMOVALS = 64
 const NO_WAITERS: CommitWaiter[] = []
 
 /**
- * Produce requests that wait for the high watermark or the ackable offset to pass their records. The list
- * is sorted by offset, so an advance visits only the waiters that it wakes.
+ * Produce requests that wait for an offset to pass their records: the high watermark for acks=all,
+ * or the end of the leader's completed local writes for acks=1. The list is sorted by offset, so an
+ * advance visits only the waiters that it completes.
  */
 export class CommitWaiters {
   #waiters = NO_WAITERS
@@ -31,7 +32,7 @@ export class CommitWaiters {
     return this.#waiters.length - this.#removedCount
   }
 
-  /** The lowest offset that somebody waits for; Infinity if nobody waits. */
+  /** The lowest offset that a waiter waits for; Infinity if there is no waiter. */
   get lowestAwaitedOffset(): number {
     return this.#waiters.find(({ isWaiting }) => isWaiting)?.offsetEnd ?? Infinity
   }
@@ -46,7 +47,9 @@ export class CommitWaiters {
     return waiter
   }
 
-  /** Like {@link add}, for a caller that has an object anyway and so needs no closure. */
+  /**
+   * Like {@link add}, but takes the caller's own waiter object, which avoids allocating a closure.
+   */
   insert(waiter: CommitWaiter): void {
     const { offsetEnd } = waiter
     if (this.#waiters === NO_WAITERS) this.#waiters = []
@@ -58,8 +61,8 @@ export class CommitWaiters {
   }
 
   /**
-   * Cancels a waiter without calling it, and drops the reference to it, because it may hold a whole
-   * request.
+   * Cancels a waiter without calling `done`. A placeholder takes its slot, because the waiter may
+   * keep a whole request in memory.
    */
   remove(waiter: CommitWaiter): void {
     if (!waiter.isWaiting) return
@@ -107,8 +110,8 @@ export class CommitWaiters {
 function noop(): void {}
 
 /**
- * A callback for new bytes. It is an object because closures would cost every idle partition
- * hundreds of bytes.
+ * A callback for new bytes. It is an object rather than a closure, because closures would cost
+ * hundreds of bytes for every partition in a fetch session.
  */
 export interface DataListener {
   /** `stableBytes` is what has become visible to read_committed consumers. */
@@ -121,14 +124,15 @@ export interface DataSubscription {
 }
 
 /**
- * Fetch requests that wait for bytes, possibly on many partitions at once, and fetch sessions in
- * which the partition is idle. A change without bytes is reported as 0 bytes, which wakes no
- * request, but the sessions read the partition again.
+ * The listeners for new data in one partition: delayed fetches, which may wait on many partitions
+ * at once, and fetch sessions that skip the partition until it changes. A change without new
+ * records is reported as 0 bytes. That completes no delayed fetch, but makes the sessions read the
+ * partition again.
  */
 export class DataWaiters implements DataSubscription {
   /** Counts the calls of {@link notify}, so that a reader can tell that it has missed one. */
   notificationCount = 0
-  /** Most lists stay empty, or have one request at a time. Only a second one makes a Set. */
+  /** Usually there is at most one listener, so a Set is allocated only for the second. */
   #listeners: DataListener | Set<DataListener> | null = null
 
   get count(): number {
@@ -160,9 +164,11 @@ export class DataWaiters implements DataSubscription {
 }
 
 /**
- * Waits until `minBytes` more have become visible across all lists, or `maxWaitMs` has passed. Reads nothing.
+ * Waits until `minBytes` more bytes have become readable across all `waiterLists`, or `maxWaitMs`
+ * has passed (DelayedFetch in Apache Kafka). Does not read the logs.
  *
- * @param onDisconnect registers a handler for the client's disconnect; returns a function to remove it
+ * @param onDisconnect registers a handler for the client's disconnect; returns a function that
+ *   removes it
  * @returns false if the client has disconnected
  */
 export function awaitBytes(
@@ -193,13 +199,14 @@ export function awaitBytes(
   })
 }
 
-/** A leader refuses acks=all records while more abandoned bytes than this are uncommitted. */
+/** A leader rejects acks=all appends while more abandoned bytes than this are uncommitted. */
 const ABANDONED_BYTES_MAX = 32 * 1024 * 1024
 
 /**
- * The acks=all appends of a partition whose producers have stopped waiting. A producer that waits
- * holds memory of the node, which bounds how far the leader gets ahead. One that gives up and sends
- * again does not, so its records are counted here until they are committed.
+ * Tracks a partition's abandoned appends: acks=all appends whose requests have timed out or whose
+ * clients have disconnected. A pending produce request counts against the broker's memory limit,
+ * which bounds how far the leader gets ahead of its followers. An abandoned request no longer
+ * counts, and its producer may resend it. So its bytes are counted here until they are committed.
  */
 export class AbandonedAppends {
   #offsetEnd = 0

@@ -1,6 +1,7 @@
 /**
- * Passes the leadership from a replica that has not begun to lead to one with a better log. It
- * takes two steps that every controller knows: the successor joins the ISR, and this node leaves.
+ * Hands the leadership over from an elected replica that has lost records, and has not started to
+ * lead, to a successor with a more complete log. A handover consists of two ordinary AlterPartition
+ * requests: the first adds the successor to the ISR, and the second removes this node.
  */
 import { AssertionError } from '../../base/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
@@ -19,18 +20,21 @@ export interface HandoverEnv extends AlterPartitionEnv {
 export class Handovers {
   readonly #env: HandoverEnv
   readonly #withdrawFromElection: (partition: Partition) => void
-  /** The changes that the controller has neither refused nor shown in the metadata. */
+  /** The ISR changes that were neither rejected by the controller nor seen in the metadata yet. */
   readonly #pending = new Map<Partition, IsrChange>()
 
-  /** @param withdrawFromElection takes the replica out of the ISR by declaring its log dir offline */
+  /**
+   * @param withdrawFromElection removes the replica from the ISR by reporting its log dir as
+   *   offline
+   */
   constructor(env: HandoverEnv, withdrawFromElection: (partition: Partition) => void) {
     this.#env = env
     this.#withdrawFromElection = withdrawFromElection
   }
 
   /**
-   * True while a change may still be made. This node must not lead then: it would commit records
-   * without a replica that is about to join the ISR.
+   * True while the controller may still apply an ISR change. This node must not lead during that
+   * time: it would commit records without a replica that is about to join the ISR.
    */
   isPending(partition: Partition): boolean {
     const change = this.#pending.get(partition)
@@ -41,7 +45,10 @@ export class Handovers {
     return false
   }
 
-  /** Queues the next step: adds the successor to the ISR or, if it is in it, removes the others. */
+  /**
+   * Queues the next step: adds the successor to the ISR or, if it is already a member, removes all
+   * other members.
+   */
   propose(partition: Partition, image: PartitionImage, successor: number): void {
     const { cluster } = this.#env.image()
     const isr = image.isr.includes(successor) ? [successor] : [...image.isr, successor]
@@ -58,7 +65,7 @@ export class Handovers {
     })
   }
 
-  /** Sends the pending changes of these partitions, also those that it has sent before. */
+  /** Sends the pending ISR changes of these partitions, including those that were sent before. */
   async send(partitions: readonly Partition[]): Promise<void> {
     for (const partition of this.#pending.keys()) this.isPending(partition)
     const toSend = partitions.filter((partition) => this.#pending.has(partition))
@@ -82,7 +89,7 @@ export class Handovers {
         }
       }
     } catch (error) {
-      // The next round sends them again.
+      // The changes stay pending, so the next call retries them.
       if (error instanceof AssertionError) throw error
     }
   }

@@ -1,11 +1,13 @@
 /**
- * How an elected replica learns what another replica's log holds.
+ * Lets an elected replica that may have lost records learn the last epoch and the log end offset of
+ * another replica.
  *
- * Kafka has no request that asks a follower for this, so the replica sends probes: Fetch requests
- * at the highest possible offset. A follower serves a consumer's Fetch (KIP-392), and answers one
- * from beyond its log with the end of the epoch that it names (KIP-595), or with
- * OFFSET_OUT_OF_RANGE if its log has not reached that epoch. A binary search finds the last epoch.
- * So this works with Apache Kafka's brokers too, and moves no record.
+ * Kafka has no API that requests these from a follower, so the replica sends probes: consumer Fetch
+ * requests at the highest possible offset. A follower serves such a Fetch (KIP-392). Because the
+ * offset is beyond its log, it responds with the end offset of the request's `lastFetchedEpoch` as
+ * a diverging epoch (KIP-595), or with OFFSET_OUT_OF_RANGE if its log has not reached that epoch. A
+ * binary search over epochs finds the last one. So this also works with Apache Kafka's brokers, and
+ * transfers no records.
  */
 import { INT64_MAX, partitionKey } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -18,12 +20,18 @@ import { findDivergingEpoch, emptyFetch, failedFetch } from '../requests/partiti
 import type { FetchOutcome } from '../requests/partition-read.ts'
 import type { PeerLog, LogSummary } from './rules.ts'
 
-/** `opening`: the replica will answer when it has recovered its log. */
+/**
+ * A summary of the peer's log, or why there is none. `opening`: the peer can respond once it has
+ * recovered its log. `refused`: it responded, but with another error or without a usable result.
+ */
 export type ProbeResult = Omit<PeerLog, 'nodeId'> | 'opening' | 'refused'
 
 export interface ProbeTarget {
   readonly partition: Partition
-  /** The epoch of the election. A replica answers only in it, so no older leader changes its log. */
+  /**
+   * The leader epoch of the election. A peer responds only while it is in this epoch, so no older
+   * leader can change its log afterwards.
+   */
   readonly leaderEpoch: number
   readonly localLog: LogSummary
 }
@@ -33,6 +41,7 @@ interface Probe {
   readonly lastFetchedEpoch: number
 }
 type ProbeResponse = FetchResponseData['responses'][number]['partitions'][number]
+/** Yields each probe, receives its response, and finally returns the result. */
 type ProbeSequence = Generator<Probe, ProbeResult, ProbeResponse>
 
 const TIMEOUT_MS = 5_000
@@ -43,8 +52,8 @@ export function isLogEndProbe({ fetchOffset, lastFetchedEpoch }: Probe): boolean
 }
 
 /**
- * A follower's response to a probe. Unlike for a consumer, it also responds while it is outside the
- * ISR, and reports the log start of an empty log. Throws LogError.
+ * Builds a follower's response to a probe. Unlike a consumer's fetch, a probe is also served
+ * outside the ISR, and its response includes the log start offset of an empty log. Throws LogError.
  */
 export function answerProbe(
   partition: Partition,
@@ -58,7 +67,8 @@ export function answerProbe(
 }
 
 /**
- * Probes all the partitions on one broker, with one request for each step. Rejects with RpcError.
+ * Probes all `targets` on one broker, with one Fetch request for each step of their binary
+ * searches. Rejects with RpcError.
  */
 export async function probeAll<Target extends ProbeTarget>(
   connection: NodeConnection,
@@ -87,7 +97,7 @@ export async function probeAll<Target extends ProbeTarget>(
 }
 
 function* probeLog({ partition, leaderEpoch, localLog }: ProbeTarget): ProbeSequence {
-  // Binary search: the peer's log has reached the epoch `reached`, but not `unreached`.
+  // Binary search: the peer's log has reached `reachedEpoch`, but not `unreachedEpoch`.
   let [reachedEpoch, unreachedEpoch] = [-1, leaderEpoch]
   let peerLog = {
     lastEpoch: -1,
@@ -130,8 +140,9 @@ const LOG_OPENING_ERRORS: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The fallback for an older Highwater, which refuses probes while it is outside the ISR. It only
- * serves the records that it knows to be committed.
+ * The fallback for an older Highwater version, which rejects probes while it is outside the ISR.
+ * Fetches at the local log end like a consumer, so it learns only of records below the peer's high
+ * watermark.
  */
 function* probeAsConsumer({ lastEpoch, logEnd: commonPrefixEnd }: LogSummary): ProbeSequence {
   const response = yield { fetchOffset: commonPrefixEnd, lastFetchedEpoch: lastEpoch }
@@ -142,7 +153,7 @@ function* probeAsConsumer({ lastEpoch, logEnd: commonPrefixEnd }: LogSummary): P
   return { lastEpoch: Math.max(0, lastEpoch), logStart, logEnd, highWatermark, commonPrefixEnd }
 }
 
-/** Returns the answers by topic id and index. */
+/** Sends the probes in one Fetch request. Returns the responses by `partitionKey`. */
 async function sendProbes(
   connection: NodeConnection,
   probes: ReadonlyArray<readonly [ProbeTarget, Probe]>,

@@ -1,11 +1,13 @@
 /**
- * Whether an elected replica that may have lost records leads, or which other replica does. Pure.
+ * Decides whether an elected replica that may have lost records leads, or which other replica
+ * should. Pure.
  *
- * The controller elects from the ISR and sees no log. Its choice is right unless a disk has lost
- * something, so another log wins only if it cannot lack a committed record that this one has.
+ * The controller elects from the ISR without seeing any log. Its choice is correct unless a disk
+ * has lost data. So a peer's log is preferred only if it cannot lack a committed record that the
+ * local log has.
  */
 
-/** What a replica's log holds. */
+/** The offsets and the last epoch of a replica's log. */
 export interface LogSummary {
   /** The leader epoch of the last record; -1 if the log is empty. */
   readonly lastEpoch: number
@@ -20,15 +22,18 @@ export interface LogSummary {
 /** A summary of another replica's log, and how it relates to this replica's. */
 export interface PeerLog extends LogSummary {
   readonly nodeId: number
-  /** From this offset on, at the latest, the two logs differ or one of them has ended. */
+  /**
+   * An upper bound for the end of the prefix that the peer's log shares with the local log: from
+   * this offset on, the logs differ or one of them has ended.
+   */
   readonly commonPrefixEnd: number
 }
 
 export interface Comparison {
   readonly localLog: LogSummary
-  /** The logs of the replicas that have answered. */
+  /** The logs of the replicas that have responded. */
   readonly peerLogs: readonly PeerLog[]
-  /** The partition is known to have had records up to here. */
+  /** The highest end offset that the partition is known to have reached. */
   readonly highestKnownEnd: number
   /** The leader epoch in which this process was first elected. */
   readonly electedEpoch: number
@@ -36,7 +41,7 @@ export interface Comparison {
   readonly minIsr: number
 }
 
-/** Returns the other replica's log that should lead instead of this replica's, or null. */
+/** Returns the log of the peer that should lead instead of this replica, or null. */
 export function betterPeerLog(comparison: Comparison): PeerLog | null {
   const better = comparison.peerLogs.filter((peer) => isBetter(peer, comparison))
   return better.toSorted((a, b) => compareLogs(b, a))[0] ?? null
@@ -45,18 +50,20 @@ export function betterPeerLog(comparison: Comparison): PeerLog | null {
 function isBetter(peer: PeerLog, comparison: Comparison): boolean {
   const { localLog, peerLogs, highestKnownEnd, electedEpoch, replicaCount, minIsr } = comparison
   if (compareLogs(peer, localLog) <= 0) return false
-  // An empty log wins only if its log start is past all records of this one.
+  // An empty peer log gets here only if its log start offset is past all local records.
   if (peer.lastEpoch < 0) return true
   if (peer.highWatermark > peer.commonPrefixEnd) return true
   if (localLog.highWatermark > peer.commonPrefixEnd) return false
-  // A restart uses up one epoch without a leader. So with at most two epochs in between, nobody has
-  // led since the peer's last record.
+  // A restart consumes one leader epoch in which there is no leader. So if the epochs differ by at
+  // most two, no other leader has existed since the peer's last record.
   if (electedEpoch - peer.lastEpoch <= 2) return true
-  // A peer that was down while records were deleted would bring them back.
+  // The peer's log extends the local log. But if the peer was offline while records were deleted,
+  // electing it would bring them back, so do that only if the local log is known to lack records.
   if (peer.commonPrefixEnd >= localLog.logEnd)
     return peer.logStart >= localLog.logStart || localLog.logEnd < highestKnownEnd
-  // The later epoch alone proves nothing: a still later leader may have committed this log's tail
-  // without writing a record (figure 8 of the Raft paper). That takes `minIsr` replicas.
+  // The logs diverge, and the peer's higher epoch alone proves nothing: an even later leader may
+  // have committed the local log's tail without writing a record (figure 8 of the Raft paper). That
+  // needs `minIsr` replicas with the tail, so prefer the peer only if too few replicas can have it.
   const diverged = peerLogs.filter(
     ({ lastEpoch, commonPrefixEnd }) =>
       lastEpoch > localLog.lastEpoch && commonPrefixEnd < localLog.logEnd,

@@ -1,17 +1,25 @@
-/** A replica that may have lost records, and what it has learnt since its election. No I/O. */
+/**
+ * The state of a suspect: a replica that may have lost records. When a suspect is elected, it
+ * probes the other replicas for their log ends, and then decides whether to lead, to hand the
+ * leadership over, or to withdraw (tell the controller not to elect it). No I/O.
+ */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
 import { betterPeerLog } from './rules.ts'
 import type { PeerLog, LogSummary } from './rules.ts'
 
-/** The longest wait for a replica that says that it is recovering its log. */
+/** The longest wait for a peer that responds that it is still recovering its log. */
 const LOG_RECOVERY_WAIT_MS_MAX = 60_000
-/** A withdrawn replica retries after this long, if a broker that did not answer is unfenced. */
+/**
+ * A withdrawn replica asks to be elected again after this time, if a broker that did not respond to
+ * its probes is unfenced.
+ */
 const ELECTION_RETRY_MS = 30_000
 
+/** What an elected suspect does next. */
 export type VettingDecision =
   | { readonly kind: 'lead' }
-  | { readonly kind: 'ask' }
+  | { readonly kind: 'probe' }
   | { readonly kind: 'handOver'; readonly to: PeerLog }
   /**
    * Records are missing, and the `awaited` replicas may have them. If the list is empty, the
@@ -26,18 +34,18 @@ export interface VettingInput {
   readonly minInsyncReplicas: number
   /** `unclean.leader.election.enable`: the topic accepts a loss of records to get a leader. */
   readonly allowsUncleanElection: boolean
-  /** The replica may lead in the epoch in which it wrote what it has lost. */
+  /** True if the current leader epoch may be the one in which the lost records were written. */
   readonly mayReuseLeaderEpoch: boolean
   readonly nowMs: number
   /** When this node found a controller. The other brokers have been able to register since then. */
   readonly controllerFoundMs: number
-  /** How long a replica that has no evidence of a loss waits for another one. */
+  /** How long to wait for a peer's response before deciding without it. */
   readonly responseTimeoutMs: number
 }
 
 interface ReceivedResult {
   readonly result: ProbeResult
-  /** A broker that has restarted since may have another log. */
+  /** The peer's broker epoch at the time of the probe. After a restart its log may differ. */
   readonly brokerEpoch: number
 }
 
@@ -48,16 +56,19 @@ export class SuspectReplica {
    * more records than this log has.
    */
   highestKnownEnd = 0
-  /** Records may be missing although no checkpoint shows it, as after a power cut. */
+  /** True if records may be missing although no checkpoint shows it, as after a power failure. */
   mayHaveSilentLoss = false
-  /** The leader epoch of the running election; -1 before the first. */
+  /** The leader epoch of the current election; -1 before the first. */
   leaderEpoch = -1
   #firstElectedEpoch = -1
   #electedMs = 0
   /** An operator or the topic's configuration has forced an unclean election, accepting a loss. */
   #isForcedElection = false
   readonly #results = new Map<number, ReceivedResult>()
-  /** While it is withdrawn: the replicas that it waits for, with their {@link activeBrokerEpoch} then. */
+  /**
+   * While this replica is withdrawn: the brokers that it waits for, each with its
+   * {@link activeBrokerEpoch} at the time of the withdrawal.
+   */
   #awaitedBrokers: ReadonlyMap<number, number> | null = null
   #electionRetryMs = 0
 
@@ -70,9 +81,10 @@ export class SuspectReplica {
     return this.#awaitedBrokers !== null
   }
 
-  /** The controller has elected this replica. Answers from earlier epochs are void. */
+  /** Call this when the controller has elected this replica. Discards earlier probe results. */
   onElected({ leaderEpoch, leaderRecovering }: PartitionImage, nowMs: number): void {
-    // After a crash of all eligible replicas, the election of the last leader is unclean too.
+    // After a crash of all eligible replicas, the controller also marks the election of the last
+    // known leader as unclean. That election does not mean that anybody has accepted a loss.
     this.#isForcedElection = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
     if (this.#firstElectedEpoch < 0) this.#firstElectedEpoch = leaderEpoch
     this.leaderEpoch = leaderEpoch
@@ -87,7 +99,10 @@ export class SuspectReplica {
       this.highestKnownEnd = Math.max(this.highestKnownEnd, result.highWatermark)
   }
 
-  /** The other replicas that have not said what they hold. An unregistered broker never will. */
+  /**
+   * The other replicas whose logs are not known yet. Excludes unregistered brokers, which will
+   * never respond.
+   */
   peersWithoutResult({ replicas }: PartitionImage, cluster: ClusterImage): number[] {
     const others = replicas.filter((id) => id !== this.#nodeId && cluster.broker(id) !== undefined)
     return others.filter((id) => this.#peerLogOf(id, cluster) === null)
@@ -105,7 +120,7 @@ export class SuspectReplica {
     })
     const silentPeers = this.peersWithoutResult(image, cluster)
     if (silentPeers.some((id) => input.nowMs < this.#deadlineMs(id, input))) {
-      return { kind: 'ask' }
+      return { kind: 'probe' }
     }
     const lacksRecords = (better ?? localLog).logEnd < this.highestKnownEnd
     if (
@@ -116,8 +131,8 @@ export class SuspectReplica {
     ) {
       return { kind: 'withdraw', awaited: silentPeers }
     }
-    // Clients, groups and the backup can tell new records from lost ones at the same offsets only
-    // if the leader epoch differs.
+    // Get a new leader epoch first. Clients, consumer groups and the backup can tell new records
+    // from lost ones at the same offsets only if the leader epoch differs.
     if (lacksRecords && input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch) {
       return { kind: 'withdraw', awaited: [] }
     }
@@ -150,7 +165,7 @@ export class SuspectReplica {
     this.#awaitedBrokers = null
   }
 
-  /** Until when this replica waits for the answer of another. */
+  /** The time until which this replica waits for the peer's probe response. */
   #deadlineMs(
     nodeId: number,
     { cluster, controllerFoundMs, responseTimeoutMs }: VettingInput,
@@ -160,7 +175,8 @@ export class SuspectReplica {
       return this.#electedMs + (isOpening ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
     }
     if (this.#isForcedElection) return -Infinity
-    // A fenced broker that has registered after this one may be about to serve.
+    // A fenced broker that registered after this one may still be starting up, and be unfenced
+    // soon.
     const hasRegisteredLater =
       (cluster.broker(nodeId)?.epoch ?? -1) > activeBrokerEpoch(cluster, this.#nodeId)
     return (hasRegisteredLater ? this.#electedMs : controllerFoundMs) + responseTimeoutMs

@@ -1,6 +1,9 @@
 /**
- * Keeps a replica that may have lost records from leading until it has compared its log with those
- * of the other replicas. README.md in this folder has the reasons.
+ * Vetting keeps a replica that may have lost records (a suspect) from leading until it has compared
+ * its log with those of the other replicas. An elected suspect probes its peers in rounds. It then
+ * leads, hands the leadership over to a peer with a more complete log, or withdraws: it tells the
+ * controller not to elect it until a missing peer is back. README.md in this folder has the
+ * reasons.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -48,6 +51,7 @@ interface SuspectEntry {
   lastMessage: string
 }
 
+/** A suspect that the controller has elected, with its current metadata. */
 interface ElectedSuspect extends ProbeTarget {
   readonly entry: SuspectEntry
   readonly topic: TopicImage
@@ -56,7 +60,7 @@ interface ElectedSuspect extends ProbeTarget {
 
 /** The initial and the maximum backoff between two rounds. It doubles with each round. */
 const BACKOFF_MS = [5, 250] as const
-/** Keeps the requests of a round small. */
+/** Bounds the size of the requests in one round. */
 const PARTITIONS_PER_ROUND_MAX = 2_000
 
 const OPERATOR_HINT =
@@ -119,7 +123,7 @@ export class Vetting {
     this.#scheduleRound()
   }
 
-  /** Call it when a replica's metadata has changed. */
+  /** Call this when a partition's metadata has changed. */
   onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
     const suspect = this.#entries.size === 0 ? undefined : this.#findSuspect(topicId, index)
     if (suspect === undefined) return
@@ -131,19 +135,22 @@ export class Vetting {
     if (isNotElectable || leaderRecovering) this.clearSuspect(topicId, index)
   }
 
-  /** The replica is no suspect any more: it has caught up with a leader, or is gone. */
+  /** Drops the suspect status of a replica that has caught up, may lead, or was removed. */
   clearSuspect(topicId: Uuid, index: number): void {
     if (this.#entries.size > 0) this.#entries.delete(partitionKey(topicId, index))
   }
 
-  /** True if the controller must not hear that the replica's log dir is online. */
+  /**
+   * True if the replica has withdrawn from elections. Its real log dir must not be reported to the
+   * controller then, because that would make it electable again.
+   */
   isWithdrawn(topicId: Uuid, index: number): boolean {
     return this.#entries.size > 0 && this.#findSuspect(topicId, index)?.isWithdrawn === true
   }
 
   /**
-   * False if the elected replica has to be vetted first. The owner's `refresh` is called when the
-   * replica may lead. Throws LogError.
+   * Returns false if the elected replica must be vetted first. The owner's `refreshRole` is called
+   * once the replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
@@ -154,8 +161,8 @@ export class Vetting {
       image.leaderRecovering ||
       (this.#entries.size > 0 && this.#findSuspect(topicId, index) !== undefined)
     if (!isSuspect) {
-      // A single replica has nobody to compare with, so it leads whatever it has lost in an unclean
-      // shutdown.
+      // A single replica has no peer to compare with, so it leads even if an unclean shutdown has
+      // lost records. Only record that such a loss is possible.
       const isFirstRole = partition.leaderEpoch < 0
       if (isFirstRole && image.replicas.length === 1 && !this.#wasCleanShutdown)
         partition.possibleLossEpoch = image.leaderEpoch
@@ -185,7 +192,10 @@ export class Vetting {
     this.#closeConnections()
   }
 
-  /** The only broker of a cluster keeps its leader epochs through a clean restart. */
+  /**
+   * True if the leader epoch may be the same as before the restart. The only broker of a cluster
+   * keeps its leader epochs through a clean restart.
+   */
   #mayReuseLeaderEpoch({ replicas, leaderRecovering }: PartitionImage): boolean {
     return this.#wasCleanShutdown && replicas.length === 1 && !leaderRecovering
   }
@@ -275,14 +285,15 @@ export class Vetting {
     if (suspect.highestKnownEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
     if (logs.get(topic.name, image.index) !== null) {
-      // Apache Kafka's controller elects a replica only when it hears of its log dir a second time.
+      // Apache Kafka's controller elects a replica only when its log dir is reported a second time.
       if (!suspect.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
       return (
         uncleanLeaderElection || suspect.shouldRetryElection(image, cluster, clock.monotonicMs())
       )
     }
-    // The log is gone. If each committed record has a second copy, and all the other copies are
-    // here, nobody needs to wait for it: this replica is elected, and hands over to the longest.
+    // The local log is gone. If each committed record has a second copy, and all other replicas are
+    // online, the partition need not wait for the lost log: this replica is elected with an empty
+    // log, and hands the leadership over to the replica with the longest log.
     const isUsable = (id: number): boolean =>
       cluster.isActive(id) && (id === nodeId || isDirectoryOnline(cluster, image, id))
     const mayBeOffline = logs.dirs.some(({ failure }) => failure !== null)
@@ -290,7 +301,8 @@ export class Vetting {
   }
 
   /**
-   * Null unless the suspect is elected, and its log is open and has no role or truncation running.
+   * Returns null unless the suspect is elected, its log is open, and it has neither a role nor a
+   * running truncation.
    */
   #electedSuspectOf(entry: SuspectEntry): ElectedSuspect | null {
     const { topicId, index, suspect } = entry
@@ -346,7 +358,7 @@ export class Vetting {
     })
     this.#logDecision(elected, decision)
     switch (decision.kind) {
-      case 'ask':
+      case 'probe':
         return
       case 'handOver':
         this.#backoffMs = Math.min(this.#backoffMs, 8 * BACKOFF_MS[0])
