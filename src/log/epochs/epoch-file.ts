@@ -12,7 +12,10 @@ export class EpochFile {
   readonly #disk: AsyncDisk
   readonly #dirPath: string
   readonly #epochs: LeaderEpochs
-  /** The entries in the file; null when unsure. LeaderEpochs makes a new array for each change. */
+  /**
+   * The entries in the file; null if unknown. LeaderEpochs creates a new array for each change, so
+   * a comparison by identity shows whether the file is stale.
+   */
   #saved: readonly EpochEntry[] | null
   /** The highest epoch that the file has, or will have after a running save. */
   #savedEpochMax = -1
@@ -47,7 +50,10 @@ export class EpochFile {
     return true
   }
 
-  /** The same file in another directory. It counts as stale: the copy may predate the last save. */
+  /**
+   * Returns an instance for the copy of the file in another directory, after a move between log
+   * dirs. It starts out stale, because the copy may predate the last save.
+   */
   cloneForDir(disk: AsyncDisk, dirPath: string): EpochFile {
     const next = new EpochFile(disk, dirPath, this.#epochs)
     next.markStale()
@@ -59,7 +65,10 @@ export class EpochFile {
     this.#saved = null
   }
 
-  /** Replaces the file; the caller syncs the directory. One at a time. Rejects with DiskError. */
+  /**
+   * Replaces the file; the caller fsyncs the directory. Calls must not overlap. Rejects with
+   * DiskError.
+   */
   async save(): Promise<void> {
     const { entries, latest } = this.#epochs
     this.#savedEpochMax = Math.max(this.#savedEpochMax, latest)

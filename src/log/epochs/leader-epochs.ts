@@ -1,7 +1,7 @@
 /**
  * Maps each leader epoch to its first offset
- * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
- * numbers ascend from entry to entry.
+ * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Does no I/O.
+ * Both the epoch and the start offset ascend from entry to entry.
  */
 import { assert, countWhile, shrinkToFit } from '../../base/index.ts'
 import type { EpochEnd } from '../results.ts'
@@ -24,14 +24,14 @@ export class LeaderEpochs {
     return this.#entries
   }
 
-  /** -1 when there is none. */
+  /** The latest epoch; -1 if there is none. */
   get latest(): number {
     return this.#entries.at(-1)?.epoch ?? -1
   }
 
   /**
-   * Notes that `epoch` begins at `startOffset`. Removes the entries that contradict this. True when
-   * something changed.
+   * Records that `epoch` begins at `startOffset`. Removes the entries that contradict this. True
+   * when something changed.
    */
   assign(epoch: number, startOffset: number): boolean {
     assert(epoch >= 0 && startOffset >= 0, `Cannot assign epoch ${epoch} to offset ${startOffset}`)
@@ -44,7 +44,7 @@ export class LeaderEpochs {
     return true
   }
 
-  /** Forgets epochs that begin at or after `offsetEnd`. True when something changed. */
+  /** Removes the epochs that begin at or after `offsetEnd`. True when something changed. */
   truncateFromEnd(offsetEnd: number): boolean {
     const kept = this.#entries.filter((entry) => entry.startOffset < offsetEnd)
     if (kept.length === this.#entries.length) return false
@@ -53,8 +53,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Forgets epochs that end at or before `offset`; the epoch that contains `offset` then begins at
-   * `offset`. True when something changed.
+   * Removes the epochs that end at or before `offset`; the epoch that contains `offset` then begins
+   * at `offset`. True when something changed.
    */
   truncateFromStart(offset: number): boolean {
     const before = this.#entries.filter((entry) => entry.startOffset <= offset)
@@ -75,7 +75,10 @@ export class LeaderEpochs {
     return this.#entries[countStartedBy(this.#entries, offset)]?.startOffset ?? Infinity
   }
 
-  /** Where the largest epoch at or below `epoch` ends: what OffsetForLeaderEpoch answers. */
+  /**
+   * The largest epoch at or below `epoch`, with its end offset, as in an OffsetForLeaderEpoch
+   * response.
+   */
   endOffsetFor(epoch: number, logEnd: number): EpochEnd {
     if (epoch < 0) return UNKNOWN
     if (epoch === this.latest) return { leaderEpoch: epoch, endOffset: logEnd }

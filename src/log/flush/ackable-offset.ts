@@ -1,10 +1,14 @@
-/** The one rule for how far a replica may acknowledge its log, to a producer or to its leader. */
+/**
+ * Computes a log's ackable offset: the offset up to which this replica may acknowledge records, to
+ * a producer as the leader, or through its fetch offset as a follower.
+ */
 import type { LogState } from '../log-state.ts'
 import { whenDurable } from './log-flush.ts'
 
 /**
- * Returns the durable end if the configuration demands a flush now. Otherwise returns the offset up
- * to which the log is in the page cache.
+ * Returns the durable end (the offset below which records are fsynced) if `flush.before.ack` or
+ * `flush.messages` demands a flush now. Otherwise returns the offset up to which the log has been
+ * written to the page cache.
  */
 export function ackableOffsetOf(log: LogState): number {
   return mustFlushBeforeAck(log)
@@ -12,7 +16,10 @@ export function ackableOffsetOf(log: LogState): number {
     : log.pageCacheEnd.currentOffset(log.ends.logEnd)
 }
 
-/** Flushes or writes until the ackable offset reaches the current log end. Rejects with LogError. */
+/**
+ * Flushes the log, or waits for its queued writes, until the ackable offset reaches the current log
+ * end offset. Rejects with LogError.
+ */
 export function advanceAckableOffset(log: LogState): Promise<void> {
   const { health, writer } = log.env
   return mustFlushBeforeAck(log)

@@ -1,48 +1,57 @@
 /**
- * With this many bytes above its recovery point, a log gets a full flush at once, so that recovery
- * stays short. Recovery reads about 2 GB/s from the page cache.
+ * With this many bytes above its recovery point, a log is fully flushed immediately, so that
+ * recovery stays short. Recovery reads about 2 GB/s from the page cache.
  */
 export const RECOVERY_BYTES_MAX = 64 * 1024 * 1024
-/** As {@link FlushBacklog.dirtySinceMs}, tells the Flusher not to wait until the log has aged. */
+/**
+ * A value for {@link FlushBacklog.dirtySinceMs} that lies so far in the past that the Flusher
+ * treats the log as due at its next tick.
+ */
 export const OVERDUE_DIRTY_SINCE_MS = Number.MIN_SAFE_INTEGER
 
 /**
- * What a log has not yet written or synced. The code in `write/` adds to it, log-flush.ts does the
- * work, and recovery/loader.ts sets the first values.
+ * Tracks the flush work that is outstanding for one log. A "full flush" fsyncs the records,
+ * indexes, leader epochs and producer snapshots, and then advances the recovery point.
+ *
+ * The code in `write/` adds to the backlog, log-flush.ts works it off, and recovery/loader.ts sets
+ * the initial values.
  */
 export class FlushBacklog {
   /**
-   * Bytes appended since the last full flush, which recovery would have to verify. Appends add to
-   * it, a full flush subtracts, and a truncation recomputes it. When it is large, the Flusher
-   * starts a full flush at once.
+   * Bytes appended since the last full flush, which recovery would have to verify. Appends increase
+   * the count, a full flush decreases it, and a truncation recomputes it. At
+   * {@link RECOVERY_BYTES_MAX} the Flusher starts a full flush immediately.
    */
   bytesSinceFullFlush = 0
   /**
-   * Bytes appended since the last producer snapshot; recovery would read their headers. Appends add
-   * to it. When it is large, a full flush writes a snapshot and resets it. A roll always does both.
+   * Bytes appended since the last producer snapshot, whose batch headers recovery would have to
+   * replay. When the count is large, a full flush writes a snapshot and resets the count. A segment
+   * roll always does so.
    */
   bytesSinceSnapshot = 0
   /**
-   * Since when the log has needed a full flush (monotonic); null while it needs none. The first
-   * append sets it, and a full flush clears or restarts it. The Flusher starts a full flush when
-   * this time is old enough. `scheduleFullFlush` sets it to {@link OVERDUE_DIRTY_SINCE_MS}.
+   * The monotonic time since which the log has needed a full flush; null while it needs none. The
+   * first append sets the time, and a full flush clears or restarts it. The Flusher starts a full
+   * flush when this time is old enough. `scheduleFullFlush` sets it to
+   * {@link OVERDUE_DIRTY_SINCE_MS}.
    */
   dirtySinceMs: number | null = null
   /**
-   * When a flush last moved the durable end (wall time); null if none did since the log opened. Set
-   * by flushes of the segments and of the journal. Only metrics and reports read it.
+   * The wall-clock time at which an fsync of the segments or of the commit journal last made new
+   * records durable; null if none has since the log opened. Only metrics and reports read it.
    */
   flushedAtMs: number | null = null
   /**
    * True if closing the log must flush it, and leave its files as Kafka does at a clean shutdown.
-   * Every append, roll, truncation and move of the log start sets this flag, and so does the loader
-   * unless it found the files in that state. Without it, closing the log writes nothing.
+   * Every append, roll, truncation and change of the log start offset sets this flag, and so does
+   * the loader unless it found the files in that state. If false, closing the log writes nothing.
    */
   needsFlushOnClose = false
   /**
-   * Set by the append that leaves the log's first gap in the offsets. The journal then declines
-   * the log. The next flush writes the cleaner checkpoint, which tells recovery to accept gaps in
-   * this log, and clears this.
+   * Set by the append that leaves the log's first offset gap, as when a follower copies a compacted
+   * log. While the flag is set, the log bypasses the commit journal. The next flush writes the
+   * log's entry in `cleaner-offset-checkpoint`, which tells recovery to accept gaps, and clears the
+   * flag.
    */
   hasUncheckpointedGap = false
   /**

@@ -1,12 +1,13 @@
 /**
- * The one queue in which callers wait until the records of a log dir's logs are durable.
+ * Group commit for one log dir: callers wait here until their records are durable.
  *
- * This is group commit: a round runs at the end of a turn of the event loop, and begins a flush for
- * each log that has waiters and no flush under way. So the callers of one turn share a flush, and
- * those who come during a flush share the next.
+ * A "round" runs at the end of an event loop iteration, and starts a flush for each log that has
+ * waiters and no flush in flight. So the callers of one iteration share a flush, and callers that
+ * arrive during a flush share the next one.
  *
- * Logs with few new bytes share one frame of the journal. All others sync their own segments, side
- * by side. Either way the log's lock is held in mode `flush`, so that no truncation runs meanwhile.
+ * Logs with few unflushed bytes share one "frame": a single durable write to the log dir's commit
+ * journal. All other logs fsync their own segments, concurrently. In both cases the log's lock is
+ * held in mode `flush`, so that no truncation runs meanwhile.
  */
 import { assert } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
@@ -20,9 +21,12 @@ import { syncRecords } from './log-flush.ts'
 export class CommitQueue implements DurabilityWaiters {
   readonly #clock: Clock
   readonly #journal: Journal | null
-  /** The waiters of each log, in the order of their arrival. Such a log is due or being flushed. */
+  /**
+   * The waiters of each log, in arrival order. A log in this map is either in `#logsToFlush` or has
+   * a flush in flight.
+   */
   readonly #waiters = new Map<LogState, DurabilityWaiter[]>()
-  /** The logs that wait for a round. */
+  /** The logs whose flush the next round should start. */
   readonly #logsToFlush = new Set<LogState>()
   readonly #beforeRoundCallbacks: (() => void)[] = []
   #isScheduled = false
@@ -53,7 +57,8 @@ export class CommitQueue implements DurabilityWaiters {
 
   #enqueueLog(log: LogState): void {
     this.#logsToFlush.add(log)
-    // A busy journal asks for the next round itself, when it is free again.
+    // If the log needs the journal and the journal is busy, its `onIdle` callback schedules the
+    // round.
     this.#scheduleRoundIf(this.#journal?.isIdle !== false || !this.#journal.wouldAcceptCommit(log))
   }
 
@@ -75,7 +80,7 @@ export class CommitQueue implements DurabilityWaiters {
         continue
       }
       this.#logsToFlush.delete(log)
-      // A full flush or the close of the log may have done the work meanwhile.
+      // A background flush, or closing the log, may have made all records durable meanwhile.
       if (isUnlocked && log.ends.durableEnd === log.ends.logEnd) {
         this.#completeWaiters(log, log.env.health.failure)
       } else {

@@ -8,8 +8,9 @@ interface ParentLogDir {
 }
 
 /**
- * Tracks whether the file names in a partition's directory survive a power cut. Syncing a file does
- * not make its name durable; that takes a sync of the directory.
+ * Tracks whether a partition's directory needs an fsync. An fsync of a file does not make its
+ * directory entry durable, so a created, renamed or removed file needs an fsync of the directory as
+ * well.
  */
 export class DirectorySync {
   readonly #parent: ParentLogDir
@@ -18,7 +19,10 @@ export class DirectorySync {
   #unsyncedChanges = 0
   #task: CoalescingTask | null = null
 
-  /** @param isNew the directory's own name and its `partition.metadata` need a sync as well */
+  /**
+   * @param isNew the directory was just created, so its `partition.metadata` and the parent log dir
+   *   need an fsync as well
+   */
   constructor(parent: ParentLogDir, path: string, isNew: boolean) {
     this.#parent = parent
     this.#path = path

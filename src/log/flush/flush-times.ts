@@ -11,7 +11,7 @@ export const FLUSH_BUCKETS_MS: readonly number[] = [
 ]
 
 export interface FlushStats extends HistogramStats {
-  /** Wall time at the end of the last flush; null if there was none. */
+  /** Wall-clock time at the end of the last flush; null if there was none. */
   readonly lastAtMs: number | null
 }
 

@@ -1,15 +1,16 @@
 /**
- * Runs full flushes (see log-flush.ts) on the logs of one log dir in the background, so that
- * recovery has little to verify however large they are. A log gets a full flush when:
+ * The background flusher of one log dir, which keeps recovery short however large the logs are. It
+ * runs "full flushes" (log-flush.ts), which fsync a log's records, indexes, leader epochs and
+ * producer snapshots, and advance its recovery point. A log gets a full flush when:
  *
  * - it has many bytes above its recovery point,
  * - the log dir has many such bytes, and this log has the most,
- * - it is aged: it has needed one for five seconds, or for its `flush.ms`, or
- * - one is requested: the log has a new leader epoch, or other code has called `scheduleFullFlush`.
+ * - it is "aged": it has been dirty for five seconds, or for its `flush.ms`, or
+ * - the flush is "requested": the log has a new leader epoch, or `scheduleFullFlush` was called.
  *
- * A full flush takes several syncs, so each tick starts only a few for aged logs and a few
- * requested ones. If a log is far back in that queue, the flusher commits it meanwhile, which syncs
- * only its records.
+ * A full flush takes several fsyncs, so each tick starts only a few for aged logs and a few for
+ * requested flushes. A log that is far back in that queue gets a "commit" meanwhile: a cheaper
+ * flush that makes only its records durable.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
@@ -21,21 +22,23 @@ const DIR_RECOVERY_BYTES_MAX = 256 * 1024 * 1024
 const DIRTY_AGE_MS_MAX = 5000
 const TICK_MS = 250
 /**
- * How many full flushes one tick starts for aged logs, and how many on request. Ten thousand logs
- * with one write each must not monopolize the disk.
+ * How many full flushes one tick starts for aged logs, and how many more for requested flushes. Ten
+ * thousand logs with one write each must not monopolize the disk.
  */
 const FULL_FLUSHES_PER_TICK = 4
 /** How many full flushes run at the same time. */
 const CONCURRENT_FULL_FLUSHES = 2
 /**
- * This many logs get their full flush within the next second. Committing them first would only sync
- * them twice.
+ * The first this many logs in the queue get their full flush within the next second. Committing
+ * them first would only fsync them twice.
  */
 const FULL_FLUSHES_PER_SECOND = 4 * FULL_FLUSHES_PER_TICK
 /**
- * Limits the running commits, because a producer's flush may have to wait for them. A commit
- * through the journal weighs 1, so that about one frame is in flight. A commit that syncs its own
- * segment weighs more: three of them leave one of the device's four concurrent syncs to others.
+ * Limits the total weight of the background commits in flight, because a producer's flush may have
+ * to wait behind them. A commit through the journal (the log dir's shared write-ahead file) weighs
+ * 1, so that about one journal write is in flight. A commit that fsyncs the log's own segment
+ * weighs 8, so at most three run, and one of the device's four concurrent fsyncs stays available to
+ * other callers.
  */
 const COMMITS_WEIGHT_MAX = 24
 const SEGMENT_FSYNC_WEIGHT = 8
@@ -153,8 +156,8 @@ export class Flusher {
         await flushFully(log)
       } catch (error) {
         if (!(error instanceof LogError)) throw error
-        // A failed log dir has logged its error already. After a full disk the log still needs its
-        // flush: restart its age, so that a later tick tries again.
+        // A failed log dir has logged its error already. After ENOSPC the log still needs its
+        // flush, so restart its dirty time, and a later tick retries.
         log.flushState.dirtySinceMs = this.#clock.monotonicMs()
       }
       this.#flushing.delete(log)
@@ -168,7 +171,7 @@ export class Flusher {
 }
 
 /**
- * A log with a new leader epoch gets its full flush early. After a power cut, some file systems
+ * A log with a new leader epoch gets its full flush early. After a power loss, some file systems
  * (ext4 with data=writeback) show the old content of a newly allocated block, which may be
  * truncated batches. Once the epoch's first records are below the recovery point, recovery knows
  * that no older epoch can follow them.

@@ -1,20 +1,28 @@
 /**
  * Makes a log durable, in one of three ways. All functions reject with LogError.
  *
- * - A commit (`whenDurable`) makes the records durable, and advances the durable end.
- * - A full flush (`flushFully`) also syncs the indexes, leader epochs and producer snapshots, and
+ * - A commit (`whenDurable`) makes only the records durable, and advances the "durable end": the
+ *   offset below which records survive a power loss.
+ * - A full flush (`flushFully`) also fsyncs the indexes, leader epochs and producer snapshots, and
  *   advances the recovery point.
  * - `flushForClose` also leaves the files as Apache Kafka does at a clean shutdown.
+ *
+ * A "sealed" segment is any segment but the active one.
  */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { sealedSegmentsOf, segmentsToSync } from '../sealed-segments.ts'
 import { OVERDUE_DIRTY_SINCE_MS } from './backlog.ts'
 
-/** A full flush writes a producer snapshot when this much was appended since the last one. */
+/**
+ * A full flush writes a producer snapshot if this many bytes were appended since the last snapshot.
+ */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 
-/** Resolves when the records below `offsetEnd` are durable. Callers share their commits. */
+/**
+ * Resolves when the records below `offsetEnd` are durable. Concurrent callers share one flush
+ * (group commit).
+ */
 export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
   return new Promise((resolve, reject) =>
     log.env.commitQueue.add(log, { offsetEnd, resolve, reject }),
@@ -22,16 +30,16 @@ export function whenDurable(log: LogState, offsetEnd: number): Promise<void> {
 }
 
 /**
- * Syncs the records and what is derived from them (indexes, epochs, producer snapshots). Then moves
- * the recovery point, which keeps recovery short. Commits continue meanwhile.
+ * Fsyncs the records and what is derived from them (indexes, epochs, producer snapshots). Then
+ * moves the recovery point, which keeps recovery short. Commits continue meanwhile.
  */
 export function flushFully(log: LogState): Promise<void> {
   return log.lock.run('fullFlush', () => log.env.health.withErrorHandling(() => runFullFlush(log)))
 }
 
 /**
- * Durably moves the recovery point to `offset` or beyond, so that recovery never truncates below
- * it.
+ * Advances the recovery point to at least `offset` and writes it to the checkpoint, so that
+ * recovery never truncates below `offset`.
  */
 export async function persistRecoveryPoint(log: LogState, offset: number): Promise<void> {
   if (log.ends.recoveryPoint < offset) await flushFully(log)
@@ -39,7 +47,9 @@ export async function persistRecoveryPoint(log: LogState, offset: number): Promi
 }
 
 /**
- * Runs a full flush while nothing else works on the log, and makes it independent of the journal.
+ * Runs a full flush under the log's exclusive lock, and then invalidates the log's entries in the
+ * commit journal (the log dir's shared write-ahead file), so that no journal replay writes to the
+ * log.
  */
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
@@ -51,7 +61,7 @@ export function flushFullyExclusive(log: LogState): Promise<void> {
 
 /**
  * Fully flushes the log, and leaves its files as Apache Kafka leaves them at a clean shutdown. The
- * caller holds the log's lock in mode `end`.
+ * caller holds the log's lock in the exclusive mode `end`.
  */
 export async function flushForClose(log: LogState): Promise<void> {
   const { flushState, env } = log
@@ -63,8 +73,9 @@ export async function flushForClose(log: LogState): Promise<void> {
       flushState.bytesSinceFullFlush === 0 && log.ends.durableEnd === log.ends.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directorySync.isDurable) await runFullFlush(log)
     const active = activeSegment(log)
-    // The trimmed end and the last snapshot need no sync: the next startup truncates excess bytes
-    // and skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
+    // Trimming the active segment and writing the last snapshot need no fsync: the next startup
+    // truncates excess bytes and skips a corrupt snapshot. `LogDir.close` checkpoints the new
+    // recovery point.
     active.seal()
     if (active.onDisk && !flushState.isTruncationIncomplete)
       log.snapshots.write(log.ends.logEnd, log.producers)
@@ -74,7 +85,8 @@ export async function flushForClose(log: LogState): Promise<void> {
 }
 
 /**
- * Syncs the unsynced bytes of all segments and the ends of the sealed ones, but not the directory.
+ * Fsyncs the segments that have unflushed bytes, and the sealed segments whose file length is not
+ * durable yet. Does not fsync the directory.
  */
 export function syncSegments(log: LogState): Promise<void> {
   const active = activeSegment(log)
@@ -84,7 +96,10 @@ export function syncSegments(log: LogState): Promise<void> {
   return log.env.health.awaitAllOrFailDir(syncs)
 }
 
-/** Rewrites the epoch file if it is stale. The next sync of the directory makes that durable. */
+/**
+ * Rewrites `leader-epoch-checkpoint` if it is stale. The next fsync of the directory makes the
+ * rename durable.
+ */
 export async function saveEpochs({ env, epochFile, directorySync }: LogState): Promise<void> {
   if (!epochFile.isStale) return
   await env.health.withErrorHandling(() => epochFile.save())
@@ -97,7 +112,10 @@ export async function saveCleanerCheckpoint({ env, name, flushState }: LogState)
   flushState.hasUncheckpointedGap = false
 }
 
-/** Durably marks the records from `offset` on as never compacted. */
+/**
+ * Lowers the log's first dirty offset to `offset` and checkpoints it, so that the cleaner treats
+ * the records from there on as not yet compacted.
+ */
 export async function lowerCleanerCheckpoint(log: LogState, offset: number): Promise<void> {
   const { compaction } = log
   if (compaction.firstDirtyOffset === null) return
@@ -106,8 +124,8 @@ export async function lowerCleanerCheckpoint(log: LogState, offset: number): Pro
 }
 
 /**
- * Marks the log as overdue. The flusher fully flushes a few such logs per tick, and a shutdown
- * flushes the rest.
+ * Requests a full flush in the background. The flusher serves a few such requests per tick, and a
+ * shutdown flushes the remaining logs.
  */
 export function scheduleFullFlush(log: LogState): void {
   log.flushState.dirtySinceMs = OVERDUE_DIRTY_SINCE_MS
@@ -127,21 +145,23 @@ export function removeOldSnapshots(log: LogState): void {
 }
 
 /**
- * Syncs the log's segments and its directory, and moves the durable end. The caller holds the log's
- * lock. May also reject with DiskError.
+ * Fsyncs the log's segments and its directory, and moves the durable end. The caller holds the
+ * log's lock. May also reject with DiskError.
  */
 export async function syncRecords(log: LogState): Promise<void> {
   const { env, directorySync, ends } = log
   const target = ends.flushTarget()
   const active = activeSegment(log)
   const { sizeBytes } = active
-  // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
+  // Without an entry in the cleaner checkpoint, recovery would truncate a last batch that follows
+  // an offset gap.
   if (log.flushState.hasUncheckpointedGap) await saveCleanerCheckpoint(log)
   const startedMs = env.clock.monotonicMs()
   const needsDirectorySync = !directorySync.isDurable
   await syncSegments(log)
   if (needsDirectorySync) await env.health.awaitOrFailDir(directorySync.sync())
-  // A roll, or the truncation after a failed append, keeps a running sync from counting its bytes.
+  // Assert that the fsync covered the bytes. Skip that after a concurrent roll, or the truncation
+  // that follows a failed append: these make an in-flight fsync leave `syncedBytes` unchanged.
   const { isLengthSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isLengthSynced && syncedBytes < sizeBytes) {
     throw ends.failAssertion(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)
@@ -159,7 +179,8 @@ async function runFullFlush(log: LogState): Promise<void> {
     flushState.bytesSinceSnapshot >= UNSNAPSHOTTED_BYTES_MAX &&
     !flushState.isTruncationIncomplete
   ) {
-    // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
+    // The records that the snapshot covers may not be durable yet. That is safe, because recovery
+    // ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
     log.directorySync.markDirty()
     flushState.bytesSinceSnapshot = 0
@@ -179,8 +200,9 @@ async function runFullFlush(log: LogState): Promise<void> {
 
 /**
  * Writes the index entries that are still in memory to their files. If that creates a transaction
- * index (at a segment's first abort), marks the directory for a sync. The other indexes are rebuilt
- * when they are missing, but without this one consumers would receive aborted records.
+ * index (at a segment's first abort), marks the directory for an fsync. The other indexes are
+ * rebuilt when they are missing, but without the transaction index, read_committed consumers would
+ * receive aborted records.
  */
 function writePendingIndexEntries(log: LogState): void {
   for (const { indexes } of segmentsToSync(log)) {

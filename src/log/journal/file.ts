@@ -1,4 +1,8 @@
-/** The file of a commit journal: creating it, writing its frames durably, and removing it. */
+/**
+ * File I/O of the commit journal: a preallocated write-ahead file, shared by all logs of a log dir.
+ * After a header page, the file is a ring buffer of frames, and each frame is one durable write. A
+ * frame's "logical position" is the byte position that it would have if the ring never wrapped.
+ */
 import { uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -11,17 +15,21 @@ import { encodeHeader, PAGE_BYTES, filePositionOf } from './format.ts'
 import type { JournalHeader } from './format.ts'
 import { JournalRing } from './ring.ts'
 
-/** The largest write to a new file. */
+/** The largest single write while a journal file is preallocated or copied. */
 export const WRITE_BYTES_MAX = 1024 * 1024
-/** A new file is synced in steps of this size, because commits wait while the device writes one. */
+/**
+ * Preallocation fsyncs after this many bytes, because commits on the same device stall during a
+ * large fsync.
+ */
 const FSYNC_INTERVAL_BYTES = 4 * WRITE_BYTES_MAX
 const PREALLOCATION_WRITES = 128
 const PREALLOCATION_WRITE_BYTES_MIN = 32 * 1024
 
 /**
- * Linux caches a file in pieces (folios) as large as the writes that filled it, and each later write
- * and sync walks over all blocks of its piece. So a small ring is filled in small steps. A large
- * ring takes large frames, which are faster in large pieces, and its steps must stay few.
+ * The write size for preallocating a ring. Linux sizes the folios of the page cache by the writes
+ * that first filled them, and each later write and fsync iterates over all blocks of its folio. So
+ * a small ring is preallocated with small writes. A large ring gets large writes: its frames are
+ * large and so faster on large folios, and this also limits the number of writes.
  */
 function preallocationWriteBytes(ringBytes: number): number {
   const writeBytes = 2 ** Math.ceil(Math.log2(ringBytes / PREALLOCATION_WRITES))
@@ -32,22 +40,25 @@ export function journalPath(dirPath: string): string {
   return `${dirPath}/${JOURNAL_FILE}`
 }
 
-/** The file that is about to replace a growing journal. A replay never reads it. */
+/** The temp file that replaces the journal at the end of a resize. A replay never reads it. */
 export function resizeTempPath(dirPath: string): string {
   return `${journalPath(dirPath)}.part`
 }
 
 interface Handles {
   readonly file: DiskFile
-  /** Null until it is open, and where the disk has no direct writes. */
+  /**
+   * A second descriptor for direct I/O. Null until it is open, or if the disk does not support
+   * direct writes.
+   */
   direct: DirectFile | null
 }
 
-/** The journal file that takes frames. */
+/** The active journal file of a log dir. */
 export class JournalFile {
   readonly path: string
   readonly id: Uuid
-  /** The id as each frame repeats it. */
+  /** The encoded `id`, which each frame header contains. */
   readonly idBytes: Buffer
   readonly ring: JournalRing
   readonly #writer: DirWriter
@@ -55,7 +66,7 @@ export class JournalFile {
   #handles: Handles | null = null
   #isClosed = false
 
-  /** Creates an empty journal that survives a power cut. Rejects with DiskError. */
+  /** Creates an empty journal that survives a power loss. Rejects with DiskError. */
   static async create(logDir: LogEnv, header: JournalHeader): Promise<JournalFile> {
     await writeEmptyJournal(logDir.disk, journalPath(logDir.path), header)
     await logDir.disk.syncDirectory(logDir.path)
@@ -71,8 +82,8 @@ export class JournalFile {
   }
 
   /**
-   * Calls `done` with null when the frame survives a power cut, or else with the error. With
-   * `isBlocking` the event loop waits for the device, and `done` is called before this returns.
+   * Writes a frame durably. Calls `done` with null on success, or with the error. If `isBlocking`,
+   * the I/O blocks the event loop, and `done` is called before this method returns.
    */
   writeFrame(
     frame: Buffer,
@@ -94,7 +105,8 @@ export class JournalFile {
     const syncEnded = device.beginSync('inPlace')
     const onWritten = (error: unknown): void => {
       syncEnded()
-      // The frame's bytes must be in the segments too, for a reader that ignores the journal.
+      // Also wait for the queued segment writes: a reader that ignores the journal must find the
+      // frame's bytes in the segments.
       if (error === null && queue.doneCount < addedCount)
         queue.drained().then(() => done(null), done)
       else done(error)
@@ -103,7 +115,8 @@ export class JournalFile {
   }
 
   /**
-   * Reads frames from `number` on, off the event loop. Rejects with DiskError, or LogError CLOSED.
+   * Fills `target` from the ring at `logicalPosition`, off the event loop. Rejects with DiskError,
+   * or LogError CLOSED.
    */
   async read(target: Buffer, logicalPosition: number): Promise<void> {
     const position = filePositionOf(logicalPosition, this.ring.ringBytes)
@@ -112,7 +125,7 @@ export class JournalFile {
     )
   }
 
-  /** Closes the descriptors. The next use opens the file that has the path then. */
+  /** Closes the descriptors. The next use reopens the path, which by then may be a new file. */
   closeDescriptors(): void {
     this.#handles?.direct?.close()
     this.#handles?.file.close()
@@ -159,16 +172,19 @@ export class JournalFile {
   }
 }
 
-/** A write that finds the disk full does no harm. A sync that does has lost data. */
+/**
+ * ENOSPC from a write is recoverable. ENOSPC from fsync means that data was lost, so report it as
+ * an I/O error.
+ */
 function throwSyncError(error: unknown): never {
   const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
   throw isFull ? new DiskError('IO', 'sync', error.path, error.cause) : error
 }
 
 /**
- * Creates a journal file off the event loop: one header page, and the ring that flushes write into.
- * Writes and syncs the whole ring, so that later writes change no file metadata, but does not sync
- * the name. Rejects with DiskError, and the partial file is then not a valid journal.
+ * Creates a journal file off the event loop: one header page, followed by the ring. Zero-fills and
+ * fsyncs the whole ring, so that later writes change no file metadata. Does not fsync the parent
+ * directory. Rejects with DiskError, and the partial file is then not a valid journal.
  */
 export async function writeEmptyJournal(
   disk: AsyncDisk,
@@ -189,7 +205,7 @@ export async function writeEmptyJournal(
   }
 }
 
-/** Removes what an interrupted growth has left, if anything. Rejects with DiskError. */
+/** Removes the temp file of an interrupted resize, if there is one. Rejects with DiskError. */
 export async function removeResizeTempFile(disk: AsyncDisk, dirPath: string): Promise<void> {
   if (disk.exists(resizeTempPath(dirPath))) await disk.removeAsync(resizeTempPath(dirPath))
 }

@@ -1,38 +1,39 @@
 /**
- * The bytes of a commit journal. Pure.
+ * Encodes and decodes the commit journal: a write-ahead file, shared by all logs of a log dir, from
+ * which a replay restores unflushed segment bytes after a crash. Does no I/O.
  *
- * A journal is one file of fixed size: a header page, then a ring of frames, each at a multiple of
- * {@link PAGE_BYTES}, so that writing one touches no page of another. Each flush writes one frame.
- * A frame's number is the position that it would have if the ring never wrapped around. Its
- * position in the ring is that number modulo the ring's size. All integers are big-endian.
+ * The file has a fixed size: a header page, then a ring buffer of frames. Each flush writes one
+ * frame, at a multiple of {@link PAGE_BYTES}, so that two frames never share a page. A frame's
+ * logical position is the byte position that it would have if the ring never wrapped around. Its
+ * position in the ring is that value modulo the ring size. All integers are big-endian.
  *
- * | the first page | |
+ * | bytes | header page |
  * |---|---|
  * | 8 | `HWJOURNL` |
- * | 4 | CRC-32C of the rest of these fields |
+ * | 4 | CRC-32C of the following fields |
  * | 2 | version: {@link JOURNAL_VERSION} |
- * | 16 | id of this journal, chosen at random: each of its frames repeats it |
- * | 8 | bytes of the ring |
+ * | 16 | random journal id, which each frame also contains |
+ * | 8 | ring size in bytes |
  *
- * | frame | |
+ * | bytes | frame |
  * |---|---|
  * | 4 | magic |
- * | 4 | CRC-32C of all that follows |
- * | 4 | bytes of the frame, without the padding of its last page |
- * | 16 | id of the journal |
- * | 8 | number |
- * | 8 | number of the frame before |
- * | 8 | number of the oldest frame that is needed; a replay ignores older frames |
- * | 4 | entries |
+ * | 4 | CRC-32C of the rest of the frame |
+ * | 4 | frame size in bytes, without the padding of its last page |
+ * | 16 | journal id |
+ * | 8 | logical position |
+ * | 8 | logical position of the previous frame |
+ * | 8 | logical position of the oldest needed frame; a replay ignores older frames |
+ * | 4 | entry count |
  *
- * | entry | |
+ * | bytes | entry |
  * |---|---|
- * | 1 | 1: bytes of a segment. 2: a *void*, which cancels the partition's older entries |
- * | 2 | length of the name of the partition's directory, and the name |
- * | 16 | of 1: topic id; zeros where it is not known |
- * | 8 | of 1: base offset of the segment |
- * | 4 | of 1: position of the bytes in its file |
- * | 4 | of 1: how many bytes, and the bytes |
+ * | 1 | 1: data (segment bytes). 2: invalidation, which cancels the partition's older entries |
+ * | 2 | length of the partition's directory name, followed by the name |
+ * | 16 | data only: topic id; zeros if unknown |
+ * | 8 | data only: base offset of the segment |
+ * | 4 | data only: position of the bytes in the segment file |
+ * | 4 | data only: byte count, followed by the bytes |
  */
 import {
   assert,
@@ -46,7 +47,10 @@ import {
 import type { Uuid } from '../../base/index.ts'
 import { parsePartitionDirName } from '../names.ts'
 
-/** The largest unit of a torn write. Frames share no page, so a torn one cannot harm another. */
+/**
+ * The largest unit of a torn write. Frames share no page, so a torn frame cannot corrupt another
+ * frame.
+ */
 export const PAGE_BYTES = 4096
 export const JOURNAL_VERSION = 1
 
@@ -77,9 +81,10 @@ export interface JournalHeader {
   readonly ringBytes: number
 }
 
+/** Makes a replay ignore all older entries of a partition. */
 export interface InvalidationEntry {
   readonly kind: 'void'
-  /** Directory of the partition. */
+  /** The name of the partition's directory. */
   readonly name: string
 }
 
@@ -91,6 +96,7 @@ interface DataEntryFields {
   readonly position: number
 }
 
+/** A data entry that is about to be encoded. */
 export interface PendingDataEntry extends DataEntryFields {
   /** Already encoded as 16 bytes, because every entry of the log repeats it. */
   readonly topicId: Buffer
@@ -99,6 +105,7 @@ export interface PendingDataEntry extends DataEntryFields {
   readonly fill: (target: Buffer) => boolean
 }
 
+/** A decoded data entry. */
 export interface DataEntry extends DataEntryFields {
   readonly topicId: Uuid
   readonly bytes: Buffer
@@ -107,9 +114,12 @@ export interface DataEntry extends DataEntryFields {
 export interface FramePositions {
   /** The byte position that the frame would have if the ring never wrapped around. */
   readonly logicalPosition: number
-  /** The number of the frame before; -1 for the first. */
+  /** The logical position of the previous frame; -1 for the first frame. */
   readonly previousPosition: number
-  /** A replay ignores frames below this number, so their room is free once this one is durable. */
+  /**
+   * A replay ignores frames below this logical position, so their space can be reused once this
+   * frame is durable.
+   */
   readonly oldestNeeded: number
 }
 
@@ -118,7 +128,7 @@ export interface Frame extends FramePositions {
   readonly entries: readonly (DataEntry | InvalidationEntry)[]
 }
 
-/** The first page of a journal. */
+/** Encodes the header page of a journal. */
 export function encodeHeader({ id, ringBytes }: JournalHeader): Buffer {
   const page = Buffer.alloc(PAGE_BYTES)
   FILE_MAGIC.copy(page)
@@ -148,7 +158,10 @@ export function decodeHeader(file: Buffer): DecodedHeader {
   return { kind: 'header', header: { id: uuidFromBytes(file, FILE_ID_AT), ringBytes } }
 }
 
-/** True if the file has frames of any journal. It must then be kept, even with a damaged header. */
+/**
+ * True if any page begins with the frame magic. Such a file must be kept, even if its header is
+ * corrupt.
+ */
 export function mayHaveFrames(file: Buffer): boolean {
   for (let at = PAGE_BYTES; at + FRAME_HEADER_BYTES <= file.length; at += PAGE_BYTES) {
     if (file.readUInt32BE(at) === FRAME_MAGIC) return true
@@ -156,7 +169,7 @@ export function mayHaveFrames(file: Buffer): boolean {
   return false
 }
 
-/** Bytes in the ring of a frame with these entries. */
+/** The space that a frame takes in the ring, given the total size of its entries: whole pages. */
 export function frameBytes(entriesBytes: number): number {
   return Math.ceil((FRAME_HEADER_BYTES + entriesBytes) / PAGE_BYTES) * PAGE_BYTES
 }
@@ -166,7 +179,7 @@ export function entryBytes(entry: PendingDataEntry | InvalidationEntry): number 
   return entry.kind === 'void' ? head : head + WRITTEN_FIELDS_BYTES + entry.sizeBytes
 }
 
-/** The bytes of a frame; null when an entry could not be filled. */
+/** Encodes a frame. Returns null if the `fill` callback of an entry fails. */
 export function encodeFrame(
   id: Buffer,
   positions: FramePositions,
@@ -191,7 +204,7 @@ export function encodeFrame(
     if (!entry.fill(frame.subarray(at, at + entry.sizeBytes))) return null
     at += entry.sizeBytes
   }
-  // A replay would skip any other frame, as it skips a torn one.
+  // A replay would silently skip a frame with a wrong size, as it skips a torn frame.
   assert(at === sizeBytes && at === frame.length, 'the entries fill their journal frame exactly')
   putInt32(frame, FRAME_MAGIC, 0)
   putInt32(frame, sizeBytes, SIZE_AT)
@@ -204,12 +217,14 @@ export function encodeFrame(
   return frame
 }
 
-/** Where in the file a frame of this number begins. */
+/** Converts a frame's logical position to its position in the file. */
 export function filePositionOf(logicalPosition: number, ringBytes: number): number {
   return PAGE_BYTES + (logicalPosition % ringBytes)
 }
 
-/** All intact frames, sorted by number, including obsolete ones. Skips all other bytes. */
+/**
+ * All intact frames, sorted by logical position, including obsolete ones. Skips all other bytes.
+ */
 export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Frame[] {
   const frames: Frame[] = []
   const idBytes = uuidToBytes(id)
@@ -225,7 +240,7 @@ export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Fram
   return frames.sort((a, b) => a.logicalPosition - b.logicalPosition)
 }
 
-/** Null when no whole frame begins here. */
+/** Decodes the frame at a file position. Returns null if no valid frame begins there. */
 function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   if (position + FRAME_HEADER_BYTES > file.length) return null
   if (file.readUInt32BE(position) !== FRAME_MAGIC) return null
@@ -245,8 +260,8 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
 }
 
 /**
- * Returns null for entries that no node would write. The names become paths, and a CRC does not
- * protect against a crafted file.
+ * Decodes a frame's entries. Returns null if any is malformed or has an invalid partition name: the
+ * names are used in paths, and a CRC does not protect against a crafted file.
  */
 function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
   const entries: (DataEntry | InvalidationEntry)[] = []
@@ -281,24 +296,25 @@ function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
 
 /** The writes that a replay must perform. */
 export interface ReplayPlan {
-  /** By name of the partition's directory: what has to be written into its segments, in order. */
+  /** For each partition directory name, the writes to apply to its segments, in order. */
   readonly writes: ReadonlyMap<string, readonly DataEntry[]>
   /** How many needed frames were durable but are now damaged. */
   readonly missing: number
-  /** The number of the oldest frame that a replay reads. */
+  /** The logical position of the oldest frame that a replay reads. */
   readonly oldestNeeded: number
 }
 
 /**
- * Picks the writes of the needed frames, without those that a later void entry cancels. `frames`
- * must be sorted by number.
+ * Selects the data entries of the needed frames, except those that a later invalidation entry
+ * cancels. `frames` must be sorted by logical position.
  */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
   let oldestNeeded = 0
   for (const frame of frames) oldestNeeded = Math.max(oldestNeeded, frame.oldestNeeded)
   const needed = frames.filter(({ logicalPosition }) => logicalPosition >= oldestNeeded)
   const neededPositions = new Set(needed.map(({ logicalPosition }) => logicalPosition))
-  // A frame was written only when the one before was durable.
+  // A frame is written only after the previous frame is durable, so a missing predecessor was
+  // corrupted later.
   const missing = needed.filter(
     ({ previousPosition }) =>
       previousPosition >= oldestNeeded && !neededPositions.has(previousPosition),

@@ -1,8 +1,11 @@
 /**
- * Collects the entries for the journal's next frame: the unit that the journal writes and syncs at
- * once. An entry is either a copy of one log's unflushed bytes, or a void entry, which tells a
- * replay to ignore all older entries of a partition that is truncated or recreated. The commit
- * queue makes one draft per round, and journal.ts writes it; format.ts defines the bytes.
+ * Builds the next frame of the commit journal. The journal is a write-ahead file shared by all logs
+ * of a log dir, and a frame is one durable write to it.
+ *
+ * A frame has two kinds of entries. A data entry (`written`) is a copy of one log's unflushed
+ * bytes. An invalidation entry (`void`) tells a replay to ignore all older entries of a partition
+ * that is being truncated or recreated. The commit queue builds one frame per group commit,
+ * journal.ts writes it, and format.ts defines its encoding.
  */
 import { assert, NO_ITEMS, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -15,7 +18,7 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { segmentsToSync } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** Limits how long one frame delays all commits. */
+/** Limits the size of a frame, because all other commits wait while it is written. */
 const FRAME_BYTES_MAX = 1024 * 1024
 
 /** A log whose current records become durable with this frame. */
@@ -24,7 +27,10 @@ interface CommittingLog {
   readonly segment: Segment
   /** With this frame, the journal covers the segment up to this position. */
   readonly positionEnd: number
-  /** Taken when the log was added. The durable end moves here once the frame is synced. */
+  /**
+   * The log end offset when the log was added. The records below it are durable once the frame is
+   * written.
+   */
   readonly target: FlushTarget
 }
 
@@ -37,19 +43,25 @@ export class FrameBuilder {
   readonly logs: CommittingLog[] = []
   entriesBytes = 0
 
-  /** @param invalidatedNames the names of the partitions whose older entries the frame cancels */
+  /**
+   * @param invalidatedNames the partitions (`topic-partition`) whose older entries the frame
+   *   invalidates
+   */
   constructor(invalidatedNames: readonly string[] = NO_ITEMS) {
     for (const name of invalidatedNames) this.#push({ kind: 'void', name })
   }
 
-  /** Returns false if the frame is full. The log must pass {@link isJournalable}. */
+  /**
+   * Adds the log's unflushed bytes, or returns false if the frame is full. The log must pass
+   * {@link isJournalable}.
+   */
   add(log: LogState): boolean {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
     const positionEnd = segment.sizeBytes
     assert(log.directorySync.isDurable, 'a replay finds the segment file that it must write to')
     assert(segment.durability.isLengthSynced, 'no old bytes can follow those that a replay writes')
-    // An empty frame takes any entry, so that no commit waits for ever.
+    // An empty frame accepts an entry of any size, so that no commit starves.
     if (this.entriesBytes > 0 && this.entriesBytes + positionEnd - from > FRAME_BYTES_MAX)
       return false
     this.logs.push({ log, segment, positionEnd, target: log.ends.flushTarget() })
@@ -74,9 +86,11 @@ export class FrameBuilder {
 }
 
 /**
- * A replay writes only into existing segment files: it creates no file, fills no hole and truncates
- * nothing. So all else must be durable already: the file names, each segment's end, and the mark
- * that allows gaps. Only the active segment may have unflushed bytes, up to `bytesMax`.
+ * True if the log's next commit may use the journal. A replay only writes into existing segment
+ * files: it creates no file, fills no hole and truncates nothing. So everything else must be
+ * durable already: the directory entries, each segment's file length, and the cleaner checkpoint
+ * entry that allows offset gaps. Only the active segment may have unflushed bytes, up to
+ * `bytesMax`.
  */
 export function isJournalable(log: LogState, bytesMax: number): boolean {
   if (log.phase !== 'open' || !log.directorySync.isDurable || log.flushState.hasUncheckpointedGap)
@@ -88,6 +102,10 @@ export function isJournalable(log: LogState, bytesMax: number): boolean {
   })
 }
 
+/**
+ * Returns a function that copies the segment's bytes from position `from` into the frame: from
+ * memory if the segment has kept a copy, otherwise from its file.
+ */
 function createEntryFiller(segment: Segment, from: number): PendingDataEntry['fill'] {
   const recent = segment.takeRecentBytes(from)
   if (recent === null) return (into) => readFromSegment(segment, from, into)
@@ -106,7 +124,8 @@ function readFromSegment(segment: Segment, position: number, target: Buffer): bo
   try {
     return segment.log.read(target, position) === target.length
   } catch (error) {
-    // Cancel the frame. The log then flushes its own segment, and handles disk errors there.
+    // Cancel the frame. The log then fsyncs its own segment instead, and that path handles disk
+    // errors.
     if (error instanceof DiskError) return false
     throw error
   }
@@ -118,7 +137,7 @@ function topicIdOf(log: LogState): Buffer {
   return topicId
 }
 
-/** The id of the log's topic, from its directory; zeros where it cannot be read. */
+/** Reads the topic id from the log's `partition.metadata`. Returns the zero UUID if that fails. */
 function topicIdOnDisk(log: LogState): Buffer {
   try {
     return uuidToBytes(readPartitionMetadata(log.env.disk, log.path) ?? ZERO_UUID)

@@ -1,24 +1,25 @@
 /**
- * The commit journal of a log dir. It makes the appends of many partitions durable with one write.
- * The file is written in advance, so that costs half as much as the sync of a growing file. The
- * segments have the same bytes in the page cache, and are flushed later.
+ * The commit journal of a log dir: a write-ahead file that makes the appends of many partitions
+ * durable with one write. The file is preallocated, so that write costs half as much as the fsync
+ * of a growing file. The same bytes are also written to the segments, which are fsynced later.
+ * After a crash, a replay (replay.ts) copies them from the journal into the segments.
  *
- * After its first page, the file is a ring of frames. Each flush writes one frame with the new
- * bytes of all waiting logs. A frame's number is the position that it would have if the ring never
- * wrapped. Its room is free once the segments have synced its bytes and a later durable frame says
- * so.
+ * After its header page, the file is a ring buffer of frames. Each flush writes one frame with the
+ * new bytes of all waiting logs. A frame's logical position is the byte position that it would have
+ * if the ring never wrapped. A frame is "needed" until its bytes are fsynced in the segments and a
+ * later durable frame records that. Then its space can be reused.
  *
  * Invariants:
  *
- * - Every record below a log's durable end is in a synced segment, or in a needed frame: one that a
- *   replay would read.
- * - A replay never writes stale bytes. Before a log is truncated or its name is reused, a void
- *   entry cancels its older entries.
- * - After its synced part, a segment holds only this process's appends. If older bytes were there,
- *   recovery could mistake them for the batches that follow the replayed ones
- *   (`SegmentDurability.isEndSynced`).
- * - One change of the file runs at a time (`#permit`): a frame, the growth or the removal.
- * - No frame follows one that has failed, because nobody knows what that has left in the file.
+ * - Every record that a log reports as durable is in an fsynced segment or in a needed frame.
+ * - A replay never writes stale bytes. Before a log is truncated or its name is reused, an
+ *   invalidation entry cancels its older entries.
+ * - After its fsynced part, a segment holds only this process's appends. If older bytes were there,
+ *   recovery could mistake them for the batches that follow the replayed batches
+ *   (`SegmentDurability.isLengthSynced`).
+ * - Only one operation changes the file at a time (`#fileLock`): a frame write, a resize or the
+ *   removal.
+ * - No frame is written after a failed frame write, because the file's content is then unknown.
  */
 import { assert, present, randomUuid, Semaphore } from '../../base/index.ts'
 import type { LogError } from '../errors.ts'
@@ -31,19 +32,25 @@ import { encodeFrame, frameBytes, PAGE_BYTES } from './format.ts'
 import { initialRingBytes, GROWTH_FACTOR, JournalResize } from './resize.ts'
 import { JournaledSegments } from './journaled-segments.ts'
 
-/** For more unflushed bytes, syncing the segment takes less CPU time than writing them twice. */
+/**
+ * A log with more unflushed bytes than this bypasses the journal: an fsync of its segment then
+ * takes less CPU time than writing the bytes twice.
+ */
 const ENTRY_BYTES_MAX = 64 * 1024
 /** The journal file is created only after this many commits. */
 const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
 const FREE_SPACE_FACTOR_MIN = 4
 /**
- * With fewer frames than this per forced segment flush, the ring is too small. Such a flush delays
- * the commits by as much as ten frames do.
+ * If fewer frames than this are written per segment fsync that a full ring forces, the ring is too
+ * small. One such fsync delays the commits as much as ten frames do.
  */
 const FRAMES_PER_FLUSH_MIN = 200
 
-/** `declined`: the frame found no room, so the logs must sync their own segments. */
+/**
+ * `declined`: the frame was not written, for example because the ring is full, so the logs must
+ * fsync their own segments.
+ */
 type CommitOutcome = 'durable' | 'declined' | LogError
 
 export class Journal implements CommitJournal {
@@ -54,30 +61,34 @@ export class Journal implements CommitJournal {
   readonly #entryBytesMax: number
   readonly #ringBytesMax: number
   readonly #segments = new JournaledSegments()
-  /** For each partition name, the last frame that holds its bytes. */
+  /** For each partition name, the logical position of the last frame that holds its bytes. */
   readonly #lastFrameByPartition = new Map<string, number>()
-  /** The names that wait for a void entry. */
+  /** The partition names for which an invalidation entry has yet to be written. */
   readonly #pendingInvalidations = new Set<string>()
   readonly #fileLock = new Semaphore(1)
   /** The ring size for the next journal file. */
   #ringBytes: number
   #file: JournalFile | null = null
   /**
-   * The step that must finish before the next frame, because it has failed or has not begun yet.
+   * The step that must complete before the next frame is written: removing the file after a failed
+   * write, or the directory fsync after the rename of a resize.
    */
   #pendingStep: 'removal' | 'rename' | null = null
   /** The running task: creating the file or flushing segments. */
   #backgroundTask: Promise<void> | null = null
   /**
-   * Runs concurrently with the background task, because the old ring needs its room freed until it
-   * is replaced.
+   * The running resize. It runs concurrently with the background task, which must keep freeing
+   * space in the old ring until that ring is replaced.
    */
   #resizeTask: Promise<void> | null = null
-  /** Takes no commits any more: closed, out of space, or creating the file failed. */
+  /**
+   * True once the journal accepts no more commits: it is closing, the disk is full, or creating the
+   * file failed.
+   */
   #isStopped = false
-  /** How many commits have synced their segments because there was no file. */
+  /** How many commits have fsynced their segments because there was no file. */
   #bypassCount = 0
-  /** The number of flushes when segments were last flushed to make room. */
+  /** The value of `#counts.flushes` when segments were last fsynced to free space in the ring. */
   #flushesAtDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
@@ -113,7 +124,7 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Call it when a commit syncs the log's segments instead of using the journal. After a few such
+   * Call it when a commit fsyncs the log's segments instead of using the journal. After a few such
    * commits, the journal file is created.
    */
   recordBypass(log: LogState): void {
@@ -123,9 +134,10 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Makes the draft durable, and moves the durable ends of its logs. The caller holds their locks
-   * until `done`, which a blocking journal usually calls before it returns. It is a callback because
-   * every small commit comes this way, and a promise for each layer would be most of its cost.
+   * Writes the frame durably, and marks the records of its logs as durable. The caller holds the
+   * locks of those logs until `done` is called, which in blocking mode is usually before this
+   * method returns. `done` is a callback because this is the hot path of every small commit, where
+   * a promise per layer would be most of the cost.
    */
   commit(builder: FrameBuilder, done: (outcome: CommitOutcome) => void): void {
     const file = present(this.#file, 'only a journal that is ready gets a draft')
@@ -157,7 +169,8 @@ export class Journal implements CommitJournal {
   async invalidate(name: string): Promise<void> {
     if (!this.#mayHaveEntriesOf(name)) return
     this.#pendingInvalidations.add(name)
-    // The first caller that gets the permit writes the void entries of all waiting callers.
+    // The first caller that gets the file lock writes the invalidation entries of all waiting
+    // callers.
     await this.#runExclusively(async () =>
       this.#pendingInvalidations.has(name) ? this.#finishPendingWork() : undefined,
     )
@@ -172,8 +185,8 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Call after {@link quiesce}. Removes the file if the segments have synced all its bytes. Returns
-   * false if the next startup must replay it. Rejects with DiskError.
+   * Call after {@link quiesce}. Removes the file if the segments have fsynced all its bytes.
+   * Returns false if the next startup must replay it. Rejects with DiskError.
    */
   async remove(): Promise<boolean> {
     if (this.#file === null) return true
@@ -202,8 +215,8 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * The caller has the permit. `done` gets false if the ring is full, a log is unreadable, or the
-   * write has failed: {@link #tidy} then does what is necessary.
+   * The caller holds `#fileLock`. `done` gets false if the ring is full, a log is unreadable, or
+   * the write has failed. The caller must then run `#finishPendingWork`.
    */
   #writeFrame(
     file: JournalFile,
@@ -241,7 +254,8 @@ export class Journal implements CommitJournal {
         // On a copy-on-write file system, even overwriting can run out of space.
         this.#isStopped ||= health.handleBackgroundError(error).code === 'NO_SPACE'
       } else if (health.failure === null) {
-        // If another file has failed the log dir meanwhile, the sync cannot be trusted.
+        // If an error on another file has taken the log dir offline meanwhile, this fsync cannot be
+        // trusted.
         file.ring.markDurable(positions, sizeBytes)
         this.#markDurable(file, builder, startedMs)
       }
@@ -249,7 +263,10 @@ export class Journal implements CommitJournal {
     })
   }
 
-  /** Advances the durable ends after a frame. A failed assertion here takes the log dir offline. */
+  /**
+   * Marks the records of a written frame as durable in their logs. A failed assertion here takes
+   * the log dir offline.
+   */
   #markDurable(file: JournalFile, { logs }: FrameBuilder, startedMs: number): void {
     const { ring } = file
     this.#counts.flushes += 1
@@ -274,16 +291,17 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Finishes a rename, and writes a frame with the pending void entries, which also frees the room
-   * that is no longer needed. If that frame or an earlier one has failed, removes the journal
-   * instead.
+   * Completes the rename of a resize with a directory fsync. Then writes a frame with the pending
+   * invalidation entries, which also frees the space of frames that are no longer needed. If that
+   * write or an earlier write has failed, removes the journal instead.
    */
   async #finishPendingWork(): Promise<void> {
     const { disk, path, health } = this.#logDir
     health.throwIfFailed()
     const file = this.#file
     if (file === null) return this.#pendingInvalidations.clear()
-    // Until the name is durable, a power cut may bring back the old file, which lacks new frames.
+    // Until the rename is durable, a power loss may bring back the old file, which lacks the new
+    // frames.
     if (this.#pendingStep === 'rename') {
       await health.awaitOrFailDir(disk.syncDirectory(path))
       this.#pendingStep = null
@@ -306,7 +324,7 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Flushes all journaled segments and removes the file. A power cut may bring the file back until
+   * Flushes all journaled segments and removes the file. A power loss may bring the file back until
    * the removal is durable, so truncated and recreated logs must wait for that.
    */
   async #flushAndRemove(file: JournalFile): Promise<void> {
@@ -333,7 +351,8 @@ export class Journal implements CommitJournal {
     if (ring.usedBytes * 2 < ring.ringBytes) return
     this.#startBackgroundTask(async () => {
       await this.#segments.flushUntil(this.#logDir.health, (flushedCount) => {
-        // Decide as the drain goes, because under a steady load on many partitions it never ends.
+        // Decide on a resize while the flushing is in progress, because under a steady load on many
+        // partitions it never ends.
         const frames = this.#counts.flushes - this.#flushesAtDrain
         if (flushedCount * FRAMES_PER_FLUSH_MIN > frames) this.#startResize(file)
         return ring.head - (this.#segments.oldestNeededFrame() ?? ring.head) < ring.ringBytes / 4
@@ -384,7 +403,10 @@ export class Journal implements CommitJournal {
       .finally(() => (this.#resizeTask = null))
   }
 
-  /** Commits wait only for the last frames to be copied, and for the rename. */
+  /**
+   * Replaces the file with a larger one. Commits are blocked only while the last frames are copied
+   * and the file is renamed.
+   */
   async #resize(file: JournalFile, resize: JournalResize): Promise<void> {
     if (!this.#hasSpaceFor(resize.ringBytes)) return
     await resize.prepare()

@@ -7,24 +7,28 @@ const CONCURRENT_FSYNCS = 4
 interface JournaledSegment {
   readonly log: LogState
   readonly segment: Segment
-  /** The number of the first frame with bytes that the segment has not synced. */
+  /** The logical position of the first frame that holds bytes which the segment has not fsynced. */
   readonly firstFrame: number
-  /** The frames hold the segment's bytes up to here. */
+  /** The journal holds the segment's bytes up to this file position. */
   positionEnd: number
 }
 
 /**
- * Tracks and flushes the segments with bytes that are durable only in the journal. Each flush of
- * the journal writes one frame, and frame numbers ascend. A frame is needed, and must not be
- * overwritten, until every segment with bytes in it has synced them or was removed.
+ * Tracks and fsyncs the segments with bytes that are durable only in the commit journal, the log
+ * dir's shared write-ahead file. Each write to the journal is one frame, identified by its
+ * ascending logical position. A frame is "needed", and must not be overwritten, until every segment
+ * with bytes in the frame has been fsynced or removed.
  */
 export class JournaledSegments {
-  /** In the order of their first frames. */
+  /** Ordered by `firstFrame`. */
   #segments = new Map<Segment, JournaledSegment>()
-  /** Entries leave the map during their flush, so that new frames start a new entry. */
+  /**
+   * The entries whose fsync is in flight. They are taken out of `#segments`, so that a new frame
+   * for the same segment starts a new entry.
+   */
   readonly #flushing = new Set<JournaledSegment>()
 
-  /** Frame `number` holds the segment's bytes up to `end`. */
+  /** Records that the frame at `framePosition` holds the segment's bytes up to `positionEnd`. */
   add(log: LogState, segment: Segment, positionEnd: number, framePosition: number): void {
     const entry = this.#segments.get(segment)
     if (entry !== undefined && !isSyncedOrRemoved(entry)) {
@@ -35,7 +39,7 @@ export class JournaledSegments {
     this.#segments.set(segment, { log, segment, firstFrame: framePosition, positionEnd })
   }
 
-  /** Number of the oldest frame that is needed; null when none is. */
+  /** The logical position of the oldest needed frame; null if no frame is needed. */
   oldestNeededFrame(): number | null {
     let oldest = Infinity
     for (const entry of this.#flushing) oldest = Math.min(oldest, entry.firstFrame)
@@ -50,12 +54,13 @@ export class JournaledSegments {
   }
 
   /**
-   * For assertions. False if a power cut could lose some of the segment's bytes below `end`, when a
-   * replay reads the frames from `oldestDurable` on.
+   * For assertions. False if a power loss could lose some of the segment's bytes below
+   * `positionEnd`, given that a replay reads the frames from `replayStart` on.
    */
   isDurableUpTo(segment: Segment, positionEnd: number, replayStart: number): boolean {
     const { isLengthSynced, syncedBytes } = segment.durability
-    // A roll keeps a running sync from counting the bytes that it has made durable.
+    // After a concurrent roll, an in-flight fsync does not update `syncedBytes`, although the bytes
+    // are durable. The roll clears `isLengthSynced`, so accept that case.
     if (segment.isRemoved || syncedBytes >= positionEnd || !isLengthSynced) return true
     const covers = (entry: JournaledSegment | undefined): boolean =>
       entry?.segment === segment &&
@@ -64,7 +69,10 @@ export class JournaledSegments {
     return covers(this.#segments.get(segment)) || [...this.#flushing].some(covers)
   }
 
-  /** Syncs segments, oldest frames first. `isEnough` gets their count. Rejects with LogError. */
+  /**
+   * Fsyncs segments, those with the oldest frames first, until `isEnough` returns true for the
+   * number fsynced so far. Rejects with LogError.
+   */
   async flushUntil(health: DirHealth, isEnough: (flushed: number) => boolean): Promise<void> {
     let flushed = 0
     const worker = async (): Promise<void> => {
@@ -75,7 +83,10 @@ export class JournaledSegments {
     await health.awaitAllOrFailDir(Array.from({ length: CONCURRENT_FSYNCS }, worker))
   }
 
-  /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */
+  /**
+   * Fsyncs the segment that needs the oldest frame. Returns false if no segment is waiting for an
+   * fsync.
+   */
   async flushOldest(): Promise<boolean> {
     if (this.oldestNeededFrame() === null) return false
     const next = this.#segments.values().next().value
@@ -96,7 +107,7 @@ export class JournaledSegments {
     return true
   }
 
-  /** Puts the entry back in its place, because its frames are still needed. */
+  /** Reinserts an entry in order after a failed fsync, because its frames are still needed. */
   #reinsert(entry: JournaledSegment): void {
     const { segment } = entry
     const positionEnd = this.#segments.get(segment)?.positionEnd ?? entry.positionEnd
@@ -107,14 +118,14 @@ export class JournaledSegments {
     this.#segments = new Map(entries.map((other) => [other.segment, other]))
   }
 
-  /** The log no longer needs its frames: it was synced, deleted, or is no replica any more. */
+  /** Stops tracking a log that was fsynced or deleted, or is no longer a replica on this node. */
   forget(log: LogState): void {
     for (const segment of log.segments) this.#segments.delete(segment)
     for (const entry of this.#flushing) if (entry.log === log) this.#flushing.delete(entry)
   }
 }
 
-/** True if the segment has synced all its journaled bytes, or was removed from its log. */
+/** True if the segment has fsynced all its journaled bytes, or was removed from its log. */
 function isSyncedOrRemoved({ segment, positionEnd }: JournaledSegment): boolean {
   return segment.isRemoved || segment.durability.syncedBytes >= positionEnd
 }

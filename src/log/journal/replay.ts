@@ -1,4 +1,8 @@
-/** Replays the journal after a crash, before any log of the log dir is opened. */
+/**
+ * Replays the commit journal after a crash, before any log of the log dir is opened. The journal is
+ * a write-ahead file, shared by all logs of the log dir. Each of its frames (one durable write)
+ * holds segment bytes that may not have been fsynced in the segments.
+ */
 import { ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AsyncDisk, AsyncFile, Telemetry } from '../../io/index.ts'
@@ -16,7 +20,7 @@ import { decodeHeader, JOURNAL_VERSION, mayHaveFrames, planReplay, readFrames } 
 import type { Frame, JournalHeader, DataEntry } from './format.ts'
 
 /**
- * Writes the journal's bytes into the segments, syncs them and removes the journal. It is safe to
+ * Writes the journal's bytes into the segments, fsyncs them and removes the journal. It is safe to
  * interrupt and repeat, because it always writes the same bytes to the same positions. Rejects with
  * DiskError, or LogError UNREADABLE for an unknown version.
  */
@@ -27,8 +31,8 @@ export async function replayJournal(
 ): Promise<void> {
   const path = journalPath(dirPath)
   if (isMissing(disk, path)) {
-    // The last process may have died before its removal of the journal was durable. A power cut
-    // would then bring the journal back, and its replay would undo later truncations. So sync the
+    // The last process may have died before its removal of the journal was durable. A power loss
+    // would then bring the journal back, and its replay would undo later truncations. So fsync the
     // directory now.
     await disk.syncDirectory(dirPath)
     return
@@ -66,8 +70,8 @@ export async function discardJournal(
 }
 
 /**
- * Unlike `exists`, this throws DiskError if the file cannot be looked at. A replay must not skip a
- * file because of such an error.
+ * Unlike `exists`, throws DiskError if `stat` fails for another reason than a missing file. A
+ * replay must not skip a file because of such an error.
  */
 function isMissing(disk: AsyncDisk, path: string): boolean {
   return disk.stat(path) === null
@@ -80,16 +84,17 @@ function planReplayOfFile(path: string, file: Buffer): ReturnType<typeof planRep
     const message = `Cannot replay ${path}: found version ${decoded.version}, wanted ${JOURNAL_VERSION}. Start the Highwater that wrote it once, and stop it`
     throw new LogError('UNREADABLE', message)
   }
-  // A power cut while the journal was being created may leave it without a first page. Such a file
-  // has no frames, so there is nothing to replay.
+  // A power loss while the journal was being created may leave it without a header page. Such a
+  // file has no frames, so there is nothing to replay.
   if (!mayHaveFrames(file)) return planReplay([])
   const message = `Cannot replay ${path}: its first page is damaged. Without the file the log dir opens, and may lack what was acknowledged last`
   throw new LogError('UNREADABLE', message)
 }
 
 /**
- * Returns the number of bytes written. A missing segment was deleted on purpose, because the
- * journal takes only segments whose names are durable.
+ * Replays the entries of one partition, and returns the number of bytes written. A missing segment
+ * is skipped: it was deleted on purpose, because only segments with a durable directory entry use
+ * the journal.
  */
 async function replayPartition(
   disk: AsyncDisk,
@@ -136,7 +141,7 @@ async function replaySegment(
         telemetry.log('error', 'log.journal.foreign', message)
         break
       }
-      // Write even bytes that are there already: after a failed sync they may be in the page cache
+      // Write even bytes that are there already: after a failed fsync they may be in the page cache
       // only.
       await file.writeAsync([bytes], position)
       sizeBytes = Math.max(sizeBytes, position + bytes.length)
@@ -155,9 +160,10 @@ async function replaySegment(
 }
 
 /**
- * The position of the first intact batch that another broker wrote in place of a journaled one, or
- * null. Leftovers of a power cut do not count: a partial write, or a block's old content, such as a
- * batch from elsewhere or one that a later leader truncated.
+ * Returns the position of the first valid batch that another broker (one that ignores the journal,
+ * such as Apache Kafka) wrote in place of a journaled batch, or null. Leftovers of a power loss do
+ * not count: a partial write, or the old content of a disk block, such as a batch of another log or
+ * a batch that was truncated after a leader change.
  */
 function findForeignBatch(file: AsyncFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {

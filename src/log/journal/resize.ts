@@ -1,9 +1,11 @@
 /**
- * Replaces a journal by a larger one, while the old one keeps taking commits.
+ * Resizes the commit journal (a log dir's shared write-ahead file, a ring buffer of frames) by
+ * replacing it with a larger file, while the old file keeps accepting commits.
  *
- * The new file gets the journal's id and a copy of its needed frames, so a replay of either file
- * writes the same bytes, and no segment has to be flushed first. The frames keep their numbers. None
- * of them crosses the end of the new ring, because its size is a multiple of the old one.
+ * The new file gets the journal's id and a copy of the frames that a replay still needs. So a
+ * replay of either file writes the same bytes, and no segment has to be flushed first. The frames
+ * keep their logical positions (their byte positions if the ring never wrapped). No frame crosses
+ * the end of the new ring, because the new size is a multiple of the old size.
  */
 import { assert } from '../../base/index.ts'
 import type { LogEnv } from '../log-state.ts'
@@ -15,10 +17,13 @@ import { PAGE_BYTES, filePositionOf } from './format.ts'
 export const GROWTH_FACTOR = 4
 const FIRST_BYTES_MAX = 4 * 1024 * 1024
 const FIRST_BYTES_MIN = 64 * 1024
-/** A replay reads the file whole, with its header page. Node does that only below 2 GiB. */
+/** A replay reads the file whole, with its header page. Node's `readFile` is limited to 2 GiB. */
 const RING_BYTES_MAX = 2 ** 31 - 2 * PAGE_BYTES
 
-/** The size from which a ring grows to `bytesMax` in one or more steps, unless that is tiny. */
+/**
+ * The initial ring size, from which one or more resizes lead to about `bytesMax`. If `bytesMax` is
+ * too small for that, the ring starts at its full size.
+ */
 export function initialRingBytes(bytesMax: number): number {
   let bytes = Math.min(bytesMax, RING_BYTES_MAX) / GROWTH_FACTOR
   if (bytes < FIRST_BYTES_MIN) return bytesMax
@@ -26,13 +31,16 @@ export function initialRingBytes(bytesMax: number): number {
   return Math.floor(bytes / PAGE_BYTES) * PAGE_BYTES
 }
 
-/** The larger file, until it takes the journal's name. Its methods reject with DiskError, LogError. */
+/**
+ * One resize: builds the larger temp file, and renames it over the journal. The methods reject with
+ * DiskError or LogError.
+ */
 export class JournalResize {
   readonly path: string
   readonly ringBytes: number
   readonly #logDir: LogEnv
   readonly #oldFile: JournalFile
-  /** The needed frames below this number are in the file. */
+  /** The needed frames below this logical position have been copied to the new file. */
   #copiedEnd = 0
 
   constructor(logDir: LogEnv, oldFile: JournalFile, ringBytes: number) {
@@ -43,14 +51,20 @@ export class JournalResize {
     this.#oldFile = oldFile
   }
 
-  /** Does all that is possible while frames are being written, so that little is left to copy. */
+  /**
+   * Preallocates the new file and copies the current frames. Commits continue meanwhile, and
+   * {@link replaceOldFile} then has little left to copy.
+   */
   async prepare(): Promise<void> {
     const header = { id: this.#oldFile.id, ringBytes: this.ringBytes }
     await writeEmptyJournal(this.#logDir.disk, this.path, header)
     await this.#copyFrames()
   }
 
-  /** Copies the last frames, and takes the old file's name. No frame may be written meanwhile. */
+  /**
+   * Copies the remaining frames, and renames the new file over the old file. No frame may be
+   * written meanwhile.
+   */
   async replaceOldFile(): Promise<void> {
     const oldFile = this.#oldFile
     await this.#copyFrames()
@@ -66,7 +80,7 @@ export class JournalResize {
   }
 
   /**
-   * Copies the needed frames that the file lacks, and syncs it. A frame that is overwritten
+   * Copies the needed frames that the file lacks, and fsyncs it. A frame that is overwritten
    * meanwhile is no longer needed, and a replay skips whatever was copied in its place.
    */
   async #copyFrames(): Promise<void> {

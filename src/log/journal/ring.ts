@@ -1,21 +1,23 @@
 /**
- * Computes where the next frame goes. Does no I/O.
+ * Space allocation in the ring buffer of the commit journal, a log dir's shared write-ahead file.
+ * Does no I/O.
  *
- * A frame's number is the byte position that it would have if the ring never wrapped around. Each
- * frame names the oldest frame that is still needed, and so frees the space before that one.
+ * A frame is one durable write. Its logical position is the byte position that it would have if the
+ * ring never wrapped around. Each frame records the oldest frame that a crash replay still needs,
+ * and so frees the space before that frame.
  */
 import { assert } from '../../base/index.ts'
 import type { FramePositions } from './format.ts'
 
 /**
- * One eighth of the ring is reserved for frames that free space, because a full ring could
- * otherwise never be emptied.
+ * One eighth of the ring is reserved for frames without data, which only invalidate entries and
+ * free space. Without that reserve, a full ring could never be emptied.
  */
 const RESERVED_SHARE = 8
 
 /** Decides where in the journal's ring the next frame goes. */
 export class JournalRing {
-  /** May be raised to a multiple of itself: see resize.ts. */
+  /** A resize multiplies this by a whole number: see resize.ts. */
   ringBytes: number
   #head = 0
   #previousPosition = -1
@@ -25,7 +27,10 @@ export class JournalRing {
     this.ringBytes = ringBytes
   }
 
-  /** A lower bound for the number of the next frame. */
+  /**
+   * The logical position after the last durable frame. The next frame begins there, unless it must
+   * wrap around.
+   */
   get head(): number {
     return this.#head
   }
@@ -35,18 +40,18 @@ export class JournalRing {
   }
 
   /**
-   * The oldest frame that a replay would need now. It advances when a frame with the new value is
-   * durable, and never past that frame.
+   * The logical position from which a replay would read now. It advances only when a frame that
+   * records the new value is durable, and never past that frame.
    */
   get replayStart(): number {
     return this.#replayStart
   }
 
   /**
-   * Finds room for a frame of `bytes` (whole pages), or returns null. Only {@link markDurable} takes
-   * the room.
+   * Chooses the position for a frame of `bytes` (whole pages), or returns null if the ring is full.
+   * The space counts as used only after {@link markDurable}.
    *
-   * @param oldestNeeded the oldest needed frame, to be recorded in the new one
+   * @param oldestNeeded the logical position of the oldest needed frame, to record in the new frame
    * @param mayUseReserved the frame may use the reserved part of the ring
    */
   allocate(
@@ -67,7 +72,10 @@ export class JournalRing {
     }
   }
 
-  /** Asserts that a replay will find such a frame, and still all the needed ones. */
+  /**
+   * Asserts that a replay will find a frame at these positions, and that it overwrites no needed
+   * frame.
+   */
   assertFits({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
     const { ringBytes, head, replayStart } = this
     assert(logicalPosition >= head, 'a journal frame follows the previous one')
@@ -83,7 +91,7 @@ export class JournalRing {
     assert(oldestNeeded <= logicalPosition, 'a journal frame does not free itself')
   }
 
-  /** The frame is on the device. Only then may the next one be placed. */
+  /** Records that the frame is durable. Only then may the next frame be allocated. */
   markDurable({ logicalPosition, oldestNeeded }: FramePositions, bytes: number): void {
     this.#head = logicalPosition + bytes
     this.#previousPosition = logicalPosition

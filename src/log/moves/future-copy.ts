@@ -1,9 +1,10 @@
 /**
- * The `…-future` directory of a move: a copy of a log's files, byte for byte, in another log dir.
+ * The future replica of a move between log dirs (KIP-113): a byte-for-byte copy of a log's files in
+ * a `…-future` directory of the target log dir.
  *
- * The log stays in use while it is copied, and the copy takes no lock. Each file remembers the
- * lowest position that has changed (`LogFile.copiedBytes`), and the next pass copies from there. So
- * appends, truncations, repairs and rebuilt indexes need no rules of their own.
+ * The log stays in use while it is copied, and the copy takes no lock. Each `LogFile` tracks the
+ * lowest position changed since the last pass (`bytesCopiedByMove`, else Infinity). The next pass
+ * copies from there. So appends, truncations, repairs and index rebuilds need no special handling.
  *
  * All promises reject with LogError.
  */
@@ -26,14 +27,20 @@ import {
 import type { Segment } from '../segments/segment.ts'
 
 export const CHUNK_BYTES_MAX = 1024 * 1024
-/** A sync of much more would hold up the flushes of the target's own logs. */
+/**
+ * The copy is fsynced after this many bytes. A much larger fsync would delay the flushes of the
+ * other logs in the target log dir.
+ */
 const UNSYNCED_BYTES_MAX = 16 * 1024 * 1024
 
-/** Waits until up to `sizeBytes` may be copied, and returns how many. Rejects to end the pass. */
+/** Waits until up to `sizeBytes` may be copied, and returns how many. Rejects to abort the pass. */
 export type CopyThrottle = (sizeBytes: number) => Promise<number>
 
 interface CopiedFile {
-  /** A LogFile or a snapshot. Compaction makes a new one with an old name. */
+  /**
+   * The LogFile or producer snapshot that was copied. Compared by identity, because compaction
+   * creates a new file under an old name.
+   */
   readonly source: object
   sizeBytes: number
 }
@@ -59,7 +66,7 @@ export class FutureCopy {
     this.#target = target
   }
 
-  /** The bytes of records that the copy has. */
+  /** How many bytes of the `.log` files have been copied. */
   get sizeBytes(): number {
     return this.#log.segments.reduce((sum, segment) => sum + this.#copiedBytesOf(segment), 0)
   }
@@ -73,7 +80,10 @@ export class FutureCopy {
     }, 0)
   }
 
-  /** True if no segment, index or snapshot has changed since the last pass. Not during a pass. */
+  /**
+   * True if no segment, index or snapshot has changed since the last pass. Must not be read during
+   * a pass.
+   */
   get isUpToDate(): boolean {
     const sources = this.#sourceFiles()
     return (
@@ -83,7 +93,10 @@ export class FutureCopy {
     )
   }
 
-  /** Makes the directory durable, with the topic id, without which Apache Kafka would not start. */
+  /**
+   * Durably creates the directory and its `partition.metadata`. Without that file, Apache Kafka
+   * would fail to start.
+   */
   async create(topicId: Uuid): Promise<void> {
     const { disk, health } = this.#target
     await health.withErrorHandling(() => disk.makeDirectoryAsync(this.path))
@@ -92,7 +105,10 @@ export class FutureCopy {
     await health.awaitOrFailDir(this.#target.syncLogDirectory())
   }
 
-  /** One pass: copies and syncs what has changed since the last one. One at a time. */
+  /**
+   * Runs one pass: copies and fsyncs what has changed since the previous pass. Calls must not
+   * overlap.
+   */
   async catchUp(throttle: CopyThrottle): Promise<void> {
     const log = this.#log
     const sources = this.#sourceFiles()
@@ -118,8 +134,8 @@ export class FutureCopy {
   }
 
   /**
-   * Adds the epochs, and makes all names durable. Call it after the last pass over a fully flushed
-   * log.
+   * Copies `leader-epoch-checkpoint`, and fsyncs the directory. Call it after the last pass, when
+   * the source log is fully flushed.
    */
   async finish(): Promise<void> {
     const { disk, health } = this.#target
@@ -152,7 +168,8 @@ export class FutureCopy {
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
     copied.sizeBytes = Math.min(copied.sizeBytes, file.bytesCopiedByMove, end ?? 0)
-    // Set this before the first `await`, so that every change from now on lowers it again.
+    // Reset the change position before the first `await`, so that any concurrent change lowers it
+    // again.
     file.bytesCopiedByMove = Infinity
     this.#copiedFiles.set(name, copied)
     const { disk, health } = this.#target
@@ -178,7 +195,8 @@ export class FutureCopy {
     throttle: CopyThrottle,
   ): Promise<void> {
     const { health, writer } = this.#target
-    // A read does not see a queued overwrite.
+    // Wait for the source's write queue, because a read would not see an overwrite that is still
+    // queued.
     await this.#waitForSourceWrites()
     for (let syncedBytes = copied.sizeBytes; copied.sizeBytes < end;) {
       const position = copied.sizeBytes
@@ -207,7 +225,10 @@ export class FutureCopy {
     }
   }
 
-  /** Null if the file does not exist. A preallocated end of the records is left out. */
+  /**
+   * How many bytes of the file to copy; null if it does not exist. Excludes the preallocated tail
+   * of a `.log` file.
+   */
   #sizeOf(segment: Segment, file: LogFile): number | null {
     if (file === segment.log) return segment.onDisk ? segment.sizeBytes : null
     try {
@@ -250,7 +271,10 @@ export class FutureCopy {
     checkUsable(this.#log)
   }
 
-  /** As for every read, an I/O error leaves the log dir online. */
+  /**
+   * Converts an error from reading the source. As for every read, an I/O error leaves the log dir
+   * online.
+   */
   #toReadError(error: unknown): LogError {
     const isIo = error instanceof DiskError && error.code === 'IO'
     return isIo
@@ -260,8 +284,8 @@ export class FutureCopy {
 }
 
 /**
- * Removes a future directory with its checkpoint entries. With `keepsIntent` the directory stays
- * with only its topic id, so that the next startup, ours or Apache Kafka's, begins the move again.
+ * Removes a future directory with its checkpoint entries. With `keepsDirectory` the directory stays
+ * with only its topic id, so that the next startup of Highwater or Apache Kafka restarts the move.
  */
 export function removeFuture(
   catalog: Catalog,
@@ -271,7 +295,7 @@ export function removeFuture(
   const { disk, health } = dir
   return health.withErrorHandling(async () => {
     health.throwIfFailed()
-    // The files go first, because on a full disk the checkpoints need their room.
+    // Delete the files first, because on a full disk rewriting the checkpoints needs the space.
     for (const entry of disk.exists(path) ? disk.list(path) : []) {
       if (entry.name !== PARTITION_METADATA) await disk.removeAsync(`${path}/${entry.name}`)
     }

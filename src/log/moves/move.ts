@@ -1,6 +1,6 @@
 /**
- * One move of a log to another log dir: creates the future directory, copies the log into it, and
- * switches over.
+ * One move of a log to another log dir (AlterReplicaLogDirs, KIP-113): creates the `…-future`
+ * directory, copies the log into it, and then pauses appends briefly to switch to the copy.
  */
 import type { Uuid } from '../../base/index.ts'
 import { Wakeup } from '../../io/index.ts'
@@ -18,8 +18,8 @@ import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
 /** The log is paused for the switch once a pass of the copy has taken less than this. */
 const SHORT_PASS_MS = 250
 /**
- * The first pause is shorter than the time after which a leader drops a silent follower from the
- * in-sync set.
+ * The time limit of the first pause; it doubles after each timeout. It is shorter than the time
+ * after which a leader removes an unresponsive follower from the ISR.
  */
 const PAUSE_MS_FIRST = 1000
 const PAUSE_MS_MAX = 8000
@@ -31,7 +31,9 @@ export interface MoveContext {
   readonly catalog: Catalog
   /** This move's share of the throttle. */
   bytesPerSecond(): number
-  /** The log now belongs to the target, even if that has just failed. */
+  /**
+   * Called when the log belongs to the target log dir, even if that log dir has just gone offline.
+   */
   onMoved(stored: StoredLog): void
 }
 
@@ -44,7 +46,10 @@ export class Move {
   readonly #id: string
   readonly #copy: FutureCopy
   #switch: SwitchOver | null = null
-  /** `stop`: the next startup begins the move again. */
+  /**
+   * Why the move was interrupted. `stop` means a shutdown, after which the next startup restarts
+   * the move.
+   */
   #interruption: 'cancel' | 'stop' | null = null
   readonly #wakeup: Wakeup
   /** When the throttle allows the next chunk (monotonic). */
@@ -66,7 +71,7 @@ export class Move {
     return this.#interruption !== null
   }
 
-  /** Null once the copy has become the log, or is being removed. */
+  /** Describes the future replica. Null once the copy has replaced the log, or is being removed. */
   get future(): FutureLog | null {
     if (this.stored.parentDir === this.target || this.isInterrupted) return null
     const { topic, partition } = this.stored
@@ -124,8 +129,8 @@ export class Move {
   }
 
   /**
-   * Syncs the source's directory. If a power cut kept the future directory and lost that of a new
-   * log, the log would count as lost.
+   * Fsyncs the source log's directory. Otherwise a power loss could keep the future directory but
+   * lose the directory of a newly created source log, and startup would treat the log as lost.
    */
   #syncSourceDirectory(): Promise<void> {
     const { state } = this.#log
@@ -160,12 +165,12 @@ export class Move {
         this.#logSlowSwitch(pauseMsMax)
         pauseMsMax = Math.min(2 * pauseMsMax, PAUSE_MS_MAX)
       }
-      // The log must serve much longer than it pauses.
+      // Back off, so that the log is available for much longer than it is paused.
       await this.#wait(Math.max(RETRY_MS, 4 * Math.min(tookMs, PAUSE_MS_MAX)))
     }
   }
 
-  /** Copies until so little is left that the log may pause for it. */
+  /** Runs copy passes until the remainder is small enough to copy while appends are paused. */
   async #catchUp(): Promise<void> {
     const { clock } = this.target
     for (let passes = 1; ; passes++) {

@@ -1,4 +1,7 @@
-/** The moves of logs between the log dirs of a node (KIP-113): at most one for each partition. */
+/**
+ * Schedules the moves of logs between the log dirs of a node (AlterReplicaLogDirs, KIP-113). A
+ * partition has at most one move at a time.
+ */
 import { partitionName, present } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
@@ -14,14 +17,15 @@ import type { MoveDir } from './traces.ts'
 
 interface MoveEntry {
   readonly move: Move
-  /** Lets the move run. */
+  /** Starts the queued move. */
   readonly start: () => void
   readonly ended: Promise<void>
 }
 
 export class Moves {
   /**
-   * Called when a log has changed its log dir. Tell the controller, and then call {@link confirm}.
+   * Called when a log has moved. The callback must report the new log dir to the controller, and
+   * then call {@link confirm}.
    */
   onMoved: (log: StoredLog) => void = () => {}
   readonly #catalog: Catalog
@@ -45,17 +49,18 @@ export class Moves {
     catalog.onLogRemoved = ({ name }) => this.#interrupt(name, 'cancel')
   }
 
-  /** The copies that are being made, or are queued. */
+  /** The future replicas of the running and the queued moves. */
   futures(): FutureLog[] {
     return [...this.#entries.values()].flatMap(({ move }) => move.future ?? [])
   }
 
   /**
-   * Begins to move a log, in place of any other move of it. For its present log dir that only
-   * cancels. Resolves once the move is durable enough to be resumed after a restart.
+   * Starts moving a log to `logDir`, and cancels any move of that log to another log dir. If the
+   * log is in `logDir` already, only cancels. Resolves once the future directory is durable, so
+   * that a restart would resume the move.
    *
    * Rejects with LogError NOT_FOUND (no such log dir), CLOSED (no such log), FAILED, NO_SPACE or
-   * INVALID (the name is taken or too long).
+   * INVALID (the directory name is taken or too long).
    */
   async request(topicPartition: TopicPartition, logDir: string): Promise<void> {
     const target = this.#dirAt(logDir)
@@ -74,16 +79,16 @@ export class Moves {
   }
 
   /**
-   * The controller knows that the log is in this log dir, or no longer needs to know. Removes the
-   * copies that it has left behind. Never rejects.
+   * Call it when the controller has recorded that the log is in this log dir, or no longer needs
+   * the assignment. Removes the directories that the log's moves have left behind. Never rejects.
    */
   confirm(topicPartition: TopicPartition, directoryId: Uuid | null): Promise<void> {
     return this.#catalog.removeMoveLeftovers(topicPartition, directoryId)
   }
 
   /**
-   * Removes what ended moves have left over, and begins those again that a shutdown or a crash has
-   * interrupted, ours or Apache Kafka's.
+   * Called after startup. Removes the leftover directories of ended moves, and restarts the moves
+   * that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
     for (const future of this.#catalog.moveLeftovers.takeLeftOver()) {

@@ -1,6 +1,6 @@
 /**
- * What an open log does at the end of a move: it pauses, and continues with the files in the other
- * log dir.
+ * The last phase of a move between log dirs, as the open log sees it: the log pauses, and then
+ * continues on the copied files in the target log dir.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { FlushBacklog } from '../flush/backlog.ts'
@@ -9,18 +9,24 @@ import { LogEnds, PageCacheEnd } from '../log-ends.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { LogLock } from '../write/log-lock.ts'
 
-/** The renames cannot be aborted. Requests wait this much longer for them. */
+/**
+ * The directory renames cannot be aborted, so requests wait this long for them beyond the pause's
+ * time limit.
+ */
 const RENAMES_MS_MAX = 4000
 
-/** The time in which a log takes no changes, because it is about to switch to another log dir. */
+/**
+ * The period during which a log accepts no writes, because it is about to switch to another log
+ * dir.
+ */
 export class MovePause {
   /** True while the directories are renamed. Reads must wait then, too. */
   isRenaming = false
   /** Resolves when the switch should be aborted, unless the renames have begun. */
   readonly timedOut: Promise<void>
   /**
-   * What requests wait for: resolves when the pause ends or they have waited long enough, and is
-   * null afterwards.
+   * Requests await this promise during the pause. It resolves when the pause ends or their wait
+   * times out, and the field is null from then on.
    */
   requestGate: Promise<void> | null
   readonly #ended = Promise.withResolvers<void>()
@@ -53,9 +59,9 @@ export class MovePause {
 }
 
 /**
- * Closes a fully flushed log, and returns the state that continues it in a log dir with the same
- * files. It reads and writes nothing, so it cannot fail. Work that still holds the old state ends
- * as it does after a deletion.
+ * Closes a fully flushed log, and returns a new LogState for the same log in a log dir that has
+ * identical files. Does no I/O, so it cannot fail. In-flight operations on the old LogState end as
+ * if the log had been deleted.
  */
 export function relocate(oldState: LogState, env: LogEnv): LogState {
   const { name, flushState } = oldState
@@ -88,7 +94,7 @@ export function relocate(oldState: LogState, env: LogEnv): LogState {
   env.checkpoints.track(log)
 
   oldState.phase = 'closed'
-  // As after a swap of segments, running reads begin again.
+  // Make in-flight reads restart, as they do when compaction swaps segments.
   oldState.compaction.swapCount += 1
   for (const segment of oldState.segments) segment.close()
   return log

@@ -1,15 +1,17 @@
 /**
- * The end of a move: the log pauses, the last bytes are copied, and the copy takes its place.
+ * The last phase of a move between log dirs: appends pause, the remaining bytes are copied, and the
+ * copy replaces the log.
  *
- * 1. The source is fully flushed, and no longer needs its journal. The remaining bytes are copied,
- *    and the target log dir gets the checkpoint entries. All of that is made durable. If it takes
- *    too long, the log continues in the source.
- * 2. The commit point: the source is renamed to `…-delete`, with the id of the `…-future` directory.
- * 3. The copy gets the partition's name. A startup that finds both directories of step 2 does the
- *    same (traces.ts).
+ * 1. The source is fully flushed, so that it no longer depends on its log dir's commit journal (the
+ *    shared write-ahead file). The remaining bytes are copied, and the target log dir gets the
+ *    checkpoint entries. All of that is fsynced. On a timeout, the log continues in the source.
+ * 2. The commit point: the source directory is renamed to `…-delete`, with the same unique id as in
+ *    the name of the `…-future` directory.
+ * 3. The future directory is renamed to `topic-partition`. A startup that finds both directories of
+ *    step 2 does the same (traces.ts).
  *
- * Nothing is appended from step 1 until step 3 is durable, so both copies have the same records
- * whenever it is in doubt which of them counts.
+ * Nothing is appended from step 1 until step 3 is durable. So both directories have the same
+ * records whenever a crash could leave either of them as the log.
  */
 import { sleep } from '../../io/index.ts'
 import type { Catalog } from '../dirs/catalog.ts'
@@ -24,7 +26,9 @@ import type { PartitionLog } from '../partition-log.ts'
 import type { FutureCopy } from './future-copy.ts'
 import { MovePause } from './relocate.ts'
 
-/** After the commit, a step that lacks disk space or a file descriptor is retried for 30 seconds. */
+/**
+ * After the commit, a step that lacks disk space or a file descriptor is retried for 30 seconds.
+ */
 const RETRIES = 300
 const RETRY_MS = 100
 
@@ -53,12 +57,15 @@ export class SwitchOver {
     this.#source = context.stored.parentDir
   }
 
-  /** Returns false if the log has changed or the time was too short. Rejects with LogError. */
+  /**
+   * Tries the switch. Returns false if the log has changed meanwhile, or step 1 has timed out.
+   * Rejects with LogError.
+   */
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#context
     const isDone = await catalog.runExclusively(stored, async () => {
       if (!(await stored.withLostMarkerLock(() => this.#pauseAndSwitch(pauseMsMax)))) return false
-      // The next startup removes the entries if this fails.
+      // If this fails, the next startup removes the source's checkpoint entries.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
     })
@@ -83,7 +90,8 @@ export class SwitchOver {
       // Work that began before the pause, such as retention or a repair, may have changed the log.
       const isSame = copy.isUpToDate && checkpointFingerprintOf(state) === before
       if (!isSame || !isIdle(state)) return false
-      // A flush that was asked for before the pause has nothing left to do, but may not have ended.
+      // A flush that was requested before the pause has nothing left to write, but may still hold
+      // the lock.
       if (!state.lock.isAvailable('end')) return false
       pause.isRenaming = true
       await this.#commit()
@@ -107,7 +115,7 @@ export class SwitchOver {
     )
     await copy.finish()
     if (pause.requestGate === null) return false
-    // The journal may have frames of a log that had this name earlier.
+    // The target's commit journal may still have entries of an earlier log with this name.
     await target.journal?.invalidate(name)
     if (pause.requestGate === null) return false
     const { logStart, highWatermark, logEnd } = ends
@@ -124,7 +132,8 @@ export class SwitchOver {
     const { catalog, stored, log, target, id } = this.#context
     const source = this.#source
     target.health.throwIfFailed()
-    // Close the files: Windows renames no directory with open ones.
+    // Relocating the log to its own log dir closes its files. Windows cannot rename a directory
+    // that has open files.
     log.switchToLogDir(source)
     await source.health.awaitOrFailDir(source.writer.whenWritten())
     this.mayBeCommitted = true
@@ -150,18 +159,26 @@ export class SwitchOver {
   }
 }
 
-/** Throws LogError if the log dir has something with this name, in any spelling that counts there. */
+/**
+ * Throws LogError if the log dir has an entry with this name, or with a name that its file system
+ * treats as equal, such as one that differs only in case.
+ */
 export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
   if (!disk.exists(`${path}/${name}`)) return
   throw new LogError('INVALID', `${path}/${name} exists already. Move it away first`)
 }
 
-/** False during a truncation, a deletion from the front or a compaction. */
+/**
+ * False during a truncation, a deletion of old records (retention, DeleteRecords) or a compaction.
+ */
 function isIdle({ lock, flushState, compaction }: LogState): boolean {
   return lock.isAvailable('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
 }
 
-/** What the checkpoint entries depend on. A high watermark that lags does no harm. */
+/**
+ * A string that changes when the log's checkpoint entries become outdated. It omits the high
+ * watermark, because a checkpointed high watermark may safely lag.
+ */
 function checkpointFingerprintOf({ ends, compaction }: LogState): string {
   return [ends.logStart, ends.logEnd, ends.truncations, compaction.firstDirtyOffset].join()
 }

@@ -1,21 +1,24 @@
 /**
- * The directories that moves leave in the log dirs (their traces), and what startup concludes from
- * them.
+ * Tracks the directories that moves between log dirs (KIP-113) leave behind, and decides at startup
+ * what they mean. There are two kinds:
  *
- * - A future (`…-future`) is the copy. By itself it proves nothing: it may be half made or stale.
- * - A marker is the source after the commit: a `…-delete` directory with the id of its future. It
- *   stays until the controller knows the new log dir. Until then the metadata still names the old
- *   one, and without the marker a startup that lacks the new one would create an empty log.
+ * - A "future" (`…-future`) is the copy. By itself it proves nothing: it may be incomplete or
+ *   stale.
+ * - A "marker" is the source directory after the move has committed: a `…-delete` directory whose
+ *   name has the same move id as its future. It stays until the controller knows the new log dir.
+ *   Until then the metadata still names the old log dir, so without the marker, a startup at which
+ *   the new log dir is missing would create an empty log.
  *
- * | the start finds | it concludes |
+ * | startup finds | conclusion |
  * |---|---|
- * | the log and a future | not committed: the move begins again |
+ * | the log and a future | not committed: the move restarts |
  * | a future and its marker | committed: the future becomes the log |
- * | the log and a marker | finished: the controller is told |
- * | a future or a marker alone | the log is in a log dir that is missing: both stay as they are |
- * | a future beside the log, or one without topic id and records | left over from an ended move: it is removed |
+ * | the log and a marker | finished: the node reports the new log dir to the controller |
+ * | only a future or a marker | the log is in a missing log dir: both stay as they are |
+ * | a future in the log's own log dir, or without topic id and records | leftover: it is removed |
  *
- * Call the methods that change something in the catalog's queue for that name.
+ * Call the mutating methods from the catalog's task queue for that partition, which serializes
+ * them.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
@@ -28,25 +31,29 @@ import type { MissingLog } from '../manager-options.ts'
 import { moveIdOf, suffixedDirName, parseSuffixedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
 import type { DirSuffix } from '../names.ts'
 
+/** A future or a marker directory. */
 export interface MoveDir extends TopicPartition {
   /** `topic-partition` */
   readonly name: string
   readonly dir: LogDir
   readonly dirName: string
   readonly path: string
-  /** Null for a future of Apache Kafka. */
+  /** The id that pairs a future with its marker. Null for a future that Apache Kafka created. */
   readonly moveId: string | null
   readonly topicId: Uuid | null
 }
 
-/** What the traces need to know of a log. */
+/** The part of a stored log that is needed to classify a future. */
 interface FoundLog {
   readonly parentDir: LogDir
   belongsTo(topicId: Uuid): boolean
 }
 
 export class MoveDirRegistry {
-  /** By partition. A log that moves again before the controller has answered has several. */
+  /**
+   * The markers by partition name. A log that moves again before the controller has responded has
+   * several.
+   */
   readonly #sourceMarkers = new Map<string, MoveDir[]>()
   /** The future directories that startup has found. */
   #futures: MoveDir[] = []
@@ -79,9 +86,9 @@ export class MoveDirRegistry {
   }
 
   /**
-   * Gives the committed futures their partitions' names, and returns them.
+   * Renames each committed future to `topic-partition`, and returns those futures.
    *
-   * @param isTaken true if a log dir has a directory with this name
+   * @param isTaken returns true if any log dir has a directory with this name
    */
   async finishCommitted(isTaken: (name: string) => boolean): Promise<MoveDir[]> {
     const finished: MoveDir[] = []
@@ -90,7 +97,7 @@ export class MoveDirRegistry {
       const marker = this.#markerOf(future)
       if (marker === undefined || isTaken(name)) continue
       await ignoringLogError(async () => {
-        // A killed process may have left the commit in the page cache.
+        // A killed process may not have fsynced the rename that committed the move.
         await marker.dir.health.awaitOrFailDir(marker.dir.syncLogDirectory())
         await renameInLogDir(dir, dirName, name)
         finished.push(future)
@@ -105,7 +112,10 @@ export class MoveDirRegistry {
     return finished
   }
 
-  /** Sorts the other futures into leftovers, those without a log, interrupted moves and strays. */
+  /**
+   * Classifies the remaining futures: leftovers, futures without a log, interrupted moves, and
+   * strays (directories that belong to no replica).
+   */
   classifyFutures(logOf: (name: string) => FoundLog | null): void {
     this.#leftOver = this.#futures.filter(
       (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
@@ -142,7 +152,7 @@ export class MoveDirRegistry {
     return this.#sourceMarkers.has(name) || this.#futures.some((future) => future.name === name)
   }
 
-  /** The partitions of which only traces are here. */
+  /** The partitions that have a future or a marker on this node, but no log. */
   missingLogs(hasLog: (name: string) => boolean): MissingLog[] {
     return [...[...this.#sourceMarkers.values()].flat(), ...this.#futures]
       .filter(({ name }) => !hasLog(name))
@@ -151,14 +161,14 @@ export class MoveDirRegistry {
 
   /**
    * Renames the partition's markers and futures, so that none of them can become the log any more.
-   * Skips failed log dirs. Rejects with LogError.
+   * Skips offline log dirs. Rejects with LogError.
    *
-   * @param logLocation the log dir that has the log. If that is `unknown`, a trace may be the last copy
-   * of the records, and is kept as a stray.
+   * @param logLocation the log dir that has the log. If it is `unknown`, a marker may be the last
+   *   copy of the records, and is kept as a stray directory.
    */
   async release(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
     const home = typeof logLocation === 'string' ? undefined : logLocation
-    // A killed process may have left the log's new name in the page cache.
+    // A killed process may not have fsynced the rename of the future to the log's name.
     if (home !== undefined) await home.health.awaitOrFailDir(home.syncLogDirectory())
     const fate = logLocation === 'unknown' ? 'stray' : 'delete'
     for (const marker of this.#sourceMarkers.get(name) ?? [])
@@ -175,12 +185,15 @@ export class MoveDirRegistry {
 }
 
 /**
- * True for a future of ours that is neither a move to resume nor the sign of a missing log.
+ * True for a future that Highwater created, and that is neither a move to resume nor evidence of a
+ * missing log. There are two cases:
  *
- * - Beside the log: a full disk has prevented its removal, and a later move has succeeded.
- * - Without a topic id: that is the first thing that a copy gets and the last that it loses, so it
- *   was not made yet or nearly removed. It may be of a deleted topic, and must not count against a
- *   new one. But if the checkpoints claim records, it may be a committed copy with a damaged id.
+ * - The future is in the same log dir as the log: a full disk prevented its removal, and a later
+ *   move succeeded.
+ * - The future has no topic id. `partition.metadata` is written first and deleted last, so its
+ *   creation or removal was interrupted. It may belong to a deleted topic, and must not make a new
+ *   topic of that name look lost. But if the checkpoints show records for it, it may be a committed
+ *   copy with a corrupt `partition.metadata`, and is no leftover.
  */
 function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: FoundLog | null): boolean {
   if (moveId === null || dir.failure !== null) return false
@@ -188,7 +201,10 @@ function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: FoundLog | nul
   return topicId === null && dir.checkpoints.highestOffsetOf(name) === 0
 }
 
-/** A future of ours without a topic id is one whose creation or removal was interrupted. */
+/**
+ * True if the future belongs to a move of this log. A future that Highwater created needs no topic
+ * id for that, because its creation or removal may have been interrupted.
+ */
 function isCopyOf(log: FoundLog, { dir, topicId, moveId }: MoveDir): boolean {
   if (log.parentDir === dir || dir.failure !== null) return false
   try {
@@ -199,7 +215,9 @@ function isCopyOf(log: FoundLog, { dir, topicId, moveId }: MoveDir): boolean {
   }
 }
 
-/** Durably renames a trace to an ordinary name with this suffix. */
+/**
+ * Durably renames a future or a marker to a plain `…-delete` or `…-stray` name, without a move id.
+ */
 async function renameMoveDir(
   moveDir: MoveDir,
   fate: DirSuffix,
@@ -208,7 +226,8 @@ async function renameMoveDir(
   const { dir, name, path } = moveDir
   const { disk, health, checkpoints, entropy } = dir
   if (dir.failure !== null) return
-  // Without their directory the entries would look like a lost partition.
+  // Remove the checkpoint entries first: without their directory they would look like a lost
+  // partition.
   if (dir !== home) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
   const newDirName = disk.exists(path)

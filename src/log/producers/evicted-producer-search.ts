@@ -1,10 +1,11 @@
 /**
- * Searches a log for the last batches of producers that it may have forgotten (evicted-producers.ts).
+ * Searches a log for the last batches of producers whose state was evicted from memory before they
+ * expired (evicted-producers.ts), so that their retries are still detected as duplicates.
  *
- * No request waits for that. The log refuses the producer's batches meanwhile, and the producer
- * sends them again. So a search that a truncation, a compaction or a move disturbs simply ends: the
- * next refusal starts another. A log runs one search at a time, which reads off the event loop, and
- * serves all the producers that wait for the same range.
+ * No request waits for a search. The log rejects the producer's batches with a retriable error
+ * meanwhile. So a search simply aborts if a truncation, a compaction or a move between log dirs
+ * interferes: the producer's next retry starts a new search. A log runs one search at a time, which
+ * reads off the event loop and serves all pending producers of the same id range.
  */
 import { isControl } from '../../records/index.ts'
 import { checkAndReindex } from '../damage/check-segment.ts'
@@ -18,7 +19,10 @@ import type { EvictedProducers, EvictedRange } from './evicted-producers.ts'
 import { visitBatchesInRange, loadEarlierBatches } from './producer-replay.ts'
 import { Producers } from './producers.ts'
 
-/** At most this many producers wait for a search. A further one is queued at a later retry. */
+/**
+ * At most this many producers wait for a search. Any further producer is queued when it retries
+ * later.
+ */
 const PENDING_SEARCHES_MAX = 10_000
 
 /** Starts a search of the log for the producer, or adds it to the running search. */
@@ -79,7 +83,7 @@ function* searchRange(
   const apply: BatchCallback = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
     found.apply(header, header.baseOffset, buffer, range.lastSeenMs)
-    // Forget ended transactions at once, so that memory does not grow with the range.
+    // Drop completed transactions at once, so that memory does not grow with the range.
     if (isControl(header)) found.onHighWatermark(Infinity)
   }
   let segment = segmentAt(log, range.offset) ?? log.segments[0] ?? null
@@ -87,12 +91,13 @@ function* searchRange(
     if (!(yield* searchSegment(log, segment, range, apply))) return null
     segment = segmentAfter(log, segment)
   }
-  // Of a producer that came from a snapshot, the range may hold only the last batch.
+  // If a producer was loaded from a snapshot, the range may cover only its last batch. So also read
+  // the batches just before the range.
   if (!found.isEmpty) yield* loadEarlierBatches(log, found, range.offset)
   return found
 }
 
-/** False if the log has changed meanwhile. */
+/** Visits the segment's batches in the range. Returns false if the log has changed meanwhile. */
 function* searchSegment(
   log: LogState,
   segment: Segment,
@@ -104,7 +109,8 @@ function* searchSegment(
   const isUnchanged = watchChanges(log)
   const damage = yield* visitBatchesInRange(log, segment, range, visit)
   if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
-  // Damage may hide a batch that was forgotten. The state then lacks it, as after a recovery.
+  // A corrupt range may hide a batch of an evicted producer. Record that the producer state lacks
+  // that range, as recovery does.
   const newDamage = damage.filter(
     ({ offset, offsetEnd }) =>
       !producers.missingRanges.some(

@@ -1,37 +1,47 @@
 /**
- * A compact summary of the producers that a log has forgotten before they expired (see
- * stale-producers.ts), so that it can find them again in its batches (evicted-producer-search.ts). Pure.
+ * A compact summary of the producers whose state a log has evicted from memory before they expired
+ * (stale-producers.ts). It maps ranges of producer ids to ranges of offsets, so that a search of
+ * the log can restore the state (evicted-producer-search.ts). Does no I/O.
  *
- * Neighbouring ids share a range. Producers get their ids in rising order, so the batches of a
- * range tend to lie together, and a new producer's id tends to lie in no range.
+ * Neighbouring ids share a range. Producer ids are assigned in ascending order, so the batches of
+ * one range tend to be close together, and a new producer's id is usually in no range.
  */
 
-/** With more ranges than this, each takes twice as many ids. */
+/** With more ranges than this, the number of ids per range is doubled. */
 const RANGES_MAX = 512
 /**
- * Bounds the memory, because clients choose the ids. Dropping a searched id costs only another
- * search, if that producer comes back.
+ * Limits how many searched ids are remembered, because clients choose the ids. Dropping a searched
+ * id costs only another search if that producer returns.
  */
 const SEARCHED_MAX = 20_000
 
-/** Some producers with these ids were forgotten. Their last batches lie at these offsets. */
+/**
+ * Some producers with ids from `idMin` to `idMax` were evicted. Their last batches lie between
+ * `offset` and `offsetEnd`.
+ */
 export interface EvictedRange {
   readonly idMin: number
   readonly idMax: number
   readonly offset: number
-  /** Exclusive. A batch ends here. */
+  /** Exclusive, and always at a batch boundary. */
   readonly offsetEnd: number
-  /** When this replica last got a batch of one of them (monotonic). Expiry uses this time. */
+  /**
+   * The monotonic time at which this replica last received a batch of any of these producers.
+   * Expiry uses this time.
+   */
   readonly lastSeenMs: number
 }
 
 export class EvictedProducers {
   /** The producers that wait for a search. Null while no search runs. */
   pendingSearchIds: Set<number> | null = null
-  /** By `id / width`. A range that changes becomes another object. */
+  /**
+   * Keyed by `floor(id / #idsPerRange)`. Changing a range creates a new object, so callers can
+   * detect the change by identity.
+   */
   #ranges = new Map<number, EvictedRange>()
   #idsPerRange = 1
-  /** The ids that a range was searched for. */
+  /** For each range, the producer ids for which the log has been searched already. */
   #searched = new WeakMap<EvictedRange, Set<number>>()
   /** No less than the number of ids in `#searched`, and at most {@link SEARCHED_MAX}. */
   #searchedCount = 0
@@ -44,14 +54,14 @@ export class EvictedProducers {
     return [...this.#ranges.values()]
   }
 
-  /** Null if the producer is surely not forgotten. */
+  /** The range that contains the id. Null means that the producer was certainly not evicted. */
   rangeOf(producerId: number): EvictedRange | null {
     const range = this.#ranges.get(this.#keyOf(producerId))
     if (range === undefined) return null
     return range.idMin <= producerId && producerId <= range.idMax ? range : null
   }
 
-  /** The producer's range, unless it was searched for that producer. */
+  /** Like {@link rangeOf}, but null if the range has been searched for this producer already. */
   unsearchedRangeOf(producerId: number): EvictedRange | null {
     const range = this.rangeOf(producerId)
     return range === null || this.#searched.get(range)?.has(producerId) ? null : range
@@ -72,12 +82,15 @@ export class EvictedProducers {
     this.mergeDownTo(RANGES_MAX)
   }
 
-  /** Joins neighbouring ranges until at most so many are left. A search then reads more. */
+  /**
+   * Merges neighbouring ranges until at most `rangesMax` are left. A search then reads more of the
+   * log.
+   */
   mergeDownTo(rangesMax: number): void {
     while (this.#ranges.size > rangesMax) this.#doubleRangeWidth()
   }
 
-  /** Drops the ranges whose producers have all been silent since `seenMsMin`. */
+  /** Drops the ranges whose producers were all last seen before `lastSeenMsMin`. */
   expire(lastSeenMsMin: number): void {
     for (const [key, { lastSeenMs }] of this.#ranges)
       if (lastSeenMs < lastSeenMsMin) this.#ranges.delete(key)

@@ -1,7 +1,7 @@
 /**
  * The state of one producer id, and the rules for its next batch
  * (org.apache.kafka.storage.internals.log.ProducerStateEntry, ProducerAppendInfo; KIP-98, KIP-360).
- * Pure.
+ * Does no I/O.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -22,7 +22,9 @@ const NONE = -1
 export interface BatchMetadata {
   readonly lastSequence: number
   readonly lastOffset: number
-  /** Last offset minus first, which is last sequence minus first as well. */
+  /**
+   * The last offset minus the base offset, which equals the last sequence minus the base sequence.
+   */
   readonly offsetDelta: number
   readonly timestampMs: number
 }
@@ -33,11 +35,14 @@ export interface ProducerEntry {
   /** From the last transaction marker; -1 if there was none. */
   coordinatorEpoch: number
   lastTimestampMs: number
-  /** Where the open transaction begins; -1 when none is open. */
+  /** The first offset of the open transaction; -1 if none is open. */
   currentTxnFirstOffset: number
   /** Oldest first, at most {@link NUM_BATCHES_TO_RETAIN}, all of {@link epoch}. */
   readonly batches: BatchMetadata[]
-  /** When this replica last got a batch of the producer (monotonic). Expiry uses this time. */
+  /**
+   * The monotonic time at which this replica last received a batch of the producer. Expiry uses
+   * this time.
+   */
   lastSeenMs: number
 }
 
@@ -91,15 +96,15 @@ export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchM
 }
 
 export interface SequenceRules {
-  /** The coordinators write without sequence numbers. */
+  /** False for appends by a group or transaction coordinator, which have no sequence numbers. */
   readonly checkSequence: boolean
   /** Unreadable records may hide batches of this producer, so accept any later sequence number. */
   readonly mayHaveUnknownBatches: boolean
 }
 
 /**
- * Why the batch may not follow what the producer wrote before; null when it may. `entry` is null
- * for an unknown producer.
+ * Validates the batch's producer epoch, sequence and transactional flag. Returns the error, or null
+ * if the batch may be appended. `entry` is null for an unknown producer.
  */
 export function checkBatch(
   entry: ProducerEntry | null,
@@ -128,7 +133,10 @@ export function checkBatch(
   return null
 }
 
-/** Why a marker of a transaction coordinator may not be written; null when it may. */
+/**
+ * Validates the coordinator epoch of a transaction marker. Returns the error, or null if the marker
+ * may be appended.
+ */
 export function checkMarker(
   entry: ProducerEntry | null,
   header: BatchHeader,
@@ -211,10 +219,11 @@ export function addEarlierBatch(entry: ProducerEntry, header: BatchHeader): void
   if (batches.length > NUM_BATCHES_TO_RETAIN) batches.shift()
 }
 
-/** Adds what `older` knows of the producer from the time before the log forgot it. */
+/** Merges `older`, the producer's state from before its eviction from memory, into `entry`. */
 export function mergeOlderEntry(entry: ProducerEntry, older: ProducerEntry): void {
   const { batches } = entry
-  // A late marker of an old epoch gets in while the producer is forgotten.
+  // While the producer was evicted, a delayed marker with an old producer epoch may have been
+  // accepted. So keep the higher epoch.
   if (batches.length === 0) entry.epoch = Math.max(entry.epoch, older.epoch)
   entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, older.coordinatorEpoch)
   if (entry.epoch !== older.epoch) return

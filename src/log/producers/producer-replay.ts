@@ -1,4 +1,7 @@
-/** Rebuilds the producer state from the newest snapshot and the batches after it. */
+/**
+ * Rebuilds a log's producer state (sequence numbers, open transactions) from the newest snapshot
+ * and the batches after it.
+ */
 import { AssertionError } from '../../base/index.ts'
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -23,7 +26,9 @@ const LOOKBACK_BYTES = 4 * 1024 * 1024
 /** Each segment costs an `open` call, however small it is. */
 const LOOKBACK_SEGMENTS_MAX = 64
 
-/** Takes the next stored batch, and returns the transaction that it aborts. */
+/**
+ * Applies the next stored batch. Returns the aborted transaction if the batch is an abort marker.
+ */
 export type ReplayBatch = (header: BatchHeader, buffer: Buffer) => AbortedTxn | null
 
 /**
@@ -40,13 +45,14 @@ export function createProducerReplayer(log: LogState, highWatermark: number): Re
   }
 }
 
-/** Replaces the producer state by what it was at `offsetEnd`. */
+/** Rebuilds the producer state as it was at `offsetEnd`. */
 export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
   const replay = createProducerReplayer(log, log.ends.highWatermark)
   for (const segment of log.segments) {
     if (segment.baseOffset >= offsetEnd) continue
-    // The snapshot covers this segment. Searching it would cost a read for each one in the log.
+    // The snapshot covers this segment. Skip it without an index lookup, which would cost one read
+    // per segment of the log.
     if (offsetEndOfSegment(log, segment) <= from) continue
     const visit: BatchCallback = (header, _position, buffer) => void replay(header, buffer)
     const damage = yield* visitBatchesInRange(log, segment, { offset: from, offsetEnd }, visit)
@@ -54,7 +60,9 @@ export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<vo
   }
 }
 
-/** Visits the segment's valid batches that begin in the range, and returns the damage there. */
+/**
+ * Visits the segment's valid batches that begin in the range, and returns the corrupt ranges there.
+ */
 export function* visitBatchesInRange(
   log: LogState,
   segment: Segment,
@@ -76,8 +84,8 @@ export function* visitBatchesInRange(
 }
 
 /**
- * Loads the newest snapshot at or below `offsetMax`, and the batches just before it that a client
- * may send again.
+ * Loads the newest snapshot at or below `offsetMax`, and the batches just before it, which a client
+ * may still retry.
  *
  * @returns the offset from which batches have to be applied
  */
@@ -102,8 +110,8 @@ export function* loadSnapshot(
 }
 
 /**
- * Reads the batches just before a snapshot. If they are damaged, only the snapshot's one batch per
- * producer is known, as in Kafka.
+ * Adds the batches just before `offset` to the entries of known producers, for duplicate detection.
+ * If those batches are corrupt, only the snapshot's one batch per producer is known, as in Kafka.
  */
 export function* loadEarlierBatches(
   log: LogState,
@@ -124,7 +132,7 @@ export function* loadEarlierBatches(
       segment = segmentAt(log, segment.baseOffset - 1)
     }
   } catch (error) {
-    // Those batches were removed meanwhile, or cannot be read. The snapshot alone will do.
+    // Those batches were removed meanwhile, or cannot be read. Continue with only the snapshot.
     if (!(error instanceof LogError)) throw error
   }
 }

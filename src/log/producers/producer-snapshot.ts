@@ -1,14 +1,17 @@
 /**
- * `N.snapshot`: what is known of the producers from the batches below N
+ * `N.snapshot`: the encoding of the producer state after the batches below offset N
  * (org.apache.kafka.storage.internals.log.ProducerStateManager). Version 1 (int16), CRC-32C of the
  * rest (uint32), count (int32), entries of 46 bytes. It saves replaying those batches.
  *
- * An entry has only the timestamp that its producer chose. So a node appends, for each entry, the
- * wall time at which it last saw the producer (int64). Apache Kafka and earlier versions of
- * Highwater compute the CRC up to the end of the file, and ignore what follows the entries.
+ * An entry has only the timestamp that its producer chose. So Highwater appends a trailer with, for
+ * each entry, the wall-clock time at which it last saw the producer (int64). Apache Kafka and
+ * earlier versions of Highwater compute the CRC up to the end of the file, and ignore what follows
+ * the entries.
  *
- * The ranges of forgotten producers come last, if there are any: lowest id, highest id, offset, end
- * offset and wall time (int64 each). A version that does not know them ignores the times too.
+ * The trailer ends with the id ranges of producers that were evicted from memory before they
+ * expired (evicted-producers.ts), if there are any: lowest id, highest id, offset, end offset and
+ * wall-clock time (int64 each). An older Highwater that does not know these ranges ignores the
+ * whole trailer of such a file.
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
 import type { EvictedRange } from './evicted-producers.ts'
@@ -24,16 +27,21 @@ const RANGE_BYTES = 40
 
 export interface StoredProducer {
   readonly entry: ProducerEntry
-  /** When the snapshot's writer last saw the producer (wall time); null if it does not say. */
+  /**
+   * The wall-clock time at which the snapshot's writer last saw the producer; null if the snapshot
+   * has no trailer.
+   */
   readonly lastSeenWallMs: number | null
 }
 
 export interface StoredEvictedRange extends Omit<EvictedRange, 'lastSeenMs'> {
-  /** Wall time. */
+  /** The wall-clock time at which any producer of the range was last seen. */
   readonly lastSeenWallMs: number
 }
 
-/** @param wallOffsetMs the wall time minus the monotonic time; without it, no trailer follows */
+/**
+ * @param wallOffsetMs the wall-clock time minus the monotonic time; without it, no trailer follows
+ */
 export function encodeSnapshot(
   entries: readonly ProducerEntry[],
   wallOffsetMs?: number,
@@ -61,7 +69,7 @@ export function encodeSnapshot(
   return bytes
 }
 
-/** The numbers that follow the entries. */
+/** The int64 values of the trailer. */
 function trailerOf(
   entries: readonly ProducerEntry[],
   evictedRanges: readonly EvictedRange[],
@@ -74,13 +82,16 @@ function trailerOf(
   return numbers
 }
 
-/** Where the ranges begin; null if the entries are followed by nothing, or by something unknown. */
+/**
+ * The position of the evicted ranges in the trailer; null if there is no trailer, or its size fits
+ * no known layout.
+ */
 function rangesPosition(bytes: Buffer): number | null {
   const position = HEAD_BYTES + bytes.readInt32BE(6) * (ENTRY_BYTES + TIME_BYTES)
   return position <= bytes.length && (bytes.length - position) % RANGE_BYTES === 0 ? position : null
 }
 
-/** The ranges of forgotten producers in a snapshot that {@link readSnapshot} accepts. */
+/** The ranges of evicted producers in a snapshot that {@link readSnapshot} accepts. */
 export function readEvictedRanges(bytes: Buffer): StoredEvictedRange[] {
   const ranges: StoredEvictedRange[] = []
   for (let at = rangesPosition(bytes) ?? bytes.length; at < bytes.length; at += RANGE_BYTES) {
@@ -105,7 +116,10 @@ export function readSnapshot(bytes: Buffer, lastSeenMs: number): Iterable<Stored
   return storedProducers(bytes, count, lastSeenMs)
 }
 
-/** The wanted entries of a snapshot, as seen at `seenMs`. Null as for {@link readSnapshot}. */
+/**
+ * Decodes the entries that pass `isWanted`, and sets their `lastSeenMs` to the given value. Returns
+ * null if the snapshot is corrupt or of another version.
+ */
 export function decodeSnapshot(
   bytes: Buffer,
   lastSeenMs: number,

@@ -1,8 +1,13 @@
 /**
- * What a log knows of its producers: who may append what next, which transactions are open
- * (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives from the batches
- * alone: leaders, followers and recovery all pass each batch to {@link Producers.apply}, or to
- * {@link Producers.replay} if it may be old.
+ * The producer state of one log: each producer's epoch and sequence numbers, and the open
+ * transactions (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives
+ * from the batches alone: leaders, followers and recovery all pass each batch to
+ * {@link Producers.apply}, or to {@link Producers.replay} if it may be old.
+ *
+ * Two things differ from Kafka. A producer whose timestamps look expired is only "stale", and the
+ * oldest stale producers are "evicted": reduced to id ranges, from which a search of the log can
+ * restore them (stale-producers.ts). And the state records the "missing ranges": offsets whose
+ * batches could not be replayed.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -86,9 +91,12 @@ export class Producers {
   #missingRanges = NO_RANGES
   #stale: StaleProducers | null = null
   #evicted: EvictedProducers | null = null
-  /** The offset of the snapshot that was loaded. */
+  /** The offset of the snapshot that was loaded; 0 if none was. */
   #snapshotOffset = 0
-  /** The next batch was written at this wall time or later, as the timestamps before it show. */
+  /**
+   * A lower bound for the wall-clock time at which the next batch was written: the largest
+   * plausible timestamp before it.
+   */
   #writeTimeLowerBoundMs = -1
   /** {@link expire} does nothing until its argument reaches this time. */
   #graceEndMs: number | null = null
@@ -102,7 +110,7 @@ export class Producers {
     return this.#missingRanges
   }
 
-  /** Null unless producers were forgotten that may not have expired. */
+  /** Null unless there are evicted producers that may not have expired yet. */
   get evicted(): EvictedProducers | null {
     return this.#evicted
   }
@@ -116,8 +124,8 @@ export class Producers {
   }
 
   /**
-   * First offset of a transaction that is open or not replicated to its end; null when there is
-   * none.
+   * The first offset of the oldest transaction that is open, or whose marker is not yet below the
+   * high watermark; null if there is none.
    */
   get firstUnstableOffset(): number | null {
     return this.#firstUnstable
@@ -129,7 +137,9 @@ export class Producers {
     return entry === undefined ? null : findDuplicate(entry, header)
   }
 
-  /** Returns why a leader must refuse the batch, or null. */
+  /**
+   * Validates a batch before a leader appends it. Returns the error, or null if the batch is valid.
+   */
   check(
     header: BatchHeader,
     buffer: Buffer,
@@ -156,7 +166,7 @@ export class Producers {
     if (header.producerId < 0) return null
     const control = isControl(header)
     const marker = control ? readMarker(header, buffer) : null
-    // A control batch that compaction emptied ends nothing: its transaction is gone from the log.
+    // Ignore a control batch that compaction has emptied: its transaction is gone from the log.
     if (control && marker === null) return null
 
     const entry = this.#getOrCreateEntry(header.producerId, nowMs)
@@ -201,7 +211,10 @@ export class Producers {
     return aborted
   }
 
-  /** Marks the producer as stale, unless it is known to have written within the expiry. */
+  /**
+   * Marks the producer as stale, unless it is known to have written within
+   * `producer.id.expiration.ms`.
+   */
   #markIfStale(
     producerId: number,
     offset: number,
@@ -214,7 +227,10 @@ export class Producers {
     this.evictExcess(now.staleProducersMax)
   }
 
-  /** Brings the stale producers, and the ranges of the forgotten ones, within the log's share. */
+  /**
+   * Evicts stale producers, and merges the ranges of evicted producers, until both are within this
+   * log's share of the node-wide limit.
+   */
   evictExcess(staleProducersMax: number): void {
     this.#stale?.evictOldest(staleProducersMax, (producerId, offset) =>
       this.#evict(producerId, offset),
@@ -222,10 +238,10 @@ export class Producers {
     this.#evicted?.mergeDownTo(staleProducersMax)
   }
 
-  /** @param offsetLast of the producer's last batch or marker, as far as it is known; or -1 */
+  /** @param offsetLast the last offset of the producer's last batch or marker; -1 if unknown */
   #evict(producerId: number, offsetLast: number): void {
     const entry = this.#entries.get(producerId)
-    // The marker of an open transaction makes its producer stale again.
+    // Never evict a producer with an open transaction. Replaying its marker makes it stale again.
     if (entry?.currentTxnFirstOffset !== -1) return
     this.#entries.delete(producerId)
     const first = entry.batches[0]
@@ -254,12 +270,12 @@ export class Producers {
     this.#evicted.markSearched(range, producerId)
     if (found === undefined) return
     const entry = this.#entries.get(producerId)
-    // A producer with an open transaction is never forgotten.
+    // A producer with an open transaction is never evicted.
     if (entry === undefined) this.#add({ ...found, currentTxnFirstOffset: -1 })
     else mergeOlderEntry(entry, found)
   }
 
-  /** The transaction is decided; it stays unstable until the high watermark passes its marker. */
+  /** Completes a transaction. It stays unstable until the high watermark passes its marker. */
   #completeTxn(firstOffset: number, lastOffset: number): void {
     this.#openTxns.delete(firstOffset)
     if (this.#unreplicatedTxns === NO_TXNS) this.#unreplicatedTxns = new Map()
@@ -279,15 +295,17 @@ export class Producers {
   }
 
   /**
-   * Takes over a state that was replayed to the same log end. Keeps the current entries of the
-   * producers that `replayed` does not know.
+   * Replaces this state with `replayed`, which was rebuilt up to the same log end offset. Keeps the
+   * current entries of the producers that `replayed` does not have.
    */
   replaceWithReplayed(replayed: Producers, highWatermark: number): void {
-    // A transaction without a batch in the log is over: compaction has removed it, with its marker.
+    // Close all transactions that the replay did not find: compaction has removed their batches and
+    // markers.
     for (const entry of this.#entries.values()) entry.currentTxnFirstOffset = -1
     this.#entries = new Map([...this.#entries, ...replayed.#entries])
     this.#missingRanges = replayed.#missingRanges
-    // Adding a range again discards its searches, which may have missed what is readable now.
+    // Re-adding a range resets its set of searched ids. Those searches may have missed batches that
+    // are readable now.
     for (const { evicted } of [this, replayed]) {
       for (const range of evicted?.ranges() ?? []) this.#addEvictedRange(range)
     }
@@ -323,7 +341,7 @@ export class Producers {
   }
 
   /**
-   * Forgets the ended transactions whose marker lies below `highWatermark`, which moves the first
+   * Drops the completed transactions whose marker lies below `highWatermark`, which moves the first
    * unstable offset.
    */
   onHighWatermark(highWatermark: number): void {
@@ -337,7 +355,7 @@ export class Producers {
   }
 
   /**
-   * Replaces the whole state with that of a snapshot. The `seenMs` of its entries must be
+   * Replaces the whole state with that of a snapshot. The `lastSeenMs` of its entries must be
    * `now.monotonicMs`.
    */
   load(
@@ -384,7 +402,7 @@ export class Producers {
     return [...this.#missingRanges.map(encodeMissingRange), ...this.#entries.values()]
   }
 
-  /** Forgets everything. */
+  /** Resets the state to empty. */
   clear(): void {
     this.#entries = NO_ENTRIES
     this.#openTxns = NO_TXNS
@@ -398,7 +416,9 @@ export class Producers {
     this.#graceEndMs = null
   }
 
-  /** Forgets producers without an open transaction that were not heard of since `seenMsMin`. */
+  /**
+   * Removes the producers that have no open transaction and were last seen before `lastSeenMsMin`.
+   */
   expire(lastSeenMsMin: number): void {
     if (lastSeenMsMin < (this.#graceEndMs ?? -Infinity)) return
     for (const entry of this.#entries.values()) {

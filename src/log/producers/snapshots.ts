@@ -1,6 +1,7 @@
 /**
- * The producer snapshots of one log. The log writes one at each roll, when it closes, and at a full
- * flush after many appends. All methods fail with DiskError.
+ * Manages the producer snapshot files of one log. The log writes a snapshot at each segment roll,
+ * when it closes, and when it advances its recovery point after many appends. All methods fail with
+ * DiskError.
  */
 import { shrinkToFit } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -20,7 +21,7 @@ import { CoalescingTask } from '../tasks/coalescing-task.ts'
 interface SnapshotFile {
   readonly offset: number
   isSynced: boolean
-  /** The content, while it may still wait in the write queue. */
+  /** The file's content, kept while its write may still be in the log dir's write queue. */
   queuedBytes: Buffer | null
 }
 
@@ -33,7 +34,7 @@ export class ProducerSnapshots {
 
   /**
    * @param offsets of the existing snapshots, ascending
-   * @param recoveryPoint the previous process may not have synced the snapshots from here on
+   * @param recoveryPoint the previous process may not have fsynced the snapshots from here on
    */
   constructor(writer: DirWriter, dirPath: string, offsets: readonly number[], recoveryPoint = 0) {
     this.#writer = writer
@@ -50,12 +51,18 @@ export class ProducerSnapshots {
     return this.#files.at(-1)?.offset ?? -1
   }
 
-  /** A snapshot that is written again is another object. */
+  /**
+   * The snapshots, ascending by offset. Rewriting a snapshot creates a new entry, so callers can
+   * detect the rewrite by identity.
+   */
   get files(): readonly { readonly offset: number }[] {
     return this.#files
   }
 
-  /** The same snapshots in a directory that has the same files. */
+  /**
+   * Returns an instance for an identical copy of the files in another directory, after a move
+   * between log dirs.
+   */
   cloneForDir(writer: DirWriter, dirPath: string): ProducerSnapshots {
     const next = new ProducerSnapshots(writer, dirPath, [])
     next.#files = this.#files.map((file) => ({ ...file }))
@@ -63,7 +70,7 @@ export class ProducerSnapshots {
   }
 
   /**
-   * Writes the producer state at `offset`, without a sync. Does nothing if the newest snapshot is
+   * Writes the producer state at `offset`, without an fsync. Does nothing if the newest snapshot is
    * at that offset. To replace a snapshot, {@link remove} it first.
    */
   write(offset: number, producers: Producers): void {
@@ -90,7 +97,13 @@ export class ProducerSnapshots {
     await this.#syncing.request()
   }
 
-  /** The newest undamaged snapshot at or below `offsetMax`. Removes damaged ones on the way. */
+  /**
+   * Reads the newest valid snapshot at or below `offsetMax`, and removes the corrupt snapshots that
+   * it tries first. `evictedRanges` summarizes the producers that were evicted from memory before
+   * they expired.
+   *
+   * @param lastSeenMs the initial last-seen time (monotonic) of the decoded producers
+   */
   read(
     offsetMax: number,
     lastSeenMs: number,
@@ -112,7 +125,10 @@ export class ProducerSnapshots {
     return null
   }
 
-  /** The wanted entries of the snapshot at exactly `offset`; null when it is missing or damaged. */
+  /**
+   * The entries that pass `isWanted` in the snapshot at exactly `offset`; null if that snapshot is
+   * missing or corrupt.
+   */
   readAt(offset: number, isWanted: (entry: ProducerEntry) => boolean): ProducerEntry[] | null {
     const file = this.#files.find((candidate) => candidate.offset === offset)
     const bytes = file === undefined ? null : this.#bytesOf(file)
@@ -130,7 +146,7 @@ export class ProducerSnapshots {
     try {
       return queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
     } catch (error) {
-      // A lack of file descriptors says nothing about the file.
+      // EMFILE does not mean that the file is corrupt, so it must not lead to the file's removal.
       if (error instanceof DiskError && error.code !== 'TOO_MANY_FILES') return null
       throw error
     }

@@ -1,20 +1,24 @@
 /**
- * Bounds what a log remembers of its past producers.
+ * Bounds the memory that a log spends on producers that look expired.
  *
  * A replica that copies or replays old batches cannot tell when they were written. A recent
- * timestamp shows that a batch is recent, but an old one shows nothing, because producers choose
- * their timestamps. So a producer that looks expired is only stale: it may be long gone, or it may
- * be about to send its last batch again. If it is, that batch is likely near the log's end. So the
- * log keeps the last stale producers. It forgets the others, but notes where they are
- * (evicted-producers.ts). All logs of a node share one limit, so a log keeps fewer on a larger node.
+ * timestamp shows that a batch is recent, but an old timestamp proves nothing, because producers
+ * choose their timestamps. So a producer that looks expired is only "stale": it may be long gone,
+ * or it may be about to retry its last batch. A batch that is retried is likely near the log end.
+ * So the log keeps the stale producers with the highest offsets in memory. It evicts the others,
+ * and records only where their batches are (evicted-producers.ts). All logs of a node share one
+ * limit, so each log keeps fewer on a node with many logs.
  */
 
 /** How many stale producers a log keeps on a node with few logs. */
 export const STALE_PRODUCERS_KEPT = 1000
-/** How many all logs of a node keep together. */
+/** How many stale producers all logs of a node keep together. */
 export const STALE_PRODUCERS_KEPT_BY_NODE = 25_000
 
-/** On a node with so many logs, each keeps this many stale producers, and fewer than twice as many. */
+/**
+ * How many stale producers each log keeps after an eviction, on a node with `logCount` logs.
+ * Between evictions the number grows to just under twice that.
+ */
 export function staleProducersKept(logCount: number): number {
   const share = Math.floor(STALE_PRODUCERS_KEPT_BY_NODE / logCount)
   return Math.max(1, Math.min(share, STALE_PRODUCERS_KEPT))
@@ -36,7 +40,7 @@ export interface ProducerExpiryContext {
   readonly staleProducersMax: number
 }
 
-/** The wall time before which a batch with this timestamp was not written; -1 if unknown. */
+/** The wall-clock time before which a batch with this timestamp was not written; -1 if unknown. */
 export function earliestWriteMs(timestampMs: number, now: ProducerExpiryContext): number {
   return timestampMs <= now.wallMs + FUTURE_TIMESTAMP_MS_MAX ? timestampMs : -1
 }
@@ -54,7 +58,10 @@ export class StaleProducers {
     this.#offsets.set(producerId, offset)
   }
 
-  /** Once there are twice `kept`, keeps the newest and calls `forget` for each of the others. */
+  /**
+   * Once there are `2 * kept` producers, keeps the `kept` with the highest offsets, and calls
+   * `evict` for each of the others.
+   */
   evictOldest(kept: number, evict: (producerId: number, offset: number) => void): void {
     if (this.#offsets.size < 2 * kept) return
     const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)

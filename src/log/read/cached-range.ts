@@ -11,26 +11,36 @@ import type { Damage, ReadBatches, ReadOptions } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
 
 /**
- * A consumer gets only the rest of a cached range, although the log has more, if that rest is at
- * least this large and this share of its `maxBytes`. Its next read then begins where those of the
- * other consumers do.
+ * A consumer's read may be served with just the remainder of a cached range, although the log has
+ * more data, if that remainder has at least this size and this fraction of `maxBytes`. The
+ * consumer's next read then begins at the same offset as those of the other consumers, so they can
+ * share the next range.
  */
 const REMAINDER_BYTES_MIN = 64 * 1024
 const REMAINDER_FRACTION_MIN = 1 / 4
 
-/** Whole, valid batches that lie side by side in a segment. */
+/**
+ * A contiguous sequence of whole, valid batches of one segment, which begins at file position
+ * `position`.
+ */
 export interface BatchExtent {
   readonly segment: Segment
   readonly position: number
-  /** The batches fill its first `sizeBytes`, and it may have room for more. */
+  /** Holds the batches in its first `sizeBytes`, and may have spare capacity. */
   readonly block: Buffer
   readonly sizeBytes: number
   /** The offset that the read asked for, or where the append began. */
   readonly offset: number
   readonly offsetEnd: number
-  /** No further batch ends within this many bytes of `position`. */
+  /**
+   * How far from `position` the read has looked: no batch after this extent ends within so many
+   * bytes.
+   */
   readonly examinedBytes: number
-  /** The batches reach up to the end of what the reader could see. */
+  /**
+   * True if the batches end at the reader's offset limit, such as the high watermark or the log end
+   * offset.
+   */
   readonly isTail: boolean
 }
 
@@ -39,20 +49,26 @@ export class CachedRange {
   /** Where the batches came from. `ahead` (read-ahead) becomes `read` at the first use. */
   origin: 'append' | 'read' | 'ahead'
   readonly extent: BatchExtent
-  /** The memory that the block keeps alive. */
+  /** The size of the block's underlying ArrayBuffer, all of which the block keeps alive. */
   readonly blockBytes: number
-  /** These bytes of the block never change, so views on them stay valid. */
+  /** The used length of the block. These bytes never change, so views on them stay valid. */
   sizeBytes: number
   offsetEnd: number
   isUsed = false
-  /** Monotonic. */
+  /** The monotonic time at which the range entered the cache. */
   cachedAtMs = 0
   readonly #truncations: number
   readonly #swaps: number
   readonly #damage: readonly Damage[]
-  /** Where the batches begin. It is filled only when a reader wants a part of them. */
+  /**
+   * The position of each batch in the block. Filled lazily, when a reader wants only part of the
+   * range.
+   */
   readonly #batchPositions = [0]
-  /** No batch in so many bytes belongs to a transaction; -1 if one does. */
+  /**
+   * The length of the prefix that is known to have no transactional batch; -1 once such a batch was
+   * found.
+   */
   #nonTransactionalBytes = 0
 
   constructor(log: LogState, origin: CachedRange['origin'], extent: BatchExtent) {
@@ -83,7 +99,10 @@ export class CachedRange {
     )
   }
 
-  /** Copies batches to the end, if they follow in the segment and the block has room. */
+  /**
+   * Appends batches to the range. Returns false unless they directly follow it in the segment and
+   * fit into the block.
+   */
   extend(segment: Segment, position: number, buffer: Buffer, offsetEnd: number): boolean {
     const follows =
       segment === this.extent.segment && position === this.extent.position + this.sizeBytes
@@ -96,8 +115,8 @@ export class CachedRange {
   }
 
   /**
-   * The part that answers a read at an offset of this range. Null if the log may have a better
-   * answer, or no batch fits.
+   * Returns the slice that serves a read at `offset`, which must lie in this range. Returns null if
+   * no batch fits the limits, or if reading the segment could return more data.
    */
   sliceForRead(offset: number, options: ReadOptions): ReadBatches | null {
     const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax } = options
@@ -123,7 +142,7 @@ export class CachedRange {
     const buffer = end - start === block.length ? block : block.subarray(start, end)
     const offsetEnd = endsInsideRange ? this.#offsetEndBefore(end) : this.offsetEnd
     addReadHint(this.log, offsetEnd, extent.segment, extent.position + end)
-    // No aborted transaction concerns batches without one.
+    // Batches outside any transaction need no list of aborted transactions.
     const isNonTransactional = options.abortedTransactions === true && this.#isNonTransactional()
     const abortedTransactions = isNonTransactional ? NO_ITEMS : null
     return { kind: 'batches', buffer, offsetEnd, isNonTransactional, abortedTransactions }
@@ -140,7 +159,10 @@ export class CachedRange {
     return isPlain
   }
 
-  /** Where the first batch begins that ends after the offset or the position; else the size. */
+  /**
+   * The position of the first batch that ends after `offset` or after `position`; `sizeBytes` if
+   * there is none.
+   */
   #firstEndingAfter(offset: number, position: number): number {
     const { sizeBytes } = this
     const { block } = this.extent

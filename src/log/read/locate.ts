@@ -2,7 +2,8 @@
  * Finds the batch that holds an offset. The index is only a hint: the search checks each entry that
  * it uses against the log, and rebuilds an index that is wrong or too sparse.
  *
- * A truncation must not come between two steps: hold the log's lock, or use `restartAtTruncation`.
+ * The functions are generators that yield file reads (disk/steps.ts). No truncation may run between
+ * two of those reads: hold the log's lock, or use `restartOnTruncation`.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -17,7 +18,9 @@ import type { Segment } from '../segments/segment.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 
-/** Batches between two index entries are mostly found in one read of this size. */
+/**
+ * The read size for a lookup. One such read usually covers all batches between two index entries.
+ */
 const SEARCH_BYTES = 8 * 1024
 
 /** A batch in a segment file. */
@@ -34,7 +37,7 @@ export interface BatchLocation {
 /**
  * The first batch that ends after `offset`; null when the segment ends before.
  *
- * @throws DamagedLog where the log itself is damaged
+ * @throws DamagedLog if the `.log` file itself is corrupt, and not just its index
  */
 export function* locateBatch(
   log: LogState,
@@ -76,7 +79,9 @@ function* lookUpFromIndex(
   )
 }
 
-/** Where the index says to begin; 0 without an entry that could be right. */
+/**
+ * The position at which the offset index says to start scanning; 0 if it has no plausible entry.
+ */
 function* indexedStartPosition(
   segment: Segment,
   offset: number,
@@ -90,11 +95,14 @@ function* indexedStartPosition(
 interface LookupResult {
   readonly found: BatchLocation | null
   readonly position: number
-  /** The index was wrong, or the log is damaged. */
+  /** Set if the index was wrong, or the `.log` file is corrupt. */
   readonly problem: string | null
 }
 
-/** Skips known damage. */
+/**
+ * Scans batch headers from position `from` to the batch with `offset`. Skips the ranges that are
+ * known to be corrupt.
+ */
 function* scanToOffset(
   segment: Segment,
   from: number,
@@ -138,7 +146,7 @@ function* scanToOffset(
   }
 }
 
-/** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
+/** Rebuilds the offset and time indexes from the batch headers, skipping corrupt ranges. */
 export function* rebuildIndexes(
   log: LogState,
   segment: Segment,

@@ -3,9 +3,9 @@
  * {@link CachedRange} gets a view on that buffer, without a system call or a CRC. Cached ranges
  * come from three sources:
  *
- * - Small appends to a log at whose end a reader waits.
+ * - Small appends to a log that a reader is tailing.
  * - Reads, once two readers of a log have wanted the same bytes, as followers do.
- * - Reading ahead for a consumer that is catching up, while it works on its last response.
+ * - Read-ahead for a consumer that is catching up, while the consumer processes its last response.
  *
  * The buffer is reference-counted: the range and each response hold a reference, and it returns to
  * the pool after the last one is released. No reader may write to it.
@@ -22,15 +22,24 @@ import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
 
 /**
  * A range is evicted after at most this long, however much it is used. So an idle node holds none,
- * and readers find damage on the disk at most this much later.
+ * and the cache delays the detection of on-disk corruption by at most this long.
  */
 const TTL_MS = 1_000
 const SWEEP_MS = 250
-/** A response counts only its own bytes, so it may keep at most this many times as much alive. */
+/**
+ * A response is charged only for its own bytes in the memory budget. So it gets a view only if the
+ * block is at most this many times as large, and otherwise a copy.
+ */
 const VIEW_WASTE_MAX = 4
-/** Node cuts small buffers from slabs of up to this size. Each keeps its whole slab alive. */
+/**
+ * Node allocates small buffers from slabs of up to this size, and each such buffer keeps its whole
+ * slab alive.
+ */
 const SLAB_BYTES = 64 * 1024
-/** After two readers of a log have wanted the same bytes, so many more of its reads are kept. */
+/**
+ * After two readers of a log have requested the same bytes, the results of this many further reads
+ * of that log are cached.
+ */
 const READS_CACHED_AFTER_SHARING = 16
 /** Copying a larger append costs about as much as reading it back from the page cache. */
 const APPEND_BYTES_MAX = 16 * 1024
@@ -40,36 +49,44 @@ const READ_AHEAD_BYTES_MIN = 128 * 1024
 /** The part of a node's memory budget that the cache may use. */
 export interface CacheMemory {
   readonly sizeBytesMax: number
-  /** Counts this much from now on. Returns false, and changes nothing, if others need the memory. */
+  /**
+   * Sets the cache's reservation to `sizeBytes`. Returns false, and changes nothing, if the memory
+   * is needed elsewhere.
+   */
   resize(sizeBytes: number): boolean
 }
 
 export interface CachedReadOptions extends ReadOptions {
   /** Other readers may then get the same buffer, so the caller must not write to it. */
   readonly cache?: ReadCache | undefined
-  /** Set by the cache for its own reads, whose result it keeps. */
+  /** Set by the cache for its own read-ahead, whose result is always cached. */
   readonly isReadAhead?: boolean
-  /** Set for a read that has waited for another one, so that it waits only once. */
+  /**
+   * Set on a read that has already waited for another read of the same offset, so that it waits
+   * only once.
+   */
   readonly hasWaited?: boolean
 }
 
-/** A `PartitionLog`. */
+/** The part of `PartitionLog` that the read path needs. */
 export interface ReadableLog {
   readonly isUsable: boolean
   readonly state: LogState
   read(offset: number, options: CachedReadOptions): ReadResult | Promise<ReadResult>
 }
 
-/** What the cache has of one log. */
+/** The cached ranges and in-flight reads of one log. */
 class LogCacheEntry {
   /** Ascending by offset. */
   readonly ranges: CachedRange[] = []
-  /** The reads that wait for the disk, by offset. */
+  /** The in-flight disk reads, by offset. */
   readonly pendingReads = new Map<
     number,
     { ended: Promise<void>; isBulk: boolean; isAwaited: boolean }
   >()
-  /** How many more reads are kept, unless a range proves useful meanwhile. */
+  /**
+   * How many more read results to cache. A hit on a range that came from a read resets the count.
+   */
   readsLeftToCache = 0
 }
 
@@ -81,18 +98,21 @@ export class ReadCache {
   /** Oldest first. */
   readonly #ranges = new Set<CachedRange>()
   #sizeBytes = 0
-  /** The part of that which is being read ahead, or waits for its consumer. */
+  /** The part of `#sizeBytes` that is reserved for read-ahead: in flight, or not yet consumed. */
   #readAheadBytes = 0
   #expiryTimer: Timer | null = null
 
-  /** @param buffers the pool that the readers name in their options */
+  /** @param buffers must be the same pool as in the readers' `ReadOptions` */
   constructor(clock: Clock, buffers: BufferPool, memory: CacheMemory) {
     this.#clock = clock
     this.#buffers = buffers
     this.#memory = memory
   }
 
-  /** Answers a read from memory, or returns null. The caller gives the buffer to the pool. */
+  /**
+   * Serves a read from the cache, or returns null on a miss. The caller must release the buffer to
+   * the pool.
+   */
   find(source: ReadableLog, offset: number, options: ReadOptions): ReadBatches | null {
     const entry = this.#entries.get(source.state)
     const range = entry === undefined ? null : this.#rangeAt(entry, offset)
@@ -107,7 +127,8 @@ export class ReadCache {
     if (range.origin !== 'ahead') return slice
     this.#readAheadBytes -= range.blockBytes
     range.origin = 'read'
-    // A lone reader is a sixth faster with the same few buffers, which stay in the processor's cache.
+    // Without other readers, evict a consumed range immediately. Reusing the same few buffers keeps
+    // them in the CPU cache, which makes a single reader a sixth faster.
     if (entry.readsLeftToCache === 0 && slice.offsetEnd === range.offsetEnd) this.#evict(range)
     this.#readAheadAfter(source, slice, options)
     return slice
@@ -128,7 +149,8 @@ export class ReadCache {
       log.tailCache = null
       return
     }
-    // Blocks grow while they fill before they expire.
+    // Size the new block at four times the bytes of the previous range, so that a busy log gets
+    // larger blocks.
     const wantedBytes = Math.max(POOLED_BYTES_MIN, 4 * sizeBytes, 4 * (last?.sizeBytes ?? 0))
     const block = this.#copyOf(buffer, blockBytesOf(Math.min(wantedBytes, SLAB_BYTES)))
     const location = { segment, position, offset, offsetEnd }
@@ -147,7 +169,7 @@ export class ReadCache {
   /**
    * Caches the batches that a read has just validated, if another read is likely to ask for them.
    *
-   * @param isRepeated another read has lately ended at the same place
+   * @param isRepeated another read has recently ended at the same offset
    */
   offer(log: LogState, extent: BatchExtent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
@@ -163,8 +185,9 @@ export class ReadCache {
   }
 
   /**
-   * Calls `read`, unless the same offset is being read from the disk: then it waits for that, and
-   * asks the log again. Only a bulk read waits for another one, which may wait in a long queue.
+   * Calls `read`, unless a disk read of the same offset is in flight. In that case waits for that
+   * read, and then retries, usually with a cache hit. A bulk read (a large consumer read) may sit
+   * in a long queue, so only other bulk reads wait for it.
    */
   readOrJoin(
     source: ReadableLog,
@@ -174,7 +197,7 @@ export class ReadCache {
     read: () => ReadResult | Promise<ReadResult>,
   ): ReadResult | Promise<ReadResult> {
     const earlier = this.#entries.get(source.state)?.pendingReads.get(offset)
-    // Wait only once: if that read leaves nothing here, all who have waited read concurrently.
+    // Wait only once: if the earlier read caches nothing, all its waiters then read concurrently.
     if (earlier !== undefined && options.hasWaited !== true && (isBulk || !earlier.isBulk)) {
       earlier.isAwaited = true
       return earlier.ended.then(() => source.read(offset, { ...options, hasWaited: true }))
@@ -204,13 +227,14 @@ export class ReadCache {
   }
 
   /**
-   * Old records must pass the thread pool and their checks before a response can leave, which takes
-   * milliseconds. A consumer asks for more only when it has used up the last response.
+   * Schedules read-ahead after a large consumer read. Old records must be read in the thread pool
+   * and validated before a response can be sent, which takes milliseconds. A consumer fetches again
+   * only after it has processed the last response, so that time can be used.
    */
   #readAheadAfter(source: ReadableLog, last: ReadBatches, options: ReadOptions): void {
     const isLarge = options.isConsumer === true && last.buffer.length >= READ_AHEAD_BYTES_MIN
     if (!isLarge || last.offsetEnd >= options.offsetEndMax) return
-    // The response goes first.
+    // Defer the read-ahead, so that the current response is sent first.
     this.#clock.soon(() => void this.#readAhead(source, last.offsetEnd, options))
   }
 
@@ -276,8 +300,8 @@ export class ReadCache {
   }
 
   /**
-   * Drops the ranges whose offsets a new one has too, and a former tail of the log that it
-   * continues: that is now too short for its readers.
+   * Evicts the ranges that a new extent covers. Also evicts an overlapping earlier range that ended
+   * at the former end of the log, because that range is now too short to serve its readers.
    */
   #evictReplacedBy({ offset, offsetEnd }: BatchExtent, ranges: readonly CachedRange[]): void {
     let index = countBefore(ranges, offset)
@@ -289,7 +313,8 @@ export class ReadCache {
   }
 
   /**
-   * Counts `neededBytes` more, and drops the oldest ranges for that, but none that is read ahead.
+   * Reserves `neededBytes`, and evicts the oldest ranges as necessary, except unconsumed
+   * read-ahead. Returns false if the memory is not available.
    */
   #reserveMemory(neededBytes: number): boolean {
     const heldBytesMax = this.#memory.sizeBytesMax - neededBytes

@@ -1,19 +1,25 @@
 import type { Segment } from '../segments/segment.ts'
 
-/** This many consumers of one partition can continue without an index lookup: at first, and at most. */
+/**
+ * The initial and the maximum number of hints: how many consumers of one partition can continue
+ * without an index lookup.
+ */
 const HINTS_MIN = 8
 const HINTS_MAX = 64
 
 interface ReadHint {
   readonly offset: number
   readonly segment: Segment
-  /** Where the batch that begins at `offset` lies, or will lie. */
+  /**
+   * The file position of the batch that begins at `offset`. At the log end, the position of the
+   * next append.
+   */
   readonly position: number
 }
 
 /**
- * Remembers the file positions where the last few reads ended, because consumers continue from
- * there.
+ * Caches the file positions at which the last few reads of a log ended. A consumer's next fetch
+ * begins there, and so needs no index lookup.
  */
 export class ReadHints {
   #hints: ReadHint[] = []
@@ -28,15 +34,18 @@ export class ReadHints {
     return null
   }
 
-  /** Makes room for one more hint, because a reader has found none. */
+  /** Called after a miss. Raises the capacity by one if all slots are in use. */
   growCapacity(): void {
     if (this.#hints.length === this.#capacity)
       this.#capacity = Math.min(HINTS_MAX, this.#capacity + 1)
   }
 
-  /** Returns true if it has this hint already. */
+  /**
+   * Adds a hint, in place of the oldest hint if all slots are in use. Returns true if the hint was
+   * present already.
+   */
   add(offset: number, segment: Segment, position: number): boolean {
-    // A reader that waits at the end of the log leaves the same hint with each request.
+    // Fast path: a reader that tails the log adds the same hint with each fetch.
     const newest = this.#newest
     if (newest?.offset === offset && newest.segment === segment) return true
     // Many readers of the same records must not push out the hints of the others.
@@ -50,7 +59,7 @@ export class ReadHints {
 }
 
 /**
- * Notes that the batch at `offset` lies, or will lie, at this position. Returns true if another
+ * Records that the batch at `offset` lies, or will lie, at this position. Returns true if another
  * read has ended there too. A segment's first batch needs no hint.
  */
 export function addReadHint(

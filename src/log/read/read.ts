@@ -1,4 +1,8 @@
-/** Reads whole batches from a log by offset: from the cache if it has them, else from a segment. */
+/**
+ * Reads whole batches from a log by offset: from the node's read cache if it has them, otherwise
+ * from a segment. The generators here yield file reads (disk/steps.ts). A "damaged" range of a
+ * segment holds flushed bytes that fail validation, and is never served.
+ */
 import { NO_ITEMS } from '../../base/index.ts'
 import {
   baseOffsetAt,
@@ -29,18 +33,21 @@ import { runReads } from '../disk/steps.ts'
 import type { ReadStep, ReadSteps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
-/** A consumer that reads no more than this does not queue behind those with a backlog. */
+/**
+ * A consumer read of at most this size does not queue behind the large reads of consumers that are
+ * catching up.
+ */
 const SMALL_READ_BYTES = 16 * 1024
 
 type ReadResultOrPromise = ReadResult | Promise<ReadResult>
-/** `problem`: what follows the batches cannot be right. */
+/** Batches read from one segment. `problem` is set if the bytes after them are invalid. */
 type SegmentRead = ReadBatches & { readonly problem?: string }
 
 /**
- * Reads as the options say; `outOfRange` and `corrupt` are values. Returns a promise only if it
- * has to wait for the disk.
+ * Reads batches from `offset` on. `outOfRange` and `corrupt` are returned as results, not thrown.
+ * Returns a promise only if the read has to wait for the disk.
  *
- * @param source is read again if the log changes during that wait
+ * @param source the log; the read restarts on it if the log changes during that wait
  */
 export function readBatches(
   source: ReadableLog,
@@ -52,7 +59,7 @@ export function readBatches(
   if (offset < logStart || offset > logEnd) return outOfRange(log)
   const { cache } = requested
   if (offset >= Math.min(requested.offsetEndMax, logEnd)) {
-    // The reader will come back for the next append.
+    // The reader is tailing the log, so cache the next appends for it.
     if (cache !== undefined) log.tailCache = cache
     const segment = activeSegment(log)
     if (offset === logEnd) addReadHint(log, logEnd, segment, segment.sizeBytes)
@@ -65,7 +72,8 @@ export function readBatches(
     return cached
   const { truncations } = log.ends
   const { swapCount } = log.compaction
-  // After a truncation, a compaction or a move, the positions that the steps have found are wrong.
+  // After a truncation, a compaction or a move between log dirs, the file positions found so far
+  // are invalid.
   const isOutdated = () =>
     log.ends.truncations !== truncations || log.compaction.swapCount !== swapCount
   const restart = () => (isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null)
@@ -99,7 +107,7 @@ function* readSteps(
       abortedTransactions: yield* collectAbortedTxns(log, offset, found.offsetEnd, inPageCache),
     }
   } catch (error) {
-    // Its segment was removed while it was read.
+    // The segment was deleted or truncated during the read.
     if (offset < log.ends.logStart || offset > log.ends.logEnd) return outOfRange(log)
     const isDamage =
       error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
@@ -111,17 +119,17 @@ function* readSteps(
 /** True if this process wrote the records from `offset` on a short while ago. */
 function isRecentlyWritten(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
-  // The kernel may have dropped a page after all. On a stalled device that would block the event
-  // loop.
+  // The kernel may have evicted a page nevertheless. On a stalled device, a synchronous read of
+  // that page would block the event loop.
   return (
     log.pageCacheRange?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
   )
 }
 
 /**
- * Compaction can leave empty batches. Some clients (kafkajs) never get past a response without a
- * record, so such a read continues while they fit into `maxBytes`. They do not count as the one
- * batch that `minOneBatch` promises.
+ * Compaction can leave empty batches, and some clients (kafkajs) never advance past a response
+ * without a record. So the read continues past empty batches while they fit into `maxBytes`. They
+ * do not count as the one batch that `minOneBatch` guarantees.
  */
 function* readPastEmptyBatches(
   log: LogState,
@@ -188,7 +196,10 @@ interface ReadStart {
   readonly sizeBytes: number
 }
 
-/** Where an earlier read has ended at `offset`; null if none has, or no valid batch is there. */
+/**
+ * Returns the position at which an earlier read ended with `offset`, which saves an index lookup.
+ * Null if there is no such hint, or no valid batch is there.
+ */
 function startFromHint(log: LogState, offset: number, inPageCache: boolean): ReadStart | null {
   const hint = log.readHints?.find(offset) ?? null
   if (hint === null && !inPageCache) log.readHints?.growCapacity()
@@ -199,7 +210,9 @@ function startFromHint(log: LogState, offset: number, inPageCache: boolean): Rea
   return { segment, position, previousEnd: offset, sizeBytes: 0 }
 }
 
-/** Finds `offset` with the index; null when there is nothing from it on. */
+/**
+ * Looks up `offset` in the offset index. Returns null if the log has no batch at or after `offset`.
+ */
 function* startFromIndex(
   log: LogState,
   offset: number,
@@ -229,7 +242,7 @@ function* startFromIndex(
   }
 }
 
-/** Reads the whole, valid batches at `place` that fit the limits. */
+/** Reads the whole, valid batches at `start` that fit the limits. */
 function* readAt(
   log: LogState,
   start: ReadStart,
@@ -273,9 +286,11 @@ function* readAt(
     offset,
     offsetEndMax,
   )
-  // Recent appends were checked on their way in and are still in the page cache.
+  // Skip the CRC check for recent appends: they were validated when appended, and are still in the
+  // page cache.
   if (!inPageCache && (sizeBytes > 0 || problem === null)) {
-    // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
+    // Verify the first batch even if it seems to lie beyond `offsetEndMax`: its header may be
+    // damaged.
     const checked = sizeBytes > 0 ? sizeBytes : firstBytes
     const header = {
       file,
@@ -299,7 +314,10 @@ function* readAt(
   return batchesOf(block, offsetEnd)
 }
 
-/** Checks batches that may have come from the device. Returns the first problem, or null. */
+/**
+ * Validates batches that may have come from the disk rather than the page cache. Returns the first
+ * problem, or null.
+ */
 function verifyBatches(
   log: LogState,
   start: ReadStart,
@@ -327,7 +345,9 @@ function previousEndOf({ segment, position, previousEnd }: ReadStart): number {
   return before?.offsetEnd ?? previousEnd
 }
 
-/** The base offset of whatever follows the first `sizeBytes` of `bytes`; null if it must be read. */
+/**
+ * The base offset of whatever follows the first `sizeBytes` of `bytes`; null if it must be read.
+ */
 function nextOffsetOf(
   log: LogState,
   start: ReadStart,
@@ -352,7 +372,7 @@ interface WholeBatches {
   readonly offsetEnd: number
   /** The next batch is whole, but ends after `offsetEndMax`. */
   readonly stoppedAtOffsetLimit?: boolean
-  /** Set when the next batch cannot be right. */
+  /** Set if the next batch is invalid. */
   readonly problem: string | null
 }
 
@@ -386,8 +406,9 @@ function measureWholeBatches(
 }
 
 /**
- * The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says
- * that there are no more. Skips the segments without aborts.
+ * Collects the aborted transactions that overlap `[offset, offsetEnd)`. Reads the transaction
+ * indexes from the segment with `offset` on, until an entry's last stable offset reaches
+ * `offsetEnd`. Skips the segments without aborted transactions.
  */
 function* collectAbortedTxns(
   log: LogState,

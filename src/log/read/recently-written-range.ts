@@ -1,14 +1,18 @@
-/** The range drops its older part after this many bytes or this much time. */
+/**
+ * The range consists of the current and the previous window. A new window begins after this many
+ * bytes or this much time.
+ */
 const WINDOW_BYTES = 8 * 1024 * 1024
 const WINDOW_MS = 1000
 
 /**
  * The newest offsets of a log. This process wrote them so recently that they are still in the page
- * cache, so the event loop may read them directly and without verifying them. Times are monotonic.
+ * cache, so the event loop may read them directly and without checking their CRC. Times are
+ * monotonic.
  */
 export class RecentlyWrittenRange {
   #start: number
-  /** The range will start here after the next {@link WINDOW_BYTES} or {@link WINDOW_MS}. */
+  /** The first offset of the current window, which becomes `#start` when the next window begins. */
   #nextStart: number
   #nextSinceMs = 0
   #nextBytes = 0

@@ -1,6 +1,6 @@
 /**
- * Finding records by time (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp;
- * KIP-79, KIP-734).
+ * Looks up offsets by timestamp, for ListOffsets and retention
+ * (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734).
  */
 import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -16,7 +16,10 @@ import type { ReadSteps } from '../disk/steps.ts'
 import type { TimestampedOffset } from '../results.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
-/** Lookups by time are rare and go anywhere: all of them read off the event loop. */
+/**
+ * The value for `inPageCache` arguments. Lookups by timestamp are rare and may hit any part of the
+ * log, so they always read off the event loop.
+ */
 const OFF_EVENT_LOOP = false
 
 /** The first record with at least this timestamp; null when there is none. */
@@ -48,7 +51,10 @@ export function* findMaxTimestamp(log: LogState): ReadSteps<TimestampedOffset | 
   return found ?? (mayHaveGapsIn(log) ? yield* findLargest(log, Infinity) : null)
 }
 
-/** Reads all headers of the segments that begin below `scanEnd`, and the index of the others. */
+/**
+ * Finds the record with the largest timestamp. Scans the batch headers of the segments that begin
+ * below `scanEnd`, and uses the time index of the other segments.
+ */
 function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
   for (const segment of candidatesForLargest(log, scanEnd)) {
@@ -63,8 +69,9 @@ function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffs
 }
 
 /**
- * Leaves out the segments whose largest timestamp is known to be no larger than that of a segment
- * whose index can be used.
+ * The segments that may hold the largest timestamp. Of the leading segments whose largest timestamp
+ * is cached, only the one with the maximum is a candidate, provided that it begins at or above
+ * `scanEnd`.
  */
 function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[] {
   const newest = sealedSegmentsOf(log).findMaxTimestampSegment()
@@ -131,8 +138,8 @@ function* searchSegment(
     const batch = yield { file, position, sizeBytes, inPageCache: OFF_EVENT_LOOP }
     const found = searchBatch(batch, timestampMs, log.ends.logStart)
     if (found !== null) return found
-    // Its header claims a larger time than any of its records has, or those lie below the log
-    // start.
+    // The batch's max timestamp is larger than that of any of its records, or the matching records
+    // lie below the log start offset.
     position += sizeBytes
   }
   return null
@@ -149,15 +156,16 @@ function searchBatch(
 }
 
 /**
- * Position of the batch where the search begins, as the time index tells; null when the segment has
- * nothing from there on.
+ * The file position at which to start searching, according to the time index; null if the segment
+ * has no batch from there on.
  */
 function* searchStartPosition(
   log: LogState,
   segment: Segment,
   timestampMs: number,
 ): ReadSteps<number | null> {
-  // The index may have lost its first entry for timestamp 0, which looks like preallocation.
+  // An entry for timestamp 0 at the base offset is all zeros, and may have been mistaken for
+  // preallocated space. So do not use the index for timestamp 0.
   let entry =
     timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP) : null
   if (entry !== null && !(yield* matchesLog(log, segment, entry))) {
@@ -173,7 +181,10 @@ function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): R
   return (yield* batchOfTimeEntry(log, segment, entry)) !== null
 }
 
-/** The batch an entry of the time index is about; null when there is no such batch. */
+/**
+ * The batch that a time index entry refers to; null if no batch has that last offset and max
+ * timestamp.
+ */
 function* batchOfTimeEntry(
   log: LogState,
   segment: Segment,
@@ -202,7 +213,10 @@ function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
   segment.indexes.isTimeIndexVerified = true
 }
 
-/** Reads the headers from the entry's batch to the segment's end: few, if timestamps ascend. */
+/**
+ * True if the entry matches its batch and, unless the segment is active, no later batch has a
+ * larger timestamp. That takes few reads if timestamps ascend.
+ */
 function* isLargestTimestamp(
   log: LogState,
   segment: Segment,

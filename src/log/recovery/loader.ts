@@ -1,4 +1,8 @@
-/** Opens a log: from a partition's directory to a {@link LogState}. */
+/**
+ * Opens a log: reads a partition's directory, runs recovery, and builds the {@link LogState}, like
+ * Kafka's LogLoader. "Damage" means flushed bytes that fail validation. It is never truncated, but
+ * repaired later from another replica.
+ */
 import { assert } from '../../base/index.ts'
 import { offsetEndOf } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
@@ -60,16 +64,20 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
   readonly env: LogEnv
   readonly config: LogConfig
   /**
-   * The directory is new, or its log dir was stopped cleanly. It may still be a stray that crashed
-   * earlier and was never recovered. The clean shutdown gave such a stray the recovery point 0 if
-   * it had none, so its unflushed records are still verified.
+   * True if the directory is new, or its log dir was shut down cleanly. The directory may still be
+   * a former stray (not a replica at that time), which was never recovered after an earlier crash.
+   * The clean shutdown checkpointed the recovery point 0 for such a directory if it had none, so
+   * its unflushed records are still verified.
    */
   readonly isClean: boolean
-  /** The directory's own name may not be durable yet, so the first flush must sync it. */
+  /**
+   * The directory's entry in the log dir may not be durable yet, so the first flush must fsync the
+   * log dir.
+   */
   readonly isNewDirectory: boolean
   /**
-   * Called before recovery truncates the log. If true, the load fails with UNREADABLE, and the
-   * records stay.
+   * Called before recovery truncates the log. If it returns true, the load fails with UNREADABLE,
+   * and the records stay.
    */
   readonly mustNotTruncate?: () => boolean
   readonly snapshotWithin?: LogManagerOptions['snapshotWithin']
@@ -127,8 +135,8 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
     ends: new LogEnds(name, env.health, {
       logStart,
-      // Use `logStart`, which may be higher than the checkpoint: on a full disk, segments are
-      // deleted before the checkpoint is written.
+      // Use `logStart`, which may be higher than the checkpointed value: on a full disk, segments
+      // are deleted before the checkpoint is written.
       checkpointLogStart: checkpointStart === null ? null : logStart,
     }),
     onLogStartChange: null,
@@ -159,7 +167,7 @@ function existingSegment({ env, path }: LoadRequest, baseOffset: number): Segmen
   return segment
 }
 
-/** Finds the log's segments, ends, epochs and producers. */
+/** Recovers the log's segments, offsets, leader epochs and producer state. */
 async function recoverRecords(log: LogState, request: LoadRequest): Promise<Recovered> {
   const { env, isDataLog, name, isClean } = request
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
@@ -174,16 +182,16 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // segment, which is the only record of the producers in the deleted segments.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = await runReadsAsync(loadSnapshot(log, snapshotMax))
-  // An operator may have copied the log in if it has no recovery point after a crash, or if it has
-  // records and the point 0 after a clean shutdown. Then keep what recovery truncates in a stray
-  // directory.
+  // An operator may have copied the log into the log dir: it has no recovery point after a crash,
+  // or the recovery point 0 after a clean shutdown. In that case, preserve whatever recovery
+  // truncates in a `…-stray` directory.
   const mayBeCopied = isDataLog && checkpointed === (isClean ? 0 : null)
   const strayDir = mayBeCopied ? new StrayDir(log) : null
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   const input: RecoveryInput = {
     fileSizes,
     recoveryPoint,
-    // The metadata log needs no checkpoint: its recovery point is always 0, which is no guess.
+    // The metadata log needs no checkpoint: its recovery point is always 0, which is exact.
     hasCheckpoint: !isDataLog || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && hasValidContiguousMarker(log),
     strayDir,
@@ -210,11 +218,12 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
   if (producersFrom > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
-  // Sync the truncation. Otherwise a power cut could bring the removed records back, after new
+  // Fsync the truncation. Otherwise a power loss could bring the removed records back, after new
   // records or in their place.
   if (recovered.outcome.cut !== null) await syncLogEnd(log)
   if (logEnd === foundEnd) return recovered
-  // The snapshot would hide new records at these offsets, so they count as damage instead.
+  // A snapshot of the application (`snapshotWithin`) already covers the lost offsets, and would
+  // hide new records that reused them. So skip those offsets, and treat them as damage.
   const damagedSegments = new Set([...recovered.damagedSegments, activeSegment(log)])
   return { ...recovered, damagedSegments, endsInDamage: true }
 }
@@ -226,9 +235,10 @@ function checkMayTruncate(request: LoadRequest, offset: number, reason: string):
 }
 
 /**
- * True if the log may have gaps and the log dir has a valid `highwater.contiguous` mark. The mark
- * is stale if Apache Kafka has used the log dir since and crashed. That shows in the files: unlike
- * Highwater, Kafka leaves the last segment's index preallocated to `segment.index.bytes`.
+ * True if the log may have offset gaps and the log dir has a valid `highwater.contiguous` marker
+ * file, which says that each unflushed segment began where the previous segment ended. The marker
+ * is stale if Apache Kafka has since used the log dir and crashed. That case is detectable: unlike
+ * Highwater, Kafka leaves the active segment's index preallocated to `segment.index.bytes`.
  */
 function hasValidContiguousMarker(log: LogState): boolean {
   const { env, path, config } = log
@@ -245,8 +255,8 @@ function startEmpty(log: LogState): void {
 }
 
 /**
- * Takes out the segments below the log start, which a crash left or a power cut brought back.
- * Returns where the log ends afterwards.
+ * Deletes the segments below the log start offset, which remain if a crash interrupted their
+ * deletion or a power loss undid it. Returns the log end offset afterwards.
  */
 function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
   const { logStart } = log.ends
@@ -254,7 +264,8 @@ function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
     deleteSegments(log, segmentsBelow(log, logStart))
     return logEnd
   }
-  // The log ends before it starts: somebody removed files or restored an older copy. Keep the data.
+  // The log end offset is below the log start offset: somebody removed files or restored an older
+  // copy. Preserve the data in a `…-stray` directory.
   const strayDir = new StrayDir(log)
   for (const segment of log.segments.toReversed()) {
     if (segment.onDisk && segment.sizeBytes > 0) strayDir.moveSegmentIn(segment)
@@ -266,7 +277,10 @@ function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
   return logStart
 }
 
-/** Adjusts epochs, snapshots, transactions and backlog to the recovered ends. */
+/**
+ * Brings the leader epochs, producer snapshots, transactions and flush state in line with the
+ * recovered offsets.
+ */
 async function reconcileDerivedState(
   log: LogState,
   request: LoadRequest,
@@ -279,9 +293,9 @@ async function reconcileDerivedState(
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
-    // The last process may have created or removed files without syncing the directory.
+    // The last process may have created or removed files without fsyncing the directory.
     log.directorySync.markDirty()
-    // Write the epoch file again. If the last process failed to sync it, another sync of the same
+    // Write the epoch file again. If the last process failed to fsync it, another fsync of the same
     // file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
   }
@@ -314,7 +328,7 @@ function assertRecovered(log: LogState): void {
   assert(lastEpochStart <= logEnd, 'no leader epoch begins beyond the recovered log end')
 }
 
-/** Hands the log to the checkpoints and the background flusher of its log dir. */
+/** Registers the log with the checkpoints and the background flusher of its log dir. */
 async function registerWithLogDir(log: LogState): Promise<void> {
   const { env, flushState } = log
   // Read the file's offset before `track`, which replaces it by the log's own.
@@ -324,8 +338,8 @@ async function registerWithLogDir(log: LogState): Promise<void> {
     // The log ends below its checkpointed recovery point, perhaps because an older copy was
     // restored. Lower the checkpoint now, or recovery would trust new, unflushed records there.
     if (checkpointed > log.ends.recoveryPoint) await env.checkpoints.write('recoveryPoint')
-    // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it
-    // to 0, because it is unknown how far an older copy was compacted.
+    // Reset the cleaner's first dirty offset too, or the cleaner would treat those new records as
+    // compacted. Reset it to 0, because it is unknown how far an older copy was compacted.
     if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd)
       await lowerCleanerCheckpoint(log, 0)
   } catch (error) {
@@ -339,16 +353,15 @@ async function registerWithLogDir(log: LogState): Promise<void> {
     !log.epochFile.isStale
   )
     return
-  // Schedule a full flush. Otherwise a process that crashes again and again would have more to
-  // verify at each startup.
+  // Schedule a flush that advances the recovery point. Otherwise a process that crashes again and
+  // again would have more to verify at each startup.
   scheduleFullFlush(log)
 }
 
 /**
- * Reads the log's epoch file.
- * Returns false, and leaves the log without epochs, if the file does not list those of all flushed
- * records. Apache Kafka may shorten the file before a deletion from the front is durable, so a
- * crash can bring back records whose epochs it has lost.
+ * Reads `leader-epoch-checkpoint`. Returns false, and leaves the log without epochs, if the file
+ * does not cover all flushed records. Apache Kafka may shorten the file before the deletion of old
+ * segments is durable, so a crash can bring back records whose epochs the file no longer has.
  */
 function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   if (!log.epochFile.load()) return false
@@ -362,7 +375,10 @@ function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   return false
 }
 
-/** Looks at the first batch that reaches the log start. True also if damage hides that batch. */
+/**
+ * True if the first batch that reaches the log start offset begins below `offset`, or cannot be
+ * read.
+ */
 function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): ReadSteps<boolean> {
   for (const { log: file, baseOffset, sizeBytes: end } of segments) {
     let first: number | null = null

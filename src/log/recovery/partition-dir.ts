@@ -1,6 +1,6 @@
 /**
- * Lists a partition's directory when its log opens. First cleans up files that wait for removal,
- * and leftovers of an interrupted compaction, ours or Apache Kafka's
+ * Lists a partition's directory when its log opens. First cleans up `.deleted` and temp files, and
+ * leftovers of a compaction by Highwater or Apache Kafka that was interrupted
  * (org.apache.kafka.storage.internals.log.LogLoader).
  */
 import type { AsyncDisk } from '../../io/index.ts'
@@ -40,7 +40,7 @@ export interface PartitionFiles {
  */
 export type DirContent = 'log' | 'empty' | 'other'
 
-/** What a directory with the name of a partition holds. Reads the names alone. */
+/** Classifies a directory that is named like a partition, by its file names only. */
 export function classifyDirContent(disk: AsyncDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
@@ -84,9 +84,9 @@ function isLeftover(name: string): boolean {
 }
 
 /**
- * Removes unfinished output of a compaction. Finished output (`.swap`) takes the place of the
- * segments it was made from, unless unfinished output at or below its offset shows that the swap
- * was not committed (KAFKA-6264). It is safe to interrupt and repeat.
+ * Removes the unfinished output of a compaction (`.cleaned` files). Finished output (`.swap` files)
+ * replaces the segments that it was made from, unless a `.cleaned` file at or below its offset
+ * shows that the swap was not committed (KAFKA-6264). It is safe to interrupt and repeat.
  */
 async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
   const leftovers = names.filter(isLeftover)
@@ -109,7 +109,7 @@ async function clearLeftovers(env: LogEnv, path: string, names: readonly string[
   }
 }
 
-/** The base offsets of the segments whose offsets the finished output covers. */
+/** The base offsets of the segments whose offsets the `.swap` files in `finished` cover. */
 async function segmentsReplacedBy(
   env: LogEnv,
   path: string,

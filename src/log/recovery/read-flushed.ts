@@ -1,10 +1,11 @@
 /**
- * Reads flushed batches during recovery, to rebuild the state that derives from them. A truncation
- * reads the batches that it keeps in the same way.
+ * Reads the batches below the recovery point, to rebuild the producer state, leader epochs and
+ * indexes. Recovery uses it, and so does a truncation for the batches that it keeps.
  *
- * Headers are enough if each batch continues the previous one and each producer's last batch, which
- * decides its next sequence number, is valid. Otherwise the segment is damaged. It is then scanned
- * for damage in full, so that one bad header does not hide the batches after it.
+ * Reading only the headers is enough if the offsets are contiguous, and if each producer's last
+ * batch, which determines its next sequence number, has a valid CRC. Otherwise the segment has
+ * "damage": flushed bytes that fail validation. The whole segment is then verified, so that one
+ * corrupt header does not hide the batches after it.
  */
 import { readInt64 } from '../../base/index.ts'
 import { offsetEndOf, verifyBatch } from '../../records/index.ts'
@@ -15,8 +16,8 @@ import type { ReadableFile, ReadSteps } from '../disk/steps.ts'
 import { scanForDamage } from '../damage/damage-scan.ts'
 
 /**
- * With more producers than this in a range, one pass checks all its batches. Checking each one's
- * last batch would take memory and a read for each.
+ * With more producers than this in a range, one sequential pass verifies all batches. Verifying
+ * only each producer's last batch would cost memory and a separate read per producer.
  */
 const PRODUCERS_MAX = 1000
 
@@ -34,9 +35,15 @@ export interface FlushedRange {
 }
 
 export interface FlushedEnd {
-  /** Where the batch at `offsetEnd` begins, or would. */
+  /**
+   * The file position after the flushed records, at which the batch with `offsetEnd` begins if it
+   * exists.
+   */
   readonly position: number
-  /** Where the flushed records end. Damage counts if a valid batch follows it. */
+  /**
+   * The offset after the flushed records. It includes a damaged range if a valid batch follows that
+   * range.
+   */
   readonly offsetEnd: number
   /** The damage in flushed records before `position`. */
   readonly damage: readonly Damage[]
@@ -81,7 +88,7 @@ function* isRangeValid(range: FlushedRange): ReadSteps<boolean> {
   return true
 }
 
-/** For a range whose flushed batches are known to be in order. */
+/** Verifies the CRC of all flushed batches. Their offsets must already be known to be in order. */
 function* areAllValid({
   file,
   from,
@@ -101,19 +108,20 @@ function* isBatchValid(file: ReadableFile, span: BatchSpan): ReadSteps<boolean> 
 }
 
 /**
- * Records in `lastBatches`, by producer id, where the last batch of each producer lies. Stops doing
- * so beyond {@link PRODUCERS_MAX}.
+ * Checks that the offsets of the flushed batches are in order. Also records the position of each
+ * producer's last batch in `lastBatches`, by producer id, for up to {@link PRODUCERS_MAX} + 1
+ * producers.
  */
 function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchSpan>): ReadSteps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
-  /** The offset where the next batch must begin; -1 allows any below the end. */
+  /** The offset where the next batch must begin; -1 allows any offset below `offsetEnd`. */
   let expected = range.from === 0 ? baseOffset : -1
   let isOutOfOrder = false
   let last = { position: 0, sizeBytes: 0 }
   const { problem } = yield* scanBatches(range, HEADERS_ONLY_ASYNC, (header, position) => {
     const isUnflushed = header.baseOffset >= offsetEnd
-    // A gap that reaches past the flushed records may be a flipped bit. The damage scan decides
-    // that.
+    // A gap that reaches past the flushed records may be a bit flip in a base offset. Leave that
+    // decision to the full damage scan.
     const isGap = mayHaveGaps && !isUnflushed
     const follows = expected === -1 ? !isUnflushed : header.baseOffset === expected || isGap
     isOutOfOrder = !follows && expected !== offsetEnd
@@ -121,7 +129,8 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchSpan>): R
     expected = offsetEndOf(header)
     last = { position, sizeBytes: header.sizeBytes }
     const hasRoom = lastBatches.size <= PRODUCERS_MAX
-    // A flipped sign would hide a producer's batch, so any id but "none" counts.
+    // A bit flip that makes a producer id negative would hide that producer's batch, so track every
+    // id except -1 (no producer).
     if (header.producerId !== -1 && hasRoom) lastBatches.set(header.producerId, last)
     return true
   })
@@ -166,8 +175,8 @@ function* scanSkippingDamage(range: FlushedRange, visit: BatchCallback): ReadSte
 }
 
 /**
- * Finds the batch that begins at `offset`, or after a gap there. A batch with a damaged base offset
- * may come before it.
+ * Returns the position of the batch that begins at `offset`, or with `isGap`, of the first batch at
+ * or after `offset`. Skips a preceding batch whose base offset is corrupt.
  */
 function* findBatchAtOffset(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,

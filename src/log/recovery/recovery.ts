@@ -2,16 +2,16 @@
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
  * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
- * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must still
- * do. Recovery syncs nothing.
+ * and the {@link RecoveryInput} from the checkpoints. {@link Recovered} says what the caller must
+ * still do. Recovery fsyncs nothing.
  *
  * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
  * and truncates the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader
  * does. It differs from Kafka in two ways:
  *
  * - It trusts the batches below the recovery point, and reads only the necessary headers. It never
- *   truncates at damage there: the log continues after the damage, and reading it returns
- *   `corrupt`. (Kafka deletes everything after it.)
+ *   truncates at "damage" (corrupt bytes below the recovery point): the log continues after the
+ *   damage, and reading it returns `corrupt`. (Kafka deletes everything after it.)
  * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
  *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
  *   (Kafka reads the whole segment.)
@@ -43,12 +43,13 @@ import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { ReadSteps } from '../disk/steps.ts'
 
-/** Recovery always reads off the event loop. */
+/** The value for `inPageCache` arguments: recovery always reads off the event loop. */
 const OFF_EVENT_LOOP = false
 
 /**
  * Recovery accepts a gap of this many offsets between two segments of a compacted log. An append
- * leaves such a gap when it does not fit inside a segment, and a lost tail is never this long.
+ * leaves such a gap when its offsets would overflow the segment's 32-bit relative offsets. A tail
+ * that was lost in a crash is never this long.
  */
 const OFFSET_OVERFLOW_GAP = 2 ** 30
 
@@ -62,19 +63,26 @@ export interface RecoveryInput {
   readonly recoveryPoint: number
   /** The log dir has a recovery point checkpoint. Without one, `recoveryPoint` is a guess. */
   readonly hasCheckpoint: boolean
-  /** Even in a compacted log, each unflushed segment began where the previous one ended. */
+  /**
+   * True if each unflushed segment is known to have begun where the previous segment ended, even in
+   * a compacted log.
+   */
   readonly isContiguous: boolean
-  /** Set when segments that recovery takes out must be kept instead of deleted. */
+  /**
+   * If set, the segments that recovery removes are moved to this `…-stray` directory instead of
+   * being deleted.
+   */
   readonly strayDir: StrayDir | null
   /** Called before any record is removed from the end. It may throw to prevent that. */
   readonly beforeTruncate: (offset: number, reason: string) => void
-  /** As the checkpoint has it. */
+  /** The checkpointed high watermark. */
   readonly highWatermark: number
   /** The loaded producer state already includes the batches below this offset. */
   readonly producersFrom: number
   /**
-   * A sync may have failed in the last process. The kernel then marks unwritten pages as clean, and
-   * no later sync writes them ("fsyncgate"). So recovery must rewrite the batches that it keeps.
+   * An fsync may have failed in the last process. The kernel then marks unwritten pages as clean,
+   * and no later fsync writes them ("fsyncgate"). So recovery must rewrite the batches that it
+   * keeps.
    */
   readonly mustRewriteBatches: boolean
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
@@ -121,7 +129,9 @@ class Recovery {
    * the gap. After one such gap the log counts as compacted, whatever its policy is today.
    */
   #hasGaps = false
-  /** The unconfirmed epoch of the last flushed batch: see {@link Recovery.#learnEpoch}. */
+  /**
+   * The epoch of the last flushed batch, until the next batch confirms it: see `#trackLeaderEpoch`.
+   */
   #unconfirmedEpoch: EpochEntry | null = null
 
   constructor(log: LogState, input: RecoveryInput) {
@@ -219,7 +229,7 @@ class Recovery {
     log.segments = log.segments.slice(0, index)
     const { strayDir, fileSizes } = this.#input
     const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
-    // The last one goes first, so that a crash in between leaves no gap.
+    // Remove the newest segment first, so that a crash in between leaves no gap.
     if (strayDir === null) deleteSegments(log, dropped.toReversed())
     else for (const segment of dropped.toReversed()) strayDir.moveSegmentIn(segment)
     this.#truncation ??= {
@@ -232,14 +242,14 @@ class Recovery {
     this.#truncation = { ...this.#truncation, sizeBytes: this.#truncation.sizeBytes + sizeBytes }
   }
 
-  /** Deletes segments that retention had removed and a power cut brought back. */
+  /** Deletes segments that retention had removed and a power loss brought back. */
   *#removeSegmentsBefore(index: number): ReadSteps<void> {
     const log = this.#log
     this.#truncation = null
     this.tornSegment = null
     deleteSegments(log, log.segments.slice(0, index))
-    // Forget what the deleted segments have added. `producersFrom` lies in them or at their end, so
-    // all remaining batches are applied.
+    // Reload the producer state, to drop what the batches of the deleted segments have added.
+    // `producersFrom` lies in those segments or at their end, so all remaining batches are applied.
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
@@ -266,9 +276,9 @@ class Recovery {
   /**
    * Returns the offset after the last batch of the segment.
    *
-   * `segment.sizeBytes` begins as the file's size. Rewinding lowers it to the last index entry that
-   * stays, and each indexed batch raises it. If it ends below the file's size, the rest must be
-   * truncated.
+   * `segment.sizeBytes` begins as the file's size. Truncating the indexes lowers it to the last
+   * index entry that stays, and each indexed batch raises it. If it ends below the file's size, the
+   * rest must be truncated.
    */
   *#recoverSegment(segment: Segment): ReadSteps<number> {
     const { fileSizes, recoveryPoint, replayFrom } = this.#input
@@ -324,7 +334,7 @@ class Recovery {
     return yield* segment.truncateIndexesTo(offset, OFF_EVENT_LOOP)
   }
 
-  /** A power cut may leave zeros or garbage in the unflushed part of an index. */
+  /** A power loss may leave zeros or garbage in the unflushed part of an index. */
   *#indexesAscend({ indexes }: Segment): ReadSteps<boolean> {
     const { offsets: offsetIndex, times: timeIndex } = indexes
     const offsets = yield* offsetIndex.entries(OFF_EVENT_LOOP)
@@ -339,7 +349,7 @@ class Recovery {
     )
   }
 
-  /** Reads headers up to the recovery point. Skips damage. */
+  /** Replays the batch headers up to the recovery point, and skips damaged ranges. */
   *#replayFlushedBatches(segment: Segment, from: number, end: number): ReadSteps<ScanResult> {
     const { recoveryPoint } = this.#input
     const indexedFrom = segment.sizeBytes
@@ -350,16 +360,17 @@ class Recovery {
     })
     this.#reportDamage(segment, found.damage)
     const { position, offsetEnd } = found
-    // A last segment that ends early, after a whole batch, is an older copy. A sealed one has lost
-    // records, unless compaction or retention has removed them.
+    // If the last segment ends below the recovery point at a batch boundary, an older copy of the
+    // log was restored. If any other (sealed) segment does, it has lost records, unless compaction
+    // or retention has removed them.
     const isSealed = segmentAfter(this.#log, segment) !== null
     const isShort = offsetEnd < recoveryPoint && this.#log.ends.logStart < recoveryPoint
     const isLost = found.isEndMissing || (isSealed && isShort && !range.mayHaveGaps)
     // Without a checkpoint there is no evidence that records are missing.
     if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
-    // them, so that no new record gets their offsets. If the damage reaches beyond them, the valid
-    // batches after it are a torn tail.
+    // them, so that no new record gets their offsets. If the damage extends beyond the recovery
+    // point, the valid batches after it are truncated like any other incomplete tail.
     const tail = yield* findNextBatch({ ...range, from: position + 1, offsetMin: recoveryPoint })
     segment.sizeBytes = tail ?? end
     this.damagedSegments.add(segment)
@@ -426,8 +437,8 @@ class Recovery {
   }
 
   /**
-   * Detects a truncated batch that a power cut brought back. Returns the reason, or null. Leader
-   * epochs never fall, so a batch is stale if its epoch is below that of the previous batch, or
+   * Detects a truncated batch that a power loss brought back. Returns the reason, or null. Leader
+   * epochs never decrease, so a batch is stale if its epoch is below that of the previous batch, or
    * below an epoch that the checkpoint starts exactly at the recovery point.
    */
   #staleEpochReason({ leaderEpoch, baseOffset }: BatchHeader): string | null {
@@ -442,7 +453,10 @@ class Recovery {
     return null
   }
 
-  /** The segment has all its records, so the bytes after them are no reason to end the log. */
+  /**
+   * Trims the bytes after the last batch of a segment that has all its records. Such bytes are no
+   * reason to truncate the rest of the log.
+   */
   #trimTrailingBytes(segment: Segment, end: number): void {
     const { baseOffset, sizeBytes } = segment
     this.#repairMessages.push(
@@ -476,9 +490,11 @@ class Recovery {
   }
 
   /**
-   * A flipped bit in a flushed header can invent an epoch, which would make later batches look
-   * wrong. So an epoch that the checkpoint lacks counts only if the next batch has it too. Without
-   * a checkpoint it also counts if the next batch has a higher epoch, or if no batch follows.
+   * Adds a batch's leader epoch to the epoch cache. The CRC does not cover that field, so a bit
+   * flip in a flushed header can produce a bogus epoch, which would make later batches look stale.
+   * So a flushed batch's epoch that the checkpoint lacks is accepted only if the next batch has the
+   * same epoch. Without a checkpoint it is also accepted if the next batch has a higher epoch, or
+   * if no batch follows.
    */
   #trackLeaderEpoch(epoch: number, startOffset: number): void {
     const { epochs } = this.#log

@@ -8,9 +8,10 @@ import { runReadsAsync } from '../disk/steps.ts'
 const COPY_BYTES = 1024 * 1024
 
 /**
- * Saves the records that recovery removes from a log that may have been restored from a backup, and
- * the committed ones that a follower has to truncate. Nobody asked to delete them, so they are put
- * into a `…-stray` directory beside the partition's.
+ * Preserves records that must leave a log although nobody asked to delete them: those that recovery
+ * truncates from a log that may have been restored from a backup, and committed records that a
+ * follower has to truncate. They go into a `…-stray` directory next to the partition's directory,
+ * which the node never reads or deletes.
  */
 export class StrayDir {
   readonly #log: LogState
@@ -21,15 +22,15 @@ export class StrayDir {
     this.#log = log
   }
 
-  /** Moves the segment's files. Throws DiskError. */
+  /** Moves the segment's files into the stray directory. Throws DiskError. */
   moveSegmentIn(segment: Segment): void {
     segment.moveTo((this.#path ??= this.#createDirectory()))
   }
 
   /**
    * Durably copies the bytes that are about to be truncated from a segment whose file ends at
-   * `end`, from the first batch with a matching CRC on. A torn tail has no such batch. Rejects with
-   * DiskError.
+   * `end`, from the first batch with a matching CRC on. If there is no such batch, as after a torn
+   * write, copies nothing. Rejects with DiskError.
    */
   async copyTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
     const position = await runReadsAsync(findNextBatch({ file, from, end, baseOffset }))
@@ -78,7 +79,7 @@ export class StrayDir {
       isComplete = true
     } finally {
       copy.close()
-      // Half a copy would leave the disk full.
+      // Remove a partial copy, which would otherwise keep the disk full.
       if (!isComplete) await disk.removeAsync(path)
     }
     await disk.syncDirectory(directory)

@@ -1,10 +1,10 @@
 /**
- * Writes a partition's directory from batches that were stored elsewhere, as a clean shutdown would
- * have left it: segments, indexes, leader epochs and producer snapshots. Opening it then reads
- * almost nothing, in Highwater and in Apache Kafka.
+ * Writes a partition's directory from the batches of a backup, as a clean shutdown would have left
+ * it: segments, indexes, leader epochs and producer snapshots. Opening it then reads almost
+ * nothing, in Highwater and in Apache Kafka.
  *
- * Thousands of builders may be in use alternately, so each holds no open file between two calls,
- * and few index entries. It writes on the event loop, and is not for a running node.
+ * A restore may interleave thousands of builders, so a builder keeps no file open between calls,
+ * and buffers few index entries. It writes synchronously, so it must not be used in a running node.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -43,6 +43,7 @@ import { encodeTimeEntries } from '../segments/time-index.ts'
 import { encodeAbortedTxns } from '../segments/txn-index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
+/** Describes the log to build. `start` and `end` are its log start offset and log end offset. */
 export interface LogSpec {
   /** The name of its directory: `topic-partition`. */
   readonly name: string
@@ -51,11 +52,14 @@ export interface LogSpec {
   readonly start: number
   readonly end: number
   readonly config: Pick<LogConfig, 'segmentBytes' | 'segmentMs' | 'indexIntervalBytes'>
-  /** Producers that wrote nothing after this time are forgotten, as a node would have. */
+  /**
+   * Producers that wrote nothing after this time are expired, as a running node would have expired
+   * them.
+   */
   readonly producersSinceMs?: number
 }
 
-/** So many index entries may wait in memory. */
+/** Index entries are written out once this many are buffered. */
 const PENDING_ENTRIES_MAX = 64
 const NO_BYTES = Buffer.alloc(0)
 
@@ -67,10 +71,13 @@ interface OpenSegment {
   firstTimestampMs: number
 }
 
-/** Its methods throw DiskError. Finish with `finishLogDir`, which makes everything durable. */
+/**
+ * Builds one log. The methods throw DiskError. After the last append, call `finishLogDir`, which
+ * makes everything durable.
+ */
 export class LogBuilder {
   spec: LogSpec
-  /** {@link resume} has found the batches below this offset. */
+  /** The batches below this offset were already on disk when {@link resume} ran. */
   resumedEnd = 0
   /** Some offsets have no batch, as after compaction. */
   hasOffsetGaps = false
@@ -82,7 +89,10 @@ export class LogBuilder {
   #offsetEnd: number
   #lastTimestampMs = -1
 
-  /** Makes the directory in the log dir `dirPath`, where it must not exist, unless {@link resume} follows. */
+  /**
+   * Creates the partition's directory in the log dir `dirPath`. It may exist already only if
+   * {@link resume} is called next.
+   */
   constructor(disk: Disk, dirPath: string, spec: LogSpec) {
     this.spec = spec
     this.#disk = disk
@@ -92,11 +102,11 @@ export class LogBuilder {
   }
 
   /**
-   * Takes over what an interrupted builder has written of the same batches. Call it first.
+   * Resumes an interrupted restore of the same batches. Call it before any other method.
    *
-   * Nothing there was flushed, so a power cut may have torn any file. A batch stays only if it is
-   * valid, lies where this builder would put it, and all before it have stayed. All other files are
-   * made again from those batches.
+   * The existing files were never fsynced, so a power loss may have torn any of them. A batch is
+   * kept only if it is valid, is in the segment that this builder would put it in, and all earlier
+   * batches were kept. The indexes and all other files are rebuilt from the kept batches.
    */
   async resume(): Promise<void> {
     const disk = this.#disk
@@ -123,16 +133,17 @@ export class LogBuilder {
     if (this.#segment !== null) this.resumedEnd = this.#offsetEnd
   }
 
-  /** Allows batches up to `end`, if that lies beyond the outline's. */
+  /** Raises the log end offset of the spec to `end`, if that is higher. */
   raiseEnd(end: number): void {
     if (end > this.spec.end) this.spec = { ...this.spec, end }
   }
 
   /**
-   * Adds whole batches whose checksums the caller has verified. Those below the start are left out,
-   * and so are those that were kept.
+   * Adds whole batches whose checksums the caller has verified. Skips the batches below the log
+   * start offset, and those that {@link resume} found on disk.
    *
-   * @throws LogError UNREADABLE if they do not continue where the last ones ended, or pass the end
+   * @throws LogError UNREADABLE if a batch overlaps the previous batch, or extends beyond
+   *   `spec.end`
    */
   append(bytes: Buffer): void {
     let from = 0
@@ -160,7 +171,10 @@ export class LogBuilder {
     this.#write(bytes.subarray(from))
   }
 
-  /** Writes what waits in memory. Call it once, after the last batch. */
+  /**
+   * Writes the buffered index entries, the last producer snapshot, the leader epochs and the topic
+   * id. Call it once, after the last batch.
+   */
   finish(): void {
     const { start, end, topicId } = this.spec
     if (this.#offsetEnd < end) this.append(this.#emptyFinalBatch())
@@ -182,7 +196,8 @@ export class LogBuilder {
       try {
         await file.sync().finally(() => file.close())
       } catch (error) {
-        // The page cache may still show what the disk has lost, and `resume` would believe it.
+        // After a failed fsync the page cache may still hold data that never reached the disk, and
+        // `resume` would trust it. So remove the file.
         await this.#disk.removeAsync(file.path)
         throw error
       }
@@ -194,7 +209,10 @@ export class LogBuilder {
     return this.#segment === null ? this.spec.start : this.resumedEnd
   }
 
-  /** Applies the batches that stay in one segment, and returns their size. */
+  /**
+   * Applies the batches of an existing segment file that can be kept, and returns their size in
+   * bytes.
+   */
   async #resumeSegment(file: DiskFile, baseOffset: number): Promise<number> {
     let segment: OpenSegment | null = null
     for await (const bytes of validBatches(file)) {
@@ -212,7 +230,10 @@ export class LogBuilder {
     return segment?.sizeBytes ?? 0
   }
 
-  /** Whether the batch begins a segment of this name, which proves that the last one lacks no batch. */
+  /**
+   * True if this builder would start a segment with this base offset for the batch. That proves
+   * that the previous segment lacks no batch.
+   */
   #startsSegment(baseOffset: number, header: BatchHeader): boolean {
     const needsNewSegment =
       this.#segment === null
@@ -234,7 +255,10 @@ export class LogBuilder {
     return new LogError('UNREADABLE', `Cannot restore ${this.#path}: found ${found}`)
   }
 
-  /** The rules of an append, so that retention removes segments of the usual size and age. */
+  /**
+   * Applies the roll rules of a normal append, so that retention later finds segments of the usual
+   * size and age.
+   */
   #fitsInSegment(segment: OpenSegment, header: BatchHeader): boolean {
     const { segmentBytes, segmentMs } = this.spec.config
     const { baseOffset, sizeBytes, firstTimestampMs } = segment
@@ -245,7 +269,10 @@ export class LogBuilder {
     )
   }
 
-  /** A segment begins where the last one ends, unless the hole is too wide for its index. */
+  /**
+   * A segment begins where the previous segment ends, unless an offset gap would overflow the
+   * index's 32-bit relative offsets.
+   */
   #baseOffsetFor(header: BatchHeader): number {
     const fitsRelativeOffset = offsetEndOf(header) - this.#offsetEnd <= INT32_MAX
     return fitsRelativeOffset ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
@@ -331,7 +358,7 @@ export class LogBuilder {
     })
   }
 
-  /** Appends to a file, which it makes if necessary. */
+  /** Appends to a file, and creates it if necessary. */
   #appendToFile(name: string, bytes: Buffer): void {
     const file = this.#disk.open(`${this.#path}/${name}`, 'create')
     try {
@@ -344,7 +371,10 @@ export class LogBuilder {
 
 const CHUNK_BYTES = 4 * 1024 * 1024
 
-/** An unflushed segment's batches, many at a time, up to the first that is cut short or fails its checksum. */
+/**
+ * Yields the batches of a segment file in chunks, up to the first batch that is incomplete or fails
+ * its CRC.
+ */
 async function* validBatches(file: DiskFile): AsyncGenerator<Buffer> {
   const fileBytes = file.size()
   let position = 0

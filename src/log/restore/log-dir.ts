@@ -1,4 +1,7 @@
-/** A log dir whose partitions come from {@link LogBuilder}s. */
+/**
+ * Completes a log dir that {@link LogBuilder}s have restored from a backup, and keeps a node from
+ * starting on an incomplete restore.
+ */
 import { writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { encodeCheckpoint } from '../dirs/checkpoint-text.ts'
@@ -15,7 +18,10 @@ import {
 } from '../names.ts'
 import type { LogBuilder } from './log-builder.ts'
 
-/** What {@link finishLogDir} may leave beside the partitions, also if it is interrupted. */
+/**
+ * The files that {@link finishLogDir} may leave in the log dir, including the temp files of an
+ * interrupted run.
+ */
 export const BUILT_FILES: readonly string[] = [
   RECOVERY_POINT_CHECKPOINT_FILE,
   HIGH_WATERMARK_CHECKPOINT_FILE,
@@ -35,7 +41,7 @@ export async function finishLogDir(
   path: string,
   logs: readonly LogBuilder[],
 ): Promise<void> {
-  // With all files written first, one commit of the file system's journal serves many syncs.
+  // With all files written first, one commit of the file system's journal serves many fsyncs.
   for (const log of logs) log.finish()
   const waiting = logs.values()
   const syncs = Array.from({ length: CONCURRENT_SYNCS }, async () => {
@@ -52,7 +58,7 @@ export async function finishLogDir(
   await writeCheckpoint(RECOVERY_POINT_CHECKPOINT_FILE, logs, 'end')
   await writeCheckpoint(HIGH_WATERMARK_CHECKPOINT_FILE, logs, 'end')
   // An entry in the cleaner checkpoint makes recovery accept offset gaps, whatever the cleanup
-  // policy is. It is at the log start, so nothing counts as compacted.
+  // policy is. The entry is the log start offset, so nothing counts as compacted.
   const logsWithGaps = logs.filter(({ hasOffsetGaps }) => hasOffsetGaps)
   if (logsWithGaps.length > 0) await writeCheckpoint(CLEANER_CHECKPOINT_FILE, logsWithGaps, 'start')
   await writeCleanShutdown(disk, path, -1)
@@ -68,9 +74,10 @@ export function checkNoUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: strin
 }
 
 /**
- * Call it before a node's first start. Restored replicas count as in sync, and nothing else knows
- * yet where they lie. So one that is missing would lead with an empty log, and truncate its
- * followers.
+ * Checks that all directories that a restore has written are present. Call it before a node's first
+ * startup. Restored replicas are in the ISR, and the metadata does not yet record their log dirs.
+ * So a replica in a missing directory would be recreated empty, could become leader, and would make
+ * its followers truncate.
  *
  * @param paths all directories of the node
  * @throws LogError UNREADABLE, DiskError

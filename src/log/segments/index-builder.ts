@@ -26,8 +26,8 @@ export class IndexBuilder {
   }
 
   /**
-   * Adds the next batch. One that follows skipped bytes always gets an entry, because reads need it
-   * to get past the damage.
+   * Adds the next batch. A batch that follows skipped (corrupt) bytes always gets an index entry,
+   * because reads need that entry to get past the corruption.
    */
   addBatch(header: BatchHeader, position: number): void {
     const offset = header.baseOffset + header.lastOffsetDelta
@@ -42,7 +42,10 @@ export class IndexBuilder {
     this.#positionEnd = position + header.sizeBytes
   }
 
-  /** Hands over the entries so far if there are `countMin`. {@link contents} then lacks them. */
+  /**
+   * Removes and returns the entries so far, if there are at least `countMin` offset entries.
+   * {@link contents} then returns only later entries.
+   */
   drainEntries(countMin: number): Pick<IndexContents, 'offsets' | 'times'> | null {
     if (this.#offsets.length < countMin) return null
     return { offsets: this.#offsets.splice(0), times: this.#times.splice(0) }

@@ -1,19 +1,21 @@
 /**
- * An append-only file of entries of one size: what the three indexes of a segment have in common.
+ * An append-only file of fixed-size entries: the storage under a segment's offset, time and
+ * transaction index.
  *
- * New entries stay in memory until {@link IndexFile.writePending}, so that an append costs one write and
- * not three. Losing them costs nothing: recovery rebuilds the entries above the recovery point, and
- * the recovery point moves only after a spill and a sync.
+ * New entries are buffered in memory until {@link IndexFile.writePending}, so that an append to the
+ * log costs one write and not three. Losing buffered entries is harmless: recovery rebuilds the
+ * entries above the recovery point, and the recovery point advances only after they are written and
+ * fsynced. The generator methods yield file reads (disk/steps.ts).
  */
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
 import type { ReadStep, ReadSteps } from '../disk/steps.ts'
 
 /**
- * Entries are searched in the file one by one until the rest fits into one read of about a page.
+ * A binary search reads single entries until the remaining range fits into one read of this size.
  */
 const BLOCK_BYTES = 4096
-/** With this many entries waiting, {@link IndexFile.hasManyPending} asks for a spill. */
+/** With this many entries buffered, {@link IndexFile.hasManyPending} becomes true. */
 const PENDING_MAX = 256
 const PENDING_MIN = 8
 const UNKNOWN = -1
@@ -31,7 +33,7 @@ export class IndexFile {
   #lastSync: Promise<void> | null = null
   #isOnDisk = false
   #isNew = false
-  /** Zeros, or the rest of a failed write, follow the last entry. */
+  /** True if preallocated zeros, or the remains of a failed write, follow the last entry. */
   #hasTrailingBytes = false
 
   constructor(writer: DirWriter, path: string, entryBytes: number) {
@@ -54,7 +56,7 @@ export class IndexFile {
     return this.isOpen && this.count === 0 && !this.#isOnDisk
   }
 
-  /** True if there is nothing to write or to sync, and no sync is running. */
+  /** True if there is nothing to write or to fsync, and no fsync is running. */
   get isFullySynced(): boolean {
     return this.#pendingCount === 0 && !this.#unsynced && this.#lastSync === null
   }
@@ -64,14 +66,14 @@ export class IndexFile {
     return this.#isNew
   }
 
-  /** Time to {@link writePending}. */
+  /** True if the caller should call {@link writePending}. */
   get hasManyPending(): boolean {
     return this.#pendingCount >= PENDING_MAX
   }
 
   /**
    * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
-   * segment: after an unclean shutdown a tail of zeros follows the last entry. The only true entry
+   * segment: after an unclean shutdown a tail of zeros follows the last entry. The only valid entry
    * of all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
    */
   *open(inPageCache: boolean): ReadSteps<void> {
@@ -93,7 +95,7 @@ export class IndexFile {
     this.#hasTrailingBytes = high < wholeEntries
   }
 
-  /** The index has no file yet, and nobody needs to look for one. */
+  /** Declares that the index has no file yet, which saves {@link open} a `stat` call. */
   assumeMissing(): void {
     this.#storedCount = 0
   }
@@ -110,9 +112,9 @@ export class IndexFile {
   }
 
   /**
-   * Marks the file for a sync, or a power cut could bring removed entries back below the recovery
-   * point. This is needed even if there was nothing to remove: a killed process may have truncated
-   * the file without syncing it.
+   * Marks the file for an fsync, or a power loss could bring removed entries back below the
+   * recovery point. This is needed even if there was nothing to remove: a killed process may have
+   * truncated the file without fsyncing it.
    */
   #markUnsyncedAfterTruncation(): void {
     this.#unsynced ||= this.#isOnDisk
@@ -149,8 +151,8 @@ export class IndexFile {
   }
 
   /**
-   * Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it
-   * at a roll and a clean shutdown.
+   * Writes the pending entries, trims a preallocated tail, and creates the file if it is missing.
+   * Kafka leaves an index in that state after a roll or a clean shutdown.
    */
   seal(): void {
     this.writePending()
@@ -160,14 +162,16 @@ export class IndexFile {
     this.#hasTrailingBytes = false
   }
 
-  /** True if the file was created since the last call, so that its name is not durable yet. */
+  /** True if the file was created since the last call, so that the directory needs an fsync. */
   getAndClearIsNew(): boolean {
     const isNew = this.#isNew
     this.#isNew = false
     return isNew
   }
 
-  /** Makes the entries in the file durable. If nothing has changed, only waits for a running sync. */
+  /**
+   * Makes the entries in the file durable. If nothing has changed, only waits for a running fsync.
+   */
   async sync(): Promise<void> {
     if (this.#unsynced) {
       this.#unsynced = false
@@ -197,7 +201,7 @@ export class IndexFile {
     this.#hasTrailingBytes = false
   }
 
-  /** The bytes of all entries in the file; those that wait in memory are not among them. */
+  /** The bytes of all entries in the file; excludes the pending entries. */
   *readAll(inPageCache: boolean): ReadSteps<Buffer> {
     yield* this.open(inPageCache)
     if (this.#storedCount === 0) return Buffer.alloc(0)
@@ -215,8 +219,8 @@ export class IndexFile {
 
   /**
    * How many entries have a key of at most `target`, when keys ascend. `keyAt` reads the key of the
-   * entry at a position in a buffer. Where they do not ascend (a damaged index) the answer is any
-   * count: callers verify what they find.
+   * entry at a position in a buffer. If the keys do not ascend (a corrupt index), the result is
+   * arbitrary, so callers must verify it against the log.
    */
   *countUpTo(
     target: number,
@@ -239,7 +243,10 @@ export class IndexFile {
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
-  /** Takes over the state of `other`, because its file was copied to this path. */
+  /**
+   * Copies the in-memory state of `other`, whose file was copied to this path by a move between log
+   * dirs.
+   */
   copyStateFrom(other: IndexFile): void {
     this.#storedCount = other.#storedCount
     this.#pending = other.#pending === null ? null : Buffer.from(other.#pending)
@@ -250,7 +257,7 @@ export class IndexFile {
     this.#hasTrailingBytes = other.#hasTrailingBytes
   }
 
-  /** For a move, which copies the bytes. */
+  /** The underlying file, for copying it to another log dir. */
   get logFile(): LogFile {
     return this.#file
   }
@@ -259,7 +266,7 @@ export class IndexFile {
     this.#file.close()
   }
 
-  /** Set up at its first use, because the indexes of a small segment have no files. */
+  /** Created lazily, because the indexes of a small segment have no files. */
   get #file(): LogFile {
     return (this.#lazyFile ??= new LogFile(this.#writer, this.#path))
   }

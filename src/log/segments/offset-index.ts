@@ -1,8 +1,9 @@
 /**
- * `N.index`: where in the segment an offset is to be found. Entries of 8 bytes: offset relative to
- * N, position in the `.log` file, both int32 (org.apache.kafka.storage.internals.log.OffsetIndex).
- * An entry holds the last offset of an append and the position where that append begins. Highwater
- * indexes single batches; an append of a Kafka follower may span several.
+ * `N.index`: the sparse offset index of the segment with base offset N, which maps offsets to file
+ * positions. Entries of 8 bytes: offset relative to N, position in the `.log` file, both int32
+ * (org.apache.kafka.storage.internals.log.OffsetIndex). An entry holds the last offset of an append
+ * and the position where that append begins. Highwater indexes single batches; an append of a Kafka
+ * follower may span several.
  */
 import { encodeEntries, IndexFile } from './index-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
@@ -10,7 +11,7 @@ import type { ReadSteps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 8
 /**
- * An index with entries further apart than this counts as damaged. A few megabytes are normal,
+ * An index with entries further apart than this is treated as corrupt. A few megabytes are normal,
  * because Kafka's followers add one entry per fetch.
  */
 export const ENTRY_DISTANCE_BYTES_MAX = 16 * 1024 * 1024
@@ -66,7 +67,7 @@ export class OffsetIndex {
   }
 }
 
-/** The entries in the bytes of an index file, up to the zeros of preallocation. */
+/** Decodes an index file, up to its preallocated tail of zeros. */
 export function decodeOffsetEntries(bytes: Buffer, baseOffset: number): OffsetPosition[] {
   const entries: OffsetPosition[] = []
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {

@@ -1,4 +1,7 @@
-/** Reads the batches of a segment file in order, and checks each with a {@link BatchWalker}. */
+/**
+ * Reads the batches of a segment file in order, and validates each with a {@link BatchWalker}. The
+ * functions are generators that yield file reads (disk/steps.ts).
+ */
 import {
   baseOffsetAt,
   BATCH_HEADER_SIZE,
@@ -30,6 +33,7 @@ export interface ScanOptions {
    * large bodies.
    */
   readonly verify: boolean
+  /** True if the bytes are known to be cached, so that they may be read on the event loop. */
   readonly inPageCache: boolean
   /** Size of one read. A short search sets a small one. */
   readonly chunkBytes?: number
@@ -39,9 +43,9 @@ export interface ScanOptions {
 export const HEADERS_ONLY_ASYNC: ScanOptions = { verify: false, inPageCache: false }
 
 /**
- * Called for each batch. It begins at `position` in the file and at `header.position` in `buffer`.
- * `buffer` holds all of a verified batch or a control batch. Return false to stop before this
- * batch.
+ * Called for each batch. The batch begins at `position` in the file, and at `header.position` in
+ * `buffer`. `buffer` holds the whole batch only if the scan verifies CRCs or the batch is a control
+ * batch. Return false to stop the scan before this batch.
  */
 export type BatchVisitor = (header: BatchHeader, position: number, buffer: Buffer) => boolean
 
@@ -95,7 +99,8 @@ export function* scanBatches(
 }
 
 /**
- * Several scans within one range can share a window, so that they do not read the same bytes again.
+ * Creates the read buffer for a scan. Several scans within one range can share it, so that they do
+ * not read the same bytes again.
  */
 export function createScanWindow({ file, from, end }: ScanRange, options: ScanOptions): FileWindow {
   const {
@@ -109,8 +114,8 @@ export function createScanWindow({ file, from, end }: ScanRange, options: ScanOp
 const CHUNK_BYTES = 1024 * 1024
 
 /**
- * Searches byte by byte for the next batch with a plausible header and a matching CRC, so that
- * damage does not hide the records that follow it.
+ * Searches byte by byte for the next batch with a plausible header and a matching CRC, so that a
+ * corrupt range does not hide the records that follow it.
  *
  * @returns the position of that batch; null if the range has none
  */

@@ -6,15 +6,19 @@ interface SegmentFile {
   readonly sizeBytes: number
 }
 
-/** Tracks how much of a segment's `.log` file survives a power cut, and syncs the file. */
+/** Tracks how much of a segment's `.log` file survives a power loss, and fsyncs the file. */
 export class SegmentDurability {
-  /** A completed sync covers the file up to here. */
+  /** A completed fsync covers the file up to here. */
   syncedBytes = 0
-  /** The commit journal holds the unsynced bytes up to here. */
+  /**
+   * The commit journal (the log dir's shared write-ahead file) durably holds the bytes from
+   * `syncedBytes` up to this position.
+   */
   journaledBytes = 0
   /**
-   * The file was synced since it was created, opened or truncated. Until then a power cut can bring
-   * back old bytes after the last batch, so the journal declines the log.
+   * True if the file was fsynced since it was created, opened or truncated, so that its length is
+   * durable. Until then a power loss can bring back old bytes after the last batch, so the log must
+   * not use the journal.
    */
   isLengthSynced = false
   readonly #segment: SegmentFile
@@ -31,7 +35,7 @@ export class SegmentDurability {
 
   /**
    * Runs fdatasync, one at a time. The kernel reports a failed write to only one caller (fsync(2)),
-   * so a concurrent second sync could report success although data was lost. Rejects with
+   * so a concurrent second fsync could report success although data was lost. Rejects with
    * DiskError.
    */
   sync(): Promise<void> {
@@ -42,7 +46,10 @@ export class SegmentDurability {
     return this.#syncs.request()
   }
 
-  /** The whole file is known to be durable, although this object has not synced it. */
+  /**
+   * Records that the whole file is durable without an fsync, for example because it lies below the
+   * recovery point.
+   */
   assumeSynced(): void {
     this.syncedBytes = this.#segment.sizeBytes
     this.isLengthSynced = true

@@ -9,22 +9,23 @@ import { TimeIndex } from './time-index.ts'
 import type { TimeEntriesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
 
-/** The entries that stay when the indexes are cut at an offset. */
+/** How many entries each index keeps when the indexes are truncated at an offset. */
 export interface IndexTruncation {
   readonly offsetCount: number
-  /** The position in the last of those offset entries; 0 if there is none. */
+  /** The file position in the last kept entry of the offset index; 0 if there is none. */
   readonly position: number
   readonly times: TimeEntriesBelow
   readonly txnCount: number
 }
 
 /**
- * The three indexes of one segment. Each is set up at its first use, so old segments stay small.
+ * The offset, time and transaction index of one segment. Each is created lazily, so that old
+ * segments take little memory. The generator methods yield file reads (disk/steps.ts).
  */
 export class SegmentIndexes {
   /**
-   * This process built or checked the offset index. If it disagrees with the log, the log is
-   * damaged.
+   * True once this process has built or verified the offset index. If such an index disagrees with
+   * the `.log` file, the `.log` file is corrupt.
    */
   isOffsetIndexVerified = false
   /** This process checked the last entry of the time index. */
@@ -37,7 +38,7 @@ export class SegmentIndexes {
   #offsets: OffsetIndex | null = null
   #times: TimeIndex | null = null
   #txns: TxnIndex | null = null
-  /** The transaction index was dropped while it had no entries and no file. */
+  /** True if `#txns` was released because the index had no entries and no file. */
   #isTxnIndexKnownAbsent = false
   /** The position in the last entry of the offset index. */
   #indexedPosition = 0
@@ -88,7 +89,10 @@ export class SegmentIndexes {
     return file.isOpen && file.count === 0 ? -Infinity : null
   }
 
-  /** True if {@link writePending}, {@link getAndClearIsTxnFileNew} and {@link sync} have nothing to do. */
+  /**
+   * True if {@link writePending}, {@link getAndClearIsTxnFileNew} and {@link sync} have nothing to
+   * do.
+   */
   get isFullySynced(): boolean {
     const isSynced = (index: { readonly file: IndexFile } | null): boolean =>
       index?.file.isFullySynced !== false
@@ -104,8 +108,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Empties all three indexes. Unless the segment is new, {@link truncateFile} must follow, which resets
-   * {@link maxTimestampSoFar} and the last indexed position.
+   * Empties all three indexes. Unless the segment is new, {@link truncateFile} must follow, which
+   * resets {@link maxTimestampSoFar} and the last indexed position.
    */
   reset(): void {
     this.offsets.file.reset()
@@ -115,8 +119,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Reads what {@link indexBatch} needs to continue existing indexes. {@link truncateFile} must also have run
-   * once: it sets the last indexed position.
+   * Reads what {@link indexBatch} needs to continue existing indexes. {@link truncateFile} must
+   * also have run once: it sets the last indexed position.
    */
   *open(inPageCache: boolean): ReadSteps<void> {
     yield* this.offsets.file.open(inPageCache)
@@ -150,8 +154,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Adds the largest timestamp so far to the time index. A sealed time index must end with such an
-   * entry.
+   * Adds the largest timestamp so far to the time index. The time index of a rolled segment must
+   * end with such an entry.
    */
   addTimeEntry(): void {
     const { maxTimestampSoFar } = this
@@ -163,7 +167,7 @@ export class SegmentIndexes {
     return this.offsets.isFull(sizeMaxBytes) || this.times.isFull(sizeMaxBytes)
   }
 
-  /** Finds the entries below `offset`. Only reads, so a failure leaves the indexes as they are. */
+  /** Plans a truncation at `offset`. Only reads, so a failure leaves the indexes unchanged. */
   *planTruncation(offset: number, inPageCache: boolean): ReadSteps<IndexTruncation> {
     const offsetCount = yield* this.offsets.countBelow(offset, inPageCache)
     const position = (yield* this.offsets.floor(offset - 1, inPageCache))?.position ?? 0
@@ -176,7 +180,10 @@ export class SegmentIndexes {
     }
   }
 
-  /** Removes all other entries. The batches from `plan.position` on must then be indexed again. */
+  /**
+   * Applies the result of {@link planTruncation}. The batches from `plan.position` on must then be
+   * indexed again.
+   */
   truncateFile(plan: IndexTruncation): void {
     this.offsets.file.truncateToEntries(plan.offsetCount)
     this.times.truncate(plan.times)
@@ -197,7 +204,7 @@ export class SegmentIndexes {
     this.maxTimestampSoFar = contents.times.at(-1) ?? this.maxTimestampSoFar
   }
 
-  /** Writes the entries that wait in memory to their files. */
+  /** Writes the entries that are buffered in memory to their files. */
   writePending(): void {
     for (const file of this.#usedFiles()) file.writePending()
   }
@@ -211,7 +218,10 @@ export class SegmentIndexes {
     if (this.#offsets?.file.hasManyPending === true) this.writePending()
   }
 
-  /** Adds the final time entry and brings each file to its true size. */
+  /**
+   * Adds the final time entry and trims each file to its valid size, as at a roll or a clean
+   * shutdown.
+   */
   seal(): void {
     this.addTimeEntry()
     this.offsets.file.seal()
@@ -219,12 +229,12 @@ export class SegmentIndexes {
     this.#txns?.file.writePending()
   }
 
-  /** Syncs the files that changed. Call {@link writePending} first. */
+  /** Fsyncs the files that changed. Call {@link writePending} first. */
   sync(): Promise<void>[] {
     return this.#usedFiles().map((file) => file.sync())
   }
 
-  /** All three, whether they exist or not. */
+  /** The files of all three indexes, whether or not they exist on disk. */
   get files(): LogFile[] {
     return [this.offsets, this.times, this.txns].map(({ file }) => file.logFile)
   }

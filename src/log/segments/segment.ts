@@ -1,6 +1,10 @@
 /**
  * One segment: a `.log` file of batches and its three indexes
  * (org.apache.kafka.storage.internals.log.LogSegment). It knows nothing about other segments.
+ *
+ * A segment is "sealed" once it takes no more appends. "Damage" is a range of flushed bytes that
+ * fail validation. The "journal" is the log dir's shared write-ahead file, which makes small
+ * appends durable without an fsync of the segment.
  */
 import { INT32_MAX, NO_ITEMS } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -42,11 +46,14 @@ export class Segment {
   /** Known damaged ranges, ascending. */
   damage: readonly Damage[] = NO_ITEMS
   /**
-   * Counts the writes of repairs, so that a damage scan can tell that the bytes changed while it
-   * ran.
+   * Counts the writes that repair damage with bytes from another replica, so that a damage scan can
+   * detect that the file changed while it ran.
    */
   repairWriteCount = 0
-  /** When this process last appended to the segment, or else found it (monotonic). */
+  /**
+   * When this process last appended to the segment, or else when it opened or created the segment
+   * (monotonic).
+   */
   appendedMs: number
 
   readonly #writer: DirWriter
@@ -59,8 +66,8 @@ export class Segment {
   #firstTimestamp: number | null = null
   #recent: RecentBytes | null = null
   /**
-   * The last turn of the event loop with an append that could be gathered, and whether it had
-   * several.
+   * The last event loop iteration that had an append which could be coalesced, and whether that
+   * iteration had several such appends.
    */
   #lastAppendTurn = 0
   #hadSeveralAppends = false
@@ -74,7 +81,10 @@ export class Segment {
     this.appendedMs = Math.ceil(writer.clock.monotonicMs())
   }
 
-  /** Set up at its first use, as are the indexes: the segment of an empty log has no files. */
+  /**
+   * The `.log` file. Created lazily, as are the indexes, because the segment of an empty log has no
+   * files.
+   */
   get log(): LogFile {
     return (this.#log ??= new LogFile(this.#writer, this.#pathOf(LOG_SUFFIX)))
   }
@@ -104,8 +114,9 @@ export class Segment {
   }
 
   /**
-   * Reads what {@link indexBatch} and {@link mustRoll} need to continue an existing segment. Its indexes
-   * must also have been cut once, as {@link truncateIndexesTo} does: that finds the last indexed position.
+   * Reads what {@link indexBatch} and {@link mustRoll} need to continue an existing segment. Its
+   * indexes must also have been truncated once, as {@link truncateIndexesTo} does: that finds the
+   * last indexed position.
    */
   *loadAppendState(inPageCache: boolean): ReadSteps<void> {
     yield* this.indexes.open(inPageCache)
@@ -122,16 +133,19 @@ export class Segment {
   }
 
   /**
-   * Writes batches; {@link indexBatch} makes them visible. `isForJournal` keeps a copy for the
-   * journal. With `mayGather`, the write may wait for the other appends of this turn of the event
-   * loop.
+   * Writes batches to the file; {@link indexBatch} then makes them visible. `isForJournal` keeps a
+   * copy in memory for the journal. With `mayCoalesce`, the write may be deferred to the end of
+   * this event loop iteration, and combined with other appends.
    */
   append(bytes: Buffer, nowMs: number, isForJournal: boolean, mayCoalesce: boolean): void {
     this.log.appendBatches(bytes, this.sizeBytes, nowMs, mayCoalesce && this.#expectsMoreAppends())
     if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
   }
 
-  /** Hands over the copy of the bytes from `start` to the end; null when there is none. */
+  /**
+   * Removes and returns the in-memory copy of the bytes from position `start` to the end; null if
+   * there is none.
+   */
   takeRecentBytes(start: number): readonly Buffer[] | null {
     return this.#recent?.take(start, this.sizeBytes) ?? null
   }
@@ -174,7 +188,7 @@ export class Segment {
     return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
   }
 
-  /** Leaves the files as Kafka does when it stops appending to a segment. Syncs nothing. */
+  /** Leaves the files as Kafka does when it stops appending to a segment. Fsyncs nothing. */
   seal(): void {
     if (!this.onDisk) return
     this.indexes.seal()
@@ -184,8 +198,8 @@ export class Segment {
 
   /**
    * Removes the entries of all three indexes from `offset` on, and lowers `sizeBytes` to the last
-   * offset entry that stays. Returns that position, from which the caller must {@link indexBatch} the
-   * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
+   * offset entry that stays. Returns that position, from which the caller must {@link indexBatch}
+   * the batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
   *truncateIndexesTo(offset: number, inPageCache: boolean): ReadSteps<number> {
     const plan = yield* this.indexes.planTruncation(offset, inPageCache)
@@ -211,39 +225,40 @@ export class Segment {
     this.sizeBytes = Math.max(this.sizeBytes, position + bytes.length)
   }
 
-  /** Syncs the `.log` file if it has unsynced appends. */
+  /** Fsyncs the `.log` file if it has unsynced appends. */
   async syncAppends(): Promise<void> {
     if (this.durability.syncedBytes < this.sizeBytes) await this.sync()
   }
 
   /**
    * Like {@link syncAppends}, and also makes the file's length durable. The file may once have been
-   * longer, by preallocation or a failed write. If a power cut brought those bytes back, readers
+   * longer, by preallocation or a failed write. If a power loss brought those bytes back, readers
    * would mistake them for damage, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
     return this.onDisk && !this.durability.isLengthSynced ? this.sync() : this.syncAppends()
   }
 
-  /** Syncs the `.log` file in any case, as a truncation or a repair needs. */
+  /** Fsyncs the `.log` file unconditionally, as is needed after a truncation or a repair. */
   sync(): Promise<void> {
-    // The journal will not ask for these bytes, and a small copy pins a whole slab of Node's pool.
+    // Drop the copy: the journal will not need these bytes, and a small Buffer pins a whole slab of
+    // Node's pool.
     this.#recent = null
     return this.#ignoreErrorIfRemoved(this.durability.sync())
   }
 
-  /** Begins a sync for each index that has changed. */
+  /** Begins an fsync for each index that has changed. */
   syncIndexes(): Promise<void>[] {
     return this.indexes.sync().map((sync) => this.#ignoreErrorIfRemoved(sync))
   }
 
-  /** Retires the segment and removes its files. */
+  /** Marks the segment as removed, and deletes its files. */
   deleteFiles(): void {
     this.markRemoved()
     for (const suffix of SEGMENT_SUFFIXES) this.#writer.remove(this.#pathOf(suffix))
   }
 
-  /** Retires the segment and moves its files into another directory. */
+  /** Marks the segment as removed, and moves its files into another directory. */
   moveTo(directory: string): void {
     this.markRemoved()
     for (const suffix of SEGMENT_SUFFIXES) {
@@ -253,7 +268,8 @@ export class Segment {
   }
 
   /**
-   * Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later.
+   * Marks the segment as removed, and renames its files to `*.deleted`. Returns the paths to remove
+   * later.
    */
   markDeleted(): string[] {
     this.markRemoved()
@@ -261,14 +277,18 @@ export class Segment {
     try {
       for (const path of paths) this.#writer.rename(path, path + DELETED_SUFFIX)
     } catch (error) {
-      // A longer name may need space. A removal does not.
+      // A rename to a longer name can fail with ENOSPC. Deleting needs no space, so delete the
+      // files now.
       if (!(error instanceof DiskError) || error.code !== 'NO_SPACE') throw error
       this.deleteFiles()
     }
     return paths.map((path) => path + DELETED_SUFFIX)
   }
 
-  /** The segment that takes this one's place, in a directory that has the same files. */
+  /**
+   * Returns a Segment for an identical copy of the files in another directory, after a move between
+   * log dirs.
+   */
   cloneForDir(writer: DirWriter, dirPath: string): Segment {
     const next = new Segment(writer, dirPath, this.baseOffset)
     next.sizeBytes = this.sizeBytes
@@ -296,7 +316,10 @@ export class Segment {
     this.close()
   }
 
-  /** Counts an append. True if this turn has had one before, or the last turn with any had several. */
+  /**
+   * Records an append, and predicts whether more will follow in this event loop iteration. True if
+   * this iteration already had an append, or if the last iteration with appends had several.
+   */
   #expectsMoreAppends(): boolean {
     const turn = this.#writer.currentTurn()
     const hadSeveralAppends = this.#hadSeveralAppends
@@ -306,11 +329,15 @@ export class Segment {
   }
 
   #pathOf(suffix: string): string {
-    // `join` makes one string. A template would keep a tree of its pieces, at twice the size.
+    // `join` returns a flat string. A template literal would make V8 keep a rope of its parts, at
+    // twice the size.
     return [this.#dirPath, offsetFileName(this.baseOffset, suffix)].join('/')
   }
 
-  /** Retention may close the files while a sync is queued. Nobody needs them then. */
+  /**
+   * Retention may delete the segment while an fsync is queued. That fsync's error then does not
+   * matter.
+   */
   #ignoreErrorIfRemoved(sync: Promise<void>): Promise<void> {
     return sync.catch((error: unknown) => {
       if (!this.isRemoved || !(error instanceof LogError)) throw error

@@ -1,7 +1,8 @@
 /**
- * `N.timeindex`: from which offset on to look for a time. Entries of 12 bytes: the largest
- * timestamp so far (int64, ms), and relative to N the last offset of the batch that has it (int32).
- * Both ascend (org.apache.kafka.storage.internals.log.TimeIndex).
+ * `N.timeindex`: the time index of the segment with base offset N, which maps a timestamp to the
+ * offset at which to start searching. Entries of 12 bytes: the largest timestamp so far (int64,
+ * ms), and relative to N the last offset of the batch that has it (int32). Both ascend
+ * (org.apache.kafka.storage.internals.log.TimeIndex).
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
@@ -52,7 +53,7 @@ export class TimeIndex {
     this.#lastTimestamp = -1
   }
 
-  /** One slot stays free for the entry that closes the segment. */
+  /** One slot is reserved for the final entry, which is added when the segment rolls. */
   isFull(sizeMaxBytes: number): boolean {
     return this.file.count >= Math.floor(sizeMaxBytes / ENTRY_BYTES) - 1
   }
@@ -109,7 +110,7 @@ export class TimeIndex {
   }
 }
 
-/** The entries in the bytes of an index file, up to the zeros of preallocation. */
+/** Decodes an index file, up to its preallocated tail of zeros. */
 export function decodeTimeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[] {
   const entries: TimestampOffset[] = []
   const hasSecond = bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES).some((byte) => byte !== 0)

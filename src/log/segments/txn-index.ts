@@ -1,7 +1,8 @@
 /**
  * `N.txnindex`: the aborted transactions whose marker lies in the segment. Entries of 34 bytes:
- * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset then
- * (int64 each). Missing while there is none (org.apache.kafka.storage.internals.log.AbortedTxn).
+ * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset at the
+ * time of the abort (int64 each). The file does not exist until the segment has an aborted
+ * transaction (org.apache.kafka.storage.internals.log.AbortedTxn).
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
 import { encodeEntries, IndexFile } from './index-file.ts'
@@ -27,16 +28,16 @@ export class TxnIndex {
     this.file = new IndexFile(writer, path, ENTRY_BYTES)
   }
 
-  /** The file must be new, or opened by an earlier read. */
+  /** Adds an entry. The index must be new, or have been opened by an earlier read. */
   add(txn: AbortedTxn): void {
     writeEntry(this.file.add(), 0, txn)
   }
 
   /**
-   * Makes the index hold `wanted`. Entries that are right already stay in the file, so that a crash
-   * cannot take them. Entries that are pending in memory are dropped.
+   * Replaces the contents with `wanted`. Leading entries that are already correct are not
+   * rewritten, so that a crash cannot lose them. Pending entries in memory are dropped.
    *
-   * @param stored what {@link entries} returned
+   * @param stored the result of {@link entries}
    */
   replace(stored: readonly AbortedTxn[], wanted: readonly AbortedTxn[]): void {
     const firstWrong = stored.findIndex((txn, index) => !isSame(txn, wanted[index]))
@@ -78,7 +79,7 @@ export class TxnIndex {
     // Only a segment that is new or recovered has pending entries, so its file has no garbage.
     const hasPending = this.file.count > stored.length
     if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, inPageCache)
-    // A power cut can leave zeros or garbage at the end, which would mislead a binary search.
+    // A power loss can leave zeros or garbage at the end, which would mislead a binary search.
     const last = stored.findLastIndex(
       ({ firstOffset, lastOffset }) =>
         0 <= firstOffset && firstOffset < lastOffset && lastOffset < offset,

@@ -8,13 +8,15 @@ export class CoalescingTask {
   #running: Promise<void> | null = null
   #next: Promise<void> | null = null
 
-  /** @param onIdle is called when a run ends and nobody waits, so that the owner can drop the task */
+  /**
+   * @param onIdle is called when a run ends and nobody waits, so that the owner can drop the task
+   */
   constructor(work: () => Promise<void>, onIdle?: () => void) {
     this.#work = work
     this.#onIdle = onIdle
   }
 
-  /** Resolves, or rejects, with a run that begins after this call. */
+  /** Requests a run. The promise settles with the outcome of a run that begins after this call. */
   request(): Promise<void> {
     if (this.#next !== null) return this.#next
     if (this.#running === null) return this.#start()

@@ -1,4 +1,7 @@
-/** Runs the work for one key in order, one call at a time. Different keys run concurrently. */
+/**
+ * Serializes async tasks per key: tasks with the same key run one at a time, in order, and tasks
+ * with different keys run concurrently.
+ */
 export class KeyedQueue {
   /** For each busy key, a promise that resolves when its newest work has ended. */
   readonly #last = new Map<string, Promise<void>>()

@@ -1,7 +1,7 @@
 /**
  * Verifies a log dir or one partition's directory, written by Highwater or Apache Kafka. It neither
- * locks nor writes, so it can run beside a node. An append in progress then shows as an unflushed
- * tail.
+ * locks nor writes, so it can run while a node uses the directory. An append in progress then shows
+ * as an unflushed tail.
  */
 import { basename } from 'node:path'
 import { DiskError } from '../../io/index.ts'
@@ -24,7 +24,10 @@ import {
 import type { Finding, VerifyTotals } from './verify-segment.ts'
 import { verifyPartition } from './verify-partition.ts'
 
-/** Throws DiskError where a file cannot be read at all. */
+/**
+ * Yields a finding for each problem, and adds what it has read to `totals`. Throws DiskError if a
+ * file cannot be read at all.
+ */
 export async function* verifyLogDir(
   disk: Disk,
   dir: string,
@@ -83,7 +86,10 @@ export async function* verifyLogDir(
   }
 }
 
-/** A running node may delete a partition. From then on, its missing files are no damage. */
+/**
+ * Passes on the findings for a partition. A running node may delete the partition meanwhile, and
+ * its missing files must not be reported as corruption.
+ */
 async function* ignoringDeletedPartition(
   disk: Disk,
   path: string,

@@ -20,16 +20,20 @@ import { affectsTransactions } from '../producers/producers.ts'
 import type { Finding, VerifyTotals } from './verify-segment.ts'
 import { verifySegment } from './verify-segment.ts'
 
-/** What the checkpoints of the log dir say of the partition; null where they do not name it. */
+/**
+ * The partition's offsets in the checkpoint files of the log dir; null if a file has no entry for
+ * it.
+ */
 export interface PartitionOffsets {
   readonly recoveryPoint: number | null
   readonly logStart: number | null
   readonly highWatermark: number | null
-  /** The log is compacted below this offset. */
+  /** The entry in `cleaner-offset-checkpoint`: the log is compacted below this offset. */
   readonly cleanEnd: number | null
   /**
-   * The log dir was closed cleanly, so all its replicas were flushed. A stray that was never
-   * recovered may have an unflushed tail, but is verified as if it were flushed.
+   * True if the log dir was shut down cleanly, so that all its replicas were flushed. A stray
+   * directory (not a replica of this node) that was never recovered may have an unflushed tail, but
+   * is verified as if it were flushed.
    */
   readonly clean: boolean
 }

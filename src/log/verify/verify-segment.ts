@@ -33,7 +33,7 @@ export interface Finding {
   /** The position of the damaged records in the file. */
   readonly position?: number
   readonly positionEnd?: number
-  /** The offsets that are lost with them (the end is exclusive). */
+  /** The offsets of the damaged records (`offsetEnd` is exclusive). */
   readonly offset?: number
   readonly offsetEnd?: number
 }

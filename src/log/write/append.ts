@@ -25,22 +25,23 @@ import { RECOVERY_BYTES_MAX } from '../flush/backlog.ts'
 export interface AppendOptions {
   readonly leaderEpoch: number
   /**
-   * `coordinator`: group and transaction coordinators write for producers without sequence numbers,
-   * and markers. Default `client`.
+   * `coordinator` is for appends by a group or transaction coordinator: transaction markers, and
+   * batches that have a producer id but no sequence numbers. The default is `client`.
    */
   readonly origin?: 'client' | 'coordinator'
   /**
-   * The write may wait for the end of this turn of the event loop, to be shared with other appends.
-   * The ackable offset then stays behind until it is done.
+   * If true, the write may be deferred to the end of this event loop iteration, and combined with
+   * other appends. The batch cannot be acknowledged until then: the log's ackable offset stays
+   * below it.
    */
   readonly mayCoalesce?: boolean
 }
 
 /**
  * Sets the batch's offset and epoch in place and writes it to the page cache, or queues that write.
- * Order of effects: producer check, roll, epoch, data, indexes, producer state. A refusal leaves
- * the log unchanged. After a full disk it has no byte of the batch, but the roll and the epoch may
- * stay.
+ * Order of effects: producer check, roll, epoch, data, indexes, producer state. A rejected batch
+ * leaves the log unchanged. After ENOSPC the log has no byte of the batch, but the new segment and
+ * the new epoch entry may remain.
  */
 export function appendLeader(
   log: LogState,
@@ -90,8 +91,9 @@ function checkProducer(
 }
 
 /**
- * If forgotten batches of the producer could change the result of the sequence check, starts a
- * search for them and refuses for now.
+ * The producer's state may have been evicted from memory (producers/evicted-producers.ts). If that
+ * state could change the result of the sequence check, starts a search of the log for it, and
+ * returns a retriable error.
  */
 function checkEvictedProducer(
   log: LogState,
@@ -100,7 +102,8 @@ function checkEvictedProducer(
 ): RefusedAppend | null {
   const { evicted } = log.producers
   if (evicted === null || evicted.unsearchedRangeOf(producerId) === null) return null
-  // A known batch is newer than all forgotten ones. What may follow it is no retry of those.
+  // A batch in the in-memory state is newer than all evicted batches. So a batch that validly
+  // follows it cannot be a retry of an evicted batch.
   const hasBatch = (log.producers.find(producerId)?.batches.length ?? 0) > 0
   const isCertain = refusal === null ? hasBatch : refusal.reason !== 'outOfOrderSequence'
   if (isCertain) return null
@@ -164,11 +167,12 @@ function concatBatches(batches: readonly Buffer[], pool: BufferPool): Buffer {
 }
 
 /**
- * Checks all fetched batches, then writes them unchanged. Apache Kafka cuts off the last batch of a
- * full response (LogSegment.read). If a whole batch precedes it, such a partial batch is dropped
- * and fetched again.
+ * Checks all fetched batches, then writes them unchanged. An Apache Kafka leader may end a full
+ * fetch response with a partial batch (LogSegment.read). If a whole batch precedes it, such a
+ * partial batch is dropped and fetched again.
  *
- * @param catchUpEnd the batches below this offset may have been written long ago
+ * @param catchUpEnd the follower is catching up below this offset, so those batches may be old, and
+ *   their producers may have expired
  */
 export function appendFollower(
   log: LogState,
@@ -213,7 +217,8 @@ function appendToOneSegment(
       lastOffset: header.baseOffset + header.lastOffsetDelta,
     }
     if (header.leaderEpoch !== start.leaderEpoch) break
-    // `mustRoll` lets an empty segment take any size, so check the size of the run here.
+    // `mustRoll` lets an empty segment take any size, so check the combined size of the batches
+    // here.
     if (segment.sizeBytes + candidate.sizeBytes > log.config.segmentBytes) break
     if (segment.mustRoll(candidate, log.config)) break
     sizeBytes = candidate.sizeBytes
@@ -231,7 +236,10 @@ function appendToOneSegment(
   return next
 }
 
-/** Only the metadata log may use the reserve, because every deletion begins with a record there. */
+/**
+ * Throws if the append would need the disk space that is reserved for a full disk. Only the
+ * metadata log may use that reserve, because deleting data begins with a metadata record.
+ */
 function checkDiskSpace({ env, isDataLog, path }: LogState, sizeBytes: number): void {
   try {
     if (isDataLog) env.writer.budget.checkSpaceForData(sizeBytes, path)
@@ -249,8 +257,8 @@ interface IncomingBatch {
 }
 
 /**
- * Returns the segment for the append, with its file created and room in its indexes. Records the
- * epoch.
+ * Returns the segment for the append: rolls if necessary, creates the file, and writes out buffered
+ * index entries. Also records a new leader epoch.
  */
 function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
   const { env, config } = log
@@ -259,8 +267,8 @@ function prepareSegmentFor(log: LogState, incoming: IncomingBatch): Segment {
     let segment = activeSegment(log)
     if (segment.mustRoll(incoming, config)) {
       // Start the new segment at the log end, so that a gap in the offsets lies inside it: recovery
-      // could mistake a gap between two segments for a lost tail. Only if the batch's offsets would
-      // not fit such a segment, start it at the batch.
+      // could mistake a gap between two segments for a lost tail. Start it at the batch only if the
+      // batch's offsets would otherwise overflow the 32-bit relative offsets.
       const overflowsRelativeOffset = incoming.lastOffset - log.ends.logEnd > INT32_MAX
       segment = rollTo(log, overflowsRelativeOffset ? incoming.baseOffset : log.ends.logEnd)
       // Skip the gap now, or a failed write would leave the log ending before its active segment.
@@ -313,7 +321,8 @@ function writeBatches(
 /**
  * Updates the indexes, producers and other derived state for a batch that was just written.
  *
- * @param replayedAt null if the batch is known to be new
+ * @param replayedAt the current time and expiry limits if the batch may be old; null if it is known
+ *   to be new
  */
 function applyBatch(
   log: LogState,
@@ -335,10 +344,12 @@ function applyBatch(
   advanceLogEnd(log, baseOffset, lastOffset + 1)
 }
 
-/** Moves the log end past the offsets from `baseOffset` up to `offsetEnd`, and past a gap before. */
+/**
+ * Moves the log end past the offsets from `baseOffset` up to `offsetEnd`, and past a gap before.
+ */
 function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): void {
-  // This is the first gap that the log copies from a compacted leader. A clean end of 0 allows
-  // gaps.
+  // This is the first offset gap that the log copies from a compacted leader. A first dirty offset
+  // of 0 instead of null tells reads and recovery to accept gaps.
   if (baseOffset > log.ends.logEnd && log.isDataLog && log.compaction.firstDirtyOffset === null) {
     log.compaction.firstDirtyOffset = 0
     log.flushState.hasUncheckpointedGap = true
@@ -347,7 +358,10 @@ function advanceLogEnd(log: LogState, baseOffset: number, offsetEnd: number): vo
   log.ends.advanceLogEnd(offsetEnd)
 }
 
-/** Records that these batches were appended from `baseOffset` on: readers may want them, and they need a flush. */
+/**
+ * Updates the read cache, the page cache range and the flush state for the batches that were
+ * appended from `baseOffset` on.
+ */
 function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: number): void {
   const { env, flushState } = log
   const sizeBytes = bytes.length
@@ -364,7 +378,10 @@ function recordAppend(log: LogState, baseOffset: number, bytes: Buffer, nowMs: n
     env.enqueueFullFlush(log)
 }
 
-/** The headers of the whole batches that were fetched, or why they may not be appended. */
+/**
+ * Validates fetched batches. Returns the headers of the whole batches, or the error if they must
+ * not be appended.
+ */
 export function validateFetchedBatches(
   buffer: Buffer,
   logEnd: number,
@@ -373,7 +390,8 @@ export function validateFetchedBatches(
   const headers: BatchHeader[] = []
   // The leader's log may have been compacted, whatever the topic's policy is today.
   const context = { offsetMin: logEnd, mayHaveGaps: true }
-  // In the metadata log, a gap that is too wide for a segment can only be damage.
+  // In the metadata log, an offset gap that overflows a segment's relative offsets can only be
+  // corruption.
   const walker = new BatchWalker(listed ? context : { ...context, baseOffset: logEnd })
   while (walker.sizeBytes < buffer.length) {
     const position = walker.sizeBytes

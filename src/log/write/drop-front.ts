@@ -1,9 +1,9 @@
 /**
- * Deletes records from the front of a log, for retention and DeleteRecords.
+ * Advances the log start offset and deletes the segments below it, for retention and DeleteRecords.
  *
- * The commit point is the log start in the checkpoint. Segments are deleted after that checkpoint
- * is durable, and opening the log deletes the segments that a crash left below it. Where there is
- * no checkpoint (metadata log, full disk), each deletion is synced before the next.
+ * The commit point is the write of `log-start-offset-checkpoint`. Segments are deleted after that
+ * checkpoint is durable, and opening the log deletes any segments that a crash left below it.
+ * Without a checkpoint (metadata log, full disk), the directory is fsynced after each deletion.
  */
 import { LogError } from '../errors.ts'
 import { saveCleanerCheckpoint } from '../flush/log-flush.ts'
@@ -12,8 +12,9 @@ import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
 /**
- * Moves the log start up to `offset` at once. Resolves with the log start once that is durable; in
- * the metadata log, once the whole segments below it are durably gone. Rejects with LogError.
+ * Raises the log start offset to `offset` immediately. Resolves with the log start offset once it
+ * is checkpointed, or for the metadata log, once the segments entirely below it are durably
+ * deleted. Rejects with LogError.
  */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
   incrementLogStart(log, offset)
@@ -24,7 +25,10 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
   return logStart
 }
 
-/** Like {@link deleteBefore}, at a client's request. {@link expiredEndOf} remembers that. */
+/**
+ * Like {@link deleteBefore}, for a DeleteRecords request. Also records the deleted range for
+ * {@link expiredEndOf}.
+ */
 export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<number> {
   const { logStart } = log.ends
   if (offsetEnd > logStart)
@@ -33,10 +37,10 @@ export function deleteRecordsBefore(log: LogState, offsetEnd: number): Promise<n
 }
 
 /**
- * Retention may have deleted the records below the result. Those from there to the log start were
- * deleted on request. The reason for a deletion is not stored, and a follower does not learn it
- * from its leader. So in a log with retention, every deleted record counts as expired unless this
- * process has seen a client delete it.
+ * Returns the offset below which retention may have deleted records. The records from there to the
+ * log start offset were deleted by DeleteRecords. The reason for a deletion is not stored, and a
+ * follower does not learn it from its leader. So in a log with retention, every deleted record
+ * counts as expired unless this process has seen a client delete it.
  */
 export function expiredEndOf(log: LogState): number {
   const { cleanupDelete, retentionMs, retentionBytes } = log.config
@@ -81,8 +85,8 @@ export function checkpointLogStart(log: LogState, offset: number): Promise<void>
 }
 
 /**
- * Only whole segments give space back, and the active one never does. So when space is needed and
- * all its records are deleted, a new one takes its place. Throws LogError.
+ * Rolls if the disk is nearly full and all records are deleted. Only deleting a whole segment frees
+ * space, and the active segment cannot be deleted. Throws LogError.
  */
 function rollIfAllDeleted(log: LogState): void {
   const { env, isDataLog, flushState } = log
@@ -92,7 +96,7 @@ function rollIfAllDeleted(log: LogState): void {
   try {
     if (activeSegment(log).sizeBytes > 0 && env.reserve?.isDiskNearlyFull) rollTo(log, logEnd)
   } catch (error) {
-    // The older segments can go even without a new one.
+    // Ignore ENOSPC: the older segments can be deleted without a roll.
     const failure = env.health.handleError(error)
     if (failure.code !== 'NO_SPACE') throw failure
   }
@@ -123,8 +127,9 @@ function persistLogStart(log: LogState): Promise<boolean> {
       await health.awaitOrFailDir(log.directorySync.sync())
     }
     let isCommitted = await succeedsUnlessDiskFull(checkpointLogStart(log, logStart))
-    // The checkpoint may not fit on a full disk, and never lists the metadata log. Without it, sync
-    // each deletion before the next, so that a power cut leaves no gap between segments.
+    // The checkpoint write may fail on a full disk, and the metadata log has no checkpoint entry.
+    // In those cases, fsync the directory after each deletion, so that a power loss leaves no gap
+    // between segments.
     while (!(isCommitted && log.isDataLog) && expired.length > 0) {
       expired.shift()?.deleteFiles()
       log.segments = log.segments.slice(1)
@@ -134,9 +139,9 @@ function persistLogStart(log: LogState): Promise<boolean> {
     deleteSegments(log, expired)
     const firstOffset = log.segments[0]?.baseOffset ?? 0
     log.snapshots.remove((offset) => offset < firstOffset)
-    // Any flush may save the epochs, so they are dropped only when no power cut can bring their
-    // records back. The file need not be saved now: opening the log drops the epochs below the log
-    // start.
+    // Any flush may write `leader-epoch-checkpoint`, so remove epochs only when no power loss can
+    // bring their records back. The file need not be written now: opening the log removes the
+    // epochs below the log start offset.
     log.epochs.truncateFromStart(isCommitted ? logStart : firstOffset)
     log.flushState.needsFlushOnClose ||= log.epochFile.isStale
     return isCommitted
@@ -145,14 +150,15 @@ function persistLogStart(log: LogState): Promise<boolean> {
 }
 
 /**
- * Makes sure that the log still reaches `logStart` after a power cut. Otherwise recovery would
+ * Makes sure that the log still reaches `logStart` after a power loss. Otherwise recovery would
  * mistake it for an older copy that somebody has restored, and keep the deleted records for good.
  */
 async function syncUpToLogStart(log: LogState, logStart: number): Promise<void> {
   const segment = segmentAt(log, logStart)
   if (!log.isDataLog || logStart <= log.ends.durableEnd) return
   if (segment === null || segment.baseOffset === logStart) return
-  // Without this entry in the checkpoint, recovery would truncate a last batch that follows a gap.
+  // Without an entry in the cleaner checkpoint, recovery would truncate a last batch that follows
+  // an offset gap.
   if (log.flushState.hasUncheckpointedGap) await succeedsUnlessDiskFull(saveCleanerCheckpoint(log))
   await log.env.health.awaitOrFailDir(segment.syncAppends())
   await log.env.health.awaitOrFailDir(log.directorySync.sync())

@@ -1,29 +1,43 @@
 import { assert, NO_ITEMS, shrinkToFit } from '../../base/index.ts'
 
 /**
- * - `flush` (a commit) runs concurrently with every mode but `end`.
- * - `fullFlush` and `start` (deleting from the front) do too, but each only one at a time.
- * - `end` (truncating, closing) is exclusive.
+ * The kind of operation that holds the lock:
+ *
+ * - `flush` (an fsync of the records) is compatible with every mode except `end`.
+ * - `fullFlush` (a flush that also advances the recovery point) and `start` (advancing the log
+ *   start offset) are too, but neither is compatible with itself.
+ * - `end` (changing the log's end by truncating, or closing the log) is exclusive.
  */
 export type LockMode = 'flush' | 'fullFlush' | 'start' | 'end'
 
 interface LockRequest {
   readonly mode: LockMode
-  /** Null until later work waits for this claim. */
+  /**
+   * Resolves when this request releases the lock. Null until a later request has to wait for that.
+   */
   released: PromiseWithResolvers<void> | null
 }
 
-/** Orders the work on one log that spans several disk calls. Appends and reads take no lock. */
+/**
+ * A FIFO lock for the operations on one log that span several async disk calls. Appends and reads
+ * take no lock.
+ */
 export class LogLock {
-  /** Running and waiting work, oldest first. */
+  /** The requests that hold or wait for the lock, oldest first. */
   #requests: readonly LockRequest[] = NO_ITEMS
 
-  /** True if work in this mode need not wait. Synchronous work may then run without a claim. */
+  /**
+   * True if a request in this mode would not have to wait. Synchronous code may then run without
+   * acquiring the lock.
+   */
   isAvailable(mode: LockMode): boolean {
     return !this.#requests.some((other) => conflicts(mode, other.mode))
   }
 
-  /** Claims a mode that {@link isAvailable}, until the result is called. Needs no promise. */
+  /**
+   * Acquires the lock synchronously, and returns the function that releases it. The mode must be
+   * available: see {@link isAvailable}.
+   */
   acquireNow(mode: LockMode): () => void {
     assert(this.isAvailable(mode), 'only a free lock is held without waiting')
     return this.#enqueue(mode)

@@ -14,9 +14,11 @@ import { deleteOldestSegments } from './drop-front.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function deleteExpiredSegments(log: LogState, now: WallTime): Promise<number> {
-  // An empty last segment stays in any case. Looking at it would set up its files in memory.
+  // An empty active segment is never deleted. Return early, because inspecting it would allocate
+  // its lazily created file objects.
   if (log.segments.length === 1 && sizeOfSegments(log) === 0) return 0
-  // Only the first segment that stays matters, so look at twice as many each time until one does.
+  // Deletion stops at the first unexpired segment. So inspect only the oldest segments, and double
+  // their number until one of them is unexpired.
   for (let windowSize = 4; ; windowSize *= 2) {
     const oldestSegments = log.segments.slice(0, windowSize)
     for (const segment of oldestSegments) await loadLargestTimestamp(log, segment)
@@ -66,8 +68,9 @@ function warnOfFutureTimestamp(
 }
 
 /**
- * Checks the time index, and leaves the largest timestamp in `segment.indexes.largest`, where
- * {@link retentionInfoOf} reads it without waiting. It may stay null if the segment is unreadable.
+ * Verifies the time index, and caches the largest timestamp in `segment.indexes.maxTimestampSoFar`,
+ * where {@link retentionInfoOf} reads it synchronously. That field may stay null if the segment is
+ * unreadable.
  */
 async function loadLargestTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
@@ -97,7 +100,8 @@ function retentionInfoOf(log: LogState, segment: Segment): SegmentRetentionInfo 
   }
 }
 
-// Decides which segments have expired (`retention.ms`, `retention.bytes`, the log start). Pure.
+// The rest of this file decides which segments have expired (by `retention.ms`, `retention.bytes`
+// or the log start offset), and does no I/O.
 
 interface SegmentRetentionInfo {
   readonly sizeBytes: number
@@ -105,7 +109,10 @@ interface SegmentRetentionInfo {
   readonly offsetEnd: number
   /** Largest timestamp of its records, or when the file was last written if they have none. */
   readonly timestampMs: number
-  /** How long this process has not appended to it. Default 0. */
+  /**
+   * The time since this process last appended to the segment, which bounds the effect of a
+   * wall-clock jump on its age. Default 0.
+   */
   readonly msSinceLastAppend?: number
 }
 

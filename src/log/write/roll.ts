@@ -1,4 +1,6 @@
-/** Adds segments to a log and takes them out. All functions throw DiskError or LogError. */
+/**
+ * Rolls new segments and removes old segments of a log. All functions throw DiskError or LogError.
+ */
 import { shrinkToFit } from '../../base/index.ts'
 import { activeSegment, countSegmentsUpTo } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
@@ -6,9 +8,9 @@ import { Segment } from '../segments/segment.ts'
 import { scheduleFullFlush } from '../flush/log-flush.ts'
 
 /**
- * Seals the active segment and starts a new one at `baseOffset`: the log end, or the end of a gap
- * too wide for one segment. Also writes a producer snapshot at that offset, so that recovery need
- * not read the older segments.
+ * Closes the active segment for appends, and starts a new segment at `baseOffset`: the log end
+ * offset, or the end of an offset gap that would overflow a segment's relative offsets. Also writes
+ * a producer snapshot at that offset, so that recovery need not read the older segments.
  */
 export function rollTo(log: LogState, baseOffset: number): Segment {
   const { flushState } = log
@@ -19,8 +21,8 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
     )
   }
   active.seal()
-  // Otherwise a power cut could keep only the new segment, which would be mistaken for the log's
-  // start.
+  // Fsync the directory before the new file is created. Otherwise a power loss could keep only the
+  // new segment, which would be mistaken for the log's first segment.
   if (!isFirstSegmentNameDurable(log)) log.env.writer.enqueueDirectorySyncBarrier(log.path)
   const segment = newSegment(log, baseOffset)
   try {
@@ -34,14 +36,17 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   }
   log.segments = log.segments.concat(segment)
   flushState.bytesSinceSnapshot = 0
-  // The cleaner compacts only below the recovery point, so schedule a full flush for a compacted
-  // log.
+  // The cleaner compacts only below the recovery point, so for a compacted log schedule a flush
+  // that advances it.
   if (log.config.cleanupCompact) scheduleFullFlush(log)
   else if (flushState.bytesSinceFullFlush > 0) log.env.enqueueFullFlush(log)
   return segment
 }
 
-/** True if the name of the first segment survives a power cut, or will before any later one. */
+/**
+ * True if the first segment's directory entry is durable, or will be before that of any later
+ * segment.
+ */
 function isFirstSegmentNameDurable(log: LogState): boolean {
   const { segments, directorySync, ends } = log
   const isFlushed = ends.durableEnd > activeSegment(log).baseOffset
@@ -55,16 +60,17 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 }
 
 export function createSegment(log: LogState, segment: Segment): void {
-  // Even a creation that fails may have made a file, whose removal a flush or a shutdown must sync.
+  // Even a creation that fails may have made a file, whose removal a flush or a shutdown must
+  // fsync.
   log.directorySync.markDirty()
   log.flushState.needsFlushOnClose = true
   segment.create(log.config, log.env.entropy.random())
 }
 
 /**
- * Takes segments out of the log and hands their files to the trash. Pass the oldest first when
- * deleting from the front, and the newest first when deleting from the end, so that a crash in
- * between leaves no gap.
+ * Removes segments from the log, renames their files to `*.deleted`, and schedules their deletion
+ * after `file.delete.delay.ms`. Pass the oldest first when deleting from the front, and the newest
+ * first when deleting from the end, so that a crash in between leaves no gap.
  */
 export function deleteSegments(log: LogState, segments: readonly Segment[]): void {
   const { trash, health } = log.env
@@ -72,8 +78,8 @@ export function deleteSegments(log: LogState, segments: readonly Segment[]): voi
     for (const segment of segments)
       trash.scheduleRemoval(segment.markDeleted(), log.config.fileDeleteDelayMs)
   } catch (error) {
-    // Fail the log dir: a file that can be neither renamed nor removed would become part of the log
-    // again at the next startup.
+    // Take the log dir offline: a file that can be neither renamed nor removed would become part of
+    // the log again at the next startup.
     throw health.handleSyncError(error)
   }
   log.segments = shrinkToFit(log.segments.filter(({ isRemoved }) => !isRemoved))

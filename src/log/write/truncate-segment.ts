@@ -1,6 +1,7 @@
 /**
- * Finds where a truncation cuts a segment. All reading comes before the first change, so that a
- * failed read leaves the segment as it is and the truncation can be repeated.
+ * Plans and applies the truncation of one segment. All reads come before the first change, so that
+ * a failed read leaves the segment unchanged and the truncation can be retried. "Damage" is a range
+ * of flushed bytes that fail validation.
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { damageAt } from '../damage/damage.ts'
@@ -20,15 +21,16 @@ export interface SegmentTruncation {
   /** The offset where the segment ends afterwards. */
   readonly offsetEnd: number
   /**
-   * Cuts the indexes and the `.log` file. Call it synchronously after planning. Throws DiskError.
+   * Truncates the indexes and the `.log` file. Call it synchronously after planning. Throws
+   * DiskError.
    */
   apply(): void
 }
 
 /**
- * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
- * the indexes and the batches around the cut into the page cache, because {@link planSegmentTruncation}
- * reads them on the event loop.
+ * Returns the log end offset after a truncation to `offset`: the end of the last batch that lies
+ * wholly below `offset`. Also pulls the indexes and the batches around the truncation point into
+ * the page cache, because {@link planSegmentTruncation} reads them on the event loop.
  */
 export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadSteps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
@@ -40,18 +42,20 @@ export function* findLogEndAfterTruncation(log: LogState, offset: number): ReadS
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
   const scan = yield* scanBatches(range, HEADERS_ONLY_ASYNC, () => true)
-  // Record any damage before the cut position, so that the plan skips it. Otherwise its scan would
-  // stop at the damage, and the cut would remove the valid batches after it.
+  // Record any damage before the truncation point, so that the plan skips it. Otherwise the plan's
+  // scan would stop at the damage, and the truncation would remove the valid batches after it.
   if (scan.problem !== null) yield* checkAndReindex(log, segment)
-  // In a compacted log a gap may precede the cut, so the log ends where the last kept batch ends.
+  // In a compacted log a gap may precede the truncation point, so the log ends where the last kept
+  // batch ends.
   const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
   return Math.min(end ?? offset, offset)
 }
 
 /**
- * Plans the removal of all batches that reach `offset`. The indexes lose their entries from the
- * last one before the cut on, so the batches between that entry and the cut are indexed again.
+ * Plans the removal of all batches that contain `offset` or higher offsets. The indexes are
+ * truncated to their last entry below `offset`, so the batches from that entry to the truncation
+ * point are indexed again.
  */
 export function* planSegmentTruncation(
   log: LogState,

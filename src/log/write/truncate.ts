@@ -1,6 +1,6 @@
 /**
- * Removes records from the end of a log, or all of them. Nothing may be appended meanwhile. All
- * exported functions reject with LogError.
+ * Truncates a log to an offset, or fully. Nothing may be appended meanwhile. All exported functions
+ * reject with LogError.
  *
  * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery
  * verifies whatever a crash leaves above it and keeps a valid prefix of the old log.
@@ -20,7 +20,10 @@ import type { Segment } from '../segments/segment.ts'
 import { runReadsAsync, runReadsSync } from '../disk/steps.ts'
 
 interface TruncationPlan {
-  /** The recovery point must come down to here first. It is at most the new log end. */
+  /**
+   * The recovery point must be lowered to this offset before {@link apply}. It is at most the new
+   * log end offset.
+   */
   readonly recoveryPointMax: number
   /**
    * Synchronous, so that no reader sees half of the change. Call it right after planning, with no
@@ -29,7 +32,10 @@ interface TruncationPlan {
   apply(): void
 }
 
-/** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
+/**
+ * Removes all batches that contain `offset` or higher offsets, and the leader epochs that then have
+ * no batch.
+ */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
   if (offset >= log.ends.logEnd && !log.flushState.isTruncationIncomplete) {
     // This node may have been the leader in an epoch in which it appended nothing. Remove that
@@ -50,8 +56,9 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
 export async function truncateFullyAndStartAt(log: LogState, offset: number): Promise<void> {
-  // No checkpoint says where the metadata log starts, so a later segment that survives a power cut
-  // alone would be mistaken for its start. Remove those durably while the first one still exists.
+  // The metadata log has no checkpointed log start offset, so if only a later segment survived a
+  // power loss, it would be mistaken for the log's start. So durably remove the later segments
+  // first, while the first segment still exists.
   if (!log.isDataLog) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
@@ -59,7 +66,10 @@ export async function truncateFullyAndStartAt(log: LogState, offset: number): Pr
   return runExclusively(log, () => runTruncation(log, () => change))
 }
 
-/** Makes the log's end durable, so that a power cut cannot bring truncated records back. */
+/**
+ * Fsyncs the active segment and the directory, so that a power loss cannot bring truncated records
+ * back.
+ */
 export async function syncLogEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const active = activeSegment(log)
@@ -67,7 +77,10 @@ export async function syncLogEnd(log: LogState): Promise<void> {
   await health.awaitOrFailDir(writer.syncDirectory(log.path))
 }
 
-/** Runs `work` while nothing flushes, then rejects the callers that wait for removed records. */
+/**
+ * Runs `work` under the log's exclusive lock. Then rejects the callers that wait for a flush of
+ * truncated records.
+ */
 function runExclusively(log: LogState, work: () => Promise<void>): Promise<void> {
   return log.lock.run('end', async () => {
     checkUsable(log)
@@ -81,7 +94,10 @@ function runExclusively(log: LogState, work: () => Promise<void>): Promise<void>
   })
 }
 
-/** The steps of every truncation. */
+/**
+ * Runs a truncation: lowers the checkpoints, applies the plan, rebuilds the producer state, and
+ * fsyncs.
+ */
 async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise<void> {
   const { flushState, env } = log
   flushState.needsFlushOnClose = true
@@ -99,7 +115,8 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
   flushState.isTruncationIncomplete = true
   change.apply()
   const { logStart, logEnd } = log.ends
-  // Recovery would trust the unflushed records that get these offsets next.
+  // With a recovery point above the new log end offset, recovery would trust the unflushed records
+  // that get those offsets next.
   if (recoveryPoint > logEnd)
     throw log.ends.failAssertion(`cut below the recovery point ${recoveryPoint}`)
   const target = log.ends.flushTarget()
@@ -109,12 +126,13 @@ async function runTruncation(log: LogState, plan: () => TruncationPlan): Promise
 
   await syncLogEnd(log)
   await syncEpochs(log)
-  // If the log now ends in damage, start a new segment. The repair may need more or fewer bytes
-  // than the damaged range has, which is possible only at the end of a sealed segment.
+  // If the log now ends in a corrupt range, roll. Repairing that range from another replica may
+  // need more or fewer bytes than the range has, which is possible only at the end of an inactive
+  // segment.
   if (damageAt(activeSegment(log), logEnd - 1) !== null) rollTo(log, logEnd)
   if (isEmpty) {
     // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
-    // a power cut could bring them back, and recovery would trust their unflushed records.
+    // a power loss could bring them back, and recovery would trust their unflushed records.
     log.ends.advanceDurableEnd(target)
     log.ends.advanceRecoveryPoint(logEnd)
     await checkpointLogStart(log, logStart)
@@ -158,13 +176,14 @@ function planTruncation(log: LogState, offset: number, foundEnd: number): Trunca
   const empty = (): void => truncateFullyAt(log, Math.min(offset, logStart))
   if (foundEnd < logStart) return { recoveryPointMax: foundEnd, apply: empty }
   // The segment with the log start stays even if it becomes empty. Without it, later segments that
-  // a power cut brings back would look like the start of the log.
+  // a power loss brings back would look like the start of the log.
   const removed = log.segments.filter(
     ({ baseOffset }) => baseOffset >= offset && baseOffset > logStart,
   )
   const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
   const plan = runReadsSync(planSegmentTruncation(log, last, offset))
-  // Damage or an unknown gap before the cut may end the log earlier, even below its start.
+  // A corrupt range or an unknown offset gap before the truncation point may end the log earlier,
+  // even below its start.
   return {
     recoveryPointMax: Math.min(foundEnd, plan.offsetEnd),
     apply: plan.offsetEnd < logStart ? empty : () => applyTruncation(log, removed, plan),
@@ -200,7 +219,10 @@ function truncateDerivedState(log: LogState, offset: number): void {
   log.snapshots.remove((snapshot) => snapshot > offset)
 }
 
-/** Makes the first segment of a newly opened log durable, and its end. */
+/**
+ * For a newly opened log: fsyncs the active segment and the directory. If the log has no segment
+ * file yet, durably creates it.
+ */
 export function syncStartAndEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   const sync = (): Promise<void> => {
