@@ -87,15 +87,19 @@ describe('journal frames', () => {
     const [first, second] = twin.frames
     const entry = { kind: 'written', topicId: ZERO_UUID, segmentBaseOffset: 0 }
     expect(first).toEqual({
-      number: 0,
-      previous: -1,
-      oldest: 0,
+      logicalPosition: 0,
+      previousPosition: -1,
+      oldestNeeded: 0,
       entries: [
         { ...entry, name: 'a-0', position: 7, bytes },
         { kind: 'void', name: 'b-1' },
       ],
     })
-    expect(second).toMatchObject({ number: PAGE_BYTES, previous: 0, oldest: 0 })
+    expect(second).toMatchObject({
+      logicalPosition: PAGE_BYTES,
+      previousPosition: 0,
+      oldestNeeded: 0,
+    })
     expect(second?.entries[0]).toEqual({
       ...entry,
       name: 'ü-2',

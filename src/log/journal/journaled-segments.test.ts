@@ -9,7 +9,7 @@ test('after several failed segment flushes, the oldest journal frame is still ne
   const segments = new JournaledSegments()
   const frames = [1, 2, 3, 4]
   for (const frame of frames) {
-    const segment = { retired: false, durability: { syncedBytes: 0 }, syncAppends }
+    const segment = { isRemoved: false, durability: { syncedBytes: 0 }, syncAppends }
     segments.add({} as LogState, segment as unknown as Segment, 100, frame)
   }
   await Promise.allSettled(frames.map(() => segments.flushOldest()))
