@@ -10,17 +10,17 @@ const partitionAt = (index: number) => ({
   isUsable: true,
   leaderEpoch: 100,
   highWatermark: 400,
-  log: { logStart: 200, durableEnd: 300, logEnd: 500, dirtyBytes: 9, compaction: null },
+  log: { logStart: 200, durableEnd: 300, logEnd: 500, unflushedBytes: 9, compaction: null },
   policy: { log: { flushBeforeAck: index % 3 === 0 } },
   leader: index % 2 === 0 ? { state: { isr: { committed: [1, 3] }, minIsr: 2 } } : null,
 })
 
 async function read(how: typeof readEndsOfAll, length: number, { isOlder = false } = {}) {
-  const active = () => Array.from({ length }, (_, index) => partitionAt(index))
+  const openPartitions = () => Array.from({ length }, (_, index) => partitionAt(index))
   const routes = await loadRoutes({
     nodeId: 1,
     clock: nodeClock,
-    partitions: () => ({ active }),
+    partitions: () => ({ openPartitions }),
   } as never)
   const fetchJson = async (url: string) =>
     (await routes(new Request(isOlder ? url.replace('brief', 'unknown') : url), null)).json()

@@ -20,7 +20,7 @@ async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> 
   const controller = new RemoteController({
     local: {
       isActive: true,
-      ask: () => Promise.resolve(answer(errorCodes.NOT_CONTROLLER)),
+      submit: () => Promise.resolve(answer(errorCodes.NOT_CONTROLLER)),
       ensureTopic: () => Promise.resolve(errorCodes.NOT_CONTROLLER),
     },
     forwarder: new Forwarder({ ask: askSuccessor } as unknown as ControllerChannel, () => true),

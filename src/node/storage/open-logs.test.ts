@@ -22,7 +22,7 @@ const io = nodeIo({ telemetry: { level: 'error' } })
 const CHECK_MS = 20
 const TOPICS = ['default', 'forever', 'unknown']
 const NOBODY = {
-  partitions: { start: () => {}, apply: () => {} },
+  partitions: { start: () => {}, applyDelta: () => {} },
   coordinators: [],
 } as unknown as Subscribers
 
