@@ -92,8 +92,8 @@ const SERVER_CLASSES = [
   'NodeSecurity',
   'ShareLeader',
 ]
-/** Of what every program loads. The CommonJS build, which is the larger, has 530,000. */
-const LOADED_BYTES_MAX = 540_000
+/** Of what every program loads. The CommonJS build, which is the larger, has 520,000. */
+const LOADED_BYTES_MAX = 530_000
 
 test.each(['js', 'cjs'])(
   'queue.%s loads one more file at once and the replicated log later, without code of the server',

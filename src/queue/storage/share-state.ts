@@ -2,7 +2,6 @@
  * Reads which records a share group has finished beyond its start offset. Only ReadShareGroupState
  * reveals that. It is meant for partition leaders (KIP-932), so it needs the ACL CLUSTER_ACTION.
  */
-import { present } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { Backoff, checkError, KafkaError, isRetriable } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -32,10 +31,7 @@ export async function finishedEnd(
   const backoff = new Backoff(client, client.timeoutMs)
   while (!deniedClients.has(client)) {
     try {
-      const { startOffset, stateBatches } = await readState(client, groupId, partition)
-      return stateBatches
-        .filter(({ deliveryState }) => deliveryState !== AVAILABLE)
-        .reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), startOffset)
+      return await readFinishedEnd(client, groupId, partition)
     } catch (error) {
       const isDenied =
         error instanceof KafkaError && error.errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED
@@ -46,11 +42,11 @@ export async function finishedEnd(
   return 0
 }
 
-async function readState(
+async function readFinishedEnd(
   client: ClusterClient,
   groupId: string,
   { topic, partition }: TopicPartition,
-) {
+): Promise<number> {
   const { topicId, partitions } = await client.topic(topic)
   // Apache Kafka requires a leader epoch. The current one fences only former leaders.
   const leaderEpoch = partitions.find((it) => it.partitionIndex === partition)?.leaderEpoch ?? 0
@@ -60,7 +56,9 @@ async function readState(
     topics: [{ topicId, partitions: [{ partition, leaderEpoch }] }],
   })
   const state = results[0]?.partitions[0]
-  const action = `read the state of share group '${groupId}'`
-  checkError(state?.errorCode ?? -1, action, state?.errorMessage)
-  return present(state, 'A missing partition was thrown')
+  const { errorCode = -1, errorMessage, startOffset = 0, stateBatches = [] } = state ?? {}
+  checkError(errorCode, `read the state of share group '${groupId}'`, errorMessage)
+  return stateBatches
+    .filter(({ deliveryState }) => deliveryState !== AVAILABLE)
+    .reduce((end, { lastOffset }) => Math.max(end, lastOffset + 1), startOffset)
 }
