@@ -1,6 +1,8 @@
 /**
  * Manages this node's replica fetchers (ReplicaFetcherManager in Apache Kafka). There are up to two
  * for each leader broker: one for the partitions with `flush.before.ack`, and one for the others.
+ * With that topic setting a follower fsyncs before its next fetch, which must not delay the other
+ * partitions.
  */
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { Fetcher } from './fetcher-driver.ts'
@@ -9,7 +11,7 @@ import type { Follower } from './follower.ts'
 
 export class Fetchers {
   readonly #env: FetcherEnv
-  readonly #byKey = new Map<string, Fetcher>()
+  readonly #fetchersByKey = new Map<string, Fetcher>()
   /** Fetchers that were told to stop and have not finished yet. */
   readonly #stopping = new Set<Promise<void>>()
   #isClosed = false
@@ -19,16 +21,16 @@ export class Fetchers {
   }
 
   *followers(): Generator<Follower> {
-    for (const fetcher of this.#byKey.values()) yield* fetcher.followers()
+    for (const fetcher of this.#fetchersByKey.values()) yield* fetcher.followers()
   }
 
   add(follower: Follower): void {
     if (this.#isClosed) return
-    const key = keyOf(follower)
-    let fetcher = this.#byKey.get(key)
+    const key = fetcherKeyOf(follower)
+    let fetcher = this.#fetchersByKey.get(key)
     if (fetcher === undefined) {
       fetcher = new Fetcher(follower.leaderId, this.#env)
-      this.#byKey.set(key, fetcher)
+      this.#fetchersByKey.set(key, fetcher)
     }
     fetcher.add(follower)
   }
@@ -38,17 +40,17 @@ export class Fetchers {
    * so that a partition whose leader epoch merely changes keeps its fetcher.
    */
   shutdownIdleFetchers(): void {
-    for (const [key, fetcher] of this.#byKey) {
+    for (const [key, fetcher] of this.#fetchersByKey) {
       if (fetcher.partitionCount > 0) continue
-      this.#byKey.delete(key)
+      this.#fetchersByKey.delete(key)
       this.#stopFetcher(fetcher)
     }
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    for (const fetcher of this.#byKey.values()) this.#stopFetcher(fetcher)
-    this.#byKey.clear()
+    for (const fetcher of this.#fetchersByKey.values()) this.#stopFetcher(fetcher)
+    this.#fetchersByKey.clear()
     await Promise.all(this.#stopping)
   }
 
@@ -58,7 +60,7 @@ export class Fetchers {
   }
 }
 
-function keyOf({ leaderId, flushBeforeAck }: Follower): string {
+function fetcherKeyOf({ leaderId, flushBeforeAck }: Follower): string {
   return `${leaderId}/${flushBeforeAck}`
 }
 

@@ -57,12 +57,14 @@ export type OutOfRangeAction =
   | { readonly kind: 'none' }
 
 /**
- * True if the follower's log is empty and must restart at the leader's lower log start offset.
+ * True if the follower's log is empty, starts above the leader's log start offset, and must be
+ * reset to start at that offset (truncateFullyAndStartAt in Apache Kafka).
  *
- * An empty log has no epoch from which divergence could be detected. After an unclean election, its
- * log start offset may stem from a diverged log, and would hide the leader's records below that
- * offset once this replica becomes leader. The follower keeps its log start offset if both logs
- * have the same end offset, because it may then be in the ISR.
+ * An empty log has no leader epoch from which divergence could be detected. After an unclean
+ * election, its log start offset may be left over from a diverged log. The follower would never
+ * fetch the leader's records below that offset, and they would be lost if it became leader. The
+ * follower keeps its log start offset if both logs have the same end offset, because the follower
+ * may then be in the ISR.
  */
 export function isEmptyPastLeaderStart(local: LogRange, leader: LogRange): boolean {
   const isEmpty = local.logStart === local.logEnd

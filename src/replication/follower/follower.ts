@@ -54,9 +54,12 @@ export interface FollowerOptions {
 }
 
 export interface FollowerListener {
-  /** The follower has become ready after a truncation. */
+  /** The follower can fetch again, after a truncation or a pause for a log dir move. */
   onReady(follower: Follower): void
-  /** The follower's position has changed without a response, or its log has become unusable. */
+  /**
+   * The follower's fetch position has changed other than through a fetch response, or its log has
+   * become unusable. The fetcher must check the follower before it builds its next request.
+   */
   markDirty(follower: Follower): void
   /** The follower role has ended. */
   remove(follower: Follower): void
@@ -75,14 +78,15 @@ export class Follower {
    */
   readonly flushBeforeAck: boolean
   /**
-   * The fetcher. It does not look at this follower again until a response contains the partition,
-   * or the follower reports a change through this listener.
+   * The fetcher that serves this follower. The fetcher does not poll its followers: it rereads this
+   * one's fetch position only when a response contains the partition, or the follower reports a
+   * change through this listener.
    */
   listener: FollowerListener | null = null
   /** The leader's high watermark in the last response; -1 before the first response. */
   #leaderHighWatermark = -1
   readonly #telemetry: Telemetry
-  #pendingWork: Promise<void> | null = null
+  #pendingLogOperation: Promise<void> | null = null
   #onCaughtUp: FollowerOptions['onCaughtUp']
   readonly #onDiskFull: FollowerOptions['onDiskFull']
   #isStopped = false
@@ -102,7 +106,7 @@ export class Follower {
 
   /** False while the log is being truncated, and after a failure. */
   get isReady(): boolean {
-    return this.#pendingWork === null && !this.#isFailed && !this.#isStopped
+    return this.#pendingLogOperation === null && !this.#isFailed && !this.#isStopped
   }
 
   /** How many committed records this replica lacks, as of the last response. Throws LogError. */
@@ -110,7 +114,10 @@ export class Follower {
     return Math.max(0, this.#leaderHighWatermark - this.replica.log.logEnd)
   }
 
-  /** True if the rate limit applies: the replica is throttled and not known to have caught up. */
+  /**
+   * True if the replication quota (KIP-73) applies: the replica is throttled and not known to have
+   * caught up.
+   */
   get isThrottled(): boolean {
     if (!this.replica.throttled.asFollower) return false
     try {
@@ -130,7 +137,7 @@ export class Follower {
    * none.
    */
   get pendingWork(): Promise<void> | null {
-    return this.#pendingWork
+    return this.#pendingLogOperation
   }
 
   /** Ends the role. Responses that arrive later are ignored. */
@@ -154,8 +161,9 @@ export class Follower {
   }
 
   /**
-   * True if the next fetch would acknowledge records too early. They must first reach the page
-   * cache, or the disk with `flush.before.ack`.
+   * True if the next fetch must wait for {@link flush}. A fetch acknowledges all records below its
+   * offset, so those records must first reach the page cache, or the disk with `flush.before.ack`.
+   * The log's `ackableOffset` is the offset up to which they have.
    */
   get needsFlush(): boolean {
     if (!this.isReady) return false
@@ -178,15 +186,18 @@ export class Follower {
       .catch((error: unknown) => this.#handleLogError(error))
   }
 
-  /** Applies the response to a fetch from `fetchOffset`. Ignores a stale one (KAFKA-18991). */
+  /**
+   * Applies the response to a fetch from `fetchOffset`. Ignores the response if the log end offset
+   * has changed since the request was sent (KAFKA-18991).
+   */
   applyResponse(response: FetchedPartition, fetchOffset: number): ApplyResult {
-    if (this.#isStopped || this.#pendingWork !== null) return 'ok'
+    if (this.#isStopped || this.#pendingLogOperation !== null) return 'ok'
     if (response.errorCode !== 0) return this.#handleFetchError(response.errorCode)
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (response.divergingEpoch.epoch >= 0) return this.#handleDivergence(response.divergingEpoch)
-      // A replica that lacks committed records cannot be in the ISR, so it is safe to restart its
-      // empty log at the leader's log start offset.
+      // A replica that lacks committed records cannot be in the ISR, so it is safe to reset its
+      // empty log to start at the leader's log start offset.
       if (response.highWatermark > fetchOffset) {
         const committed = { logStart: response.logStartOffset, logEnd: response.highWatermark }
         if (committed.logStart >= 0 && isEmptyPastLeaderStart(this.replica.log, committed))
@@ -211,7 +222,7 @@ export class Follower {
 
   /** Handles OFFSET_OUT_OF_RANGE by moving the log end into the leader's range. */
   handleOutOfRange(leaderRange: LogRange): ApplyResult {
-    if (this.#isStopped || this.#pendingWork !== null) return 'ok'
+    if (this.#isStopped || this.#pendingLogOperation !== null) return 'ok'
     const { log, name } = this.replica
     try {
       const { logStart, logEnd } = log
@@ -246,9 +257,10 @@ export class Follower {
 
   async #prepareLog(): Promise<void> {
     const { log, initialSyncLeaderId } = this.replica
-    // If the leader changes during the initial sync of a compacted log, start again from an empty
-    // log. The old leader may have sent a record whose tombstone or transaction marker the new
-    // leader has already compacted away, and so will never send.
+    // If the leader changes during the initial sync of a compacted log (the replica started empty
+    // and has not reached the high watermark yet), start again from an empty log. The old leader
+    // may have sent a record whose tombstone or transaction marker the new leader has already
+    // compacted away, and so will never send.
     if (initialSyncLeaderId !== null && initialSyncLeaderId !== this.leaderId) {
       await log.truncateFully(log.logStart)
       this.replica.initialSyncLeaderId = null
@@ -268,7 +280,7 @@ export class Follower {
       const { logStart, logEnd } = log
       const isEmpty = logStart === logEnd
       if (this.#startsInsideFirstBatch(records)) {
-        return this.#restartLogAtBatch(Buffer.from(records), highWatermark, logStartOffset)
+        return this.#resetLogToFirstBatch(Buffer.from(records), highWatermark, logStartOffset)
       }
       let result: FollowerAppendResult
       try {
@@ -297,8 +309,9 @@ export class Follower {
     const { log } = replica
     this.#leaderHighWatermark = highWatermark
     if (log.logEnd >= highWatermark) replica.initialSyncLeaderId = null
-    const end = Math.min(highWatermark, log.logEnd)
-    if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
+    const newHighWatermark = Math.min(highWatermark, log.logEnd)
+    if (newHighWatermark > replica.highWatermark)
+      replica.raiseHighWatermark(newHighWatermark, sizeBytes)
     if (logStartOffset > log.logStart) {
       this.#deleteBefore(logStartOffset).catch((error: unknown) => this.#handleLogError(error))
     }
@@ -317,7 +330,8 @@ export class Follower {
 
   /**
    * Records whether compaction has left offset gaps in `records`. Call it after appending them at
-   * `offset`. See {@link LocalReplica.highWatermarkAtCompactedCopy}.
+   * `offset`. A later truncation must know which part of the log was already compacted when it was
+   * fetched: see {@link LocalReplica.highWatermarkAtCompactedCopy}.
    */
   #recordCompactionGaps(records: Buffer, offset: number, highWatermark: number): void {
     const { replica } = this
@@ -352,10 +366,11 @@ export class Follower {
   }
 
   /**
-   * Restarts the log at the first batch, because a batch cannot be split. Then moves the log start
-   * to the leader's. `records` must be a copy: the fetcher reuses its buffer.
+   * Resets the empty log to start at the base offset of the first batch, because a batch cannot be
+   * split. Then appends the batches, and advances the log start offset to the leader's. `records`
+   * must be a copy: the fetcher reuses its buffer.
    */
-  #restartLogAtBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
+  #resetLogToFirstBatch(records: Buffer, highWatermark: number, logStart: number): ApplyResult {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
     const message = `${name} begins anew at offset ${offset}: the log of its leader begins within the batch there`
@@ -404,8 +419,9 @@ export class Follower {
   }
 
   /**
-   * Saves the records from `offset` on in a stray directory before they are truncated. They were
-   * committed but the leader lacks them, so this may be their last copy.
+   * Copies the records from `offset` on to a separate `…-stray` directory, from which an operator
+   * can recover them, before they are truncated. They were committed but the leader lacks them, so
+   * this may be their last copy.
    */
   async #copyToStrayDir(offset: number): Promise<void> {
     const { log, name, highWatermark } = this.replica
@@ -438,12 +454,13 @@ export class Follower {
     })
   }
 
-  #runTruncation(message: string, offset: number, work: () => Promise<void>): void {
+  /** Pauses fetching while `truncate` runs, and logs `message` when it has succeeded. */
+  #runTruncation(message: string, offset: number, truncate: () => Promise<void>): void {
     const { replica } = this
     const { logEnd, sizeBytes } = replica.log
     const { highWatermark } = replica
     this.#pauseUntil(
-      work().then(() => {
+      truncate().then(() => {
         replica.resetHighWatermark()
         this.#telemetry.log(offset < highWatermark ? 'warn' : 'info', 'log.truncated', message, {
           partition: replica.name,
@@ -458,11 +475,11 @@ export class Follower {
     )
   }
 
-  #pauseUntil(work: Promise<void>): void {
-    this.#pendingWork = work
+  #pauseUntil(operation: Promise<void>): void {
+    this.#pendingLogOperation = operation
       .catch((error: unknown) => this.#handleLogError(error))
       .then(() => {
-        this.#pendingWork = null
+        this.#pendingLogOperation = null
         if (this.isReady) this.listener?.onReady(this)
       })
   }

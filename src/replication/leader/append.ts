@@ -25,6 +25,7 @@ export type AppendOutcome =
   | {
       readonly ok: true
       readonly baseOffset: number
+      /** The offset after the batch's last record. */
       readonly offsetEnd: number
       /** -1 for CreateTime. */
       readonly logAppendTimeMs: number
@@ -40,8 +41,9 @@ const errorCodeByReason = {
   invalidProducerEpoch: errorCodes.INVALID_PRODUCER_EPOCH,
   invalidTxnState: errorCodes.INVALID_TXN_STATE,
   transactionCoordinatorFenced: errorCodes.TRANSACTION_COORDINATOR_FENCED,
-  // The log is still being scanned for this producer's earlier batches. All clients retry this
-  // error, and `RefusedBatches` keeps their later batches from being appended out of order.
+  // The producer's state was evicted from memory, and the log is still being scanned for its
+  // earlier batches. All clients retry this error, and `RefusedBatches` keeps their later batches
+  // from being appended out of order.
   searchingProducer: errorCodes.NOT_ENOUGH_REPLICAS,
 } as const
 
@@ -65,8 +67,8 @@ export function appendAsLeader(
       const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
-    // Coalescing defers the write to the end of the event loop iteration. A producer with acks=0
-    // does not wait for the write, so there would be no backpressure on it.
+    // Coalescing merges several appends into one write at the end of the event loop iteration. A
+    // producer with acks=0 does not wait for the write, so there would be no backpressure on it.
     const mayCoalesce = origin === 'client' && acks !== 0
     result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin, mayCoalesce })
   } catch (error) {
@@ -78,17 +80,20 @@ export function appendAsLeader(
     replica.traffic.recordsIn += header.recordCount
     leader.onAppend(batch.buffer.length)
   } else {
-    // A duplicate: the producer may be retrying because the first flush failed.
+    // The batch is a duplicate. The producer may be retrying because the flush of the original
+    // failed, so call `advanceHighWatermark`, which starts another flush if one is needed.
     leader.advanceHighWatermark()
   }
   const offsetEnd = result.lastOffset + 1
-  const ackedEnd = acks === -1 ? replica.highWatermark : replica.log.ackableOffset
+  // With acks=1, the leader's own write must be complete: `ackableOffset` is the end of the records
+  // in the page cache, or on disk with `flush.before.ack`.
+  const acknowledgeableEndOffset = acks === -1 ? replica.highWatermark : replica.log.ackableOffset
   return {
     ok: true,
     baseOffset: result.baseOffset,
     offsetEnd,
     logAppendTimeMs: logAppendTimeOf(leader, batch, result),
-    isAcked: acks === 0 || ackedEnd >= offsetEnd,
+    isAcked: acks === 0 || acknowledgeableEndOffset >= offsetEnd,
   }
 }
 

@@ -26,11 +26,11 @@ export function countRecordsLostOnPowerLoss(
   logStart: number,
   highWatermark: number,
 ): number {
-  let end = logStart
+  let survivingEnd = logStart
   for (const { nodeId, ackedEnd, durableEnd } of replicas) {
-    end = Math.max(end, losesPower(nodeId) ? durableEnd : ackedEnd)
+    survivingEnd = Math.max(survivingEnd, losesPower(nodeId) ? durableEnd : ackedEnd)
   }
-  return Math.max(0, highWatermark - end)
+  return Math.max(0, highWatermark - survivingEnd)
 }
 
 /** Counts the committed records that are fsynced on fewer than `diskCount` replicas. */
@@ -40,7 +40,7 @@ export function countRecordsOnFewerDisks(
   logStart: number,
   highWatermark: number,
 ): number {
-  const ends = replicas.map(({ durableEnd }) => durableEnd).sort((a, b) => b - a)
-  const end = Math.max(logStart, ends[diskCount - 1] ?? -1)
-  return Math.max(0, highWatermark - end)
+  const fsyncedEnds = replicas.map(({ durableEnd }) => durableEnd).sort((a, b) => b - a)
+  const endOnEnoughDisks = Math.max(logStart, fsyncedEnds[diskCount - 1] ?? -1)
+  return Math.max(0, highWatermark - endOnEnoughDisks)
 }

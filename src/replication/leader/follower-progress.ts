@@ -1,4 +1,5 @@
 /** What a leader tracks about each follower: its offsets, and the times of its fetches. */
+
 /** The times of a follower's fetches, on the monotonic clock. -Infinity means never. */
 export interface FetchTimes {
   lastFetchMs: number
@@ -6,7 +7,10 @@ export interface FetchTimes {
   connection: object | null
   /** When the leader last read the log for a fetch on that connection. */
   lastReadMs: number
-  /** The latest time at which the follower is known to have still accepted this leader. */
+  /**
+   * The latest time at which the follower is known to have still regarded this node as the leader.
+   * The leader lease (`lease.ts`) is based on it.
+   */
   leaderConfirmedMs: number
 }
 
@@ -83,7 +87,8 @@ export function initialFetchTimes(): FetchTimes {
 export function recordFetchArrival(times: FetchTimes, connection: object, nowMs: number): void {
   // The arrival time does not prove that the follower still accepts this leader, because the
   // network may have delayed the request. But a follower sends a fetch only after it has received
-  // the previous response on that connection, so the fetch proves it for the time of that read.
+  // the previous response on that connection, so it did still accept this leader when the log was
+  // read for that previous response (`lastReadMs`).
   if (connection === times.connection) times.leaderConfirmedMs = times.lastReadMs
   times.connection = connection
   times.lastFetchMs = nowMs

@@ -1,8 +1,9 @@
 /**
  * Polls the failure detector for a leader's followers while uncommitted records or a leadership
- * confirmation wait for them. This removes a dead follower from the ISR long before
- * `replica.lag.time.max.ms`, which `Leader.maybeShrinkIsr` enforces. A partition in which nothing
- * waits for the followers is not watched.
+ * confirmation wait for them. (A confirmation proves that this node is still the leader, like
+ * Raft's ReadIndex, and needs a new fetch from each ISR member.) This removes a dead follower from
+ * the ISR long before `replica.lag.time.max.ms`, which `Leader.maybeShrinkIsr` enforces. A
+ * partition in which nothing waits for the followers is not watched.
  */
 import type { FailureDetector } from '../../liveness/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
@@ -18,8 +19,8 @@ export interface WatchEnv extends LeaseEnv {
   lastFetchMsOf(brokerId: number): number
 }
 
-/** What the watch needs of `Leader`. */
-interface WatchingLeader {
+/** The members of `Leader` that {@link FollowerWatch} uses. */
+interface LeaderView {
   readonly replica: LocalReplica
   readonly state: LeaderState
   readonly lease: LeaderLease
@@ -31,21 +32,24 @@ interface WatchingLeader {
 }
 
 export class FollowerWatch {
-  readonly #leader: WatchingLeader
+  readonly #leader: LeaderView
   #isRunning = false
   /**
    * Follower timeouts are measured from this time at the earliest: the start of the leader epoch,
    * or the last time that commits waited only for the leader's own disk. The followers may share
    * that disk, and so be stalled by the same cause.
    */
-  #silenceCountsFromMs: number
+  #timeoutBaselineMs: number
 
-  constructor(leader: WatchingLeader) {
+  constructor(leader: LeaderView) {
     this.#leader = leader
-    this.#silenceCountsFromMs = leader.startedMs
+    this.#timeoutBaselineMs = leader.startedMs
   }
 
-  /** Call this whenever something waits for the followers. The watch stops when nothing waits. */
+  /**
+   * Starts polling. Call it whenever a commit or a leadership confirmation waits for the followers.
+   * Polling stops by itself when neither does.
+   */
   start(): void {
     if (this.#isRunning || this.#leader.state.followers.length === 0) return
     this.#isRunning = true
@@ -59,9 +63,10 @@ export class FollowerWatch {
    * the leader. That is a reason to reject new records, but never to fail records that are already
    * in the log: they may still be committed, and the producer's retry would duplicate them.
    *
-   * Once a producer has stopped waiting for an uncommitted append, an expired lease alone is
-   * enough. Its retry would only be appended here once more, and would keep the producer from
-   * finding the new leader for another request timeout.
+   * If a produce request has timed out or its client has disconnected, and its records are still
+   * uncommitted, an expired lease alone counts as isolation. Otherwise this node would accept the
+   * producer's retry, again fail to commit it, and so keep the producer from finding the new leader
+   * for another request timeout.
    */
   isLeaderIsolated(): boolean {
     const { env, lease, state, replica } = this.#leader
@@ -89,7 +94,7 @@ export class FollowerWatch {
     const nowMs = env.clock.monotonicMs()
     const { ackableOffset, logEnd } = replica.log
     if (ackableOffset <= replica.highWatermark && ackableOffset < logEnd)
-      this.#silenceCountsFromMs = nowMs
+      this.#timeoutBaselineMs = nowMs
     leader.proposeIsrChange(
       state.maybeRemoveDeadFollowers(
         (follower) => this.#livenessOf(follower),
@@ -103,9 +108,11 @@ export class FollowerWatch {
 
   #livenessOf({ nodeId, lastReadMs, unackedSinceMs }: FollowerProgress): FollowerLiveness {
     const { env } = this.#leader
+    // 'unconfirmed': only this leader suspects the follower, so the detector waits longer.
     const peerStateSince = (lastHeardMs: number) =>
-      env.detector.stateOf(nodeId, Math.max(this.#silenceCountsFromMs, lastHeardMs), 'unconfirmed')
-    // A fetch for any partition counts, because the follower may not have opened this one yet.
+      env.detector.stateOf(nodeId, Math.max(this.#timeoutBaselineMs, lastHeardMs), 'unconfirmed')
+    // A fetch for any partition counts, because the follower may not have opened this partition's
+    // log yet.
     const lastFetchMs = Math.max(lastReadMs, env.lastFetchMsOf(nodeId))
     return {
       byFetches: peerStateSince(lastFetchMs),

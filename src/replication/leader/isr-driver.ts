@@ -22,7 +22,10 @@ interface QueuedProposal {
   readonly proposal: IsrProposal
 }
 
-/** With ten replicas per partition, this is about the most that a controller accepts at once. */
+/**
+ * With ten replicas per partition, this is about the most partitions that a controller accepts in
+ * one AlterPartition request.
+ */
 const PARTITIONS_PER_REQUEST_MAX = 4_000
 const BACKOFF_MS_MAX = 500
 
@@ -88,7 +91,7 @@ export class AlterPartitionManager {
       return false
     }
     const unanswered = new Map(proposals)
-    let needsNoBackoff = true
+    let canSkipBackoff = true
     for (const { topicId, partitions } of response.topics) {
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition.partitionIndex)
@@ -97,11 +100,11 @@ export class AlterPartitionManager {
         unanswered.delete(key)
         const result: IsrResponse =
           partition.errorCode === 0 ? { ...partition, errorCode: 0 } : partition
-        needsNoBackoff = this.#handlePartitionResponse(queued, result) && needsNoBackoff
+        canSkipBackoff = this.#handlePartitionResponse(queued, result) && canSkipBackoff
       }
     }
     this.#requeueAll(unanswered, 'the answer does not name them')
-    return needsNoBackoff && unanswered.size === 0
+    return canSkipBackoff && unanswered.size === 0
   }
 
   #buildRequest(proposals: ReadonlyMap<string, QueuedProposal>): AlterPartitionRequestData {
@@ -133,6 +136,8 @@ export class AlterPartitionManager {
     const { name } = leader.replica
     const outcome = leader.handleIsrResponse(proposal, result)
     const fields = { partition: name, epoch: proposal.leaderEpoch, isr: proposal.isr.join(',') }
+    // A handover proposes an ISR without the leader. The controller reports its success as
+    // NEW_LEADER_ELECTED.
     const isHandedOver =
       proposal.kind === 'handover' && result.errorCode === errorCodes.NEW_LEADER_ELECTED
     if (outcome === 'committed' || isHandedOver) {

@@ -7,7 +7,10 @@ import { errorCodes } from '../../protocol/index.ts'
 
 /** A change that the controller is asked to make. */
 export interface IsrProposal {
-  /** A `handover` is an ISR without the leader, which makes the controller elect another member. */
+  /**
+   * A `handover` proposes an ISR without the current leader, which makes the controller elect
+   * another ISR member (a leadership transfer).
+   */
   readonly kind: 'expand' | 'shrink' | 'handover'
   readonly isr: readonly number[]
   /**
@@ -90,7 +93,10 @@ export class Isr {
     return this.#pending?.kind === 'expand' ? this.#pending.isr.length : this.#committed.length
   }
 
-  /** Applies the ISR from the metadata. Returns false if it is not newer than ours. */
+  /**
+   * Applies the ISR from the metadata. Returns false, and changes nothing, unless its partition
+   * epoch is higher than the current one.
+   */
   applyAssignment(isr: readonly number[], partitionEpoch: number): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false
     this.#commit(isr, partitionEpoch)
@@ -143,7 +149,10 @@ export function isHandoverUnsupported({ kind }: IsrProposal, { errorCode }: IsrR
   return kind === 'handover' && errorCode === errorCodes.INVALID_REQUEST
 }
 
-/** True if the response confirms the proposal. Used when the metadata arrived first. */
+/**
+ * True if the response shows that the controller applied the proposal. Needed when the metadata
+ * update arrives before the response, and has already cleared the pending proposal.
+ */
 function confirmsProposal(
   { leaderEpoch, partitionEpoch }: IsrProposal,
   response: IsrResponse,

@@ -6,7 +6,9 @@
  * A method that returns an `IsrProposal` has already recorded it as pending, which blocks all other
  * proposals. So the caller must pass it to `Leader.proposeIsrChange`, which sends it.
  *
- * A handover is a proposal for an ISR without the leader, so that another member is elected.
+ * A handover is a proposal for an ISR without the leader, so that another member is elected. A
+ * leadership confirmation proves that this node is still the leader (like Raft's ReadIndex): every
+ * ISR member must fetch from it again.
  */
 import { assert, AssertionError } from '../../base/index.ts'
 import { HEARTBEAT_MS } from '../../liveness/index.ts'
@@ -38,7 +40,7 @@ export interface BrokerLookup {
   isActive(nodeId: number): boolean
   /**
    * True if the broker was recently removed from an ISR, and has not yet fetched steadily for long
-   * enough to rejoin.
+   * enough to rejoin. This keeps an unstable broker from flapping in and out of the ISR.
    */
   isOnProbation(nodeId: number): boolean
 }
@@ -51,7 +53,10 @@ export interface LeaderOffsets {
   readonly highWatermark: number
 }
 
-/** The failure detector's two assessments of a follower. */
+/**
+ * The failure detector's two assessments of a follower. Each is `alive`, `suspect` (no sign of life
+ * for half of the timeout) or `dead`.
+ */
 export interface FollowerLiveness {
   /** Based on the time since the follower's last fetch. */
   readonly byFetches: PeerState
@@ -98,8 +103,8 @@ export class LeaderState {
   }
 
   /**
-   * Like {@link followers}, but without side effects. So the times of idle followers (see
-   * {@link beginIdle}) are stale.
+   * Like {@link followers}, but does not copy the fetch sessions' times to the followers. So the
+   * fetch times of idle followers (see {@link beginIdle}) may be stale.
    */
   get rawFollowers(): readonly Readonly<FollowerProgress>[] {
     return this.#followers
@@ -225,29 +230,29 @@ export class LeaderState {
 
   /**
    * Computes the high watermark: the smallest acknowledged end in the maximal ISR and among the
-   * followers that are about to join it. It never falls within an epoch, and does not move while
-   * the ISR is smaller than `min.insync.replicas`.
+   * followers that are about to join it. It never decreases during a leader epoch, and does not
+   * move while the ISR is smaller than `min.insync.replicas`.
    */
   computeHighWatermark(offsets: LeaderOffsets, nowMs: number, lagMsMax: number): number {
-    let end = offsets.ackedEnd
-    if (end <= offsets.highWatermark || this.isUnderMinIsr) return offsets.highWatermark
+    let minAckedEnd = offsets.ackedEnd
+    if (minAckedEnd <= offsets.highWatermark || this.isUnderMinIsr) return offsets.highWatermark
     for (const follower of this.#followers) {
-      if (follower.ackedEnd >= end) continue
+      if (follower.ackedEnd >= minAckedEnd) continue
       const mustWaitForFollower =
         this.isr.isMaximalMember(follower.nodeId) ||
-        (isCaughtUp(follower, offsets.logEnd, nowMs, lagMsMax) && this.#isEligible(follower))
-      if (mustWaitForFollower) end = follower.ackedEnd
+        (isCaughtUp(follower, offsets.logEnd, nowMs, lagMsMax) && this.#isEligibleForIsr(follower))
+      if (mustWaitForFollower) minAckedEnd = follower.ackedEnd
     }
-    return Math.max(offsets.highWatermark, end)
+    return Math.max(offsets.highWatermark, minAckedEnd)
   }
 
   /**
    * Asserts that the records below `end` may be committed now. The condition holds only at the
    * moment of the commit: an ISR member that later loses its disk fetches from a lower offset.
    */
-  assertCanCommit(end: number, ownAckedEnd: number): void {
+  assertCanCommit(end: number, leaderAckedEnd: number): void {
     assert(!this.isUnderMinIsr, 'Cannot commit with fewer replicas than min.insync.replicas')
-    assert(end <= ownAckedEnd, 'Cannot commit records that the leader may not acknowledge yet')
+    assert(end <= leaderAckedEnd, 'Cannot commit records that the leader may not acknowledge yet')
     for (const { nodeId, ackedEnd } of this.#followers) {
       if (ackedEnd >= end || !this.isr.isMaximalMember(nodeId)) continue
       throw new AssertionError(
@@ -275,7 +280,7 @@ export class LeaderState {
   maybeExpandIsr(nodeId: number, highWatermark: number): IsrProposal | null {
     if (this.isr.pending !== null || this.isr.committed.includes(nodeId)) return null
     const follower = this.#findFollower(nodeId)
-    if (follower === null || !this.#isEligible(follower)) return null
+    if (follower === null || !this.#isEligibleForIsr(follower)) return null
     const { ackedEnd } = follower
     // The previous leader may have acknowledged records up to the start of this epoch.
     if (ackedEnd < highWatermark || ackedEnd < this.epochStartOffset) return null
@@ -339,19 +344,19 @@ export class LeaderState {
       // back the high watermark.
       else if (liveness.byAcks !== 'alive') follower.lastCaughtUpMs = -Infinity
     }
-    const dead = committed.filter((id) => members.get(id)?.byAcks === 'dead')
+    const deadIds = committed.filter((id) => members.get(id)?.byAcks === 'dead')
     // If the leader itself is isolated, its followers time out one after the other. To tell that
     // case from a single dead follower, wait until no member is in the intermediate state
     // 'suspect'.
     const hasSuspectMember = committed.some((id) => members.get(id)?.byAcks === 'suspect')
-    if (dead.length === 0 || hasSuspectMember || !hasControllerLease) return null
-    const alive = committed.filter((id) => !dead.includes(id))
-    if (alive.length >= dead.length) {
-      return alive.length >= this.minIsr ? this.#propose('shrink', alive) : null
+    if (deadIds.length === 0 || hasSuspectMember || !hasControllerLease) return null
+    const aliveIds = committed.filter((id) => !deadIds.includes(id))
+    if (aliveIds.length >= deadIds.length) {
+      return aliveIds.length >= this.minIsr ? this.#propose('shrink', aliveIds) : null
     }
     // Followers that still fetch but fail to append would be no better as leaders.
-    const haveAllStoppedFetching = dead.every((id) => members.get(id)?.byFetches === 'dead')
-    return haveAllStoppedFetching ? this.#proposeHandover(dead, nowMs) : null
+    const haveAllStoppedFetching = deadIds.every((id) => members.get(id)?.byFetches === 'dead')
+    return haveAllStoppedFetching ? this.#proposeHandover(deadIds, nowMs) : null
   }
 
   /** False once the controller has shown that it does not support handovers. */
@@ -361,8 +366,8 @@ export class LeaderState {
 
   /** Proposes a handover to the other ISR members, if they meet `min.insync.replicas`. */
   maybeHandOver(nowMs: number): IsrProposal | null {
-    const others = this.isr.committed.filter((id) => id !== this.nodeId)
-    return this.#proposeHandover(others, nowMs)
+    const otherIsrMembers = this.isr.committed.filter((id) => id !== this.nodeId)
+    return this.#proposeHandover(otherIsrMembers, nowMs)
   }
 
   handleIsrResponse(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
@@ -378,15 +383,15 @@ export class LeaderState {
   }
 
   /**
-   * Uses broker epoch -1 (no check) for the leader, and for existing members that have not fetched
-   * in this leader epoch.
+   * Records the proposal as pending. Its broker epoch is -1, which the controller does not check,
+   * for the leader and for existing members that have not fetched in this leader epoch.
    */
   #propose(kind: IsrProposal['kind'], isr: readonly number[]): IsrProposal | null {
     const brokerEpochs = isr.map((id) => this.#findFollower(id)?.brokerEpoch ?? -1)
     return this.isr.propose({ kind, isr, brokerEpochs, leaderEpoch: this.leaderEpoch })
   }
 
-  #isEligible({ nodeId, brokerEpoch }: FollowerProgress): boolean {
+  #isEligibleForIsr({ nodeId, brokerEpoch }: FollowerProgress): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(nodeId)) return false
     if (!this.isUnderMinIsr && this.#brokers.isOnProbation(nodeId)) return false
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.epochOf(nodeId)

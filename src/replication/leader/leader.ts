@@ -22,7 +22,7 @@ import type { BrokerLookup, LeaderAssignment } from './leader-state.ts'
 import { LeaderLease } from './lease.ts'
 import type { UnconfirmedSequenceGaps } from './lease.ts'
 
-/** What a leader needs of its node. */
+/** The services and settings of the broker that a leader uses. */
 export interface LeaderEnv extends WatchEnv {
   readonly nodeId: number
   readonly brokers: BrokerLookup
@@ -32,7 +32,10 @@ export interface LeaderEnv extends WatchEnv {
   readonly throttle: ReplicationThrottle
   /** Queues an AlterPartition request. {@link Leader.handleIsrResponse} receives the response. */
   submitIsrProposal(leader: Leader, proposal: IsrProposal): void
-  /** Leaves the ISR by reporting the log dir as offline: see `../full-disk-driver.ts`. */
+  /**
+   * Removes this replica from the ISR by reporting its log dir to the controller as offline: see
+   * `../full-disk-driver.ts`.
+   */
   onDiskFull(replica: LocalReplica): void
 }
 
@@ -48,14 +51,14 @@ export class Leader {
   readonly followerWatch: FollowerWatch
   /**
    * Gaps in producers' sequence numbers that `append.ts` may not report until the followers have
-   * confirmed this leader. Allocated at the first gap.
+   * confirmed, by fetching again, that this node is still the leader. Allocated at the first gap.
    */
   sequenceGaps: UnconfirmedSequenceGaps | null = null
   #policy: TopicPolicy
   /** True while a write or flush is in flight. The high watermark is recomputed when it ends. */
-  #awaitsAckableOffset = false
+  #isLocalWriteInFlight = false
   #hasResigned = false
-  #recovery: Promise<void> | null = null
+  #highWatermarkRecovery: Promise<void> | null = null
   /** An estimate of the bytes above the high watermark, for consumers that wait for `minBytes`. */
   #uncommittedBytes = 0
 
@@ -84,9 +87,9 @@ export class Leader {
     this.lease = new LeaderLease(this.state, env, () => this.#wakeFollowerFetches())
     this.advanceHighWatermark()
     if (replica.highWatermark >= this.state.epochStartOffset) return
-    this.#recovery = new Promise((resolve) => {
+    this.#highWatermarkRecovery = new Promise((resolve) => {
       replica.commitWaiters.add(this.state.epochStartOffset, () => {
-        this.#recovery = null
+        this.#highWatermarkRecovery = null
         resolve()
       })
     })
@@ -105,12 +108,12 @@ export class Leader {
   }
 
   /**
-   * Resolves when the high watermark reaches the start of this epoch, or the leadership or the disk
-   * is lost; null after that. Until then the high watermark may be below what the previous leader
-   * acknowledged.
+   * Resolves when the high watermark reaches the start of this epoch, or this node loses the
+   * leadership, or its log dir fails; null after that. Until then the high watermark may be below
+   * what the previous leader acknowledged.
    */
   get recovery(): Promise<void> | null {
-    return this.#recovery
+    return this.#highWatermarkRecovery
   }
 
   /**
@@ -160,6 +163,8 @@ export class Leader {
     const errorCode = state.recordFollowerFetch(fetch, replica.log.logEnd, clock.monotonicMs())
     if (errorCode !== 0) return errorCode
     if (ackedRecordsSentMs !== null) {
+      // Report the follower's acknowledgement latency, to which the failure detector adapts its
+      // timeout. `silenceMs` is the elapsed time without this node's own pauses.
       const followerProcess = { id: fetch.nodeId, epoch: brokers.epochOf(fetch.nodeId) ?? -1 }
       detector.noteDelay(followerProcess, detector.silenceMs(ackedRecordsSentMs))
     }
@@ -225,7 +230,8 @@ export class Leader {
     const nowMs = this.env.clock.monotonicMs()
     const { logEnd } = this.replica.log
     this.proposeIsrChange(this.state.maybeShrinkIsr(logEnd, nowMs, this.env.lagMsMax()))
-    // A follower that stalled just before joining no longer holds back the high watermark.
+    // The high watermark also waits for caught-up followers outside the ISR. If such a follower has
+    // stalled, it may no longer count as caught up, so the high watermark may advance now.
     this.advanceHighWatermark()
   }
 
@@ -235,6 +241,7 @@ export class Leader {
    */
   onDiskFull(): void {
     const { env, state } = this
+    // The broker's settings may restrict leaders to Kafka's own ISR rules, which have no handover.
     if (!env.detector.timing.watchesFollowers) return
     const nowMs = env.clock.monotonicMs()
     if (state.canHandOver) return this.proposeIsrChange(state.maybeHandOver(nowMs))
@@ -244,8 +251,8 @@ export class Leader {
   }
 
   /**
-   * Completes the followers' delayed fetches, because a leadership confirmation needs a new fetch
-   * from each follower.
+   * Completes the followers' delayed fetches, because a leadership confirmation (the proof that
+   * this node is still the leader: see `lease.ts`) needs a new fetch from each follower.
    */
   #wakeFollowerFetches(): void {
     this.followerWatch.start()
@@ -270,19 +277,19 @@ export class Leader {
   }
 
   /** Starts a write or flush that covers all earlier appends, unless one is already in flight. */
-  #awaitAckableOffset(): void {
-    if (this.#awaitsAckableOffset || this.#hasResigned) return
-    this.#awaitsAckableOffset = true
+  #startLocalWrite(): void {
+    if (this.#isLocalWriteInFlight || this.#hasResigned) return
+    this.#isLocalWriteInFlight = true
     void this.#advanceAfterWrite(this.replica.log.advanceAckableOffset())
   }
 
   async #advanceAfterWrite(localWrite: Promise<void>): Promise<void> {
     try {
       await localWrite
-      this.#awaitsAckableOffset = false
+      this.#isLocalWriteInFlight = false
       if (!this.#hasResigned) this.advanceHighWatermark()
     } catch (error) {
-      this.#awaitsAckableOffset = false
+      this.#isLocalWriteInFlight = false
       if (!this.#hasResigned) this.replica.failWaiters('storageFailed')
       if (!(error instanceof LogError)) throw error
     }
@@ -300,26 +307,28 @@ export class Leader {
     const { replica, state } = this
     const { logEnd, ackableOffset: ackedEnd } = replica.log
     this.lease.completeConfirmations()
-    if (ackedEnd < logEnd) this.#awaitAckableOffset()
+    if (ackedEnd < logEnd) this.#startLocalWrite()
     replica.ackableOffsetWaiters.advance(ackedEnd)
     const oldHighWatermark = replica.highWatermark
     if (oldHighWatermark < logEnd) this.followerWatch.start()
     if (ackedEnd <= oldHighWatermark) return
-    // Times matter only for followers that are out of sync.
+    // The time and the lag limit matter only for followers outside the ISR, so skip the clock read
+    // if there are none.
     const isFullyInSync = state.isFullyInSync
     const nowMs = isFullyInSync ? 0 : this.env.clock.monotonicMs()
     const lagMsMax = isFullyInSync ? 0 : this.env.lagMsMax()
-    const end = state.computeHighWatermark(
+    const newHighWatermark = state.computeHighWatermark(
       { logEnd, ackedEnd, highWatermark: oldHighWatermark },
       nowMs,
       lagMsMax,
     )
-    if (end === oldHighWatermark) return
-    state.assertCanCommit(end, ackedEnd)
+    if (newHighWatermark === oldHighWatermark) return
+    state.assertCanCommit(newHighWatermark, ackedEnd)
     const newBytes = Math.ceil(
-      (this.#uncommittedBytes * (end - oldHighWatermark)) / (logEnd - oldHighWatermark),
+      (this.#uncommittedBytes * (newHighWatermark - oldHighWatermark)) /
+        (logEnd - oldHighWatermark),
     )
     this.#uncommittedBytes -= newBytes
-    replica.raiseHighWatermark(end, newBytes)
+    replica.raiseHighWatermark(newHighWatermark, newBytes)
   }
 }

@@ -43,7 +43,7 @@ export class LeaderLease {
   readonly #env: LeaseEnv
   readonly #wakeFollowerFetches: () => void
   /** Oldest first. Allocated on demand, because most partitions never need a confirmation. */
-  #pending: Set<PendingConfirmation> | null = null
+  #pendingConfirmations: Set<PendingConfirmation> | null = null
   #isClosed = false
 
   /** @param wakeFollowerFetches completes the followers' delayed fetches */
@@ -53,7 +53,10 @@ export class LeaderLease {
     this.#wakeFollowerFetches = wakeFollowerFetches
   }
 
-  /** True if the lease has expired, so that another node may have become leader. Sends nothing. */
+  /**
+   * True if the lease has expired, so that another node may have become leader. Only compares
+   * timestamps, and sends no request.
+   */
   get isExpired(): boolean {
     const state = this.#state
     const env = this.#env
@@ -64,7 +67,7 @@ export class LeaderLease {
 
   /** True while a confirmation waits for the followers. */
   get hasPendingConfirmation(): boolean {
-    return this.#pending !== null && this.#pending.size > 0
+    return this.#pendingConfirmations !== null && this.#pendingConfirmations.size > 0
   }
 
   /**
@@ -79,26 +82,26 @@ export class LeaderLease {
     return new Promise((resolve) => {
       const complete = (isConfirmed: boolean): void => {
         timer.cancel()
-        this.#pending?.delete(confirmation)
+        this.#pendingConfirmations?.delete(confirmation)
         resolve(isConfirmed)
       }
       const timer = clock.after(waitMsMax, () => complete(false))
       const confirmation = { requestedMs: clock.monotonicMs(), complete }
-      this.#pending ??= new Set()
-      this.#pending.add(confirmation)
+      this.#pendingConfirmations ??= new Set()
+      this.#pendingConfirmations.add(confirmation)
       this.#state.requestConfirmation(confirmation.requestedMs)
       this.#wakeFollowerFetches()
     })
   }
 
   /**
-   * Completes the confirmations that are now proven. Call it after a follower's fetch, and after an
-   * ISR change.
+   * Completes the pending confirmations that every ISR member has answered with a new fetch. Call
+   * it after a follower's fetch, and after an ISR change.
    */
   completeConfirmations(): void {
-    if (this.#pending === null || this.#pending.size === 0) return
+    if (this.#pendingConfirmations === null || this.#pendingConfirmations.size === 0) return
     const { leadershipConfirmedMs } = this.#state
-    for (const { requestedMs, complete } of this.#pending) {
+    for (const { requestedMs, complete } of this.#pendingConfirmations) {
       if (requestedMs > leadershipConfirmedMs) return
       complete(true)
     }
@@ -106,7 +109,7 @@ export class LeaderLease {
 
   close(): void {
     this.#isClosed = true
-    for (const { complete } of this.#pending ?? []) complete(false)
+    for (const { complete } of this.#pendingConfirmations ?? []) complete(false)
   }
 }
 

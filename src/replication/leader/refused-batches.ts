@@ -55,19 +55,19 @@ export class RefusedBatches {
    * request uses.
    */
   recordRefusal(topic: string, index: number, batch: BatchIdentity, errorCode: number): void {
-    // An out-of-order batch is not the one that the log expects next, and its producer already
-    // knows of the gap.
+    // Do not track an out-of-order batch. It is not the batch that the log expects next, so later
+    // batches need not wait for it, and the error already tells its producer of the gap.
     if (errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) return
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
     const key = keyOf(topic, index, batch)
-    const others =
+    const otherRefusals =
       this.#refused.get(key)?.filter((refused) => refused.baseSequence !== baseSequence) ?? []
     const expiresMs = this.#clock.monotonicMs() + REFUSAL_TTL_MS
     this.#refused.delete(key)
     this.#refused.set(
       key,
-      [...others, { producerEpoch, baseSequence, expiresMs }].slice(-BATCHES_MAX),
+      [...otherRefusals, { producerEpoch, baseSequence, expiresMs }].slice(-BATCHES_MAX),
     )
     this.#evictOldest()
   }
@@ -82,15 +82,15 @@ export class RefusedBatches {
     this.#evictOldest()
     const { topic, topicId, index } = partition
     const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
-    const followsRefused = keys.some((key) => this.#hasEarlierRefusal(key, header))
+    const isAfterRefusedBatch = keys.some((key) => this.#hasEarlierRefusal(key, header))
     // If the log knows the producer's next sequence number, let the log decide: another leader may
     // have appended the refused batch in the meantime.
-    if (followsRefused && !logKnowsNextSequence(partition, header))
+    if (isAfterRefusedBatch && !logKnowsNextSequence(partition, header))
       return retriableRefusal(partition, header)
     const outcome = partition.append(batch, acks)
     if (outcome.ok) for (const key of keys) this.#removeUpTo(key, header)
     const isGap = !outcome.ok && outcome.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
-    return isGap && followsRefused ? retriableRefusal(partition, header) : outcome
+    return isGap && isAfterRefusedBatch ? retriableRefusal(partition, header) : outcome
   }
 
   /**
@@ -129,7 +129,10 @@ function keyOf(topic: string, index: number, { producerId }: BatchIdentity): str
   return `${producerId} ${index} ${topic}`
 }
 
-/** All clients retry this error, and none concludes from it that its sequence numbers are wrong. */
+/**
+ * Uses NOT_ENOUGH_REPLICAS, because all clients retry that error, and none concludes from it that
+ * its sequence numbers are wrong.
+ */
 function retriableRefusal({ replica }: Partition, { producerId }: BatchIdentity): AppendOutcome {
   const message = `Cannot append to ${replica.name} yet: producer ${producerId} must first resend an earlier batch that was refused`
   return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }

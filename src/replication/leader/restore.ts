@@ -1,8 +1,8 @@
 /**
  * The leader's side of restoring a topic from a backup. The batches arrive in steps, one per
- * RestoreAppend request. The final content of a partition depends only on the chosen restore point,
- * so each replica always holds a prefix of the same bytes. That makes a step idempotent, on any
- * leader: it appends only the batches that the log lacks.
+ * RestoreAppend request. The final content of a partition depends only on the point in time to
+ * which it is restored, so each replica always holds a prefix of the same bytes. That makes a step
+ * idempotent, on any leader: it appends only the batches that the log lacks.
  */
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -19,7 +19,9 @@ import type { Leader } from './leader.ts'
 
 /**
  * One partition's data in a RestoreAppend request. The log must already reach the offset `after`.
- * Only the last step has an `ending`, and that step has no batches.
+ * Only the last step has an `ending`, and that step has no batches. The `ending` holds the
+ * partition's log start and log end offsets at that point in time, and the producers whose open
+ * transactions must be committed.
  */
 export type RestoreStep = Omit<RestoreAppendRequestData['partitions'][number], 'partitionIndex'>
 type RestoreEnding = NonNullable<RestoreStep['ending']>
@@ -41,11 +43,11 @@ export function restoreAsLeader(leader: Leader, step: RestoreStep): AppendOutcom
   const skipBytesOrError = bytesAlreadyInLog(batches, log.logEnd)
   if (typeof skipBytesOrError === 'string')
     return restoreError(leader, errorCodes.INVALID_RECORD, skipBytesOrError)
-  return appendArchived(leader, batches.subarray(skipBytesOrError))
+  return appendBackupBatches(leader, batches.subarray(skipBytesOrError))
 }
 
 /** Appends batches from the backup. As on a follower, they keep their offsets and leader epochs. */
-function appendArchived(leader: Leader, batches: Buffer): AppendOutcome {
+function appendBackupBatches(leader: Leader, batches: Buffer): AppendOutcome {
   const { replica } = leader
   const { log } = replica
   if (leader.state.isUnderMinIsr) return notEnoughReplicas(leader)
@@ -61,7 +63,8 @@ function appendArchived(leader: Leader, batches: Buffer): AppendOutcome {
     if (log.isUsable && log.logEnd > baseOffset) leader.onAppend(batches.length)
   }
   if (problem !== null) return restoreError(leader, errorCodes.INVALID_RECORD, problem)
-  // The restore may be repeating a step because a flush has failed.
+  // The restore may be repeating a step because a flush has failed. Nothing was appended then, but
+  // this call starts another flush.
   leader.advanceHighWatermark()
   const offsetEnd = log.logEnd
   const isAcked = replica.highWatermark >= offsetEnd
@@ -126,7 +129,8 @@ function buildFinalBatches(log: PartitionLog, ending: RestoreEnding): Buffer {
     .filter((producer) => producer.currentTxnStartOffset !== -1)
   let baseOffset = Math.max(log.logEnd, end)
   for (const producer of openTransactions.sort((a, b) => a.producerId - b.producerId)) {
-    // Coordinator epoch 0 cannot fence the current transaction coordinator.
+    // Use the lowest coordinator epoch, so that the marker cannot fence the current transaction
+    // coordinator.
     const marker = {
       ...producer,
       commit: committing.includes(producer.producerId),

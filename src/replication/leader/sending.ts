@@ -25,13 +25,16 @@ export function readForFollower(
     : recordSent(leader, followerId, outcome)
 }
 
-/** A separate function, because a closure in the caller would cost every read an allocation. */
+/**
+ * {@link recordSent} for an asynchronous read. It is a separate function, because a closure in the
+ * caller would cost an allocation on every read, even a synchronous one.
+ */
 async function recordSentAsync(
   leader: Leader,
   followerId: number,
-  reading: Promise<FetchOutcome>,
+  pendingRead: Promise<FetchOutcome>,
 ): Promise<FetchOutcome> {
-  return recordSent(leader, followerId, await reading)
+  return recordSent(leader, followerId, await pendingRead)
 }
 
 /** Marks the records as sent but unacknowledged, and counts their bytes against the quota. */

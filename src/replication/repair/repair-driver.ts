@@ -1,8 +1,8 @@
 /**
- * Repairs damage in this node's logs (flushed bytes that fail validation) by fetching the affected
- * offset ranges from other replicas, one range at a time. Uses the rate limit of the scrub, the
- * background scan of all logs that finds most damage. The log validates the fetched bytes
- * (log/damage/repair.ts).
+ * Repairs corrupt ranges in this node's logs by fetching the affected offsets from other replicas,
+ * one range at a time. The code calls such a range "damage": flushed bytes that fail validation.
+ * Repairs use the rate limit of the scrub, the background scan of all logs that finds most
+ * corruption. The log validates the fetched bytes (log/damage/repair.ts).
  */
 import { partitionName, retryDelayMs } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
@@ -37,7 +37,7 @@ export interface RepairCounts {
 interface RepairJob {
   readonly log: PartitionLog
   retryCount: number
-  dueMs: number
+  nextAttemptMs: number
   /** The last failure message, kept so that it is not logged twice in a row. */
   lastWarning: string
 }
@@ -74,11 +74,11 @@ export class RepairScheduler {
   }
 
   #enqueue(log: PartitionLog): void {
-    const dueMs = this.#env.clock.monotonicMs()
+    const nextAttemptMs = this.#env.clock.monotonicMs()
     const existing = this.#jobs.get(log)
     if (existing === undefined) {
-      this.#jobs.set(log, { log, retryCount: 0, dueMs, lastWarning: '' })
-    } else existing.dueMs = dueMs
+      this.#jobs.set(log, { log, retryCount: 0, nextAttemptMs, lastWarning: '' })
+    } else existing.nextAttemptMs = nextAttemptMs
     this.#schedule()
   }
 
@@ -86,10 +86,10 @@ export class RepairScheduler {
     this.#timer?.cancel()
     this.#timer = null
     if (this.#isClosed || this.#runningJob !== null) return
-    const next = [...this.#jobs.values()].toSorted((a, b) => a.dueMs - b.dueMs)[0]
+    const next = [...this.#jobs.values()].toSorted((a, b) => a.nextAttemptMs - b.nextAttemptMs)[0]
     if (next === undefined) return
     const { clock } = this.#env
-    this.#timer = clock.after(Math.max(0, next.dueMs - clock.monotonicMs()), () => {
+    this.#timer = clock.after(Math.max(0, next.nextAttemptMs - clock.monotonicMs()), () => {
       this.#runningJob = this.#runJob(next).then(() => {
         this.#runningJob = null
         this.#schedule()
@@ -100,14 +100,15 @@ export class RepairScheduler {
   async #runJob(job: RepairJob): Promise<void> {
     const { log } = job
     const { clock } = this.#env
-    job.dueMs = Infinity
+    job.nextAttemptMs = Infinity
     for (const damage of log.damage) {
       if (!this.#isClosed) await this.#repairRange(job, damage)
     }
     if (!log.isUsable || log.damage.length === 0) this.#jobs.delete(log)
-    // Back off, unless new damage has set an earlier time meanwhile.
-    const nextMs = clock.monotonicMs() + retryDelayMs(job.retryCount++, BACKOFF_MS_MAX)
-    job.dueMs = Math.min(job.dueMs, nextMs)
+    // Back off, unless `#enqueue` has scheduled an earlier attempt meanwhile for newly found
+    // damage.
+    const backoffUntilMs = clock.monotonicMs() + retryDelayMs(job.retryCount++, BACKOFF_MS_MAX)
+    job.nextAttemptMs = Math.min(job.nextAttemptMs, backoffUntilMs)
   }
 
   async #repairRange(job: RepairJob, damage: LogDamage): Promise<void> {
@@ -129,7 +130,7 @@ export class RepairScheduler {
     if (problems.length > 0) this.#recordFailure(job, damage, problems.join('; '))
   }
 
-  /** Returns why the repair from `source` failed, or null if nothing is left to repair. */
+  /** Returns why the repair from broker `sourceId` failed, or null if nothing is left to repair. */
   async #repairFrom(
     sourceId: number,
     topicId: string,
@@ -143,6 +144,7 @@ export class RepairScheduler {
       const outcome = await log.repair(damage, (offset, maxBytes) =>
         this.#fetch(connection, { topicId, partition: log.partition, offset, maxBytes }),
       )
+      // The range is no longer in the log, or a second check has found it valid.
       if (outcome.kind === 'gone') return null
       const { offsetEnd, sizeBytes, problem } = outcome
       if (offsetEnd > damage.offset) {
@@ -151,7 +153,7 @@ export class RepairScheduler {
       }
       return problem
     } catch (error) {
-      return operatingErrorMessage(error)
+      return expectedErrorMessage(error)
     } finally {
       this.#connection?.close()
       this.#connection = null
@@ -164,7 +166,7 @@ export class RepairScheduler {
       const timeoutMs = this.#env.settings().get('replica.socket.timeout.ms')
       return await fetchCommitted(connection, range, timeoutMs)
     } catch (error) {
-      return { problem: operatingErrorMessage(error) }
+      return { problem: expectedErrorMessage(error) }
     }
   }
 
@@ -192,8 +194,10 @@ export class RepairScheduler {
   }
 }
 
-/** Returns the message of an operating error. Rethrows any other error. */
-function operatingErrorMessage(error: unknown): string {
+/**
+ * Returns the message of an RPC, network or log error. Any other error is a bug, and is rethrown.
+ */
+function expectedErrorMessage(error: unknown): string {
   const isExpected =
     error instanceof RpcError || error instanceof NetworkError || error instanceof LogError
   if (!isExpected) throw error

@@ -9,6 +9,7 @@ import type { CommitOutcome, CommitWaiter, CommitWaiters } from './waiting.ts'
 export interface PendingAck {
   readonly partition: Partition
   readonly acks: Acks
+  /** The offset after the last appended record. */
   readonly offsetEnd: number
   /**
    * Called at most once, with 0 or the error code, before {@link PendingAcks.waitForAll} resolves.
@@ -31,7 +32,7 @@ class AckWaiter implements CommitWaiter {
   }
 
   done(outcome: CommitOutcome): void {
-    this.#onComplete(this.ack, errorOfOutcome(this.ack, outcome))
+    this.#onComplete(this.ack, errorCodeOfOutcome(this.ack, outcome))
   }
 
   expire(): void {
@@ -87,7 +88,8 @@ export class PendingAcks {
    * waits for the leader's disk without a limit, because a timeout would make the client resend a
    * record that is already in the log.
    *
-   * For the same reason, the wait continues on a leader that only suspects that it was replaced.
+   * To avoid such duplicates, a leader also keeps waiting while it suspects, but does not know,
+   * that it was replaced.
    */
   waitForAll(clock: Clock, timeoutMs: number): Promise<void> {
     if (this.#pendingCount === 0) return Promise.resolve()
@@ -105,11 +107,15 @@ export class PendingAcks {
   }
 }
 
+/**
+ * An append with acks=all waits for the high watermark. With acks=1 it waits for the ackable
+ * offset, which is the end of the leader's completed local writes.
+ */
 function waitersOf({ partition, acks }: PendingAck): CommitWaiters {
   return acks === -1 ? partition.replica.commitWaiters : partition.replica.ackableOffsetWaiters
 }
 
-function errorOfOutcome(
+function errorCodeOfOutcome(
   { partition, acks, offsetEnd }: PendingAck,
   outcome: CommitOutcome,
 ): number {

@@ -44,7 +44,7 @@ export interface FetchPlan {
 const NO_SESSION: FetchPlan = { sessionId: 0, partitions: null, isFull: true }
 const INITIAL_EPOCH = 0
 const SESSIONLESS_EPOCH = -1
-const INT32_LAST = 0x7fff_ffff
+const SESSION_EPOCH_MAX = 0x7fff_ffff
 /** The most partitions that all sessions together may cache. Each takes about 600 bytes. */
 const PARTITIONS_MAX = 500_000
 /**
@@ -54,7 +54,7 @@ const PARTITIONS_MAX = 500_000
 const TOPIC_NAME_LENGTH_MAX = 249
 
 function nextEpoch(epoch: number): number {
-  return epoch === INT32_LAST ? 1 : epoch + 1
+  return epoch === SESSION_EPOCH_MAX ? 1 : epoch + 1
 }
 
 /** The cache of fetch sessions (FetchSessionCache in Apache Kafka). */
@@ -105,7 +105,7 @@ export class FetchSessions {
     if (session.epoch !== sessionEpoch) return errorCodes.INVALID_FETCH_SESSION_EPOCH
     if (session.usesTopicIds !== request.usesTopicIds)
       return errorCodes.FETCH_SESSION_TOPIC_ID_ERROR
-    return this.#incrementalPlan(session, request, nowMs)
+    return this.#planIncrementalFetch(session, request, nowMs)
   }
 
   /** If the cache is full, no session is created and the fetcher keeps sending full requests. */
@@ -114,7 +114,8 @@ export class FetchSessions {
     const isFollower = followerId !== null
     if (isFollower) this.#removeSuperseded(request)
     const isCacheable = targets.length > 0 && targets.every(hasValidNameLength)
-    if (!isCacheable || !this.#makeRoom(1, targets.length, isFollower, nowMs)) return NO_SESSION
+    if (!isCacheable || !this.#tryEvictToFit(1, targets.length, isFollower, nowMs))
+      return NO_SESSION
     let id = randomId()
     while (id === 0 || this.#sessions.has(id)) id = randomId()
     const session: Session = {
@@ -146,10 +147,11 @@ export class FetchSessions {
   }
 
   /**
-   * Evicts stale sessions to make room. For a follower's session, it may also evict active sessions
-   * of consumers. Evicts nothing and returns false if that would not free enough room.
+   * Evicts stale sessions until the cache can hold `slots` more sessions and `partitions` more
+   * partitions. For a follower's session, it may also evict active sessions of consumers. Evicts
+   * nothing and returns false if that would not free enough capacity.
    */
-  #makeRoom(slots: number, partitions: number, forFollower: boolean, nowMs: number): boolean {
+  #tryEvictToFit(slots: number, partitions: number, forFollower: boolean, nowMs: number): boolean {
     let excessSlots = this.#sessions.size + slots - this.#slotsMax
     let excessPartitions = this.#partitionCount + partitions - this.#partitionsMax
     if (excessSlots <= 0 && excessPartitions <= 0) return true
@@ -167,8 +169,11 @@ export class FetchSessions {
     return false
   }
 
-  /** Drops a session that cannot hold the request. The fetcher falls back to full requests. */
-  #evict(session: Session): number {
+  /**
+   * Removes a session whose new partitions cannot be cached, and returns the error code that makes
+   * the fetcher fall back to full requests.
+   */
+  #evictWithError(session: Session): number {
     this.#removeSession(session)
     return errorCodes.FETCH_SESSION_ID_NOT_FOUND
   }
@@ -180,7 +185,7 @@ export class FetchSessions {
     session.partitions.clear()
   }
 
-  #incrementalPlan(
+  #planIncrementalFetch(
     session: Session,
     request: FetchSessionRequest,
     nowMs: number,
@@ -191,14 +196,15 @@ export class FetchSessions {
     this.#sessions.set(session.id, session)
     const { partitions } = session
     const isFollower = session.followerId !== null
-    if (!request.targets.every(hasValidNameLength)) return this.#evict(session)
+    if (!request.targets.every(hasValidNameLength)) return this.#evictWithError(session)
     const countBefore = partitions.count
     for (const target of request.targets) partitions.addOrUpdate(target)
     for (const partition of request.forgotten.filter(hasValidNameLength))
       partitions.remove(partition)
     const addedCount = partitions.count - countBefore
     this.#partitionCount += addedCount
-    if (addedCount > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#evict(session)
+    if (addedCount > 0 && !this.#tryEvictToFit(0, 0, isFollower, nowMs))
+      return this.#evictWithError(session)
     if (partitions.count > 0) return { sessionId: session.id, partitions, isFull: false }
     this.#removeSession(session)
     return NO_SESSION

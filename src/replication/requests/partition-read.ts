@@ -42,7 +42,7 @@ export interface FetchOutcome {
 const EMPTY = Buffer.alloc(0)
 
 /**
- * Reads up to `offsetEndMax`.
+ * Reads the records from `spec.offset` up to `offsetEndMax` (exclusive).
  *
  * @param isConsumer enables the cache's read-ahead and, for read_committed, the list of aborted
  *   transactions

@@ -36,6 +36,7 @@ export type Subscribe = (listener: DataListener) => DataSubscription | null
 /** One partition of a session. */
 class CachedPartition implements DataListener {
   target: FetchTarget
+  /** This field and the next two hold what the last response sent to the fetcher. */
   highWatermark = -1
   logStartOffset = -1
   hadError = false
@@ -66,7 +67,10 @@ export class SessionPartitions {
    * of every idle partition.
    */
   readonly fetchTimes = initialFetchTimes()
-  /** Notifies a delayed fetch of new bytes in the idle partitions, which it has not read. */
+  /**
+   * The session's delayed fetches. They skip the idle partitions, so they learn of new bytes in
+   * those partitions through this list.
+   */
   readonly waiters = new DataWaiters()
   readonly #byKey = new Map<string, CachedPartition>()
   /** The dirty partitions, in the order in which they are read. */
@@ -103,7 +107,7 @@ export class SessionPartitions {
     // response, so send the high watermark and log start offset again.
     const { currentLeaderEpoch, fetchOffset } = cached.target
     if (target.currentLeaderEpoch !== currentLeaderEpoch || target.fetchOffset < fetchOffset) {
-      Object.assign(cached, NOTHING_SENT)
+      Object.assign(cached, UNSENT_OFFSETS)
     }
     cached.target = target
     this.#markDirty(cached)
@@ -202,8 +206,8 @@ export class SessionPartitions {
   readonly #onReplicaChange: OnReplicaChange = (cached, newBytes, stableBytes) => {
     this.#hasChanged = true
     this.#dirty.add(cached)
-    // If no fetch is waiting, unsubscribe: the fetcher may be gone, and later appends should not
-    // pay for notifying its session.
+    // If no fetch is waiting, unsubscribe: the fetcher may have disconnected, and notifying its
+    // session would slow down every later append.
     if (this.waiters.count === 0) cached.unsubscribe()
     else this.waiters.notify(newBytes, stableBytes)
   }
@@ -214,7 +218,7 @@ export class SessionPartitions {
   }
 }
 
-const NOTHING_SENT = { highWatermark: -1, logStartOffset: -1 }
+const UNSENT_OFFSETS = { highWatermark: -1, logStartOffset: -1 }
 
 function keyOf({ topic, topicId, partition }: PartitionRef): string {
   return topicId === ZERO_UUID ? partitionName(topic, partition) : partitionKey(topicId, partition)

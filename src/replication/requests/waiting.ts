@@ -8,6 +8,7 @@ import type { Clock } from '../../io/index.ts'
 export type CommitOutcome = 'committed' | 'leadershipLost' | 'storageFailed'
 
 export interface CommitWaiter {
+  /** The offset after the last record that the request waits for. */
   readonly offsetEnd: number
   /** Set to false by {@link CommitWaiters} when it completes or removes the waiter. */
   isWaiting: boolean
@@ -20,9 +21,9 @@ const COMPACT_AFTER_REMOVALS = 64
 const NO_WAITERS: CommitWaiter[] = []
 
 /**
- * Produce requests that wait for an offset to pass their records: the high watermark for acks=all,
- * or the end of the leader's completed local writes for acks=1. The list is sorted by offset, so an
- * advance visits only the waiters that it completes.
+ * Produce requests that wait until an offset has advanced past their records: the high watermark
+ * for acks=all, or the end of the leader's completed local writes for acks=1. The list is sorted by
+ * offset, so an advance visits only the waiters that it completes.
  */
 export class CommitWaiters {
   #waiters = NO_WAITERS
@@ -53,7 +54,8 @@ export class CommitWaiters {
   insert(waiter: CommitWaiter): void {
     const { offsetEnd } = waiter
     if (this.#waiters === NO_WAITERS) this.#waiters = []
-    // Search from the end: only a resent batch belongs before other waiters.
+    // Search from the end. Waiters arrive in offset order, except for a producer's duplicate batch,
+    // which waits for the offset of the original.
     let index = this.#waiters.length
     while (index > 0 && (this.#waiters[index - 1]?.offsetEnd ?? 0) > offsetEnd) index -= 1
     if (index === this.#waiters.length) this.#waiters.push(waiter)
@@ -81,6 +83,7 @@ export class CommitWaiters {
     this.#removedCount = 0
   }
 
+  /** Completes the waiters whose `offsetEnd` is at most `end`. */
   advance(end: number): void {
     const waiters = this.#waiters
     let count = 0
@@ -91,7 +94,9 @@ export class CommitWaiters {
     if (count > 0) this.#completeFirst(count, 'committed')
   }
 
-  /** Fails all waiters, because their records may be lost with the leadership or the disk. */
+  /**
+   * Fails all waiters, because their records may be lost after a leader change or a disk failure.
+   */
   fail(outcome: Exclude<CommitOutcome, 'committed'>): void {
     this.#completeFirst(this.#waiters.length, outcome)
   }
@@ -114,7 +119,10 @@ function noop(): void {}
  * hundreds of bytes for every partition in a fetch session.
  */
 export interface DataListener {
-  /** `stableBytes` is what has become visible to read_committed consumers. */
+  /**
+   * `stableBytes` counts the new bytes below the last stable offset, which read_committed consumers
+   * can read.
+   */
   notify(newBytes: number, stableBytes: number): void
 }
 

@@ -21,11 +21,11 @@ export class Handovers {
   readonly #env: HandoverEnv
   readonly #withdrawFromElection: (partition: Partition) => void
   /** The ISR changes that were neither rejected by the controller nor seen in the metadata yet. */
-  readonly #pending = new Map<Partition, IsrChange>()
+  readonly #pendingChanges = new Map<Partition, IsrChange>()
 
   /**
-   * @param withdrawFromElection removes the replica from the ISR by reporting its log dir as
-   *   offline
+   * @param withdrawFromElection the fallback for a controller that refuses the second request:
+   *   removes the replica from the ISR by reporting its log dir as offline
    */
   constructor(env: HandoverEnv, withdrawFromElection: (partition: Partition) => void) {
     this.#env = env
@@ -37,11 +37,11 @@ export class Handovers {
    * time: it would commit records without a replica that is about to join the ISR.
    */
   isPending(partition: Partition): boolean {
-    const change = this.#pending.get(partition)
+    const change = this.#pendingChanges.get(partition)
     if (change === undefined) return false
     const image = this.#env.image().topics.partition(partition.topicId, partition.index)
     if (image?.partitionEpoch === change.partitionEpoch) return true
-    this.#pending.delete(partition)
+    this.#pendingChanges.delete(partition)
     return false
   }
 
@@ -52,7 +52,7 @@ export class Handovers {
   propose(partition: Partition, image: PartitionImage, successor: number): void {
     const { cluster } = this.#env.image()
     const isr = image.isr.includes(successor) ? [successor] : [...image.isr, successor]
-    this.#pending.set(partition, {
+    this.#pendingChanges.set(partition, {
       partitionIndex: partition.index,
       leaderEpoch: image.leaderEpoch,
       partitionEpoch: image.partitionEpoch,
@@ -67,13 +67,14 @@ export class Handovers {
 
   /** Sends the pending ISR changes of these partitions, including those that were sent before. */
   async send(partitions: readonly Partition[]): Promise<void> {
-    for (const partition of this.#pending.keys()) this.isPending(partition)
-    const toSend = partitions.filter((partition) => this.#pending.has(partition))
+    // `isPending` drops the changes that the metadata has made obsolete.
+    for (const partition of this.#pendingChanges.keys()) this.isPending(partition)
+    const toSend = partitions.filter((partition) => this.#pendingChanges.has(partition))
     if (toSend.length === 0) return
     const byTopic = Map.groupBy(toSend, ({ topicId }) => topicId)
     const topics = Array.from(byTopic, ([topicId, topicPartitions]) => ({
       topicId,
-      partitions: topicPartitions.flatMap((partition) => this.#pending.get(partition) ?? []),
+      partitions: topicPartitions.flatMap((partition) => this.#pendingChanges.get(partition) ?? []),
     }))
     const { nodeId: brokerId } = this.#env
     try {
@@ -95,11 +96,12 @@ export class Handovers {
   }
 
   #handleResponse(partition: Partition, errorCode: number): void {
-    if (errorCode === errorCodes.INELIGIBLE_REPLICA) this.#pending.delete(partition)
-    const isLeaving = this.#pending.get(partition)?.newIsr.includes(this.#env.nodeId) === false
-    if (errorCode !== errorCodes.INVALID_REQUEST || !isLeaving) return
+    if (errorCode === errorCodes.INELIGIBLE_REPLICA) this.#pendingChanges.delete(partition)
+    const removesThisNode =
+      this.#pendingChanges.get(partition)?.newIsr.includes(this.#env.nodeId) === false
+    if (errorCode !== errorCodes.INVALID_REQUEST || !removesThisNode) return
     // Apache Kafka's controller refuses an ISR without the leader.
-    this.#pending.delete(partition)
+    this.#pendingChanges.delete(partition)
     this.#withdrawFromElection(partition)
   }
 }

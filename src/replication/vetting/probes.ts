@@ -21,8 +21,9 @@ import type { FetchOutcome } from '../requests/partition-read.ts'
 import type { PeerLog, LogSummary } from './rules.ts'
 
 /**
- * A summary of the peer's log, or why there is none. `opening`: the peer can respond once it has
- * recovered its log. `refused`: it responded, but with another error or without a usable result.
+ * A summary of the peer's log, or why there is none. `opening`: the peer is still opening and
+ * recovering its log, so a later probe may succeed. `refused`: it responded, but with another error
+ * or without a usable result.
  */
 export type ProbeResult = Omit<PeerLog, 'nodeId'> | 'opening' | 'refused'
 
@@ -61,8 +62,8 @@ export function answerProbe(
 ): FetchOutcome {
   const errorCode = partition.checkLeaderEpoch(currentLeaderEpoch)
   if (errorCode !== 0) return failedFetch(errorCode)
-  const end = findDivergingEpoch(partition.log, { lastFetchedEpoch, offset: INT64_MAX })
-  if (end !== 'unknown') return emptyFetch(partition.replica, end)
+  const epochEnd = findDivergingEpoch(partition.log, { lastFetchedEpoch, offset: INT64_MAX })
+  if (epochEnd !== 'unknown') return emptyFetch(partition.replica, epochEnd)
   return { ...emptyFetch(partition.replica), errorCode: errorCodes.OFFSET_OUT_OF_RANGE }
 }
 

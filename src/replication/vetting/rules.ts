@@ -35,7 +35,9 @@ export interface Comparison {
   readonly peerLogs: readonly PeerLog[]
   /** The highest end offset that the partition is known to have reached. */
   readonly highestKnownEnd: number
-  /** The leader epoch in which this process was first elected. */
+  /**
+   * The leader epoch in which this replica was first elected since it became suspected of a loss.
+   */
   readonly electedEpoch: number
   readonly replicaCount: number
   readonly minIsr: number
@@ -43,19 +45,22 @@ export interface Comparison {
 
 /** Returns the log of the peer that should lead instead of this replica, or null. */
 export function betterPeerLog(comparison: Comparison): PeerLog | null {
-  const better = comparison.peerLogs.filter((peer) => isBetter(peer, comparison))
-  return better.toSorted((a, b) => compareLogs(b, a))[0] ?? null
+  const betterLogs = comparison.peerLogs.filter((peer) => isBetter(peer, comparison))
+  return betterLogs.toSorted((a, b) => compareLogs(b, a))[0] ?? null
 }
 
 function isBetter(peer: PeerLog, comparison: Comparison): boolean {
   const { localLog, peerLogs, highestKnownEnd, electedEpoch, replicaCount, minIsr } = comparison
   if (compareLogs(peer, localLog) <= 0) return false
-  // An empty peer log gets here only if its log start offset is past all local records.
+  // An empty peer log counts as more recent only if its log start offset is past all local records.
   if (peer.lastEpoch < 0) return true
+  // A log whose high watermark is beyond the common prefix has committed records that the other log
+  // lacks.
   if (peer.highWatermark > peer.commonPrefixEnd) return true
   if (localLog.highWatermark > peer.commonPrefixEnd) return false
-  // A restart consumes one leader epoch in which there is no leader. So if the epochs differ by at
-  // most two, no other leader has existed since the peer's last record.
+  // A restart bumps the leader epoch twice: when the partition becomes leaderless, and at the next
+  // election. So if the epochs differ by at most two, no other leader has existed since the peer's
+  // last record.
   if (electedEpoch - peer.lastEpoch <= 2) return true
   // The peer's log extends the local log. But if the peer was offline while records were deleted,
   // electing it would bring them back, so do that only if the local log is known to lack records.

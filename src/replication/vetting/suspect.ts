@@ -1,7 +1,8 @@
 /**
  * The state of a suspect: a replica that may have lost records. When a suspect is elected, it
  * probes the other replicas for their log ends, and then decides whether to lead, to hand the
- * leadership over, or to withdraw (tell the controller not to elect it). No I/O.
+ * leadership over, or to withdraw (tell the controller not to elect it). This check is called
+ * vetting. No I/O.
  */
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 import type { ProbeResult } from './probes.ts'
@@ -37,13 +38,16 @@ export interface VettingInput {
   /** True if the current leader epoch may be the one in which the lost records were written. */
   readonly mayReuseLeaderEpoch: boolean
   readonly nowMs: number
-  /** When this node found a controller. The other brokers have been able to register since then. */
+  /**
+   * When this node first reached a controller after its start. The other brokers have been able to
+   * register since then, so the wait for a fenced peer is measured from this time.
+   */
   readonly controllerFoundMs: number
   /** How long to wait for a peer's response before deciding without it. */
   readonly responseTimeoutMs: number
 }
 
-interface ReceivedResult {
+interface RecordedProbeResult {
   readonly result: ProbeResult
   /** The peer's broker epoch at the time of the probe. After a restart its log may differ. */
   readonly brokerEpoch: number
@@ -62,9 +66,12 @@ export class SuspectReplica {
   leaderEpoch = -1
   #firstElectedEpoch = -1
   #electedMs = 0
-  /** An operator or the topic's configuration has forced an unclean election, accepting a loss. */
+  /**
+   * True if an operator or the topic's configuration has forced an unclean election, and so
+   * accepted data loss.
+   */
   #isForcedElection = false
-  readonly #results = new Map<number, ReceivedResult>()
+  readonly #probeResults = new Map<number, RecordedProbeResult>()
   /**
    * While this replica is withdrawn: the brokers that it waits for, each with its
    * {@link activeBrokerEpoch} at the time of the withdrawal.
@@ -84,17 +91,18 @@ export class SuspectReplica {
   /** Call this when the controller has elected this replica. Discards earlier probe results. */
   onElected({ leaderEpoch, leaderRecovering }: PartitionImage, nowMs: number): void {
     // After a crash of all eligible replicas, the controller also marks the election of the last
-    // known leader as unclean. That election does not mean that anybody has accepted a loss.
+    // known leader as unclean. That election is automatic, and does not mean that an operator has
+    // accepted data loss.
     this.#isForcedElection = leaderRecovering && (!this.mayHaveSilentLoss || this.isWithdrawn)
     if (this.#firstElectedEpoch < 0) this.#firstElectedEpoch = leaderEpoch
     this.leaderEpoch = leaderEpoch
     this.#electedMs = nowMs
-    this.#results.clear()
+    this.#probeResults.clear()
     this.#awaitedBrokers = null
   }
 
   recordResult(nodeId: number, brokerEpoch: number, result: ProbeResult): void {
-    this.#results.set(nodeId, { result, brokerEpoch })
+    this.#probeResults.set(nodeId, { result, brokerEpoch })
     if (typeof result !== 'string')
       this.highestKnownEnd = Math.max(this.highestKnownEnd, result.highWatermark)
   }
@@ -110,7 +118,7 @@ export class SuspectReplica {
 
   decide(input: VettingInput): VettingDecision {
     const { image, cluster, localLog, minInsyncReplicas, allowsUncleanElection } = input
-    const better = betterPeerLog({
+    const bestPeerLog = betterPeerLog({
       localLog,
       peerLogs: image.replicas.flatMap((id) => this.#peerLogOf(id, cluster) ?? []),
       highestKnownEnd: this.highestKnownEnd,
@@ -118,31 +126,34 @@ export class SuspectReplica {
       replicaCount: image.replicas.length,
       minIsr: Math.min(minInsyncReplicas, image.replicas.length),
     })
-    const silentPeers = this.peersWithoutResult(image, cluster)
-    if (silentPeers.some((id) => input.nowMs < this.#deadlineMs(id, input))) {
+    const unresponsivePeers = this.peersWithoutResult(image, cluster)
+    if (unresponsivePeers.some((id) => input.nowMs < this.#probeDeadlineMs(id, input))) {
       return { kind: 'probe' }
     }
-    const lacksRecords = (better ?? localLog).logEnd < this.highestKnownEnd
+    const lacksRecords = (bestPeerLog ?? localLog).logEnd < this.highestKnownEnd
     if (
       lacksRecords &&
-      silentPeers.length > 0 &&
+      unresponsivePeers.length > 0 &&
       !allowsUncleanElection &&
       !this.#isForcedElection
     ) {
-      return { kind: 'withdraw', awaited: silentPeers }
+      return { kind: 'withdraw', awaited: unresponsivePeers }
     }
-    // Get a new leader epoch first. Clients, consumer groups and the backup can tell new records
-    // from lost ones at the same offsets only if the leader epoch differs.
+    // Withdraw, so that the next election bumps the leader epoch. Clients, consumer groups and the
+    // backup can tell new records from lost ones at the same offsets only if the leader epoch
+    // differs.
     if (lacksRecords && input.mayReuseLeaderEpoch && this.leaderEpoch === this.#firstElectedEpoch) {
       return { kind: 'withdraw', awaited: [] }
     }
-    return better === null ? { kind: 'lead' } : { kind: 'handOver', to: better }
+    return bestPeerLog === null ? { kind: 'lead' } : { kind: 'handOver', to: bestPeerLog }
   }
 
   /**
-   * Records that the replica must not be elected until one of the `awaited` brokers is back.
+   * Records that the replica must not be elected until one of the `awaited` brokers is active
+   * (registered and unfenced) again.
    *
-   * @param cluster null if an awaited broker that is already active counts as being back
+   * @param cluster the current brokers. With null, an awaited broker that is already active ends
+   *   the wait too.
    */
   withdraw(awaited: readonly number[], cluster: ClusterImage | null, nowMs: number): void {
     this.#awaitedBrokers = new Map(
@@ -151,7 +162,10 @@ export class SuspectReplica {
     this.#electionRetryMs = nowMs + ELECTION_RETRY_MS
   }
 
-  /** True if another election may have a different result than the one from which it withdrew. */
+  /**
+   * True if this withdrawn replica should ask to be elected again, because its decision may differ
+   * this time: for example, an awaited broker is active again or has been removed.
+   */
   shouldRetryElection({ replicas }: PartitionImage, cluster: ClusterImage, nowMs: number): boolean {
     if (this.#awaitedBrokers?.size === 0) return true
     return [...(this.#awaitedBrokers ?? [])].some(([id, epochAtWithdrawal]) => {
@@ -166,12 +180,12 @@ export class SuspectReplica {
   }
 
   /** The time until which this replica waits for the peer's probe response. */
-  #deadlineMs(
+  #probeDeadlineMs(
     nodeId: number,
     { cluster, controllerFoundMs, responseTimeoutMs }: VettingInput,
   ): number {
     if (cluster.isActive(nodeId)) {
-      const isOpening = this.#results.get(nodeId)?.result === 'opening'
+      const isOpening = this.#probeResults.get(nodeId)?.result === 'opening'
       return this.#electedMs + (isOpening ? LOG_RECOVERY_WAIT_MS_MAX : responseTimeoutMs)
     }
     if (this.#isForcedElection) return -Infinity
@@ -183,7 +197,7 @@ export class SuspectReplica {
   }
 
   #peerLogOf(nodeId: number, cluster: ClusterImage): PeerLog | null {
-    const received = this.#results.get(nodeId)
+    const received = this.#probeResults.get(nodeId)
     if (received?.brokerEpoch !== activeBrokerEpoch(cluster, nodeId)) return null
     return typeof received.result === 'string' ? null : { ...received.result, nodeId }
   }

@@ -2,8 +2,9 @@
  * Vetting keeps a replica that may have lost records (a suspect) from leading until it has compared
  * its log with those of the other replicas. An elected suspect probes its peers in rounds. It then
  * leads, hands the leadership over to a peer with a more complete log, or withdraws: it tells the
- * controller not to elect it until a missing peer is back. README.md in this folder has the
- * reasons.
+ * controller not to elect it until an unreachable peer is online again. A probe is a Fetch request
+ * that reveals the peer's last leader epoch and log end offset. README.md in this folder explains
+ * the design.
  */
 import { partitionKey, partitionName } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -34,7 +35,10 @@ interface PartitionOwner {
   getUpToDate(topicId: Uuid, index: number): Partition | undefined
   /** Assigns the partition's role again, from the newest metadata. */
   refreshRole(topicId: Uuid, index: number): void
-  /** Accepts the loss of the replica's missing records, and removes the marker of that loss. */
+  /**
+   * Accepts that the replica's missing records are lost, and removes the marker file that records
+   * the loss.
+   */
   clearLossMarker(partition: Partition): void
   /** Tells the controller not to elect the replica. */
   withdrawFromElection(partition: Partition): void
@@ -70,7 +74,7 @@ export class Vetting {
   readonly #env: VettingEnv
   readonly #owner: PartitionOwner
   readonly #handovers: Handovers
-  readonly #entries = new Map<string, SuspectEntry>()
+  readonly #suspects = new Map<string, SuspectEntry>()
   readonly #connections = new Map<number, NodeConnection>()
   /** True after an unclean shutdown, until {@link start} has made an entry for each suspect. */
   #isEveryLogSuspect = false
@@ -78,7 +82,7 @@ export class Vetting {
   #controllerFoundMs: number
   #backoffMs: number = BACKOFF_MS[0]
   #timer: Timer | null = null
-  #round: Promise<void> | null = null
+  #runningRound: Promise<void> | null = null
   #isClosed = false
 
   constructor(env: VettingEnv, owner: PartitionOwner) {
@@ -90,17 +94,23 @@ export class Vetting {
 
   /** True if a replica that can be elected has yet to be vetted. */
   get hasUnvettedReplicas(): boolean {
-    return this.#isEveryLogSuspect || this.#entries.size > 0
+    return this.#isEveryLogSuspect || this.#suspects.size > 0
   }
 
-  /** See `Partitions.setPreviousShutdown`. */
+  /**
+   * Call this when this node has first reached a controller, before {@link start}. After an unclean
+   * shutdown, every log is a suspect.
+   */
   setPreviousShutdown(wasCleanShutdown: boolean): void {
     this.#wasCleanShutdown = wasCleanShutdown
     this.#isEveryLogSuspect = !wasCleanShutdown
     this.#controllerFoundMs = this.#env.clock.monotonicMs()
   }
 
-  /** Finds the suspects among the replicas that can be elected without catching up first. */
+  /**
+   * Finds the suspects among this node's replicas that can be elected without catching up first:
+   * those in the ISR, the ELR (eligible leader replicas, KIP-966) or the last known ELR.
+   */
   start(): void {
     const { nodeId, logs, clock } = this.#env
     const { topics, cluster } = this.#env.image()
@@ -113,8 +123,15 @@ export class Vetting {
           continue
         const { suspect } = this.#getOrCreateEntry(topic.id, index)
         suspect.mayHaveSilentLoss = true
-        const isReportedShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
-        if (!isReportedShort && (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))) continue
+        // `SHORT` is the placeholder log dir id that a replica reports when it withdraws because it
+        // lacks records. Such a replica starts as withdrawn, as does one whose log dir is lost.
+        const wasWithdrawnBeforeRestart =
+          image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
+        if (
+          !wasWithdrawnBeforeRestart &&
+          (hasLocalLog || isDirectoryOnline(cluster, image, nodeId))
+        )
+          continue
         suspect.highestKnownEnd = logs.get(topic.name, index)?.persistedEndBeforeLoss || Infinity
         suspect.withdraw(suspect.peersWithoutResult(image, cluster), null, clock.monotonicMs())
       }
@@ -125,7 +142,7 @@ export class Vetting {
 
   /** Call this when a partition's metadata has changed. */
   onMetadata(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
-    const suspect = this.#entries.size === 0 ? undefined : this.#findSuspect(topicId, index)
+    const suspect = this.#suspects.size === 0 ? undefined : this.#findSuspect(topicId, index)
     if (suspect === undefined) return
     if (leader < 0 || leader === this.#env.nodeId) return this.#scheduleRound()
     suspect.endWithdrawal()
@@ -137,7 +154,7 @@ export class Vetting {
 
   /** Drops the suspect status of a replica that has caught up, may lead, or was removed. */
   clearSuspect(topicId: Uuid, index: number): void {
-    if (this.#entries.size > 0) this.#entries.delete(partitionKey(topicId, index))
+    if (this.#suspects.size > 0) this.#suspects.delete(partitionKey(topicId, index))
   }
 
   /**
@@ -145,31 +162,31 @@ export class Vetting {
    * controller then, because that would make it electable again.
    */
   isWithdrawn(topicId: Uuid, index: number): boolean {
-    return this.#entries.size > 0 && this.#findSuspect(topicId, index)?.isWithdrawn === true
+    return this.#suspects.size > 0 && this.#findSuspect(topicId, index)?.isWithdrawn === true
   }
 
   /**
-   * Returns false if the elected replica must be vetted first. The owner's `refreshRole` is called
-   * once the replica may lead. Throws LogError.
+   * Returns false if the elected replica must be vetted first. `PartitionOwner.refreshRole` is
+   * called once the replica may lead. Throws LogError.
    */
   mayLead(partition: Partition, image: PartitionImage): boolean {
     const { topic, topicId, index, log, leader, policy } = partition
     if (leader !== null || partition.possibleLossEpoch === image.leaderEpoch) return true
-    const lostEnd = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
+    const endOffsetBeforeLoss = this.#env.logs.get(topic, index)?.endBeforeLoss ?? 0
     const isSuspect =
-      log.logEnd < lostEnd ||
+      log.logEnd < endOffsetBeforeLoss ||
       image.leaderRecovering ||
-      (this.#entries.size > 0 && this.#findSuspect(topicId, index) !== undefined)
+      (this.#suspects.size > 0 && this.#findSuspect(topicId, index) !== undefined)
     if (!isSuspect) {
       // A single replica has no peer to compare with, so it leads even if an unclean shutdown has
       // lost records. Only record that such a loss is possible.
-      const isFirstRole = partition.leaderEpoch < 0
-      if (isFirstRole && image.replicas.length === 1 && !this.#wasCleanShutdown)
+      const isFirstRoleSinceOpen = partition.leaderEpoch < 0
+      if (isFirstRoleSinceOpen && image.replicas.length === 1 && !this.#wasCleanShutdown)
         partition.possibleLossEpoch = image.leaderEpoch
       return true
     }
     const entry = this.#getOrCreateEntry(topicId, index)
-    entry.suspect.highestKnownEnd = Math.max(entry.suspect.highestKnownEnd, lostEnd)
+    entry.suspect.highestKnownEnd = Math.max(entry.suspect.highestKnownEnd, endOffsetBeforeLoss)
     // A topic that is being restored needs no vetting: the restore resends what a new leader lacks.
     const canSkipVetting = image.replicas.length === 1 && !this.#mayReuseLeaderEpoch(image)
     if (canSkipVetting || policy.isRestoring === true) {
@@ -201,28 +218,28 @@ export class Vetting {
   }
 
   #findSuspect(topicId: Uuid, index: number): SuspectReplica | undefined {
-    return this.#entries.get(partitionKey(topicId, index))?.suspect
+    return this.#suspects.get(partitionKey(topicId, index))?.suspect
   }
 
   #getOrCreateEntry(topicId: Uuid, index: number): SuspectEntry {
     const key = partitionKey(topicId, index)
     const suspect = new SuspectReplica(this.#env.nodeId)
-    const entry = this.#entries.get(key) ?? { topicId, index, suspect, lastMessage: '' }
-    this.#entries.set(key, entry)
+    const entry = this.#suspects.get(key) ?? { topicId, index, suspect, lastMessage: '' }
+    this.#suspects.set(key, entry)
     return entry
   }
 
   #scheduleRound(): void {
-    if (this.#isClosed || this.#round !== null || this.#timer !== null) return
+    if (this.#isClosed || this.#runningRound !== null || this.#timer !== null) return
     const { topics } = this.#env.image()
     const needsRound = ({ topicId, index }: SuspectEntry): boolean =>
       [-1, this.#env.nodeId].includes(topics.partition(topicId, index)?.leader ?? NaN)
-    if (![...this.#entries.values()].some(needsRound)) return this.#closeConnections()
+    if (![...this.#suspects.values()].some(needsRound)) return this.#closeConnections()
     this.#timer = this.#env.clock.after(this.#backoffMs, () => {
       this.#timer = null
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MS[1])
-      this.#round = this.#runRound().then(() => {
-        this.#round = null
+      this.#runningRound = this.#runRound().then(() => {
+        this.#runningRound = null
         this.#scheduleRound()
       })
     })
@@ -263,7 +280,7 @@ export class Vetting {
   #collectElected(): ElectedSuspect[] {
     const elected: ElectedSuspect[] = []
     const { topics } = this.#env.image()
-    for (const entry of this.#entries.values()) {
+    for (const entry of this.#suspects.values()) {
       const topic = topics.byId(entry.topicId)
       const image = topic?.partitions[entry.index]
       if (topic === undefined || image === undefined) continue
@@ -285,24 +302,26 @@ export class Vetting {
     if (suspect.highestKnownEnd === 0 || !cluster.isActive(nodeId)) return false
     const { uncleanLeaderElection, minInsyncReplicas } = this.#settingsOf(topic)
     if (logs.get(topic.name, image.index) !== null) {
-      // Apache Kafka's controller elects a replica only when its log dir is reported a second time.
+      // The replica is electable, but the partition still has no leader. Offer it again: Apache
+      // Kafka's controller elects it only when its log dir is reported a second time.
       if (!suspect.isWithdrawn) return [...image.isr, ...image.elr].includes(nodeId)
       return (
         uncleanLeaderElection || suspect.shouldRetryElection(image, cluster, clock.monotonicMs())
       )
     }
-    // The local log is gone. If each committed record has a second copy, and all other replicas are
+    // The local log no longer exists. If each committed record has a second copy
+    // (`min.insync.replicas` is above 1), no log dir here has failed, and all other replicas are
     // online, the partition need not wait for the lost log: this replica is elected with an empty
     // log, and hands the leadership over to the replica with the longest log.
     const isUsable = (id: number): boolean =>
       cluster.isActive(id) && (id === nodeId || isDirectoryOnline(cluster, image, id))
-    const mayBeOffline = logs.dirs.some(({ failure }) => failure !== null)
-    return minInsyncReplicas > 1 && !mayBeOffline && image.replicas.every(isUsable)
+    const hasFailedLogDir = logs.dirs.some(({ failure }) => failure !== null)
+    return minInsyncReplicas > 1 && !hasFailedLogDir && image.replicas.every(isUsable)
   }
 
   /**
-   * Returns null unless the suspect is elected, its log is open, and it has neither a role nor a
-   * running truncation.
+   * Returns null unless the suspect is elected, its log is open, and it is neither leader nor
+   * follower yet and has no running truncation.
    */
   #electedSuspectOf(entry: SuspectEntry): ElectedSuspect | null {
     const { topicId, index, suspect } = entry
@@ -378,7 +397,8 @@ export class Vetting {
     leaderEpoch: number,
   ): void {
     const { replica, log } = partition
-    // If the log is gone and its end is unknown, it may have been empty, so no loss is reported.
+    // If the whole log was lost and its former end offset is unknown, it may have been empty, so no
+    // loss is reported.
     const isLossCertain = suspect.highestKnownEnd < Infinity || log.logEnd > 0
     if (isLossCertain && log.logEnd < suspect.highestKnownEnd)
       this.#logDataLoss(replica.name, log.logEnd, suspect)
