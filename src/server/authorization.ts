@@ -25,7 +25,8 @@ import type { Access, Operation } from '../security/acls/index.ts'
  */
 export interface TopicAuthorizers {
   /**
-   * Authorizes the API's operation on a topic. Call it before revealing whether the topic exists.
+   * Authorizes the API's operation on a topic. Call it before the response reveals whether the
+   * topic exists.
    */
   readonly authorizeTopic?: TopicAuthorizer
   /** Authorizes the automatic creation of a missing topic. */

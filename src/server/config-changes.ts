@@ -86,9 +86,10 @@ function warningFor<R extends Resource>(
   const current = services.image().configs.of(resourceType, resourceName)
   const changes = change.changesOf(resource, current)
   if ('code' in changes) return null
-  // Warn about a deletion only if its key is mistyped, because the intended key then stays set.
+  // Warn about a deletion only if its key is neither set nor a known config. Such a key is probably
+  // a typo, and the key that the user meant to delete stays set.
   const isMistyped = (key: string): boolean => !current.has(key) && !definitionOf(resourceType, key)
-  const values = [...changes]
+  const entriesToCheck = [...changes]
     .filter(([key, text]) => text !== null || isMistyped(key))
     .map(([key, text]) => [key, text ?? ''] as const)
   const broker = resourceName === '' ? null : services.brokerSettings()
@@ -99,7 +100,7 @@ function warningFor<R extends Resource>(
   const conflictsBefore = conflictingConfigs(services, resource, current)
   const conflictsAfter = conflictingConfigs(services, resource, withChanges(current, changes))
   return joinWarnings(
-    ineffectiveConfigsWarning(values, whyIneffective),
+    ineffectiveConfigsWarning(entriesToCheck, whyIneffective),
     // Changing one key may also disable another key, so include conflicts that are new.
     conflictingConfigsWarning(
       conflictsAfter,

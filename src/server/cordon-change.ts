@@ -1,7 +1,8 @@
 /**
- * What a broker does when its `cordoned.log.dirs` is altered (KIP-1066). It validates the paths,
- * which the controller does not know. Unlike Apache Kafka, it also delays the response until the
- * controller knows of the cordon, so that a topic created after the response respects it.
+ * What a broker does when its `cordoned.log.dirs` is altered (KIP-1066: a cordoned log dir gets no
+ * new partitions). The broker validates the paths, which the controller does not know. Unlike
+ * Apache Kafka, it also delays the response until the controller knows of the cordon, so that a
+ * topic created after the response respects it.
  */
 import { errorFields } from '../controller/index.ts'
 import { sleep } from '../io/index.ts'
@@ -51,8 +52,8 @@ export function withCordonValidation<R extends ConfigResource>(
     const isChanged = value !== null && value !== current.get(CORDONED_LOG_DIRS)
     const problem = isChanged ? validateCordonedDirs(cordon, value) : null
     if (problem !== null) {
-      const others = resources.filter((resource) => !isThisBroker(resource))
-      const { responses } = await change.forwardToController(others, validateOnly)
+      const otherResources = resources.filter((resource) => !isThisBroker(resource))
+      const { responses } = await change.forwardToController(otherResources, validateOnly)
       return { responses: [errorResult(errorCodes.INVALID_REQUEST, problem), ...responses] }
     }
 

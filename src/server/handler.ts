@@ -22,13 +22,14 @@ export interface RequestOrigin {
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onDisconnect: (handler: () => void) => () => void
   /**
-   * Tells the connection whether a client or a node sent the request. Throws WireError for a client
-   * on a connection that was accepted beyond the connection limit, which only nodes may exceed.
+   * Tells the connection whether a client or a node of the cluster sent the request. Throws
+   * WireError for a client on a connection that was accepted beyond the connection limit, which
+   * only the cluster's own brokers and controllers may exceed.
    */
   readonly identifyCaller: (caller: CallerKind) => void
   /** The scheduler through which a long-running request yields to the event loop. */
   readonly turns: TurnSource
-  /** Accounts for the response's large buffers. */
+  /** Charges the response's large buffers to the node's memory limit for requests and responses. */
   readonly memory: ResponseMemory
   /**
    * The connection's quota throttling. Null until SASL authentication, if required, has completed.
@@ -37,14 +38,16 @@ export interface RequestOrigin {
   /** Logs requests that are rejected because the client is too old or too new. */
   readonly unsupportedLog: UnsupportedRequestLog
   /**
-   * Records rejected writes for diagnostics. The dispatcher does that for every error response, so
-   * a handler needs it only if it sends no response (acks=0).
+   * Records rejected requests that write data, such as Produce, for diagnostics. The dispatcher
+   * does that for every error response, so a handler needs it only if it sends no response
+   * (acks=0).
    */
   readonly refusedWrites: RefusedWrites
   /** Keeps pipelined requests in order. */
   readonly order: RequestOrder
   /**
-   * The node's HTTP routes. Set only if the web console uses the connection to impersonate a user.
+   * The node's HTTP request handler. Set only on a connection over which the web console sends
+   * requests on behalf of a logged-in user.
    */
   readonly routes?: VisitorHandler | undefined
 }
@@ -65,7 +68,8 @@ export interface RequestContext extends RequestOrigin, TopicAuthorizers {
 export interface HandlerOptions<Services, Request> {
   /**
    * True if the handler keeps no reference to the request's bytes after it has responded, so that
-   * the frame's buffer can return to the pool.
+   * the buffer of the request frame (the size-prefixed bytes from the socket) can return to the
+   * pool.
    */
   readonly canRecycleFrame?: boolean
   /**
@@ -81,7 +85,7 @@ export interface HandlerOptions<Services, Request> {
   ) => number
   /**
    * The maximum wait of a long poll, for APIs in which the client chooses that time. The listener
-   * disconnects a client whose long poll holds memory that others are waiting for.
+   * disconnects a client whose long poll holds memory that other requests are waiting for.
    */
   readonly longPollMaxWaitMs?: (request: Request) => number
   /**

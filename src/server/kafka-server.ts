@@ -27,10 +27,11 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
   readonly listeners: readonly ListenerAddress[]
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
-  /** Only for listeners on which the quotas of bytes and request time apply. */
+  /** Set only for listeners on which client quotas (byte rate and request time) apply. */
   readonly quotas?: QuotaManager
   /**
-   * True for controller listeners. Their votes and heartbeats never queue behind client requests.
+   * True for controller listeners. Their Raft votes and broker heartbeats never queue behind client
+   * requests.
    */
   readonly isControllerListener?: boolean
 }
@@ -66,8 +67,8 @@ function requestMemoryBytesMax(node: NodeServices): number {
 }
 
 /**
- * The memory that a connection may use outside the memory budget: its own objects and the first 16
- * KiB of a frame.
+ * The memory that a connection may use outside the memory limit for requests and responses: its own
+ * objects and the first 16 KiB of a request.
  */
 const CONNECTION_BYTES = 32 * 1024
 /** What OpenSSL and Node add for a TLS connection. */
@@ -81,8 +82,8 @@ function connectionsMax(node: NodeServices, { name, security }: ListenerAddress)
     : null
   if (settings.isSet(key)) return Math.min(node.settings.connectionsMax, listenerLimit ?? Infinity)
   const sizeBytes = CONNECTION_BYTES + (security?.tls ? TLS_BYTES : 0)
-  const affordableCount = Math.floor((node.io.memoryBytesMax ?? Infinity) / sizeBytes)
-  return listenerLimit ?? Math.min(node.settings.connectionsMax, affordableCount)
+  const countAllowedByMemory = Math.floor((node.io.memoryBytesMax ?? Infinity) / sizeBytes)
+  return listenerLimit ?? Math.min(node.settings.connectionsMax, countAllowedByMemory)
 }
 
 function limitsOf(
@@ -111,19 +112,20 @@ function connectionCountOf(listeners: readonly Listener[]): number {
 }
 
 /**
- * The listeners of one node and what they share: metrics, and the admission of requests.
+ * The listeners of one node and what they share: metrics, and admission control, which limits the
+ * memory of the requests in flight and schedules them.
  */
 export class KafkaServer {
   readonly #listeners: Listener[] = []
   readonly #node: NodeServices
   readonly #metrics: RequestMetrics
-  readonly #rates: ConnectionRates
-  readonly #unsupported: UnsupportedRequestLog
+  readonly #connectionRates: ConnectionRates
+  readonly #unsupportedRequestLog: UnsupportedRequestLog
   readonly admission: Admission
   readonly refusedWrites: RefusedWrites
   #isServing = false
   #startServing: () => void = () => {}
-  readonly #serving = new Promise<void>((resolve) => {
+  readonly #servingStarted = new Promise<void>((resolve) => {
     this.#startServing = resolve
   })
 
@@ -132,11 +134,11 @@ export class KafkaServer {
     this.#node = node
     this.#metrics = new RequestMetrics(io.telemetry.metrics)
     this.admission = new Admission(io.clock, requestMemoryBytesMax(node))
-    this.#rates = new ConnectionRates(node)
-    this.#unsupported = new UnsupportedRequestLog(io)
+    this.#connectionRates = new ConnectionRates(node)
+    this.#unsupportedRequestLog = new UnsupportedRequestLog(io)
     this.refusedWrites = new RefusedWrites(node)
     registerAdmissionMetrics(io, this.admission)
-    registerQuotaMetrics(node, this.#rates)
+    registerQuotaMetrics(node, this.#connectionRates)
     io.telemetry.metrics.register({
       name: 'highwater_tls_handshakes_total',
       help: 'TLS handshakes by result: ok, or the kind of failure',
@@ -188,7 +190,7 @@ export class KafkaServer {
     const dispatcher = new Dispatcher(services, handlers, this.#metrics, this.admission, quotas)
     const newDispatch = () =>
       deferUntilServing ? this.#deferUntilServing(middleware(dispatcher)) : middleware(dispatcher)
-    const ready = deferUntilServing ? this.#serving : Promise.resolve()
+    const ready = deferUntilServing ? this.#servingStarted : Promise.resolve()
     const created = listeners.map((address) =>
       this.#createListener(address, newDispatch, { ready, isControllerListener }),
     )
@@ -224,7 +226,7 @@ export class KafkaServer {
     return {
       start: (frame, origin) => {
         if (this.#isServing) return dispatch.start(frame, origin)
-        return { response: this.#serving.then(() => dispatch.start(frame, origin).response) }
+        return { response: this.#servingStarted.then(() => dispatch.start(frame, origin).response) }
       },
     }
   }
@@ -235,13 +237,13 @@ export class KafkaServer {
     options: Pick<ListenerOptions, 'ready' | 'isControllerListener'>,
   ): Listener {
     const { io, buffers } = this.#node
-    const unsupportedLog = this.#unsupported
+    const unsupportedLog = this.#unsupportedRequestLog
     const listener: Listener = new Listener({
       security: { protocol: 'PLAINTEXT', tls: null },
       ...address,
       ...options,
       io,
-      limits: limitsOf(this.#node, address, this.#rates),
+      limits: limitsOf(this.#node, address, this.#connectionRates),
       admission: this.admission,
       buffers,
       unsupportedLog,

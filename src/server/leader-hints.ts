@@ -33,7 +33,10 @@ export class LeaderHints {
     this.#listenerName = listenerName
   }
 
-  /** Undefined when the newest metadata knows no leader. */
+  /**
+   * Returns the partition's leader, and records its address for {@link endpoints}. Undefined if the
+   * partition has no leader in the newest metadata.
+   */
   leaderOf(topic: TopicRef, index: number): CurrentLeader | undefined {
     const { topics, cluster } = this.#broker.image()
     const image = 'topicId' in topic ? topics.byId(topic.topicId) : topics.byName(topic.name)

@@ -53,7 +53,7 @@ export async function alterWithLoggers(
   services: NodeServices,
   request: Request,
   { session }: RequestContext,
-  alterOtherResources: (rest: Request) => Response | Promise<Response>,
+  alterOtherResources: (remainingRequest: Request) => Response | Promise<Response>,
 ): Promise<Response> {
   const loggers = request.resources.filter(isLoggerResource)
   if (loggers.length === 0) return alterOtherResources(request)
@@ -62,7 +62,8 @@ export async function alterWithLoggers(
   const loggerResponses = loggers.map((resource) => {
     const { resourceType, resourceName, configs } = resource
     const error = validateResource(resource, services.nodeId, isDuplicate)
-    if (error === null && !request.validateOnly) apply(services, configs, session.principal)
+    if (error === null && !request.validateOnly)
+      applyLevelChanges(services, configs, session.principal)
     return { resourceType, resourceName, ...errorFields(error ?? ACCEPTED) }
   })
   const resources = request.resources.filter((resource) => !isLoggerResource(resource))
@@ -113,7 +114,11 @@ function validateChange({ name, configOperation, value }: Change): ValidationErr
   return invalidConfig(`Cannot set ${name} to '${value}': the levels are ${THRESHOLDS.join(', ')}`)
 }
 
-function apply({ io }: NodeServices, changes: readonly Change[], principal: string): void {
+function applyLevelChanges(
+  { io }: NodeServices,
+  changes: readonly Change[],
+  principal: string,
+): void {
   const logLevels = levelsOf(io)
   if (changes.length === 0) return
   const descriptions = changes.map(({ name, configOperation, value }) =>
@@ -124,13 +129,13 @@ function apply({ io }: NodeServices, changes: readonly Change[], principal: stri
     io.telemetry.log('warn', 'config.log_levels', message, { principal })
   // Log the change if either the old or the new level allows it, so that the log explains why later
   // messages are missing.
-  const isLoggedBefore = logLevels.writes('warn', 'config')
-  if (isLoggedBefore) logChange()
+  const isEnabledAtOldLevel = logLevels.writes('warn', 'config')
+  if (isEnabledAtOldLevel) logChange()
   for (const { name, configOperation, value } of changes) {
     if (configOperation === SET) logLevels.set(name, value as Threshold)
     else logLevels.unset(name)
   }
-  if (!isLoggedBefore) logChange()
+  if (!isEnabledAtOldLevel) logChange()
 }
 
 function invalidRequest(message: string): ValidationError {
