@@ -1,8 +1,9 @@
 /**
  * Makes a log durable, in one of three ways. All functions reject with LogError.
  *
- * - A commit (`whenDurable`) makes only the records durable, and advances the "durable end": the
- *   offset below which records survive a power loss.
+ * - A commit (`whenDurable`; as in "group commit", unrelated to the high watermark) makes only the
+ *   records durable, and advances the "durable end": the offset below which records survive a power
+ *   loss.
  * - A full flush (`flushFully`) also fsyncs the indexes, leader epochs and producer snapshots, and
  *   advances the recovery point.
  * - `flushForClose` also leaves the files as Apache Kafka does at a clean shutdown.
@@ -47,9 +48,9 @@ export async function persistRecoveryPoint(log: LogState, offset: number): Promi
 }
 
 /**
- * Runs a full flush under the log's exclusive lock, and then invalidates the log's entries in the
- * commit journal (the log dir's shared write-ahead file), so that no journal replay writes to the
- * log.
+ * Runs a full flush under the log's exclusive lock (mode `end`), and then invalidates the log's
+ * entries in the commit journal (the log dir's shared write-ahead file), so that a replay of the
+ * journal after a crash does not write to this log.
  */
 export function flushFullyExclusive(log: LogState): Promise<void> {
   const { health, journal } = log.env
@@ -124,8 +125,8 @@ export async function lowerCleanerCheckpoint(log: LogState, offset: number): Pro
 }
 
 /**
- * Requests a full flush in the background. The flusher serves a few such requests per tick, and a
- * shutdown flushes the remaining logs.
+ * Requests a full flush in the background. The background flusher serves a few such requests each
+ * time its timer fires, and a shutdown flushes the remaining logs.
  */
 export function scheduleFullFlush(log: LogState): void {
   log.flushState.dirtySinceMs = OVERDUE_DIRTY_SINCE_MS
@@ -137,6 +138,7 @@ export function scheduleFullFlush(log: LogState): void {
 export function removeOldSnapshots(log: LogState): void {
   const { snapshots, segments } = log
   const sealed = sealedSegmentsOf(log)
+  // `files` is copy-on-write, so the same array means no change since the last call.
   if (sealed.prunedSnapshots === snapshots.files) return
   const { latestOffset } = snapshots
   const baseOffsets = new Set(segments.map(({ baseOffset }) => baseOffset))
@@ -153,15 +155,16 @@ export async function syncRecords(log: LogState): Promise<void> {
   const target = ends.flushTarget()
   const active = activeSegment(log)
   const { sizeBytes } = active
-  // Without an entry in the cleaner checkpoint, recovery would truncate a last batch that follows
-  // an offset gap.
+  // Recovery accepts offset gaps only in a log that has an entry in the cleaner checkpoint. Without
+  // that entry, it would truncate a last batch that follows a gap.
   if (log.flushState.hasUncheckpointedGap) await saveCleanerCheckpoint(log)
   const startedMs = env.clock.monotonicMs()
   const needsDirectorySync = !directorySync.isDurable
   await syncSegments(log)
   if (needsDirectorySync) await env.health.awaitOrFailDir(directorySync.sync())
-  // Assert that the fsync covered the bytes. Skip that after a concurrent roll, or the truncation
-  // that follows a failed append: these make an in-flight fsync leave `syncedBytes` unchanged.
+  // Assert that the fsync covered the bytes. Skip the assertion if the segment was rolled
+  // meanwhile, or truncated after a failed append: in both cases the in-flight fsync does not
+  // update `syncedBytes`.
   const { isLengthSynced, syncedBytes } = active.durability
   if (active === activeSegment(log) && isLengthSynced && syncedBytes < sizeBytes) {
     throw ends.failAssertion(`count ${sizeBytes} bytes as durable after a sync of ${syncedBytes}`)

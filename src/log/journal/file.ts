@@ -22,14 +22,16 @@ export const WRITE_BYTES_MAX = 1024 * 1024
  * large fsync.
  */
 const FSYNC_INTERVAL_BYTES = 4 * WRITE_BYTES_MAX
+/** A ring is preallocated in about this many writes, within the limits on the write size. */
 const PREALLOCATION_WRITES = 128
 const PREALLOCATION_WRITE_BYTES_MIN = 32 * 1024
 
 /**
- * The write size for preallocating a ring. Linux sizes the folios of the page cache by the writes
- * that first filled them, and each later write and fsync iterates over all blocks of its folio. So
- * a small ring is preallocated with small writes. A large ring gets large writes: its frames are
- * large and so faster on large folios, and this also limits the number of writes.
+ * The write size for preallocating a ring. Linux sizes the folios (groups of pages) of the page
+ * cache by the writes that first filled them, and each later write and fsync iterates over all
+ * blocks of its folio. So a small ring is preallocated with small writes. A large ring gets large
+ * writes: its frames are large, and large frames are written faster to large folios. Large writes
+ * also keep the number of preallocation writes low.
  */
 function preallocationWriteBytes(ringBytes: number): number {
   const writeBytes = 2 ** Math.ceil(Math.log2(ringBytes / PREALLOCATION_WRITES))
@@ -45,7 +47,7 @@ export function resizeTempPath(dirPath: string): string {
   return `${journalPath(dirPath)}.part`
 }
 
-interface Handles {
+interface FileHandles {
   readonly file: DiskFile
   /**
    * A second descriptor for direct I/O. Null until it is open, or if the disk does not support
@@ -62,8 +64,8 @@ export class JournalFile {
   readonly idBytes: Buffer
   readonly ring: JournalRing
   readonly #writer: DirWriter
-  /** Null until the file is used. */
-  #handles: Handles | null = null
+  /** Opened lazily, at the first read or write. */
+  #handles: FileHandles | null = null
   #isClosed = false
 
   /** Creates an empty journal that survives a power loss. Rejects with DiskError. */
@@ -92,26 +94,27 @@ export class JournalFile {
     done: (error: unknown) => void,
   ): void {
     const position = filePositionOf(logicalPosition, this.ring.ringBytes)
-    let writing: Promise<unknown> | null = null
+    let pendingWrite: Promise<unknown> | null = null
     try {
       if (isBlocking) this.#writeBlocking(frame, position)
-      else writing = this.#writeAsync(frame, position)
+      else pendingWrite = this.#writeAsync(frame, position)
     } catch (error) {
       return done(error)
     }
-    if (writing === null) return done(null)
+    if (pendingWrite === null) return done(null)
     const { device, queue } = this.#writer
     const { addedCount } = queue
-    const syncEnded = device.beginSync('inPlace')
+    const endSync = device.beginSync('inPlace')
     const onWritten = (error: unknown): void => {
-      syncEnded()
-      // Also wait for the queued segment writes: a reader that ignores the journal must find the
-      // frame's bytes in the segments.
+      endSync()
+      // Also wait for the segment writes that are still in the log dir's write queue. If the
+      // process is killed after the acknowledgement, a program that does not replay the journal
+      // (such as Apache Kafka) must find the frame's bytes in the segments.
       if (error === null && queue.doneCount < addedCount)
         queue.drained().then(() => done(null), done)
       else done(error)
     }
-    writing.then(() => onWritten(null), onWritten)
+    pendingWrite.then(() => onWritten(null), onWritten)
   }
 
   /**
@@ -159,11 +162,11 @@ export class JournalFile {
     return sync()
   }
 
-  #openHandles(): Handles {
+  #openHandles(): FileHandles {
     if (this.#isClosed) throw closedError(this.path)
     if (this.#handles !== null) return this.#handles
     const file = this.#writer.files.disk.open(this.path, 'write')
-    const handles: Handles = { file, direct: null }
+    const handles: FileHandles = { file, direct: null }
     void file.openDirect?.().then((direct) => {
       if (this.#handles === handles) handles.direct = direct
       else direct?.close()

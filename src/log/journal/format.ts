@@ -5,7 +5,9 @@
  * The file has a fixed size: a header page, then a ring buffer of frames. Each flush writes one
  * frame, at a multiple of {@link PAGE_BYTES}, so that two frames never share a page. A frame's
  * logical position is the byte position that it would have if the ring never wrapped around. Its
- * position in the ring is that value modulo the ring size. All integers are big-endian.
+ * position in the ring is that value modulo the ring size. A frame is "needed" while a replay must
+ * still apply it, because its bytes may not be fsynced in the segments. All integers are
+ * big-endian.
  *
  * | bytes | header page |
  * |---|---|
@@ -58,7 +60,7 @@ const FILE_MAGIC = Buffer.from('HWJOURNL')
 const FILE_CRC_AT = 8
 const FILE_VERSION_AT = 12
 const FILE_ID_AT = 14
-const FILE_RING_AT = 30
+const FILE_RING_SIZE_AT = 30
 const FILE_FIELDS_END = 38
 
 const FRAME_MAGIC = 0x4857_4a46
@@ -66,15 +68,15 @@ const CRC_AT = 4
 const SIZE_AT = 8
 const ID_AT = 12
 const LOGICAL_POSITION_AT = 28
-const PREVIOUS_AT = 36
-const OLDEST_AT = 44
-const COUNT_AT = 52
+const PREVIOUS_POSITION_AT = 36
+const OLDEST_NEEDED_AT = 44
+const ENTRY_COUNT_AT = 52
 const FRAME_HEADER_BYTES = 56
 
-const WRITTEN = 1
-const VOID = 2
-const KIND_AND_LENGTH_BYTES = 3
-const WRITTEN_FIELDS_BYTES = 32
+const DATA_ENTRY_TYPE = 1
+const INVALIDATION_ENTRY_TYPE = 2
+const TYPE_AND_NAME_LENGTH_BYTES = 3
+const DATA_FIELDS_BYTES = 32
 
 export interface JournalHeader {
   readonly id: Uuid
@@ -134,7 +136,7 @@ export function encodeHeader({ id, ringBytes }: JournalHeader): Buffer {
   FILE_MAGIC.copy(page)
   page.writeUInt16BE(JOURNAL_VERSION, FILE_VERSION_AT)
   uuidToBytes(id).copy(page, FILE_ID_AT)
-  writeInt64(page, ringBytes, FILE_RING_AT)
+  writeInt64(page, ringBytes, FILE_RING_SIZE_AT)
   page.writeUInt32BE(crc32c(page, FILE_VERSION_AT, FILE_FIELDS_END), FILE_CRC_AT)
   return page
 }
@@ -154,13 +156,13 @@ export function decodeHeader(file: Buffer): DecodedHeader {
   if (file.readUInt32BE(FILE_CRC_AT) !== crc32c(file, FILE_VERSION_AT, FILE_FIELDS_END)) {
     return { kind: 'none' }
   }
-  const ringBytes = readInt64(file, FILE_RING_AT)
+  const ringBytes = readInt64(file, FILE_RING_SIZE_AT)
   return { kind: 'header', header: { id: uuidFromBytes(file, FILE_ID_AT), ringBytes } }
 }
 
 /**
- * True if any page begins with the frame magic. Such a file must be kept, even if its header is
- * corrupt.
+ * True if any page begins with the frame magic. Such a file may hold acknowledged records, so it
+ * must be kept even if its header is corrupt.
  */
 export function mayHaveFrames(file: Buffer): boolean {
   for (let at = PAGE_BYTES; at + FRAME_HEADER_BYTES <= file.length; at += PAGE_BYTES) {
@@ -175,8 +177,8 @@ export function frameBytes(entriesBytes: number): number {
 }
 
 export function entryBytes(entry: PendingDataEntry | InvalidationEntry): number {
-  const head = KIND_AND_LENGTH_BYTES + Buffer.byteLength(entry.name)
-  return entry.kind === 'void' ? head : head + WRITTEN_FIELDS_BYTES + entry.sizeBytes
+  const prefixBytes = TYPE_AND_NAME_LENGTH_BYTES + Buffer.byteLength(entry.name)
+  return entry.kind === 'void' ? prefixBytes : prefixBytes + DATA_FIELDS_BYTES + entry.sizeBytes
 }
 
 /** Encodes a frame. Returns null if the `fill` callback of an entry fails. */
@@ -191,16 +193,16 @@ export function encodeFrame(
   const frame = allocate(sizeBytes)
   let at = FRAME_HEADER_BYTES
   for (const entry of entries) {
-    frame[at] = entry.kind === 'void' ? VOID : WRITTEN
-    const length = frame.write(entry.name, at + KIND_AND_LENGTH_BYTES)
+    frame[at] = entry.kind === 'void' ? INVALIDATION_ENTRY_TYPE : DATA_ENTRY_TYPE
+    const length = frame.write(entry.name, at + TYPE_AND_NAME_LENGTH_BYTES)
     frame.writeUInt16BE(length, at + 1)
-    at += KIND_AND_LENGTH_BYTES + length
+    at += TYPE_AND_NAME_LENGTH_BYTES + length
     if (entry.kind === 'void') continue
     frame.set(entry.topicId, at)
     writeInt64(frame, entry.segmentBaseOffset, at + 16)
     putInt32(frame, entry.position, at + 24)
     putInt32(frame, entry.sizeBytes, at + 28)
-    at += WRITTEN_FIELDS_BYTES
+    at += DATA_FIELDS_BYTES
     if (!entry.fill(frame.subarray(at, at + entry.sizeBytes))) return null
     at += entry.sizeBytes
   }
@@ -210,9 +212,9 @@ export function encodeFrame(
   putInt32(frame, sizeBytes, SIZE_AT)
   frame.set(id, ID_AT)
   writeInt64(frame, positions.logicalPosition, LOGICAL_POSITION_AT)
-  writeInt64(frame, positions.previousPosition, PREVIOUS_AT)
-  writeInt64(frame, positions.oldestNeeded, OLDEST_AT)
-  putInt32(frame, entries.length, COUNT_AT)
+  writeInt64(frame, positions.previousPosition, PREVIOUS_POSITION_AT)
+  writeInt64(frame, positions.oldestNeeded, OLDEST_NEEDED_AT)
+  putInt32(frame, entries.length, ENTRY_COUNT_AT)
   putInt32(frame, crc32c(frame, SIZE_AT), CRC_AT)
   return frame
 }
@@ -253,8 +255,8 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   if (entries === null) return null
   return {
     logicalPosition: readInt64(frame, LOGICAL_POSITION_AT),
-    previousPosition: readInt64(frame, PREVIOUS_AT),
-    oldestNeeded: readInt64(frame, OLDEST_AT),
+    previousPosition: readInt64(frame, PREVIOUS_POSITION_AT),
+    oldestNeeded: readInt64(frame, OLDEST_NEEDED_AT),
     entries,
   }
 }
@@ -266,21 +268,26 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
 function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
   const entries: (DataEntry | InvalidationEntry)[] = []
   let at = FRAME_HEADER_BYTES
-  for (let remainingCount = frame.readUInt32BE(COUNT_AT); remainingCount > 0; remainingCount--) {
-    const nameFrom = at + KIND_AND_LENGTH_BYTES
-    if (nameFrom > frame.length) return null
+  for (
+    let remainingCount = frame.readUInt32BE(ENTRY_COUNT_AT);
+    remainingCount > 0;
+    remainingCount--
+  ) {
+    const nameStart = at + TYPE_AND_NAME_LENGTH_BYTES
+    if (nameStart > frame.length) return null
     const kind = frame[at]
-    const nameEnd = nameFrom + frame.readUInt16BE(at + 1)
-    const bytesFrom = kind === VOID ? nameEnd : nameEnd + WRITTEN_FIELDS_BYTES
-    if (bytesFrom > frame.length || (kind !== VOID && kind !== WRITTEN)) return null
-    const name = frame.toString('utf8', nameFrom, nameEnd)
+    const nameEnd = nameStart + frame.readUInt16BE(at + 1)
+    const dataStart = kind === INVALIDATION_ENTRY_TYPE ? nameEnd : nameEnd + DATA_FIELDS_BYTES
+    if (dataStart > frame.length || (kind !== INVALIDATION_ENTRY_TYPE && kind !== DATA_ENTRY_TYPE))
+      return null
+    const name = frame.toString('utf8', nameStart, nameEnd)
     if (parsePartitionDirName(name) === null || /[/\\\0\ufffd]/.test(name)) return null
-    if (kind === VOID) {
+    if (kind === INVALIDATION_ENTRY_TYPE) {
       entries.push({ kind: 'void', name })
       at = nameEnd
       continue
     }
-    at = bytesFrom + frame.readUInt32BE(nameEnd + 28)
+    at = dataStart + frame.readUInt32BE(nameEnd + 28)
     if (at > frame.length) return null
     entries.push({
       kind: 'written',
@@ -288,7 +295,7 @@ function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
       topicId: uuidFromBytes(frame, nameEnd),
       segmentBaseOffset: readInt64(frame, nameEnd + 16),
       position: frame.readUInt32BE(nameEnd + 24),
-      bytes: frame.subarray(bytesFrom, at),
+      bytes: frame.subarray(dataStart, at),
     })
   }
   return at === frame.length ? entries : null
@@ -298,7 +305,7 @@ function readEntries(frame: Buffer): (DataEntry | InvalidationEntry)[] | null {
 export interface ReplayPlan {
   /** For each partition directory name, the writes to apply to its segments, in order. */
   readonly writes: ReadonlyMap<string, readonly DataEntry[]>
-  /** How many needed frames were durable but are now damaged. */
+  /** How many needed frames were written durably, but are now corrupt and cannot be decoded. */
   readonly missing: number
   /** The logical position of the oldest frame that a replay reads. */
   readonly oldestNeeded: number
@@ -311,21 +318,21 @@ export interface ReplayPlan {
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
   let oldestNeeded = 0
   for (const frame of frames) oldestNeeded = Math.max(oldestNeeded, frame.oldestNeeded)
-  const needed = frames.filter(({ logicalPosition }) => logicalPosition >= oldestNeeded)
-  const neededPositions = new Set(needed.map(({ logicalPosition }) => logicalPosition))
+  const neededFrames = frames.filter(({ logicalPosition }) => logicalPosition >= oldestNeeded)
+  const neededPositions = new Set(neededFrames.map(({ logicalPosition }) => logicalPosition))
   // A frame is written only after the previous frame is durable, so a missing predecessor was
   // corrupted later.
-  const missing = needed.filter(
+  const missing = neededFrames.filter(
     ({ previousPosition }) =>
       previousPosition >= oldestNeeded && !neededPositions.has(previousPosition),
   ).length
   const writes = new Map<string, DataEntry[]>()
-  for (const { entries } of needed) {
+  for (const { entries } of neededFrames) {
     for (const entry of entries) {
-      const earlier = writes.get(entry.name)
+      const partitionWrites = writes.get(entry.name)
       if (entry.kind === 'void') writes.delete(entry.name)
-      else if (earlier === undefined) writes.set(entry.name, [entry])
-      else earlier.push(entry)
+      else if (partitionWrites === undefined) writes.set(entry.name, [entry])
+      else partitionWrites.push(entry)
     }
   }
   return { writes, missing, oldestNeeded }

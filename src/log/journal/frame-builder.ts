@@ -18,7 +18,10 @@ import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import { segmentsToSync } from '../sealed-segments.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** Limits the size of a frame, because all other commits wait while it is written. */
+/**
+ * Limits the size of a frame, because all other commits (flushes of records) wait while it is
+ * written.
+ */
 const FRAME_BYTES_MAX = 1024 * 1024
 
 /** A log whose current records become durable with this frame. */
@@ -104,14 +107,14 @@ export function isJournalable(log: LogState, bytesMax: number): boolean {
 
 /**
  * Returns a function that copies the segment's bytes from position `from` into the frame: from
- * memory if the segment has kept a copy, otherwise from its file.
+ * memory if the segment has kept a copy of its latest appends, otherwise from its file.
  */
 function createEntryFiller(segment: Segment, from: number): PendingDataEntry['fill'] {
-  const recent = segment.takeRecentBytes(from)
-  if (recent === null) return (into) => readFromSegment(segment, from, into)
+  const recentAppends = segment.takeRecentBytes(from)
+  if (recentAppends === null) return (into) => readFromSegment(segment, from, into)
   return (into) => {
     let at = 0
-    for (const bytes of recent) {
+    for (const bytes of recentAppends) {
       into.set(bytes, at)
       at += bytes.length
     }

@@ -4,19 +4,20 @@
  * of a growing file. The same bytes are also written to the segments, which are fsynced later.
  * After a crash, a replay (replay.ts) copies them from the journal into the segments.
  *
- * After its header page, the file is a ring buffer of frames. Each flush writes one frame with the
- * new bytes of all waiting logs. A frame's logical position is the byte position that it would have
- * if the ring never wrapped. A frame is "needed" until its bytes are fsynced in the segments and a
- * later durable frame records that. Then its space can be reused.
+ * After its header page, the file is a ring buffer of frames. A "commit" is the flush of one log's
+ * new records, as in "group commit". Each write to the journal is one frame, with the new bytes of
+ * all logs that wait for a commit. A frame's logical position is the byte position that it would
+ * have if the ring never wrapped. A frame is "needed" until its bytes are fsynced in the segments
+ * and a later durable frame records that. Then its space can be reused.
  *
  * Invariants:
  *
  * - Every record that a log reports as durable is in an fsynced segment or in a needed frame.
  * - A replay never writes stale bytes. Before a log is truncated or its name is reused, an
  *   invalidation entry cancels its older entries.
- * - After its fsynced part, a segment holds only this process's appends. If older bytes were there,
- *   recovery could mistake them for the batches that follow the replayed batches
- *   (`SegmentDurability.isLengthSynced`).
+ * - Beyond its fsynced length, a segment file holds only bytes that this process appended. If older
+ *   bytes (such as truncated batches) were there, recovery could mistake them for valid batches
+ *   that follow the replayed ones (`SegmentDurability.isLengthSynced`).
  * - Only one operation changes the file at a time (`#fileLock`): a frame write, a resize or the
  *   removal.
  * - No frame is written after a failed frame write, because the file's content is then unknown.
@@ -37,15 +38,16 @@ import { JournaledSegments } from './journaled-segments.ts'
  * takes less CPU time than writing the bytes twice.
  */
 const ENTRY_BYTES_MAX = 64 * 1024
-/** The journal file is created only after this many commits. */
+/** The journal file is created lazily, after this many commits have fsynced their segments. */
 const COMMITS_BEFORE_CREATION = 8
 /** Creating a journal needs this many times its size in free space. */
 const FREE_SPACE_FACTOR_MIN = 4
 /**
- * If fewer frames than this are written per segment fsync that a full ring forces, the ring is too
- * small. One such fsync delays the commits as much as ten frames do.
+ * When the ring fills up, segments are fsynced to free space ("draining"). If that takes more than
+ * one segment fsync per this many frames written, the ring is too small and is resized. One such
+ * fsync delays the commits as much as ten frame writes do.
  */
-const FRAMES_PER_FLUSH_MIN = 200
+const FRAMES_PER_SEGMENT_FSYNC_MIN = 200
 
 /**
  * `declined`: the frame was not written, for example because the ring is full, so the logs must
@@ -88,11 +90,17 @@ export class Journal implements CommitJournal {
   #isStopped = false
   /** How many commits have fsynced their segments because there was no file. */
   #bypassCount = 0
-  /** The value of `#counts.flushes` when segments were last fsynced to free space in the ring. */
-  #flushesAtDrain = 0
+  /**
+   * The number of frames written (`#counts.flushes`) when segments were last fsynced to free space
+   * in the ring.
+   */
+  #frameCountAtLastDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
-  /** @param sizeBytesMax limit of the ring, which is created on demand and may stay much smaller */
+  /**
+   * @param sizeBytesMax limit of the ring, which is created on demand and may stay much smaller
+   * than the limit
+   */
   constructor(
     logDir: LogEnv,
     sizeBytesMax: number,
@@ -153,6 +161,10 @@ export class Journal implements CommitJournal {
     })
   }
 
+  /**
+   * Makes a log independent of the journal: fsyncs its segments, and invalidates its entries. The
+   * caller holds the log's exclusive lock.
+   */
   async release(log: LogState): Promise<void> {
     assert(!log.lock.isAvailable('flush'), 'no commit journals a log again while it is released')
     if (!this.#mayHaveEntriesOf(log.name)) return
@@ -161,6 +173,7 @@ export class Journal implements CommitJournal {
     await this.invalidate(log.name)
   }
 
+  /** Stops tracking the log's segments, so that they no longer keep any frame needed. */
   forget(log: LogState): void {
     this.#segments.forget(log)
   }
@@ -254,8 +267,8 @@ export class Journal implements CommitJournal {
         // On a copy-on-write file system, even overwriting can run out of space.
         this.#isStopped ||= health.handleBackgroundError(error).code === 'NO_SPACE'
       } else if (health.failure === null) {
-        // If an error on another file has taken the log dir offline meanwhile, this fsync cannot be
-        // trusted.
+        // The frame counts as durable only while the log dir is online: after an I/O error on any
+        // of its files, a successful fsync cannot be trusted.
         file.ring.markDurable(positions, sizeBytes)
         this.#markDurable(file, builder, startedMs)
       }
@@ -307,15 +320,15 @@ export class Journal implements CommitJournal {
       this.#pendingStep = null
     }
     const invalidatedNames = [...this.#pendingInvalidations]
-    const freesSpace = this.#segments.oldestNeededFrame() !== file.ring.replayStart
-    const isDone =
-      invalidatedNames.length > 0 || freesSpace
+    const canFreeSpace = this.#segments.oldestNeededFrame() !== file.ring.replayStart
+    const isJournalUsable =
+      invalidatedNames.length > 0 || canFreeSpace
         ? await new Promise((done) =>
             this.#writeFrame(file, new FrameBuilder(invalidatedNames), false, done),
           )
         : this.#pendingStep === null
     health.throwIfFailed()
-    if (isDone) this.#drainIfNeeded(file)
+    if (isJournalUsable) this.#drainIfNeeded(file)
     else await this.#flushAndRemove(file)
     for (const name of invalidatedNames) {
       this.#pendingInvalidations.delete(name)
@@ -324,8 +337,9 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Flushes all journaled segments and removes the file. A power loss may bring the file back until
-   * the removal is durable, so truncated and recreated logs must wait for that.
+   * Flushes all journaled segments and removes the file. Until the removal is durable, a power loss
+   * may bring the file back, and its replay would write stale bytes. So a log that is being
+   * truncated or recreated must wait for the directory fsync.
    */
   async #flushAndRemove(file: JournalFile): Promise<void> {
     const { path, disk, health } = this.#logDir
@@ -345,19 +359,23 @@ export class Journal implements CommitJournal {
     this.#lastFrameByPartition.clear()
   }
 
-  /** Once half of the ring is used, flushes the oldest segments until less than a quarter is. */
+  /**
+   * Once half of the ring is used, fsyncs the segments with the oldest frames, until less than a
+   * quarter of the ring is needed.
+   */
   #drainIfNeeded(file: JournalFile): void {
     const { ring } = file
     if (ring.usedBytes * 2 < ring.ringBytes) return
     this.#startBackgroundTask(async () => {
       await this.#segments.flushUntil(this.#logDir.health, (flushedCount) => {
-        // Decide on a resize while the flushing is in progress, because under a steady load on many
-        // partitions it never ends.
-        const frames = this.#counts.flushes - this.#flushesAtDrain
-        if (flushedCount * FRAMES_PER_FLUSH_MIN > frames) this.#startResize(file)
+        // Decide on a resize during the drain, not after it: under a steady load on many partitions
+        // the drain never completes.
+        const framesSinceLastDrain = this.#counts.flushes - this.#frameCountAtLastDrain
+        if (flushedCount * FRAMES_PER_SEGMENT_FSYNC_MIN > framesSinceLastDrain)
+          this.#startResize(file)
         return ring.head - (this.#segments.oldestNeededFrame() ?? ring.head) < ring.ringBytes / 4
       })
-      this.#flushesAtDrain = this.#counts.flushes
+      this.#frameCountAtLastDrain = this.#counts.flushes
       for (const name of this.#lastFrameByPartition.keys())
         if (!this.#mayHaveEntriesOf(name)) this.#lastFrameByPartition.delete(name)
     })
@@ -366,7 +384,8 @@ export class Journal implements CommitJournal {
   #startBackgroundTask(work: () => Promise<void>): void {
     if (this.#isStopped || this.#backgroundTask !== null) return
     this.#backgroundTask = work()
-      // A failed log dir logs its own error. After other errors a later attempt may succeed.
+      // Ignore the error: if it takes the log dir offline, `health` logs it, and otherwise a later
+      // attempt may succeed.
       .catch((error: unknown) => void this.#logDir.health.handleSyncError(error))
       .finally(() => (this.#backgroundTask = null))
   }
@@ -394,7 +413,8 @@ export class Journal implements CommitJournal {
     const ringBytes = file.ring.ringBytes * GROWTH_FACTOR
     if (ringBytes > this.#ringBytesMax || this.#isStopped || this.#resizeTask !== null) return
     const { disk, path, health } = this.#logDir
-    // If the log dir survives an error, the old journal stays, and may grow later.
+    // After an error that leaves the log dir online, the old file stays in use, and the resize may
+    // be retried later.
     const onError = (error: unknown): void => void health.handleError(error)
     this.#resizeTask = this.#resize(file, new JournalResize(this.#logDir, file, ringBytes))
       .catch(onError)

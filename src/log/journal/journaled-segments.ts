@@ -70,39 +70,42 @@ export class JournaledSegments {
   }
 
   /**
-   * Fsyncs segments, those with the oldest frames first, until `isEnough` returns true for the
+   * Fsyncs segments, those with the oldest frames first, until `shouldStop` returns true for the
    * number fsynced so far. Rejects with LogError.
    */
-  async flushUntil(health: DirHealth, isEnough: (flushed: number) => boolean): Promise<void> {
-    let flushed = 0
+  async flushUntil(
+    health: DirHealth,
+    shouldStop: (flushedCount: number) => boolean,
+  ): Promise<void> {
+    let flushedCount = 0
     const worker = async (): Promise<void> => {
-      while (!isEnough(flushed) && health.failure === null && (await this.flushOldest())) {
-        flushed += 1
+      while (!shouldStop(flushedCount) && health.failure === null && (await this.flushOldest())) {
+        flushedCount += 1
       }
     }
     await health.awaitAllOrFailDir(Array.from({ length: CONCURRENT_FSYNCS }, worker))
   }
 
   /**
-   * Fsyncs the segment that needs the oldest frame. Returns false if no segment is waiting for an
-   * fsync.
+   * Fsyncs the segment whose unsynced bytes are in the oldest frame. Returns false if no segment is
+   * waiting for an fsync.
    */
   async flushOldest(): Promise<boolean> {
     if (this.oldestNeededFrame() === null) return false
-    const next = this.#segments.values().next().value
-    if (next === undefined) return false
-    this.#segments.delete(next.segment)
-    this.#flushing.add(next)
+    const oldestEntry = this.#segments.values().next().value
+    if (oldestEntry === undefined) return false
+    this.#segments.delete(oldestEntry.segment)
+    this.#flushing.add(oldestEntry)
     try {
-      await next.segment.syncAppends()
+      await oldestEntry.segment.syncAppends()
     } catch (error) {
       // The error does not matter if the segment was deleted meanwhile.
-      if (!next.segment.isRemoved && this.#flushing.has(next)) {
-        this.#reinsert(next)
+      if (!oldestEntry.segment.isRemoved && this.#flushing.has(oldestEntry)) {
+        this.#reinsert(oldestEntry)
         throw error
       }
     } finally {
-      this.#flushing.delete(next)
+      this.#flushing.delete(oldestEntry)
     }
     return true
   }

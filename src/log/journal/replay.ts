@@ -31,9 +31,9 @@ export async function replayJournal(
 ): Promise<void> {
   const path = journalPath(dirPath)
   if (isMissing(disk, path)) {
-    // The last process may have died before its removal of the journal was durable. A power loss
-    // would then bring the journal back, and its replay would undo later truncations. So fsync the
-    // directory now.
+    // The previous process may have died before its removal of the journal was durable. A power
+    // loss would then bring the journal back, and its replay would undo later truncations. So fsync
+    // the directory now.
     await disk.syncDirectory(dirPath)
     return
   }
@@ -55,7 +55,8 @@ export async function replayJournal(
 
 /**
  * Removes a journal found beside a clean-shutdown marker. Such a journal is stale: after a crash, a
- * broker that ignores journals has used the log dir and stopped cleanly. Rejects with DiskError.
+ * broker that does not replay journals (such as Apache Kafka) has used the log dir and stopped
+ * cleanly. Rejects with DiskError.
  */
 export async function discardJournal(
   disk: AsyncDisk,
@@ -94,7 +95,7 @@ function planReplayOfFile(path: string, file: Buffer): ReturnType<typeof planRep
 /**
  * Replays the entries of one partition, and returns the number of bytes written. A missing segment
  * is skipped: it was deleted on purpose, because only segments with a durable directory entry use
- * the journal.
+ * the journal, so a crash cannot have lost the file.
  */
 async function replayPartition(
   disk: AsyncDisk,
@@ -107,16 +108,16 @@ async function replayPartition(
   const entriesOfTopic = entries.filter(
     (entry) => topicId === null || entry.topicId === ZERO_UUID || entry.topicId === topicId,
   )
-  let written = 0
+  let writtenBytes = 0
   for (const [baseOffset, writes] of Map.groupBy(
     entriesOfTopic,
     (entry) => entry.segmentBaseOffset,
   )) {
     const segment = `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
     if (isMissing(disk, segment)) continue
-    written += await replaySegment(disk, segment, writes, telemetry)
+    writtenBytes += await replaySegment(disk, segment, writes, telemetry)
   }
-  return written
+  return writtenBytes
 }
 
 async function replaySegment(
@@ -126,7 +127,7 @@ async function replaySegment(
   telemetry: Telemetry,
 ): Promise<number> {
   const file = disk.open(path, 'write')
-  let written = 0
+  let writtenBytes = 0
   try {
     let sizeBytes = file.size()
     for (const { position, bytes } of writes) {
@@ -141,11 +142,11 @@ async function replaySegment(
         telemetry.log('error', 'log.journal.foreign', message)
         break
       }
-      // Write even bytes that are there already: after a failed fsync they may be in the page cache
-      // only.
+      // Write the bytes even if the segment already has them: after a failed fsync they may be only
+      // in the page cache, and no later fsync would write them to disk.
       await file.writeAsync([bytes], position)
       sizeBytes = Math.max(sizeBytes, position + bytes.length)
-      written += bytes.length
+      writtenBytes += bytes.length
     }
     await file.sync()
   } catch (error) {
@@ -156,7 +157,7 @@ async function replaySegment(
   } finally {
     file.close()
   }
-  return written
+  return writtenBytes
 }
 
 /**
@@ -168,14 +169,14 @@ async function replaySegment(
 function findForeignBatch(file: AsyncFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {
     const { position: at, sizeBytes } = batch
-    const found = readUpTo(file, position + at, sizeBytes)
-    if (found.equals(bytes.subarray(at, at + sizeBytes))) continue
-    if (found.length < BATCH_HEADER_SIZE) return null
-    const { sizeBytes: sizeFound, baseOffset, leaderEpoch } = readBatchHeader(found, 0)
+    const bytesOnDisk = readUpTo(file, position + at, sizeBytes)
+    if (bytesOnDisk.equals(bytes.subarray(at, at + sizeBytes))) continue
+    if (bytesOnDisk.length < BATCH_HEADER_SIZE) return null
+    const { sizeBytes: sizeOnDisk, baseOffset, leaderEpoch } = readBatchHeader(bytesOnDisk, 0)
     if (baseOffset !== batch.baseOffset || leaderEpoch < batch.leaderEpoch) return null
-    if (sizeFound < BATCH_HEADER_SIZE || position + at + sizeFound > file.size()) return null
-    const whole = readUpTo(file, position + at, sizeFound)
-    return verifyBatch(whole, 0, whole.length) === null ? position + at : null
+    if (sizeOnDisk < BATCH_HEADER_SIZE || position + at + sizeOnDisk > file.size()) return null
+    const batchOnDisk = readUpTo(file, position + at, sizeOnDisk)
+    return verifyBatch(batchOnDisk, 0, batchOnDisk.length) === null ? position + at : null
   }
   return null
 }

@@ -1,11 +1,11 @@
 /**
- * Resizes the commit journal (a log dir's shared write-ahead file, a ring buffer of frames) by
- * replacing it with a larger file, while the old file keeps accepting commits.
+ * Resizes the commit journal (a log dir's shared write-ahead file, a ring buffer of frames, each
+ * one durable write) by replacing it with a larger file, while the old file keeps accepting frames.
  *
- * The new file gets the journal's id and a copy of the frames that a replay still needs. So a
- * replay of either file writes the same bytes, and no segment has to be flushed first. The frames
- * keep their logical positions (their byte positions if the ring never wrapped). No frame crosses
- * the end of the new ring, because the new size is a multiple of the old size.
+ * The new file gets the journal's id and a copy of the frames that a replay after a crash still
+ * needs. So a replay of either file writes the same bytes, and no segment has to be flushed first.
+ * The frames keep their logical positions (their byte positions if the ring never wrapped). No
+ * frame crosses the end of the new ring, because the new size is a multiple of the old size.
  */
 import { assert } from '../../base/index.ts'
 import type { LogEnv } from '../log-state.ts'
@@ -13,11 +13,17 @@ import { resizeTempPath, WRITE_BYTES_MAX, writeEmptyJournal } from './file.ts'
 import type { JournalFile } from './file.ts'
 import { PAGE_BYTES, filePositionOf } from './format.ts'
 
-/** A ring starts small, and grows by this factor when it forces segment flushes too often. */
+/**
+ * A ring starts small, and grows by this factor when segments must be fsynced too often to free
+ * space in it.
+ */
 export const GROWTH_FACTOR = 4
-const FIRST_BYTES_MAX = 4 * 1024 * 1024
-const FIRST_BYTES_MIN = 64 * 1024
-/** A replay reads the file whole, with its header page. Node's `readFile` is limited to 2 GiB. */
+const INITIAL_RING_BYTES_MAX = 4 * 1024 * 1024
+const INITIAL_RING_BYTES_MIN = 64 * 1024
+/**
+ * A replay reads the entire file at once, including its header page. Node's `readFile` is limited
+ * to 2 GiB.
+ */
 const RING_BYTES_MAX = 2 ** 31 - 2 * PAGE_BYTES
 
 /**
@@ -26,8 +32,8 @@ const RING_BYTES_MAX = 2 ** 31 - 2 * PAGE_BYTES
  */
 export function initialRingBytes(bytesMax: number): number {
   let bytes = Math.min(bytesMax, RING_BYTES_MAX) / GROWTH_FACTOR
-  if (bytes < FIRST_BYTES_MIN) return bytesMax
-  while (bytes > FIRST_BYTES_MAX) bytes /= GROWTH_FACTOR
+  if (bytes < INITIAL_RING_BYTES_MIN) return bytesMax
+  while (bytes > INITIAL_RING_BYTES_MAX) bytes /= GROWTH_FACTOR
   return Math.floor(bytes / PAGE_BYTES) * PAGE_BYTES
 }
 
@@ -52,7 +58,7 @@ export class JournalResize {
   }
 
   /**
-   * Preallocates the new file and copies the current frames. Commits continue meanwhile, and
+   * Preallocates the new file and copies the current frames. Frame writes continue meanwhile, and
    * {@link replaceOldFile} then has little left to copy.
    */
   async prepare(): Promise<void> {
@@ -80,8 +86,9 @@ export class JournalResize {
   }
 
   /**
-   * Copies the needed frames that the file lacks, and fsyncs it. A frame that is overwritten
-   * meanwhile is no longer needed, and a replay skips whatever was copied in its place.
+   * Copies the needed frames that the new file lacks, and fsyncs that file. Concurrent writes to
+   * the old ring are harmless: they overwrite only frames that are no longer needed, and a replay
+   * skips whatever was copied from those positions.
    */
   async #copyFrames(): Promise<void> {
     const { ring } = this.#oldFile

@@ -11,9 +11,10 @@ import type { FramePositions } from './format.ts'
 
 /**
  * One eighth of the ring is reserved for frames without data, which only invalidate entries and
- * free space. Without that reserve, a full ring could never be emptied.
+ * free space. Space is freed only by writing a frame, so without the reserved part a full ring
+ * could never be emptied.
  */
-const RESERVED_SHARE = 8
+const RESERVED_FRACTION_DIVISOR = 8
 
 /** Decides where in the journal's ring the next frame goes. */
 export class JournalRing {
@@ -61,10 +62,10 @@ export class JournalRing {
   ): FramePositions | null {
     const bytesToRingEnd = this.ringBytes - (this.#head % this.ringBytes)
     const logicalPosition = bytes > bytesToRingEnd ? this.#head + bytesToRingEnd : this.#head
-    const usable = mayUseReserved
+    const usableBytes = mayUseReserved
       ? this.ringBytes
-      : this.ringBytes - Math.floor(this.ringBytes / RESERVED_SHARE)
-    if (logicalPosition + bytes - this.#replayStart > usable) return null
+      : this.ringBytes - Math.floor(this.ringBytes / RESERVED_FRACTION_DIVISOR)
+    if (logicalPosition + bytes - this.#replayStart > usableBytes) return null
     return {
       logicalPosition,
       previousPosition: this.#previousPosition,
