@@ -2,9 +2,10 @@
  * The future replica of a move between log dirs (KIP-113): a byte-for-byte copy of a log's files in
  * a `…-future` directory of the target log dir.
  *
- * The log stays in use while it is copied, and the copy takes no lock. Each `LogFile` tracks the
- * lowest position changed since the last pass (`bytesCopiedByMove`, else Infinity). The next pass
- * copies from there. So appends, truncations, repairs and index rebuilds need no special handling.
+ * The log stays in use while it is copied, and the copy takes no lock. Copying runs in passes. Each
+ * `LogFile` tracks the lowest position that has changed since the last pass (`bytesCopiedByMove`;
+ * Infinity if nothing has changed). The next pass copies from there. So appends, truncations,
+ * repairs and index rebuilds need no special handling.
  *
  * All promises reject with LogError.
  */
@@ -75,8 +76,10 @@ export class FutureCopy {
   get offsetLag(): number {
     return this.#log.segments.reduce((sum, segment) => {
       const { sizeBytes, baseOffset } = segment
-      const share = sizeBytes === 0 ? 0 : 1 - this.#copiedBytesOf(segment) / sizeBytes
-      return sum + Math.ceil(share * (offsetEndOfSegment(this.#log, segment) - baseOffset))
+      const uncopiedFraction = sizeBytes === 0 ? 0 : 1 - this.#copiedBytesOf(segment) / sizeBytes
+      return (
+        sum + Math.ceil(uncopiedFraction * (offsetEndOfSegment(this.#log, segment) - baseOffset))
+      )
     }, 0)
   }
 
@@ -119,7 +122,7 @@ export class FutureCopy {
       try {
         for (const file of filesOf(segment)) await this.#copyFile(segment, file, throttle)
       } catch (error) {
-        // The next pass removes the copy of a segment that has left the log meanwhile.
+        // The next pass removes the copy of a segment that was removed from the log meanwhile.
         const isClosed = error instanceof LogError && error.code === 'CLOSED'
         if (!isClosed || !segment.isRemoved) throw error
       }
@@ -162,14 +165,15 @@ export class FutureCopy {
 
   async #copyFile(segment: Segment, file: LogFile, throttle: CopyThrottle): Promise<void> {
     const name = fileNameOf(file)
-    const known = this.#copiedFiles.get(name)
-    const copied = known?.source === file ? known : { source: file, sizeBytes: 0 }
-    if (segment.isRemoved || (copied === known && file.bytesCopiedByMove === Infinity)) return
+    const previousCopy = this.#copiedFiles.get(name)
+    const copied = previousCopy?.source === file ? previousCopy : { source: file, sizeBytes: 0 }
+    if (segment.isRemoved || (copied === previousCopy && file.bytesCopiedByMove === Infinity))
+      return
     checkUsable(this.#log)
     const end = this.#sizeOf(segment, file)
     copied.sizeBytes = Math.min(copied.sizeBytes, file.bytesCopiedByMove, end ?? 0)
-    // Reset the change position before the first `await`, so that any concurrent change lowers it
-    // again.
+    // Reset the lowest changed position before the first `await`, so that any concurrent change
+    // lowers it again.
     file.bytesCopiedByMove = Infinity
     this.#copiedFiles.set(name, copied)
     const { disk, health } = this.#target
@@ -205,15 +209,16 @@ export class FutureCopy {
         this.#chunk = Buffer.allocUnsafeSlow(sizeBytes)
       }
       const chunk = this.#chunk.subarray(0, sizeBytes)
-      let count: number
+      let bytesRead: number
       try {
-        count = await file.readAsync(chunk, position)
+        bytesRead = await file.readAsync(chunk, position)
       } catch (error) {
         throw this.#toReadError(error)
       }
+      // The source has changed below the end of this chunk. The next pass copies from there.
       if (file.bytesCopiedByMove < position + sizeBytes) return
-      if (count < sizeBytes) {
-        const message = `Cannot copy ${file.path}: it ends at byte ${position + count}, but had ${end}`
+      if (bytesRead < sizeBytes) {
+        const message = `Cannot copy ${file.path}: it ends at byte ${position + bytesRead}, but had ${end}`
         throw new LogError('UNREADABLE', message)
       }
       writer.budget.checkSpaceForData(sizeBytes, this.path)
@@ -284,8 +289,9 @@ export class FutureCopy {
 }
 
 /**
- * Removes a future directory with its checkpoint entries. With `keepsDirectory` the directory stays
- * with only its topic id, so that the next startup of Highwater or Apache Kafka restarts the move.
+ * Removes a future directory with its checkpoint entries. With `keepsDirectory` the directory
+ * stays, with only its `partition.metadata`, so that the next startup of Highwater or Apache Kafka
+ * restarts the move.
  */
 export function removeFuture(
   catalog: Catalog,

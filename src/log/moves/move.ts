@@ -21,7 +21,7 @@ const SHORT_PASS_MS = 250
  * The time limit of the first pause; it doubles after each timeout. It is shorter than the time
  * after which a leader removes an unresponsive follower from the ISR.
  */
-const PAUSE_MS_FIRST = 1000
+const INITIAL_PAUSE_LIMIT_MS = 1000
 const PAUSE_MS_MAX = 8000
 const RETRY_MS = 250
 /** A throttled move copies this many chunks a second, so that a new rate applies soon. */
@@ -29,10 +29,11 @@ const CHUNKS_PER_SECOND = 10
 
 export interface MoveContext {
   readonly catalog: Catalog
-  /** This move's share of the throttle. */
+  /** This move's share of the node's throttle rate for moves. */
   bytesPerSecond(): number
   /**
-   * Called when the log belongs to the target log dir, even if that log dir has just gone offline.
+   * Called once the log has switched to the target log dir, even if that log dir has just gone
+   * offline.
    */
   onMoved(stored: StoredLog): void
 }
@@ -45,12 +46,12 @@ export class Move {
   readonly #source: LogDir
   readonly #id: string
   readonly #copy: FutureCopy
-  #switch: SwitchOver | null = null
+  #switchOver: SwitchOver | null = null
   /**
-   * Why the move was interrupted. `stop` means a shutdown, after which the next startup restarts
-   * the move.
+   * Why the move was aborted; null if it was not. `stop` means a shutdown, after which the next
+   * startup restarts the move.
    */
-  #interruption: 'cancel' | 'stop' | null = null
+  #abortReason: 'cancel' | 'stop' | null = null
   readonly #wakeup: Wakeup
   /** When the throttle allows the next chunk (monotonic). */
   #nextChunkAtMs = 0
@@ -68,7 +69,7 @@ export class Move {
   }
 
   get isInterrupted(): boolean {
-    return this.#interruption !== null
+    return this.#abortReason !== null
   }
 
   /** Describes the future replica. Null once the copy has replaced the log, or is being removed. */
@@ -99,13 +100,19 @@ export class Move {
     target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
   }
 
-  /** Makes {@link run} end soon. It has no effect once the directories are being renamed. */
+  /**
+   * Aborts the move, so that {@link run} returns soon. It has no effect once the directories are
+   * being renamed.
+   */
   interrupt(reason: 'cancel' | 'stop'): void {
-    this.#interruption ??= reason
+    this.#abortReason ??= reason
     this.#wakeup.wake()
   }
 
-  /** Copies the log and switches to the copy, or removes it. Never rejects. */
+  /**
+   * Copies the log and switches to the copy. If the move is aborted, removes the copy. Never
+   * rejects.
+   */
   async run(): Promise<void> {
     const startedMs = this.target.clock.monotonicMs()
     // Compaction would replace segments that are already copied. Apache Kafka suspends it, too.
@@ -119,10 +126,11 @@ export class Move {
       this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      // A new request must not mistake this move for a running one while it cleans up.
-      this.#interruption ??= 'cancel'
+      // Mark the move as aborted before the cleanup, so that a new request for the same target
+      // starts a new move instead of relying on this one.
+      this.#abortReason ??= 'cancel'
       this.#logAbort(error)
-      if (this.#switch?.mayBeCommitted !== true) await this.#cleanUp()
+      if (this.#switchOver?.mayBeCommitted !== true) await this.#cleanUp()
     } finally {
       compaction.isSuspended = false
     }
@@ -151,12 +159,12 @@ export class Move {
       id: this.#id,
       throwIfCancelled: () => this.#throwIfCancelled(),
     }
-    for (let pauseMsMax = PAUSE_MS_FIRST; ;) {
+    for (let pauseMsMax = INITIAL_PAUSE_LIMIT_MS; ;) {
       await this.#catchUp()
       const startedMs = target.clock.monotonicMs()
-      this.#switch = new SwitchOver(switchContext)
+      this.#switchOver = new SwitchOver(switchContext)
       try {
-        if (await this.#switch.run(pauseMsMax)) return
+        if (await this.#switchOver.run(pauseMsMax)) return
       } finally {
         if (stored.parentDir === target) this.#context.onMoved(stored)
       }
@@ -189,10 +197,10 @@ export class Move {
     if (waitMs >= 1) await this.#wait(waitMs)
     this.#throwIfCancelled()
     const rate = Math.max(1, this.#context.bytesPerSecond())
-    const allowed = Math.min(sizeBytes, Math.ceil(rate / CHUNKS_PER_SECOND))
+    const allowedBytes = Math.min(sizeBytes, Math.ceil(rate / CHUNKS_PER_SECOND))
     this.#nextChunkAtMs =
-      Math.max(this.#nextChunkAtMs, clock.monotonicMs()) + (allowed * 1000) / rate
-    return allowed
+      Math.max(this.#nextChunkAtMs, clock.monotonicMs()) + (allowedBytes * 1000) / rate
+    return allowedBytes
   }
 
   async #wait(delayMs: number): Promise<void> {
@@ -207,7 +215,7 @@ export class Move {
   }
 
   #cleanUp(): Promise<void> {
-    const keepsDirectory = this.#interruption === 'stop'
+    const keepsDirectory = this.#abortReason === 'stop'
     const future = { dir: this.target, name: this.stored.name, path: this.#copy.path }
     return tryToRemoveFuture(this.#context.catalog, future, { keepsDirectory })
   }
@@ -215,7 +223,7 @@ export class Move {
   #logAbort({ code, message }: LogError): void {
     const { telemetry } = this.target
     const { partition, from, to } = this.#logFields
-    const until = this.#interruption === 'stop' ? ' until the next start' : ''
+    const until = this.#abortReason === 'stop' ? ' until the next start' : ''
     if (code === 'CLOSED') {
       const text = `${partition} no longer moves from ${from} to ${to}${until}`
       telemetry.log('info', 'log.move.cancelled', text, { partition, from, to })

@@ -15,10 +15,11 @@ import { Move } from './move.ts'
 import type { MoveContext } from './move.ts'
 import type { MoveDir } from './traces.ts'
 
-interface MoveEntry {
+interface ScheduledMove {
   readonly move: Move
   /** Starts the queued move. */
   readonly start: () => void
+  /** Resolves when the move has completed, or was aborted and has cleaned up. */
   readonly ended: Promise<void>
 }
 
@@ -32,9 +33,9 @@ export class Moves {
   readonly #dirs: readonly LogDir[]
   readonly #settings: () => MoveSettings
   readonly #moveContext: MoveContext
-  readonly #requests = new KeyedQueue()
-  readonly #entries = new Map<string, MoveEntry>()
-  readonly #waiting = new Set<MoveEntry>()
+  readonly #requestQueue = new KeyedQueue()
+  readonly #movesByPartition = new Map<string, ScheduledMove>()
+  readonly #queuedMoves = new Set<ScheduledMove>()
   #isStopped = false
 
   constructor(catalog: Catalog, dirs: readonly LogDir[], settings: () => MoveSettings) {
@@ -51,7 +52,7 @@ export class Moves {
 
   /** The future replicas of the running and the queued moves. */
   futures(): FutureLog[] {
-    return [...this.#entries.values()].flatMap(({ move }) => move.future ?? [])
+    return [...this.#movesByPartition.values()].flatMap(({ move }) => move.future ?? [])
   }
 
   /**
@@ -65,7 +66,7 @@ export class Moves {
   async request(topicPartition: TopicPartition, logDir: string): Promise<void> {
     const target = this.#dirAt(logDir)
     const name = partitionName(topicPartition)
-    await this.#requests.run(name, () => this.#begin(name, target))
+    await this.#requestQueue.run(name, () => this.#startMove(name, target))
   }
 
   /** Chooses the log dir of a log that does not exist yet. Throws LogError NOT_FOUND. */
@@ -73,31 +74,34 @@ export class Moves {
     this.#catalog.setPreferredLogDir(partitionName(topicPartition), this.#dirAt(logDir))
   }
 
-  /** The logs that have moved, and for which {@link confirm} was not called yet. */
+  /**
+   * The moved logs whose new log dir the controller has not acknowledged yet (see {@link confirm}).
+   */
   unconfirmed(): StoredLog[] {
     return this.#catalog.moveLeftovers.movedNames().flatMap((name) => this.#catalog.get(name) ?? [])
   }
 
   /**
-   * Call it when the controller has recorded that the log is in this log dir, or no longer needs
-   * the assignment. Removes the directories that the log's moves have left behind. Never rejects.
+   * Call it when the controller has recorded that the log is in this log dir, or when the directory
+   * assignment no longer has to be reported. Removes the directories that the log's moves have left
+   * behind. Never rejects.
    */
   confirm(topicPartition: TopicPartition, directoryId: Uuid | null): Promise<void> {
     return this.#catalog.removeMoveLeftovers(topicPartition, directoryId)
   }
 
   /**
-   * Called after startup. Removes the leftover directories of ended moves, and restarts the moves
-   * that a shutdown or crash of Highwater or Apache Kafka has interrupted.
+   * Called after startup. Removes the leftover directories of completed or aborted moves, and
+   * restarts the moves that a shutdown or crash of Highwater or Apache Kafka has interrupted.
    */
   resume(): void {
     for (const future of this.#catalog.moveLeftovers.takeLeftOver()) {
-      void this.#requests.run(future.name, async () => {
+      void this.#requestQueue.run(future.name, async () => {
         if (!this.#isStopped) await tryToRemoveFuture(this.#catalog, future)
       })
     }
     for (const future of this.#catalog.moveLeftovers.takeInterrupted()) {
-      const resumed = this.#requests.run(future.name, () => this.#resume(future))
+      const resumed = this.#requestQueue.run(future.name, () => this.#resume(future))
       resumed.catch((error: unknown) => {
         if (!(error instanceof LogError)) throw error
         if (error.code === 'CLOSED') return
@@ -107,23 +111,23 @@ export class Moves {
     }
   }
 
-  /** Ends the moves from and to a failed log dir. */
+  /** Cancels the moves from and to a failed log dir. */
   cancelMovesOfDir(dir: LogDir): void {
-    for (const [name, { move }] of this.#entries) {
+    for (const [name, { move }] of this.#movesByPartition) {
       if (move.target === dir || move.stored.parentDir === dir) this.#interrupt(name, 'cancel')
     }
   }
 
-  /** Resolves when no move touches the disk any more. */
+  /** Interrupts all moves for a shutdown. Resolves when none of them does I/O any more. */
   async stop(): Promise<void> {
     this.#isStopped = true
-    for (const name of this.#entries.keys()) this.#interrupt(name, 'stop')
-    await this.#requests.idle()
-    await Promise.all([...this.#entries.values()].map(({ ended }) => ended))
+    for (const name of this.#movesByPartition.keys()) this.#interrupt(name, 'stop')
+    await this.#requestQueue.idle()
+    await Promise.all([...this.#movesByPartition.values()].map(({ ended }) => ended))
   }
 
   get #runningCount(): number {
-    return this.#entries.size - this.#waiting.size
+    return this.#movesByPartition.size - this.#queuedMoves.size
   }
 
   async #resume(future: MoveDir): Promise<void> {
@@ -131,15 +135,15 @@ export class Moves {
     if (this.#isStopped) return
     await removeFuture(this.#catalog, future)
     if (topicId !== null && this.#catalog.get(name)?.belongsTo(topicId))
-      await this.#begin(name, dir)
+      await this.#startMove(name, dir)
   }
 
-  async #begin(name: string, target: LogDir): Promise<void> {
+  async #startMove(name: string, target: LogDir): Promise<void> {
     target.health.throwIfFailed()
-    const earlier = this.#entries.get(name)
-    if (earlier?.move.target === target && !earlier.move.isInterrupted) return
+    const previous = this.#movesByPartition.get(name)
+    if (previous?.move.target === target && !previous.move.isInterrupted) return
     this.#interrupt(name, 'cancel')
-    await earlier?.ended
+    await previous?.ended
     const stored = this.#catalog.get(name)
     if (stored?.parentDir === target) return
     if (stored === null || this.#isStopped) {
@@ -157,29 +161,29 @@ export class Moves {
     const { promise: started, resolve: start } = Promise.withResolvers<void>()
     const ended = started.then(async () => {
       await move.run()
-      this.#entries.delete(name)
-      this.#startWaiting()
+      this.#movesByPartition.delete(name)
+      this.#startQueuedMoves()
     })
     const entry = { move, start, ended }
-    this.#entries.set(name, entry)
-    this.#waiting.add(entry)
-    this.#startWaiting()
+    this.#movesByPartition.set(name, entry)
+    this.#queuedMoves.add(entry)
+    this.#startQueuedMoves()
   }
 
-  #startWaiting(): void {
-    for (const entry of this.#waiting) {
+  #startQueuedMoves(): void {
+    for (const entry of this.#queuedMoves) {
       if (this.#runningCount >= this.#settings().concurrentMovesMax) return
-      this.#waiting.delete(entry)
+      this.#queuedMoves.delete(entry)
       entry.start()
     }
   }
 
   #interrupt(name: string, reason: 'cancel' | 'stop'): void {
-    const entry = this.#entries.get(name)
+    const entry = this.#movesByPartition.get(name)
     if (entry === undefined) return
     entry.move.interrupt(reason)
     // An interrupted move only cleans up, so it need not wait in the queue.
-    this.#waiting.delete(entry)
+    this.#queuedMoves.delete(entry)
     entry.start()
   }
 

@@ -1,6 +1,7 @@
 /**
- * The last phase of a move between log dirs, as the open log sees it: the log pauses, and then
- * continues on the copied files in the target log dir.
+ * The in-memory part of the last phase of a move between log dirs (KIP-113): appends pause, the
+ * directories are renamed (switch-over.ts), and the open log switches to the copied files in the
+ * target log dir.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { FlushBacklog } from '../flush/backlog.ts'
@@ -22,7 +23,9 @@ const RENAMES_MS_MAX = 4000
 export class MovePause {
   /** True while the directories are renamed. Reads must wait then, too. */
   isRenaming = false
-  /** Resolves when the switch should be aborted, unless the renames have begun. */
+  /**
+   * Resolves at the pause's time limit. The switch is then aborted, unless the renames have begun.
+   */
   readonly timedOut: Promise<void>
   /**
    * Requests await this promise during the pause. It resolves when the pause ends or their wait
@@ -60,8 +63,8 @@ export class MovePause {
 
 /**
  * Closes a fully flushed log, and returns a new LogState for the same log in a log dir that has
- * identical files. Does no I/O, so it cannot fail. In-flight operations on the old LogState end as
- * if the log had been deleted.
+ * identical files. Does no I/O, so it cannot fail. In-flight operations on the old LogState behave
+ * as if the log had been deleted.
  */
 export function relocate(oldState: LogState, env: LogEnv): LogState {
   const { name, flushState } = oldState

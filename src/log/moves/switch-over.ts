@@ -7,8 +7,9 @@
  *    checkpoint entries. All of that is fsynced. On a timeout, the log continues in the source.
  * 2. The commit point: the source directory is renamed to `…-delete`, with the same unique id as in
  *    the name of the `…-future` directory.
- * 3. The future directory is renamed to `topic-partition`. A startup that finds both directories of
- *    step 2 does the same (traces.ts).
+ * 3. The future directory is renamed to `topic-partition`. If a crash prevents that, the next
+ *    startup finds the `…-delete` and `…-future` directories with the same id, and does the rename
+ *    (traces.ts).
  *
  * Nothing is appended from step 1 until step 3 is durable. So both directories have the same
  * records whenever a crash could leave either of them as the log.
@@ -27,7 +28,7 @@ import type { FutureCopy } from './future-copy.ts'
 import { MovePause } from './relocate.ts'
 
 /**
- * After the commit, a step that lacks disk space or a file descriptor is retried for 30 seconds.
+ * After the commit point, a step that fails with ENOSPC or EMFILE is retried for 30 seconds.
  */
 const RETRIES = 300
 const RETRY_MS = 100
@@ -50,7 +51,7 @@ export class SwitchOver {
   mayBeCommitted = false
   readonly #context: SwitchContext
   readonly #source: LogDir
-  #preparing: Promise<unknown> = Promise.resolve()
+  #pendingPrepare: Promise<unknown> = Promise.resolve()
 
   constructor(context: SwitchContext) {
     this.#context = context
@@ -63,14 +64,15 @@ export class SwitchOver {
    */
   async run(pauseMsMax: number): Promise<boolean> {
     const { catalog, stored } = this.#context
-    const isDone = await catalog.runExclusively(stored, async () => {
+    const hasSwitched = await catalog.runExclusively(stored, async () => {
+      // The directory must not be renamed while its `highwater.lost` file is being written.
       if (!(await stored.withLostMarkerLock(() => this.#pauseAndSwitch(pauseMsMax)))) return false
       // If this fails, the next startup removes the source's checkpoint entries.
       await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
       return true
     })
-    await this.#preparing
-    return isDone
+    await this.#pendingPrepare
+    return hasSwitched
   }
 
   async #pauseAndSwitch(pauseMsMax: number): Promise<boolean> {
@@ -78,20 +80,20 @@ export class SwitchOver {
     const { state } = log
     throwIfCancelled()
     checkNameIsFree(target, state.name)
-    if (!isIdle(state)) return false
+    if (!isMaintenanceIdle(state)) return false
     const pause = new MovePause(target.clock, pauseMsMax)
     log.pauseForMove(pause)
     try {
-      const before = checkpointFingerprintOf(state)
+      const fingerprintBefore = checkpointFingerprintOf(state)
       const preparing = this.#prepare(state, pause)
-      this.#preparing = preparing
+      this.#pendingPrepare = preparing
       if ((await Promise.race([preparing, pause.timedOut])) !== true) return false
       throwIfCancelled()
       // Work that began before the pause, such as retention or a repair, may have changed the log.
-      const isSame = copy.isUpToDate && checkpointFingerprintOf(state) === before
-      if (!isSame || !isIdle(state)) return false
+      const isCopyCurrent = copy.isUpToDate && checkpointFingerprintOf(state) === fingerprintBefore
+      if (!isCopyCurrent || !isMaintenanceIdle(state)) return false
       // A flush that was requested before the pause has nothing left to write, but may still hold
-      // the lock.
+      // the log's lock, which the switch needs in the exclusive mode `end`.
       if (!state.lock.isAvailable('end')) return false
       pause.isRenaming = true
       await this.#commit()
@@ -102,7 +104,7 @@ export class SwitchOver {
     }
   }
 
-  /** Step 1. Returns false if the pause has ended meanwhile. */
+  /** Step 1. Returns false if the pause has ended meanwhile (`requestGate` is then null). */
   async #prepare(state: LogState, pause: MovePause): Promise<boolean> {
     const { stored, target, copy } = this.#context
     const { name, ends, compaction } = state
@@ -110,6 +112,7 @@ export class SwitchOver {
     await flushFullyExclusive(state)
     if (pause.requestGate === null) return false
     await copy.catchUp(async (sizeBytes) => sizeBytes)
+    // If the log has lost records, carry over the `highwater.lost` file that records the loss.
     await target.health.withErrorHandling(() =>
       writeLostMarker(target.disk, copy.path, stored.endBeforeLoss),
     )
@@ -137,7 +140,7 @@ export class SwitchOver {
     log.switchToLogDir(source)
     await source.health.awaitOrFailDir(source.writer.whenWritten())
     this.mayBeCommitted = true
-    const marker = await renamePartitionDir(source, stored, 'delete', id).catch(
+    const renamedSourceDir = await renamePartitionDir(source, stored, 'delete', id).catch(
       (error: unknown) => {
         this.mayBeCommitted = source.failure !== null
         throw error
@@ -145,7 +148,7 @@ export class SwitchOver {
     )
     await retryOrFailDir(source, () => source.health.awaitOrFailDir(source.syncLogDirectory()))
     log.switchToLogDir(target)
-    catalog.changeLogDir(stored, target, marker)
+    catalog.changeLogDir(stored, target, renamedSourceDir)
   }
 
   /** Step 3. */
@@ -171,7 +174,8 @@ export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
 /**
  * False during a truncation, a deletion of old records (retention, DeleteRecords) or a compaction.
  */
-function isIdle({ lock, flushState, compaction }: LogState): boolean {
+function isMaintenanceIdle({ lock, flushState, compaction }: LogState): boolean {
+  // The lock mode `start` is held while the log start offset advances.
   return lock.isAvailable('start') && !flushState.isTruncationIncomplete && !compaction.isRewriting
 }
 
@@ -201,6 +205,7 @@ async function retryOrFailDir(dir: LogDir, step: () => Promise<void>): Promise<v
   }
 }
 
+/** Swallows the error with which a flush rejects when the log is truncated meanwhile. */
 export function ignoreTruncation(error: unknown): void {
   if (!(error instanceof LogError) || error.code !== 'TRUNCATED') throw error
 }

@@ -2,12 +2,12 @@
  * Tracks the directories that moves between log dirs (KIP-113) leave behind, and decides at startup
  * what they mean. There are two kinds:
  *
- * - A "future" (`…-future`) is the copy. By itself it proves nothing: it may be incomplete or
- *   stale.
- * - A "marker" is the source directory after the move has committed: a `…-delete` directory whose
- *   name has the same move id as its future. It stays until the controller knows the new log dir.
- *   Until then the metadata still names the old log dir, so without the marker, a startup at which
- *   the new log dir is missing would create an empty log.
+ * - A "future" (`…-future`) is the copy. Without its marker it cannot be used as the log: it may be
+ *   incomplete or stale.
+ * - A "marker" is the source directory after the rename that commits the move: a `…-delete`
+ *   directory whose name has the same move id as its future. It stays until the controller knows
+ *   the new log dir. Until then the metadata still names the old log dir, so without the marker, a
+ *   startup at which the new log dir is missing would create an empty log.
  *
  * | startup finds | conclusion |
  * |---|---|
@@ -17,8 +17,8 @@
  * | only a future or a marker | the log is in a missing log dir: both stay as they are |
  * | a future in the log's own log dir, or without topic id and records | leftover: it is removed |
  *
- * Call the mutating methods from the catalog's task queue for that partition, which serializes
- * them.
+ * Call the mutating methods from the per-partition task queue of the `Catalog` (the node's registry
+ * of logs), which serializes them.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition, Uuid } from '../../base/index.ts'
@@ -44,7 +44,7 @@ export interface MoveDir extends TopicPartition {
 }
 
 /** The part of a stored log that is needed to classify a future. */
-interface FoundLog {
+interface StoredLogView {
   readonly parentDir: LogDir
   belongsTo(topicId: Uuid): boolean
 }
@@ -55,21 +55,24 @@ export class MoveDirRegistry {
    * several.
    */
   readonly #sourceMarkers = new Map<string, MoveDir[]>()
-  /** The future directories that startup has found. */
+  /**
+   * The future directories that startup has found. After {@link classifyFutures}, only those
+   * without a log.
+   */
   #futures: MoveDir[] = []
-  #interrupted: MoveDir[] = []
-  #leftOver: MoveDir[] = []
+  #interruptedFutures: MoveDir[] = []
+  #leftoverFutures: MoveDir[] = []
 
   /**
    * Registers a directory of a log dir if it is a future or a marker. Returns false for any other.
    */
   add(dir: LogDir, dirName: string): boolean {
-    const moved = parseSuffixedDirName(dirName)
+    const parsedName = parseSuffixedDirName(dirName)
     const moveId = moveIdOf(dirName)
-    const isMarker = moved?.suffix === 'delete' && moveId !== null
-    if (moved === null || !(isMarker || moved.suffix === 'future')) return false
-    const { topic, partition } = moved
-    const [name, path] = [partitionName(moved), `${dir.path}/${dirName}`]
+    const isMarker = parsedName?.suffix === 'delete' && moveId !== null
+    if (parsedName === null || !(isMarker || parsedName.suffix === 'future')) return false
+    const { topic, partition } = parsedName
+    const [name, path] = [partitionName(parsedName), `${dir.path}/${dirName}`]
     const moveDir = {
       topic,
       partition,
@@ -116,31 +119,31 @@ export class MoveDirRegistry {
    * Classifies the remaining futures: leftovers, futures without a log, interrupted moves, and
    * strays (directories that belong to no replica).
    */
-  classifyFutures(logOf: (name: string) => FoundLog | null): void {
-    this.#leftOver = this.#futures.filter(
+  classifyFutures(logOf: (name: string) => StoredLogView | null): void {
+    this.#leftoverFutures = this.#futures.filter(
       (future) => this.#markerOf(future) === undefined && isLeftOver(future, logOf(future.name)),
     )
-    this.#futures = this.#futures.filter((future) => !this.#leftOver.includes(future))
+    this.#futures = this.#futures.filter((future) => !this.#leftoverFutures.includes(future))
     for (const future of this.#futures) {
       const { name, dir, dirName } = future
       const log = logOf(name)
-      // A future without a log may be committed. Its checkpoint entries are then those of the log,
-      // so keep them.
+      // A future without a log may belong to a committed move whose marker is in a missing log dir.
+      // The future then becomes the log later, so keep its checkpoint entries.
       if (log === null) dir.checkpoints.retainEntries(name)
-      else if (isCopyOf(log, future)) this.#interrupted.push(future)
+      else if (isCopyOf(log, future)) this.#interruptedFutures.push(future)
       else dir.addStray(dirName)
     }
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
 
   takeInterrupted(): MoveDir[] {
-    const interrupted = this.#interrupted
-    this.#interrupted = []
+    const interrupted = this.#interruptedFutures
+    this.#interruptedFutures = []
     return interrupted
   }
 
   takeLeftOver(): MoveDir[] {
-    return this.#leftOver.splice(0)
+    return this.#leftoverFutures.splice(0)
   }
 
   /** The partitions that have markers. */
@@ -167,15 +170,16 @@ export class MoveDirRegistry {
    *   copy of the records, and is kept as a stray directory.
    */
   async release(name: string, logLocation: LogDir | 'deleted' | 'unknown'): Promise<void> {
-    const home = typeof logLocation === 'string' ? undefined : logLocation
+    const currentLogDir = typeof logLocation === 'string' ? undefined : logLocation
     // A killed process may not have fsynced the rename of the future to the log's name.
-    if (home !== undefined) await home.health.awaitOrFailDir(home.syncLogDirectory())
-    const fate = logLocation === 'unknown' ? 'stray' : 'delete'
+    if (currentLogDir !== undefined)
+      await currentLogDir.health.awaitOrFailDir(currentLogDir.syncLogDirectory())
+    const newSuffix = logLocation === 'unknown' ? 'stray' : 'delete'
     for (const marker of this.#sourceMarkers.get(name) ?? [])
-      await renameMoveDir(marker, fate, home)
+      await renameMoveDir(marker, newSuffix, currentLogDir)
     this.#sourceMarkers.delete(name)
     for (const future of this.#futures)
-      if (future.name === name) await renameMoveDir(future, 'stray', home)
+      if (future.name === name) await renameMoveDir(future, 'stray', currentLogDir)
     this.#futures = this.#futures.filter((other) => other.name !== name)
   }
 
@@ -188,24 +192,25 @@ export class MoveDirRegistry {
  * True for a future that Highwater created, and that is neither a move to resume nor evidence of a
  * missing log. There are two cases:
  *
- * - The future is in the same log dir as the log: a full disk prevented its removal, and a later
- *   move succeeded.
- * - The future has no topic id. `partition.metadata` is written first and deleted last, so its
- *   creation or removal was interrupted. It may belong to a deleted topic, and must not make a new
- *   topic of that name look lost. But if the checkpoints show records for it, it may be a committed
- *   copy with a corrupt `partition.metadata`, and is no leftover.
+ * - The future is in the same log dir as the log: a full disk prevented the future's removal, and a
+ *   later move to that log dir succeeded.
+ * - The future has no topic id. `partition.metadata` is written first and deleted last, so the
+ *   future's creation or removal was interrupted. It may belong to a deleted topic, and must not
+ *   make a new topic of that name look lost. But if the checkpoints show records for it, it may be
+ *   a committed copy with a corrupt `partition.metadata`, and is no leftover.
  */
-function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: FoundLog | null): boolean {
+function isLeftOver({ name, dir, topicId, moveId }: MoveDir, log: StoredLogView | null): boolean {
   if (moveId === null || dir.failure !== null) return false
   if (log !== null) return log.parentDir === dir
   return topicId === null && dir.checkpoints.highestOffsetOf(name) === 0
 }
 
 /**
- * True if the future belongs to a move of this log. A future that Highwater created needs no topic
- * id for that, because its creation or removal may have been interrupted.
+ * True if the future belongs to a move of this log. A future that Highwater created (it has a move
+ * id) matches even without a topic id, because an interrupted creation or removal leaves it without
+ * `partition.metadata`.
  */
-function isCopyOf(log: FoundLog, { dir, topicId, moveId }: MoveDir): boolean {
+function isCopyOf(log: StoredLogView, { dir, topicId, moveId }: MoveDir): boolean {
   if (log.parentDir === dir || dir.failure !== null) return false
   try {
     return moveId !== null || (topicId !== null && log.belongsTo(topicId))
@@ -220,23 +225,23 @@ function isCopyOf(log: FoundLog, { dir, topicId, moveId }: MoveDir): boolean {
  */
 async function renameMoveDir(
   moveDir: MoveDir,
-  fate: DirSuffix,
-  home: LogDir | undefined,
+  newSuffix: DirSuffix,
+  currentLogDir: LogDir | undefined,
 ): Promise<void> {
   const { dir, name, path } = moveDir
   const { disk, health, checkpoints, entropy } = dir
   if (dir.failure !== null) return
   // Remove the checkpoint entries first: without their directory they would look like a lost
   // partition.
-  if (dir !== home) await checkpoints.remove(name)
+  if (dir !== currentLogDir) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
   const newDirName = disk.exists(path)
-    ? suffixedDirName(moveDir, id, fate, SHORT_NAME_LENGTH_MAX)
+    ? suffixedDirName(moveDir, id, newSuffix, SHORT_NAME_LENGTH_MAX)
     : null
   if (newDirName !== null) await renameInLogDir(dir, moveDir.dirName, newDirName)
   await health.awaitOrFailDir(dir.syncLogDirectory())
   if (newDirName === null) return
-  if (fate === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${newDirName}`], 0)
+  if (newSuffix === 'delete') dir.trash.scheduleRemoval([`${dir.path}/${newDirName}`], 0)
   else dir.addStray(newDirName)
 }
 
