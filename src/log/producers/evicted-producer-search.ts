@@ -53,17 +53,17 @@ async function runPendingSearches(
         continue
       }
       const ids = new Set([...pendingIds].filter((id) => evicted.unsearchedRangeOf(id) === range))
-      const found = await runReadsAsync(
+      const rebuiltState = await runReadsAsync(
         restartOnTruncation(log, () => searchRange(log, range, ids)),
       )
-      if (found === null || !isUnchanged()) return
+      if (rebuiltState === null || !isUnchanged()) return
       for (const id of ids) {
-        log.producers.restoreEvicted(id, range, found.find(id))
+        log.producers.restoreEvicted(id, range, rebuiltState.find(id))
         pendingIds.delete(id)
       }
     }
   } catch (error) {
-    // A failed log dir logs its own error.
+    // No caller waits for the search. If the error takes the log dir offline, `health` logs it.
     if (isUnchanged()) log.env.health.handleError(error)
   } finally {
     evicted.pendingSearchIds = null
@@ -79,12 +79,12 @@ function* searchRange(
   range: EvictedRange,
   ids: ReadonlySet<number>,
 ): ReadSteps<Producers | null> {
-  const found = new Producers()
+  const rebuiltState = new Producers()
   const apply: BatchCallback = (header, _position, buffer) => {
     if (!ids.has(header.producerId)) return
-    found.apply(header, header.baseOffset, buffer, range.lastSeenMs)
+    rebuiltState.apply(header, header.baseOffset, buffer, range.lastSeenMs)
     // Drop completed transactions at once, so that memory does not grow with the range.
-    if (isControl(header)) found.onHighWatermark(Infinity)
+    if (isControl(header)) rebuiltState.onHighWatermark(Infinity)
   }
   let segment = segmentAt(log, range.offset) ?? log.segments[0] ?? null
   while (segment !== null && segment.baseOffset < range.offsetEnd) {
@@ -93,8 +93,8 @@ function* searchRange(
   }
   // If a producer was loaded from a snapshot, the range may cover only its last batch. So also read
   // the batches just before the range.
-  if (!found.isEmpty) yield* loadEarlierBatches(log, found, range.offset)
-  return found
+  if (!rebuiltState.isEmpty) yield* loadEarlierBatches(log, rebuiltState, range.offset)
+  return rebuiltState
 }
 
 /** Visits the segment's batches in the range. Returns false if the log has changed meanwhile. */
@@ -107,18 +107,18 @@ function* searchSegment(
   const { producers } = log
   const { repairWriteCount } = segment
   const isUnchanged = watchChanges(log)
-  const damage = yield* visitBatchesInRange(log, segment, range, visit)
+  const corruptRanges = yield* visitBatchesInRange(log, segment, range, visit)
   if (!isUnchanged([segment]) || segment.repairWriteCount !== repairWriteCount) return false
   // A corrupt range may hide a batch of an evicted producer. Record that the producer state lacks
   // that range, as recovery does.
-  const newDamage = damage.filter(
+  const newCorruptRanges = corruptRanges.filter(
     ({ offset, offsetEnd }) =>
       !producers.missingRanges.some(
-        (known) => known.offset <= offset && offsetEnd <= known.offsetEnd,
+        (missing) => missing.offset <= offset && offsetEnd <= missing.offsetEnd,
       ),
   )
-  if (newDamage.length === 0) return true
-  for (const lost of newDamage) producers.markMissing(lost)
+  if (newCorruptRanges.length === 0) return true
+  for (const corruptRange of newCorruptRanges) producers.markMissing(corruptRange)
   yield* checkAndReindex(log, segment)
   return isUnchanged([segment])
 }

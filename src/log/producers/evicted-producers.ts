@@ -11,7 +11,7 @@
 const RANGES_MAX = 512
 /**
  * Limits how many searched ids are remembered, because clients choose the ids. Dropping a searched
- * id costs only another search if that producer returns.
+ * id is harmless: if that producer sends another batch, the log is searched again.
  */
 const SEARCHED_MAX = 20_000
 
@@ -33,7 +33,9 @@ export interface EvictedRange {
 }
 
 export class EvictedProducers {
-  /** The producers that wait for a search. Null while no search runs. */
+  /**
+   * The ids of the producers that are queued for a search of the log. Null while no search runs.
+   */
   pendingSearchIds: Set<number> | null = null
   /**
    * Keyed by `floor(id / #idsPerRange)`. Changing a range creates a new object, so callers can
@@ -42,8 +44,8 @@ export class EvictedProducers {
   #ranges = new Map<number, EvictedRange>()
   #idsPerRange = 1
   /** For each range, the producer ids for which the log has been searched already. */
-  #searched = new WeakMap<EvictedRange, Set<number>>()
-  /** No less than the number of ids in `#searched`, and at most {@link SEARCHED_MAX}. */
+  #searchedIdsByRange = new WeakMap<EvictedRange, Set<number>>()
+  /** An upper bound on the number of ids in `#searchedIdsByRange`; at most {@link SEARCHED_MAX}. */
   #searchedCount = 0
 
   get isEmpty(): boolean {
@@ -64,16 +66,19 @@ export class EvictedProducers {
   /** Like {@link rangeOf}, but null if the range has been searched for this producer already. */
   unsearchedRangeOf(producerId: number): EvictedRange | null {
     const range = this.rangeOf(producerId)
-    return range === null || this.#searched.get(range)?.has(producerId) ? null : range
+    return range === null || this.#searchedIdsByRange.get(range)?.has(producerId) ? null : range
   }
 
   markSearched(range: EvictedRange, producerId: number): void {
     if (this.#searchedCount === SEARCHED_MAX) {
-      this.#searched = new WeakMap()
+      this.#searchedIdsByRange = new WeakMap()
       this.#searchedCount = 0
     }
     this.#searchedCount += 1
-    this.#searched.set(range, (this.#searched.get(range) ?? new Set<number>()).add(producerId))
+    this.#searchedIdsByRange.set(
+      range,
+      (this.#searchedIdsByRange.get(range) ?? new Set<number>()).add(producerId),
+    )
   }
 
   add(range: EvictedRange): void {

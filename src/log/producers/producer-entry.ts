@@ -14,11 +14,11 @@ import {
 import type { BatchHeader } from '../../records/index.ts'
 import type { ActiveProducer, RefusedAppend } from '../results.ts'
 
-/** Batches remembered per producer: as many as a client may have requests in flight. */
+/** Batches retained per producer: as many as a client may have requests in flight. */
 const NUM_BATCHES_TO_RETAIN = 5
 const NONE = -1
 
-/** One remembered batch. */
+/** One retained batch. */
 export interface BatchMetadata {
   readonly lastSequence: number
   readonly lastOffset: number
@@ -78,13 +78,14 @@ export function lastSequence(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastSequence ?? NONE
 }
 
-/** The last offset of the newest known batch; -1 if there is none. */
+/** The last offset of the newest retained batch; -1 if there is none. */
 export function lastOffset(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastOffset ?? NONE
 }
 
 /**
- * Finds the remembered batch with the same epoch and sequence numbers, which makes this a retry.
+ * Finds the retained batch with the same epoch and sequence numbers. If there is one, the new batch
+ * is a retry.
  */
 export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchMetadata | null {
   if (header.producerEpoch !== entry.epoch) return null
@@ -98,7 +99,10 @@ export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchM
 export interface SequenceRules {
   /** False for appends by a group or transaction coordinator, which have no sequence numbers. */
   readonly checkSequence: boolean
-  /** Unreadable records may hide batches of this producer, so accept any later sequence number. */
+  /**
+   * True if the producer's latest batches may lie in an offset range that could not be replayed
+   * (corrupt or deleted). Any later sequence number is then accepted.
+   */
   readonly mayHaveUnknownBatches: boolean
 }
 
@@ -120,7 +124,7 @@ export function checkBatch(
   }
   if (isControl(header)) return null
   if (rules.checkSequence) {
-    const problem = sequenceProblem(entry, header, rules)
+    const problem = findSequenceError(entry, header, rules)
     if (problem !== null) return refuse('outOfOrderSequence', header, problem)
   }
   if (entry !== null && entry.currentTxnFirstOffset !== NONE && !isTransactional(header)) {
@@ -150,7 +154,7 @@ export function checkMarker(
   )
 }
 
-function sequenceProblem(
+function findSequenceError(
   entry: ProducerEntry | null,
   header: BatchHeader,
   { mayHaveUnknownBatches }: SequenceRules,
@@ -205,17 +209,19 @@ export function applyMarker(
 }
 
 /**
- * Adds a batch from before the snapshot, to detect retries after a restart. The snapshot itself
- * holds only the last batch.
+ * Adds a batch from before the loaded producer snapshot, to detect retries after a restart. The
+ * snapshot itself holds only the last batch.
  */
 export function addEarlierBatch(entry: ProducerEntry, header: BatchHeader): void {
   if (offsetEndOf(header) > lastOffset(entry)) return
   if (isControl(header) || header.producerEpoch !== entry.epoch) return
   const { batches } = entry
   const batch = metadataOf(header, header.baseOffset)
-  const before = batches.findLastIndex((retained) => retained.lastOffset <= batch.lastOffset)
-  if (batches[before]?.lastOffset === batch.lastOffset) return
-  batches.splice(before + 1, 0, batch)
+  const predecessorIndex = batches.findLastIndex(
+    (retained) => retained.lastOffset <= batch.lastOffset,
+  )
+  if (batches[predecessorIndex]?.lastOffset === batch.lastOffset) return
+  batches.splice(predecessorIndex + 1, 0, batch)
   if (batches.length > NUM_BATCHES_TO_RETAIN) batches.shift()
 }
 
@@ -227,8 +233,8 @@ export function mergeOlderEntry(entry: ProducerEntry, older: ProducerEntry): voi
   if (batches.length === 0) entry.epoch = Math.max(entry.epoch, older.epoch)
   entry.coordinatorEpoch = Math.max(entry.coordinatorEpoch, older.coordinatorEpoch)
   if (entry.epoch !== older.epoch) return
-  const firstKnown = batches[0]?.lastOffset ?? Infinity
-  batches.unshift(...older.batches.filter((batch) => batch.lastOffset < firstKnown))
+  const oldestRetainedOffset = batches[0]?.lastOffset ?? Infinity
+  batches.unshift(...older.batches.filter((batch) => batch.lastOffset < oldestRetainedOffset))
   batches.splice(0, batches.length - NUM_BATCHES_TO_RETAIN)
 }
 

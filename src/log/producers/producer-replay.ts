@@ -1,6 +1,6 @@
 /**
  * Rebuilds a log's producer state (sequence numbers, open transactions) from the newest snapshot
- * and the batches after it.
+ * and the batches after it. The generators here yield file reads (disk/steps.ts).
  */
 import { AssertionError } from '../../base/index.ts'
 import { isControl } from '../../records/index.ts'
@@ -23,7 +23,9 @@ import type { OffsetRange, Producers } from './producers.ts'
  * batch, but a client may retry its last five.
  */
 const LOOKBACK_BYTES = 4 * 1024 * 1024
-/** Each segment costs an `open` call, however small it is. */
+/**
+ * Also limits that look-back by segment count, because even a tiny segment costs an `open` call.
+ */
 const LOOKBACK_SEGMENTS_MAX = 64
 
 /**
@@ -55,8 +57,13 @@ export function* reloadProducers(log: LogState, offsetEnd: number): ReadSteps<vo
     // per segment of the log.
     if (offsetEndOfSegment(log, segment) <= from) continue
     const visit: BatchCallback = (header, _position, buffer) => void replay(header, buffer)
-    const damage = yield* visitBatchesInRange(log, segment, { offset: from, offsetEnd }, visit)
-    for (const lost of damage) log.producers.markMissing(lost)
+    const corruptRanges = yield* visitBatchesInRange(
+      log,
+      segment,
+      { offset: from, offsetEnd },
+      visit,
+    )
+    for (const corruptRange of corruptRanges) log.producers.markMissing(corruptRange)
   }
 }
 
@@ -80,7 +87,7 @@ export function* visitBatchesInRange(
   const { damage } = yield* scanFlushedBatches(range, (header, position, buffer) => {
     if (header.baseOffset >= offset) visit(header, position, buffer)
   })
-  return damage.filter((lost) => lost.offsetEnd > offset)
+  return damage.filter((corruptRange) => corruptRange.offsetEnd > offset)
 }
 
 /**
@@ -97,14 +104,16 @@ export function* loadSnapshot(
   const now = producerTimeOf(log)
   const snapshot = log.snapshots.read(offsetMax, now.monotonicMs)
   producers.load(snapshot?.producers ?? [], now, snapshot ?? undefined)
-  // Include batches below the log start while their segment exists, as the live state did.
+  // Without a snapshot, replay from the first segment, even below the log start offset: the
+  // producer state included those batches before it was reloaded.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.ends.logStart
   if (!producers.isEmpty) yield* loadEarlierBatches(log, producers, snapshot.offset)
-  // If the first segment's snapshot is damaged or lost, an older one was loaded. The batches
-  // between the two are deleted, so mark them as missing.
-  const first = log.segments[0]?.baseOffset ?? log.ends.logStart
-  if (snapshot.offset < first) {
-    producers.markMissing({ offset: snapshot.offset, offsetEnd: first })
+  // If the first segment's snapshot is corrupt or missing, an older one was loaded. The batches
+  // between that snapshot and the first segment are deleted, so record that the producer state
+  // lacks them.
+  const firstBaseOffset = log.segments[0]?.baseOffset ?? log.ends.logStart
+  if (snapshot.offset < firstBaseOffset) {
+    producers.markMissing({ offset: snapshot.offset, offsetEnd: firstBaseOffset })
   }
   return snapshot.offset
 }
@@ -164,8 +173,8 @@ export function* positionOfOffset(
 ): ReadSteps<number> {
   if (offset <= segment.baseOffset) return 0
   try {
-    const found = yield* locateBatch(log, segment, offset, false)
-    return found?.position ?? segment.sizeBytes
+    const batch = yield* locateBatch(log, segment, offset, false)
+    return batch?.position ?? segment.sizeBytes
   } catch (error) {
     if (error instanceof AssertionError) throw error
     return 0

@@ -1,12 +1,13 @@
 /**
  * `N.snapshot`: the encoding of the producer state after the batches below offset N
  * (org.apache.kafka.storage.internals.log.ProducerStateManager). Version 1 (int16), CRC-32C of the
- * rest (uint32), count (int32), entries of 46 bytes. It saves replaying those batches.
+ * rest (uint32), count (int32), entries of 46 bytes. With a snapshot, recovery need not replay the
+ * batches below N.
  *
- * An entry has only the timestamp that its producer chose. So Highwater appends a trailer with, for
- * each entry, the wall-clock time at which it last saw the producer (int64). Apache Kafka and
- * earlier versions of Highwater compute the CRC up to the end of the file, and ignore what follows
- * the entries.
+ * An entry has only the timestamp that its producer chose, which is unreliable for expiring the
+ * producer. So Highwater appends a trailer with, for each entry, the wall-clock time at which it
+ * last saw the producer (int64). Apache Kafka and earlier versions of Highwater compute the CRC up
+ * to the end of the file, and ignore what follows the entries.
  *
  * The trailer ends with the id ranges of producers that were evicted from memory before they
  * expired (evicted-producers.ts), if there are any: lowest id, highest id, offset, end offset and
@@ -19,11 +20,11 @@ import { newProducerEntry } from './producer-entry.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 
 const VERSION = 1
-const HEAD_BYTES = 10
+const HEADER_BYTES = 10
 const CRC_START = 6
 const ENTRY_BYTES = 46
-const TIME_BYTES = 8
-const RANGE_BYTES = 40
+const LAST_SEEN_TIME_BYTES = 8
+const EVICTED_RANGE_BYTES = 40
 
 export interface StoredProducer {
   readonly entry: ProducerEntry
@@ -47,11 +48,12 @@ export function encodeSnapshot(
   wallOffsetMs?: number,
   evictedRanges: readonly EvictedRange[] = [],
 ): Buffer {
-  const trailer = wallOffsetMs === undefined ? [] : trailerOf(entries, evictedRanges, wallOffsetMs)
-  const bytes = Buffer.alloc(HEAD_BYTES + entries.length * ENTRY_BYTES + trailer.length * 8)
+  const trailer =
+    wallOffsetMs === undefined ? [] : trailerValuesOf(entries, evictedRanges, wallOffsetMs)
+  const bytes = Buffer.alloc(HEADER_BYTES + entries.length * ENTRY_BYTES + trailer.length * 8)
   bytes.writeInt16BE(VERSION, 0)
   bytes.writeInt32BE(entries.length, 6)
-  let at = HEAD_BYTES
+  let at = HEADER_BYTES
   for (const entry of entries) {
     const last = entry.batches.at(-1)
     writeInt64(bytes, entry.producerId, at)
@@ -70,7 +72,7 @@ export function encodeSnapshot(
 }
 
 /** The int64 values of the trailer. */
-function trailerOf(
+function trailerValuesOf(
   entries: readonly ProducerEntry[],
   evictedRanges: readonly EvictedRange[],
   wallOffsetMs: number,
@@ -83,18 +85,24 @@ function trailerOf(
 }
 
 /**
- * The position of the evicted ranges in the trailer; null if there is no trailer, or its size fits
- * no known layout.
+ * The position of the evicted ranges in the trailer; null if there is no trailer, or its size
+ * matches no known layout.
  */
-function rangesPosition(bytes: Buffer): number | null {
-  const position = HEAD_BYTES + bytes.readInt32BE(6) * (ENTRY_BYTES + TIME_BYTES)
-  return position <= bytes.length && (bytes.length - position) % RANGE_BYTES === 0 ? position : null
+function findEvictedRangesPosition(bytes: Buffer): number | null {
+  const position = HEADER_BYTES + bytes.readInt32BE(6) * (ENTRY_BYTES + LAST_SEEN_TIME_BYTES)
+  return position <= bytes.length && (bytes.length - position) % EVICTED_RANGE_BYTES === 0
+    ? position
+    : null
 }
 
 /** The ranges of evicted producers in a snapshot that {@link readSnapshot} accepts. */
 export function readEvictedRanges(bytes: Buffer): StoredEvictedRange[] {
   const ranges: StoredEvictedRange[] = []
-  for (let at = rangesPosition(bytes) ?? bytes.length; at < bytes.length; at += RANGE_BYTES) {
+  for (
+    let at = findEvictedRangesPosition(bytes) ?? bytes.length;
+    at < bytes.length;
+    at += EVICTED_RANGE_BYTES
+  ) {
     const range = {
       idMin: readInt64(bytes, at),
       idMax: readInt64(bytes, at + 8),
@@ -107,13 +115,13 @@ export function readEvictedRanges(bytes: Buffer): StoredEvictedRange[] {
   return ranges
 }
 
-/** Decodes one producer at a time. Null when the snapshot is damaged or of another version. */
+/** Decodes one producer at a time. Null when the snapshot is corrupt or of another version. */
 export function readSnapshot(bytes: Buffer, lastSeenMs: number): Iterable<StoredProducer> | null {
-  if (bytes.length < HEAD_BYTES || bytes.readInt16BE(0) !== VERSION) return null
+  if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return null
   if (bytes.readUInt32BE(2) !== crc32c(bytes, CRC_START)) return null
   const count = bytes.readInt32BE(6)
-  if (count < 0 || bytes.length < HEAD_BYTES + count * ENTRY_BYTES) return null
-  return storedProducers(bytes, count, lastSeenMs)
+  if (count < 0 || bytes.length < HEADER_BYTES + count * ENTRY_BYTES) return null
+  return decodeProducers(bytes, count, lastSeenMs)
 }
 
 /**
@@ -132,18 +140,18 @@ export function decodeSnapshot(
   return entries
 }
 
-function* storedProducers(
+function* decodeProducers(
   bytes: Buffer,
   count: number,
   lastSeenMs: number,
 ): Generator<StoredProducer> {
-  const timesAt = HEAD_BYTES + count * ENTRY_BYTES
-  const hasTimes = rangesPosition(bytes) !== null
+  const timesAt = HEADER_BYTES + count * ENTRY_BYTES
+  const hasTimes = findEvictedRangesPosition(bytes) !== null
   for (let index = 0; index < count; index++) {
-    const entry = decodeEntry(bytes, HEAD_BYTES + index * ENTRY_BYTES, lastSeenMs)
+    const entry = decodeEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES, lastSeenMs)
     yield {
       entry,
-      lastSeenWallMs: hasTimes ? readInt64(bytes, timesAt + index * TIME_BYTES) : null,
+      lastSeenWallMs: hasTimes ? readInt64(bytes, timesAt + index * LAST_SEEN_TIME_BYTES) : null,
     }
   }
 }

@@ -56,20 +56,22 @@ const NO_TXNS: Map<number, number> = new Map()
 const NO_RANGES: readonly OffsetRange[] = []
 
 /**
- * A snapshot stores each unreadable range as the "last batch" of this unused producer id, so that
- * the next startup knows that the state is incomplete. Kafka treats the entry as an expired
- * producer.
+ * A snapshot stores each missing range as the "last batch" of this unused producer id, so that the
+ * next startup knows that the state is incomplete. Kafka treats the entry as an expired producer.
  */
 const MISSING_RANGE_ID = -1
 
 /**
- * The ages in a snapshot depend on the wall clock, which may be wrong. So after loading one, no
- * producer expires for a tenth of `producer.id.expiration.ms`, or for this long if that is less.
- * Clients then have time to send their batches again.
+ * The last-seen times in a snapshot depend on the wall clock, which may be wrong. So after a
+ * snapshot is loaded, no producer expires for a tenth of `producer.id.expiration.ms`, or for this
+ * long if that is less. Clients then have time to send their batches again.
  */
 const GRACE_MS_MAX = 10 * 60_000
 
-/** True for the entries of a snapshot that affect the transactions after it. */
+/**
+ * True for the snapshot entries that are needed to replay the transactions after the snapshot:
+ * producers with an open transaction, and missing ranges.
+ */
 export function affectsTransactions({ producerId, currentTxnFirstOffset }: ProducerEntry): boolean {
   return currentTxnFirstOffset !== -1 || producerId === MISSING_RANGE_ID
 }
@@ -82,14 +84,14 @@ export class Producers {
    */
   #openTxns: Map<number, number> = NO_TXNS
   /**
-   * Ended transactions whose marker is not yet below the high watermark: first offset -> offset of
-   * the marker; in the order of the markers.
+   * Completed transactions whose marker is not yet below the high watermark: first offset -> offset
+   * of the marker; in the order of the markers.
    */
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
   /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
   #missingRanges = NO_RANGES
-  #stale: StaleProducers | null = null
+  #staleProducers: StaleProducers | null = null
   #evicted: EvictedProducers | null = null
   /** The offset of the snapshot that was loaded; 0 if none was. */
   #snapshotOffset = 0
@@ -98,7 +100,10 @@ export class Producers {
    * plausible timestamp before it.
    */
   #writeTimeLowerBoundMs = -1
-  /** {@link expire} does nothing until its argument reaches this time. */
+  /**
+   * The end of the grace period after loading a snapshot, minus the expiration time: {@link expire}
+   * does nothing while its `lastSeenMsMin` is below this value.
+   */
   #graceEndMs: number | null = null
 
   get isEmpty(): boolean {
@@ -150,8 +155,8 @@ export class Producers {
       checkSequence: origin === 'client',
       mayHaveUnknownBatches: entry !== null && this.#mayHaveUnknownBatches(entry),
     }
-    const refusal = checkBatch(entry, header, rules)
-    if (refusal !== null || !isControl(header)) return refusal
+    const rejection = checkBatch(entry, header, rules)
+    if (rejection !== null || !isControl(header)) return rejection
     const marker = readMarker(header, buffer)
     return marker === null ? null : checkMarker(entry, header, marker.coordinatorEpoch)
   }
@@ -164,10 +169,11 @@ export class Producers {
    */
   apply(header: BatchHeader, baseOffset: number, buffer: Buffer, nowMs: number): AbortedTxn | null {
     if (header.producerId < 0) return null
-    const control = isControl(header)
-    const marker = control ? readMarker(header, buffer) : null
-    // Ignore a control batch that compaction has emptied: its transaction is gone from the log.
-    if (control && marker === null) return null
+    const isControlBatch = isControl(header)
+    const marker = isControlBatch ? readMarker(header, buffer) : null
+    // Ignore a control batch that compaction has emptied: compaction has also removed its
+    // transaction's records.
+    if (isControlBatch && marker === null) return null
 
     const entry = this.#getOrCreateEntry(header.producerId, nowMs)
     const txnFirstOffset = entry.currentTxnFirstOffset
@@ -222,8 +228,8 @@ export class Producers {
     now: ProducerExpiryContext,
   ): void {
     if (now.wallMs - writtenMs <= now.expirationMs) return
-    this.#stale ??= new StaleProducers()
-    this.#stale.add(producerId, offset)
+    this.#staleProducers ??= new StaleProducers()
+    this.#staleProducers.add(producerId, offset)
     this.evictExcess(now.staleProducersMax)
   }
 
@@ -232,16 +238,17 @@ export class Producers {
    * log's share of the node-wide limit.
    */
   evictExcess(staleProducersMax: number): void {
-    this.#stale?.evictOldest(staleProducersMax, (producerId, offset) =>
+    this.#staleProducers?.evictOldest(staleProducersMax, (producerId, offset) =>
       this.#evict(producerId, offset),
     )
     this.#evicted?.mergeDownTo(staleProducersMax)
   }
 
-  /** @param offsetLast the last offset of the producer's last batch or marker; -1 if unknown */
-  #evict(producerId: number, offsetLast: number): void {
+  /** @param lastWrittenOffset the last offset of the producer's last batch or marker; -1 if unknown */
+  #evict(producerId: number, lastWrittenOffset: number): void {
     const entry = this.#entries.get(producerId)
-    // Never evict a producer with an open transaction. Replaying its marker makes it stale again.
+    // Never evict a producer with an open transaction. It can be marked as stale again when its
+    // transaction marker is replayed.
     if (entry?.currentTxnFirstOffset !== -1) return
     this.#entries.delete(producerId)
     const first = entry.batches[0]
@@ -249,9 +256,10 @@ export class Producers {
     this.#addEvictedRange({
       idMin: producerId,
       idMax: producerId,
-      offset: first === undefined ? Math.max(offsetLast, 0) : first.lastOffset - first.offsetDelta,
+      offset:
+        first === undefined ? Math.max(lastWrittenOffset, 0) : first.lastOffset - first.offsetDelta,
       // A snapshot does not say where a producer's last marker lies.
-      offsetEnd: Math.max(offsetLast + 1, hasMarker ? this.#snapshotOffset : 0),
+      offsetEnd: Math.max(lastWrittenOffset + 1, hasMarker ? this.#snapshotOffset : 0),
       lastSeenMs: entry.lastSeenMs,
     })
   }
@@ -265,14 +273,18 @@ export class Producers {
    * Restores the state that a search of `range` has found for a producer, unless the range has
    * changed since.
    */
-  restoreEvicted(producerId: number, range: EvictedRange, found: ProducerEntry | undefined): void {
+  restoreEvicted(
+    producerId: number,
+    range: EvictedRange,
+    restored: ProducerEntry | undefined,
+  ): void {
     if (this.#evicted?.rangeOf(producerId) !== range) return
     this.#evicted.markSearched(range, producerId)
-    if (found === undefined) return
+    if (restored === undefined) return
     const entry = this.#entries.get(producerId)
     // A producer with an open transaction is never evicted.
-    if (entry === undefined) this.#add({ ...found, currentTxnFirstOffset: -1 })
-    else mergeOlderEntry(entry, found)
+    if (entry === undefined) this.#add({ ...restored, currentTxnFirstOffset: -1 })
+    else mergeOlderEntry(entry, restored)
   }
 
   /** Completes a transaction. It stays unstable until the high watermark passes its marker. */
@@ -280,7 +292,8 @@ export class Producers {
     this.#openTxns.delete(firstOffset)
     if (this.#unreplicatedTxns === NO_TXNS) this.#unreplicatedTxns = new Map()
     this.#unreplicatedTxns.set(firstOffset, lastOffset)
-    // The first unstable offset stays the same. Computing it here would make a replay quadratic.
+    // Completing a transaction does not change the first unstable offset. Recomputing it here would
+    // make a replay take quadratic time.
   }
 
   /** Remembers a batch from before the loaded snapshot, so that a retry of it is detected. */
@@ -304,8 +317,8 @@ export class Producers {
     for (const entry of this.#entries.values()) entry.currentTxnFirstOffset = -1
     this.#entries = new Map([...this.#entries, ...replayed.#entries])
     this.#missingRanges = replayed.#missingRanges
-    // Re-adding a range resets its set of searched ids. Those searches may have missed batches that
-    // are readable now.
+    // Re-add all evicted ranges, which resets the ids that each range was already searched for.
+    // Those searches may have missed batches that were corrupt then and are readable now.
     for (const { evicted } of [this, replayed]) {
       for (const range of evicted?.ranges() ?? []) this.#addEvictedRange(range)
     }
@@ -330,7 +343,7 @@ export class Producers {
   #getOrCreateEntry(producerId: number, nowMs: number): ProducerEntry {
     const entry = this.#entries.get(producerId) ?? this.#add(newProducerEntry(producerId, nowMs))
     entry.lastSeenMs = nowMs
-    this.#stale?.delete(producerId)
+    this.#staleProducers?.delete(producerId)
     return entry
   }
 
@@ -409,7 +422,7 @@ export class Producers {
     this.#unreplicatedTxns = NO_TXNS
     this.#firstUnstable = null
     this.#missingRanges = NO_RANGES
-    this.#stale = null
+    this.#staleProducers = null
     this.#evicted = null
     this.#snapshotOffset = 0
     this.#writeTimeLowerBoundMs = -1
@@ -424,11 +437,11 @@ export class Producers {
     for (const entry of this.#entries.values()) {
       if (entry.lastSeenMs >= lastSeenMsMin || entry.currentTxnFirstOffset !== -1) continue
       this.#entries.delete(entry.producerId)
-      this.#stale?.delete(entry.producerId)
+      this.#staleProducers?.delete(entry.producerId)
     }
     this.#evicted?.expire(lastSeenMsMin)
     if (this.#evicted?.isEmpty) this.#evicted = null
-    if (this.#stale?.size === 0) this.#stale = null
+    if (this.#staleProducers?.size === 0) this.#staleProducers = null
     if (this.#entries.size === 0) this.#entries = NO_ENTRIES
     if (this.#openTxns.size === 0) this.#openTxns = NO_TXNS
     if (this.#unreplicatedTxns.size === 0) this.#unreplicatedTxns = NO_TXNS
@@ -449,8 +462,8 @@ export class Producers {
 
 function encodeMissingRange({ offset, offsetEnd }: OffsetRange): ProducerEntry {
   const offsetDelta = Math.min(offsetEnd - offset - 1, INT32_MAX)
-  const mark = { lastSequence: -1, lastOffset: offsetEnd - 1, offsetDelta, timestampMs: -1 }
-  return { ...newProducerEntry(MISSING_RANGE_ID, 0), batches: [mark] }
+  const pseudoBatch = { lastSequence: -1, lastOffset: offsetEnd - 1, offsetDelta, timestampMs: -1 }
+  return { ...newProducerEntry(MISSING_RANGE_ID, 0), batches: [pseudoBatch] }
 }
 
 function decodeMissingRanges({ batches }: ProducerEntry): OffsetRange[] {

@@ -64,9 +64,9 @@ export class ProducerSnapshots {
    * between log dirs.
    */
   cloneForDir(writer: DirWriter, dirPath: string): ProducerSnapshots {
-    const next = new ProducerSnapshots(writer, dirPath, [])
-    next.#files = this.#files.map((file) => ({ ...file }))
-    return next
+    const clone = new ProducerSnapshots(writer, dirPath, [])
+    clone.#files = this.#files.map((file) => ({ ...file }))
+    return clone
   }
 
   /**

@@ -3,11 +3,11 @@
  *
  * A replica that copies or replays old batches cannot tell when they were written. A recent
  * timestamp shows that a batch is recent, but an old timestamp proves nothing, because producers
- * choose their timestamps. So a producer that looks expired is only "stale": it may be long gone,
- * or it may be about to retry its last batch. A batch that is retried is likely near the log end.
- * So the log keeps the stale producers with the highest offsets in memory. It evicts the others,
- * and records only where their batches are (evicted-producers.ts). All logs of a node share one
- * limit, so each log keeps fewer on a node with many logs.
+ * choose their timestamps. So a producer that looks expired is only "stale": it may have stopped
+ * long ago, or it may be about to retry its last batch. A batch that is retried is likely near the
+ * log end. So the log keeps the stale producers with the highest offsets in memory. It evicts the
+ * others, and records only where their batches are (evicted-producers.ts). All logs of a node share
+ * one limit, so each log keeps fewer on a node with many logs.
  */
 
 /** How many stale producers a log keeps on a node with few logs. */
@@ -40,7 +40,10 @@ export interface ProducerExpiryContext {
   readonly staleProducersMax: number
 }
 
-/** The wall-clock time before which a batch with this timestamp was not written; -1 if unknown. */
+/**
+ * A lower bound for the wall-clock time at which a batch with this timestamp was written; -1 if the
+ * timestamp is implausibly far in the future.
+ */
 export function earliestWriteMs(timestampMs: number, now: ProducerExpiryContext): number {
   return timestampMs <= now.wallMs + FUTURE_TIMESTAMP_MS_MAX ? timestampMs : -1
 }
@@ -59,13 +62,13 @@ export class StaleProducers {
   }
 
   /**
-   * Once there are `2 * kept` producers, keeps the `kept` with the highest offsets, and calls
-   * `evict` for each of the others.
+   * Once there are `2 * keepCount` producers, keeps the `keepCount` producers with the highest offsets,
+   * and calls `evict` for each of the others.
    */
-  evictOldest(kept: number, evict: (producerId: number, offset: number) => void): void {
-    if (this.#offsets.size < 2 * kept) return
+  evictOldest(keepCount: number, evict: (producerId: number, offset: number) => void): void {
+    if (this.#offsets.size < 2 * keepCount) return
     const oldestFirst = [...this.#offsets].sort(([, a], [, b]) => a - b)
-    for (const [oldId, oldOffset] of oldestFirst.slice(0, -kept)) {
+    for (const [oldId, oldOffset] of oldestFirst.slice(0, -keepCount)) {
       this.#offsets.delete(oldId)
       evict(oldId, oldOffset)
     }
