@@ -29,12 +29,12 @@ export interface BatchExtent {
   /** Holds the batches in its first `sizeBytes`, and may have spare capacity. */
   readonly block: Buffer
   readonly sizeBytes: number
-  /** The offset that the read asked for, or where the append began. */
+  /** The fetch offset of the read, or the base offset of the append. */
   readonly offset: number
   readonly offsetEnd: number
   /**
-   * How far from `position` the read has looked: no batch after this extent ends within so many
-   * bytes.
+   * How many bytes from `position` the read examined. No further complete batch ends within them,
+   * so a read whose size limit ends there would get no more data from the segment.
    */
   readonly examinedBytes: number
   /**
@@ -54,12 +54,14 @@ export class CachedRange {
   /** The used length of the block. These bytes never change, so views on them stay valid. */
   sizeBytes: number
   offsetEnd: number
+  /** True once the range has served a read. */
   isUsed = false
   /** The monotonic time at which the range entered the cache. */
   cachedAtMs = 0
-  readonly #truncations: number
-  readonly #swaps: number
-  readonly #damage: readonly Damage[]
+  /** This field and the next two hold the log's values at the time of caching: see `isValid`. */
+  readonly #truncationCount: number
+  readonly #swapCount: number
+  readonly #corruptRanges: readonly Damage[]
   /**
    * The position of each batch in the block. Filled lazily, when a reader wants only part of the
    * range.
@@ -78,24 +80,25 @@ export class CachedRange {
     this.blockBytes = extent.block.buffer.byteLength
     this.sizeBytes = extent.sizeBytes
     this.offsetEnd = extent.offsetEnd
-    this.#truncations = log.ends.truncations
-    this.#swaps = log.compaction.swapCount
-    this.#damage = extent.segment.damage
+    this.#truncationCount = log.ends.truncations
+    this.#swapCount = log.compaction.swapCount
+    this.#corruptRanges = extent.segment.damage
   }
 
   /**
    * False once the log was truncated, compacted, moved or closed, or the segment was deleted,
-   * scanned for damage or repaired. So the code that changes a log need not know about the cache.
+   * scanned for corruption or repaired. So the code that changes a log need not know about the
+   * cache.
    */
   get isValid(): boolean {
     const { log } = this
     const { segment } = this.extent
     return (
       log.phase === 'open' &&
-      log.ends.truncations === this.#truncations &&
-      log.compaction.swapCount === this.#swaps &&
+      log.ends.truncations === this.#truncationCount &&
+      log.compaction.swapCount === this.#swapCount &&
       !segment.isRemoved &&
-      segment.damage === this.#damage
+      segment.damage === this.#corruptRanges
     )
   }
 
@@ -104,10 +107,10 @@ export class CachedRange {
    * fit into the block.
    */
   extend(segment: Segment, position: number, buffer: Buffer, offsetEnd: number): boolean {
-    const follows =
+    const isContiguous =
       segment === this.extent.segment && position === this.extent.position + this.sizeBytes
-    const fits = this.sizeBytes + buffer.length <= this.extent.block.length
-    if (!follows || !fits || !this.isValid) return false
+    const hasCapacity = this.sizeBytes + buffer.length <= this.extent.block.length
+    if (!isContiguous || !hasCapacity || !this.isValid) return false
     this.extent.block.set(buffer, this.sizeBytes)
     this.sizeBytes += buffer.length
     this.offsetEnd = offsetEnd
@@ -122,13 +125,13 @@ export class CachedRange {
     const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax } = options
     const { sizeBytes, extent } = this
     const { block } = extent
-    const start = offset === extent.offset ? 0 : this.#firstEndingAfter(offset, Infinity)
-    const firstBytes = batchSizeAt(block, start)
+    const start = offset === extent.offset ? 0 : this.#findFirstBatchEndingAfter(offset, Infinity)
+    const firstBatchBytes = batchSizeAt(block, start)
     // A read must continue past batches that compaction has emptied: see read.ts.
-    if (firstBytes === BATCH_HEADER_SIZE) return null
-    const mayExceed = minOneBatch && firstBytes <= firstBatchBytesMax
-    const endMax = start + (mayExceed ? Math.max(maxBytes, firstBytes) : maxBytes)
-    const end = this.#firstEndingAfter(offsetEndMax, endMax)
+    if (firstBatchBytes === BATCH_HEADER_SIZE) return null
+    const mayExceedMaxBytes = minOneBatch && firstBatchBytes <= firstBatchBytesMax
+    const endMax = start + (mayExceedMaxBytes ? Math.max(maxBytes, firstBatchBytes) : maxBytes)
+    const end = this.#findFirstBatchEndingAfter(offsetEndMax, endMax)
     if (end <= start) return null
     const endsInsideRange = end < sizeBytes
     const isSufficient =
@@ -150,20 +153,20 @@ export class CachedRange {
 
   #isNonTransactional(): boolean {
     if (this.#nonTransactionalBytes < 0) return false
-    const isPlain = !hasTransactionalBatch(
+    const isNonTransactional = !hasTransactionalBatch(
       this.extent.block,
       this.#nonTransactionalBytes,
       this.sizeBytes,
     )
-    this.#nonTransactionalBytes = isPlain ? this.sizeBytes : -1
-    return isPlain
+    this.#nonTransactionalBytes = isNonTransactional ? this.sizeBytes : -1
+    return isNonTransactional
   }
 
   /**
    * The position of the first batch that ends after `offset` or after `position`; `sizeBytes` if
    * there is none.
    */
-  #firstEndingAfter(offset: number, position: number): number {
+  #findFirstBatchEndingAfter(offset: number, position: number): number {
     const { sizeBytes } = this
     const { block } = this.extent
     if (this.offsetEnd <= offset && sizeBytes <= position) return sizeBytes

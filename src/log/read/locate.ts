@@ -3,7 +3,8 @@
  * it uses against the log, and rebuilds an index that is wrong or too sparse.
  *
  * The functions are generators that yield file reads (disk/steps.ts). No truncation may run between
- * two of those reads: hold the log's lock, or use `restartOnTruncation`.
+ * two of those reads: hold the log's lock, or use `restartOnTruncation`. `inPageCache` means that
+ * the bytes are expected in the page cache, so they may be read on the event loop.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -21,7 +22,7 @@ import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 /**
  * The read size for a lookup. One such read usually covers all batches between two index entries.
  */
-const SEARCH_BYTES = 8 * 1024
+const LOOKUP_READ_BYTES = 8 * 1024
 
 /** A batch in a segment file. */
 export interface BatchLocation {
@@ -51,8 +52,8 @@ export function* locateBatch(
     segment.indexes.isOffsetIndexVerified = true
     lookup = yield* lookUpFromIndex(segment, offset, inPageCache)
   }
-  // `checkAndReindex` needs the log end, which recovery does not know yet. The loader calls it
-  // afterwards.
+  // If the lookup still fails, scan the segment for corrupt ranges and retry. That scan needs the
+  // log end offset, which is unknown during recovery, so `loadLog` runs it after recovery.
   if (
     lookup.problem !== null &&
     log.phase !== 'recovering' &&
@@ -69,11 +70,12 @@ function* lookUpFromIndex(
   offset: number,
   inPageCache: boolean,
 ): ReadSteps<LookupResult> {
-  const damage = damageAt(segment, offset)
-  if (damage !== null) throw new DamagedLog(offset, damage.position, damage.problem)
+  const corruptRange = damageAt(segment, offset)
+  if (corruptRange !== null)
+    throw new DamagedLog(offset, corruptRange.position, corruptRange.problem)
   return yield* scanToOffset(
     segment,
-    yield* indexedStartPosition(segment, offset, inPageCache),
+    yield* findScanStartInIndex(segment, offset, inPageCache),
     offset,
     inPageCache,
   )
@@ -82,7 +84,7 @@ function* lookUpFromIndex(
 /**
  * The position at which the offset index says to start scanning; 0 if it has no plausible entry.
  */
-function* indexedStartPosition(
+function* findScanStartInIndex(
   segment: Segment,
   offset: number,
   inPageCache: boolean,
@@ -132,17 +134,17 @@ function* scanToOffset(
     return false
   }
   for (;;) {
-    const damage = damageFrom(segment, start)
-    const end = damage === null ? segment.sizeBytes : Math.max(start, damage.position)
+    const corruptRange = damageFrom(segment, start)
+    const end = corruptRange === null ? segment.sizeBytes : Math.max(start, corruptRange.position)
     const range = { file: segment.log, from: start, end, baseOffset: segment.baseOffset }
-    const options = { verify: false, inPageCache, chunkBytes: SEARCH_BYTES }
+    const options = { verify: false, inPageCache, chunkBytes: LOOKUP_READ_BYTES }
     const scan = yield* scanBatches(range, options, visit)
     problem ??= scan.problem
-    if (damage === null || found !== null || problem !== null) {
+    if (corruptRange === null || found !== null || problem !== null) {
       return { found, position: scan.position, problem }
     }
-    start = damage.positionEnd
-    previousEnd = damage.offsetEnd
+    start = corruptRange.positionEnd
+    previousEnd = corruptRange.offsetEnd
   }
 }
 
@@ -163,10 +165,10 @@ export function* rebuildIndexes(
   // Catch up with batches that are appended during the reads, then swap the indexes in one step.
   while (from < segment.sizeBytes) {
     const range = { file, from, end: segment.sizeBytes, baseOffset, offsetMin }
-    const end = yield* scanBatches(range, { verify: false, inPageCache }, addBatch)
-    from = end.position
-    offsetMin = end.offsetEnd
-    if (end.problem === null) continue
+    const scan = yield* scanBatches(range, { verify: false, inPageCache }, addBatch)
+    from = scan.position
+    offsetMin = scan.offsetEnd
+    if (scan.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
   invalidateSealedSegmentCache(log)

@@ -4,7 +4,7 @@
  * come from three sources:
  *
  * - Small appends to a log that a reader is tailing.
- * - Reads, once two readers of a log have wanted the same bytes, as followers do.
+ * - Reads, once two readers of a log have requested the same bytes, as followers do.
  * - Read-ahead for a consumer that is catching up, while the consumer processes its last response.
  *
  * The buffer is reference-counted: the range and each response hold a reference, and it returns to
@@ -25,12 +25,13 @@ import type { ReadBatches, ReadOptions, ReadResult } from '../results.ts'
  * and the cache delays the detection of on-disk corruption by at most this long.
  */
 const TTL_MS = 1_000
-const SWEEP_MS = 250
+const EXPIRY_CHECK_INTERVAL_MS = 250
 /**
- * A response is charged only for its own bytes in the memory budget. So it gets a view only if the
- * block is at most this many times as large, and otherwise a copy.
+ * A view keeps its entire block (the buffer of a cached range) alive, but the node's memory limit
+ * counts only the bytes of the response. So a response gets a view only if the block is at most
+ * this many times its size. Otherwise it gets a copy.
  */
-const VIEW_WASTE_MAX = 4
+const BLOCK_TO_VIEW_RATIO_MAX = 4
 /**
  * Node allocates small buffers from slabs of up to this size, and each such buffer keeps its whole
  * slab alive.
@@ -43,10 +44,12 @@ const SLAB_BYTES = 64 * 1024
 const READS_CACHED_AFTER_SHARING = 16
 /** Copying a larger append costs about as much as reading it back from the page cache. */
 const APPEND_BYTES_MAX = 16 * 1024
-/** After a smaller read, a consumer would gain too little from reading ahead. */
+/**
+ * Only a read of at least this size triggers read-ahead. For smaller reads the gain is too small.
+ */
 const READ_AHEAD_BYTES_MIN = 128 * 1024
 
-/** The part of a node's memory budget that the cache may use. */
+/** The part of a node's memory limit that the cache may use. */
 export interface CacheMemory {
   readonly sizeBytesMax: number
   /**
@@ -79,7 +82,10 @@ export interface ReadableLog {
 class LogCacheEntry {
   /** Ascending by offset. */
   readonly ranges: CachedRange[] = []
-  /** The in-flight disk reads, by offset. */
+  /**
+   * The in-flight disk reads, by offset. `isBulk`: a large consumer read. `isAwaited`: another read
+   * of the same offset waits for this one.
+   */
   readonly pendingReads = new Map<
     number,
     { ended: Promise<void>; isBulk: boolean; isAwaited: boolean }
@@ -119,7 +125,7 @@ export class ReadCache {
     let slice = range?.sliceForRead(offset, options) ?? null
     if (entry === undefined || range === null || slice === null) return null
     const { buffer } = slice
-    const isView = range.blockBytes <= Math.max(SLAB_BYTES, buffer.length * VIEW_WASTE_MAX)
+    const isView = range.blockBytes <= Math.max(SLAB_BYTES, buffer.length * BLOCK_TO_VIEW_RATIO_MAX)
     if (isView) this.#buffers.share(buffer)
     else slice = { ...slice, buffer: this.#copyOf(buffer, buffer.length) }
     range.isUsed = true
@@ -143,16 +149,21 @@ export class ReadCache {
     const sizeBytes = buffer.length
     const position = segment.sizeBytes - sizeBytes
     const offsetEnd = log.ends.logEnd
-    const last = this.#entries.get(log)?.ranges.at(-1)
-    if (last?.extend(segment, position, buffer, offsetEnd) === true) return
-    if (sizeBytes > APPEND_BYTES_MAX || (last?.origin === 'append' && !last.isUsed)) {
+    const lastRange = this.#entries.get(log)?.ranges.at(-1)
+    if (lastRange?.extend(segment, position, buffer, offsetEnd) === true) return
+    if (sizeBytes > APPEND_BYTES_MAX || (lastRange?.origin === 'append' && !lastRange.isUsed)) {
+      // Stop caching this log's appends until a reader tails it again.
       log.tailCache = null
       return
     }
     // Size the new block at four times the bytes of the previous range, so that a busy log gets
     // larger blocks.
-    const wantedBytes = Math.max(POOLED_BYTES_MIN, 4 * sizeBytes, 4 * (last?.sizeBytes ?? 0))
-    const block = this.#copyOf(buffer, blockBytesOf(Math.min(wantedBytes, SLAB_BYTES)))
+    const desiredBlockBytes = Math.max(
+      POOLED_BYTES_MIN,
+      4 * sizeBytes,
+      4 * (lastRange?.sizeBytes ?? 0),
+    )
+    const block = this.#copyOf(buffer, blockBytesOf(Math.min(desiredBlockBytes, SLAB_BYTES)))
     const location = { segment, position, offset, offsetEnd }
     this.#insert(
       new CachedRange(log, 'append', {
@@ -167,13 +178,14 @@ export class ReadCache {
   }
 
   /**
-   * Caches the batches that a read has just validated, if another read is likely to ask for them.
+   * Caches the batches that a read has just validated, if another read is likely to request them.
    *
    * @param isRepeated another read has recently ended at the same offset
    */
   offer(log: LogState, extent: BatchExtent, options: CachedReadOptions, isRepeated: boolean): void {
     const entry = this.#entries.get(log)
     if (options.isReadAhead === true) return this.#insert(new CachedRange(log, 'ahead', extent))
+    // A reader that sets `enoughBytes` uses only a prefix now, and reads the remainder later.
     if (options.enoughBytes !== undefined) return this.#insert(new CachedRange(log, 'read', extent))
     const isShared = isRepeated || entry?.pendingReads.get(extent.offset)?.isAwaited === true
     const readsLeftToCache = isShared
@@ -196,22 +208,26 @@ export class ReadCache {
     isBulk: boolean,
     read: () => ReadResult | Promise<ReadResult>,
   ): ReadResult | Promise<ReadResult> {
-    const earlier = this.#entries.get(source.state)?.pendingReads.get(offset)
+    const inFlightRead = this.#entries.get(source.state)?.pendingReads.get(offset)
     // Wait only once: if the earlier read caches nothing, all its waiters then read concurrently.
-    if (earlier !== undefined && options.hasWaited !== true && (isBulk || !earlier.isBulk)) {
-      earlier.isAwaited = true
-      return earlier.ended.then(() => source.read(offset, { ...options, hasWaited: true }))
+    if (
+      inFlightRead !== undefined &&
+      options.hasWaited !== true &&
+      (isBulk || !inFlightRead.isBulk)
+    ) {
+      inFlightRead.isAwaited = true
+      return inFlightRead.ended.then(() => source.read(offset, { ...options, hasWaited: true }))
     }
     const result = read()
-    if (earlier !== undefined || !(result instanceof Promise)) return result
+    if (inFlightRead !== undefined || !(result instanceof Promise)) return result
     const { pendingReads } = this.#entryOf(source.state)
-    const onReadEnded = (completed: ReadResult | null): void => {
+    const onReadSettled = (completed: ReadResult | null): void => {
       pendingReads.delete(offset)
       if (completed?.kind === 'batches' && !options.isReadAhead)
         this.#readAheadAfter(source, completed, options)
     }
     pendingReads.set(offset, {
-      ended: result.then(onReadEnded, () => onReadEnded(null)),
+      ended: result.then(onReadSettled, () => onReadSettled(null)),
       isBulk,
       isAwaited: false,
     })
@@ -229,22 +245,22 @@ export class ReadCache {
   /**
    * Schedules read-ahead after a large consumer read. Old records must be read in the thread pool
    * and validated before a response can be sent, which takes milliseconds. A consumer fetches again
-   * only after it has processed the last response, so that time can be used.
+   * only after it has processed the last response, so the next range can be read in the meantime.
    */
-  #readAheadAfter(source: ReadableLog, last: ReadBatches, options: ReadOptions): void {
-    const isLarge = options.isConsumer === true && last.buffer.length >= READ_AHEAD_BYTES_MIN
-    if (!isLarge || last.offsetEnd >= options.offsetEndMax) return
+  #readAheadAfter(source: ReadableLog, lastResult: ReadBatches, options: ReadOptions): void {
+    const isLarge = options.isConsumer === true && lastResult.buffer.length >= READ_AHEAD_BYTES_MIN
+    if (!isLarge || lastResult.offsetEnd >= options.offsetEndMax) return
     // Defer the read-ahead, so that the current response is sent first.
-    this.#clock.soon(() => void this.#readAhead(source, last.offsetEnd, options))
+    this.#clock.soon(() => void this.#readAhead(source, lastResult.offsetEnd, options))
   }
 
-  async #readAhead(source: ReadableLog, offset: number, last: ReadOptions): Promise<void> {
+  async #readAhead(source: ReadableLog, offset: number, lastOptions: ReadOptions): Promise<void> {
     if (!source.isUsable) return
     const entry = this.#entryOf(source.state)
     if (entry.pendingReads.has(offset) || this.#rangeAt(entry, offset) !== null) return
-    const reservedBytes = blockBytesOf(last.maxBytes)
-    // A read-ahead that nobody uses holds its memory until it expires, which limits how many are
-    // wasted.
+    const reservedBytes = blockBytesOf(lastOptions.maxBytes)
+    // Read-ahead may take half of the cache. An unused read-ahead counts against that limit until
+    // it expires, which bounds the rate of wasted reads.
     if (this.#readAheadBytes + reservedBytes > this.#memory.sizeBytesMax / 2) return
     if (!this.#reserveMemory(reservedBytes)) return
     this.#readAheadBytes += reservedBytes
@@ -255,10 +271,10 @@ export class ReadCache {
         cache: this,
         isReadAhead: true,
       }
-      const result = await source.read(offset, { ...last, ...overrides })
+      const result = await source.read(offset, { ...lastOptions, ...overrides })
       if (result.kind === 'batches') this.#buffers.give(result.buffer)
     } catch (error) {
-      // The consumer's own read will meet the same failure.
+      // The consumer's own read will get the same error, and report it.
       if (!(error instanceof LogError)) throw error
     } finally {
       this.#readAheadBytes -= reservedBytes
@@ -267,7 +283,7 @@ export class ReadCache {
   }
 
   #rangeAt({ ranges }: LogCacheEntry, offset: number): CachedRange | null {
-    const range = ranges[countBefore(ranges, offset + 1) - 1]
+    const range = ranges[countRangesBelow(ranges, offset + 1) - 1]
     if (range === undefined || offset >= range.offsetEnd) return null
     if (range.isValid) return range
     this.#evict(range)
@@ -277,7 +293,7 @@ export class ReadCache {
   #entryOf(log: LogState): LogCacheEntry {
     let entry = this.#entries.get(log)
     if (entry === undefined) this.#entries.set(log, (entry = new LogCacheEntry()))
-    this.#expiryTimer ??= this.#clock.after(SWEEP_MS, () => this.#evictExpired())
+    this.#expiryTimer ??= this.#clock.after(EXPIRY_CHECK_INTERVAL_MS, () => this.#evictExpired())
     return entry
   }
 
@@ -292,7 +308,7 @@ export class ReadCache {
     const { ranges } = this.#entryOf(range.log)
     this.#evictReplacedBy(range.extent, ranges)
     if (!this.#reserveMemory(range.blockBytes)) return
-    ranges.splice(countBefore(ranges, range.extent.offset), 0, range)
+    ranges.splice(countRangesBelow(ranges, range.extent.offset), 0, range)
     range.cachedAtMs = this.#clock.monotonicMs()
     this.#ranges.add(range)
     this.#buffers.share(range.extent.block)
@@ -304,9 +320,9 @@ export class ReadCache {
    * at the former end of the log, because that range is now too short to serve its readers.
    */
   #evictReplacedBy({ offset, offsetEnd }: BatchExtent, ranges: readonly CachedRange[]): void {
-    let index = countBefore(ranges, offset)
-    const before = ranges[index - 1]
-    if (before?.extent.isTail === true && before.offsetEnd > offset) index -= 1
+    let index = countRangesBelow(ranges, offset)
+    const previousRange = ranges[index - 1]
+    if (previousRange?.extent.isTail === true && previousRange.offsetEnd > offset) index -= 1
     for (let old = ranges[index]; old && old.offsetEnd <= offsetEnd; old = ranges[index]) {
       this.#evict(old)
     }
@@ -329,7 +345,7 @@ export class ReadCache {
   }
 
   #evictExpired(): void {
-    const cachedAtMsMin = this.#clock.monotonicMs() + SWEEP_MS - TTL_MS
+    const cachedAtMsMin = this.#clock.monotonicMs() + EXPIRY_CHECK_INTERVAL_MS - TTL_MS
     for (const range of this.#ranges) {
       if (range.cachedAtMs > cachedAtMsMin) break
       this.#evict(range)
@@ -338,7 +354,9 @@ export class ReadCache {
       if (ranges.length === 0 && pendingReads.size === 0) this.#entries.delete(log)
     }
     const isEmpty = this.#entries.size === 0
-    this.#expiryTimer = isEmpty ? null : this.#clock.after(SWEEP_MS, () => this.#evictExpired())
+    this.#expiryTimer = isEmpty
+      ? null
+      : this.#clock.after(EXPIRY_CHECK_INTERVAL_MS, () => this.#evictExpired())
   }
 
   #evict(range: CachedRange): void {
@@ -358,7 +376,7 @@ export class ReadCache {
   }
 }
 
-function countBefore(ranges: readonly CachedRange[], offset: number): number {
+function countRangesBelow(ranges: readonly CachedRange[], offset: number): number {
   return countWhile(ranges, (range) => range.extent.offset < offset)
 }
 

@@ -48,7 +48,7 @@ export class ReadHints {
     // Fast path: a reader that tails the log adds the same hint with each fetch.
     const newest = this.#newest
     if (newest?.offset === offset && newest.segment === segment) return true
-    // Many readers of the same records must not push out the hints of the others.
+    // Many readers of the same records must not evict the hints of other readers.
     if (this.find(offset)?.segment === segment) return true
     const hint = (this.#newest = { offset, segment, position })
     if (this.#nextSlot < this.#hints.length) this.#hints[this.#nextSlot] = hint
@@ -63,7 +63,7 @@ export class ReadHints {
  * read has ended there too. A segment's first batch needs no hint.
  */
 export function addReadHint(
-  log: HasHints,
+  log: LogWithReadHints,
   offset: number,
   segment: Segment,
   position: number,
@@ -71,4 +71,4 @@ export function addReadHint(
   return position > 0 && (log.readHints ??= new ReadHints()).add(offset, segment, position)
 }
 
-type HasHints = { readHints: ReadHints | null }
+type LogWithReadHints = { readHints: ReadHints | null }

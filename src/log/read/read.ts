@@ -1,7 +1,8 @@
 /**
- * Reads whole batches from a log by offset: from the node's read cache if it has them, otherwise
+ * Reads complete batches from a log by offset: from the node's read cache if it has them, otherwise
  * from a segment. The generators here yield file reads (disk/steps.ts). A "damaged" range of a
- * segment holds flushed bytes that fail validation, and is never served.
+ * segment holds flushed bytes that fail validation, and is never served. `inPageCache` means that
+ * the bytes are expected in the page cache, so they may be read on the event loop.
  */
 import { NO_ITEMS } from '../../base/index.ts'
 import {
@@ -52,21 +53,27 @@ type SegmentRead = ReadBatches & { readonly problem?: string }
 export function readBatches(
   source: ReadableLog,
   offset: number,
-  requested: CachedReadOptions,
+  requestedOptions: CachedReadOptions,
 ): ReadResultOrPromise {
   const log = source.state
   const { logStart, logEnd } = log.ends
   if (offset < logStart || offset > logEnd) return outOfRange(log)
-  const { cache } = requested
-  if (offset >= Math.min(requested.offsetEndMax, logEnd)) {
+  const { cache } = requestedOptions
+  if (offset >= Math.min(requestedOptions.offsetEndMax, logEnd)) {
     // The reader is tailing the log, so cache the next appends for it.
     if (cache !== undefined) log.tailCache = cache
     const segment = activeSegment(log)
     if (offset === logEnd) addReadHint(log, logEnd, segment, segment.sizeBytes)
-    return batchesOf(NO_BYTES, offset, requested.abortedTransactions === true ? NO_ITEMS : null)
+    return batchesResult(
+      NO_BYTES,
+      offset,
+      requestedOptions.abortedTransactions === true ? NO_ITEMS : null,
+    )
   }
   const options =
-    requested.offsetEndMax <= logEnd ? requested : { ...requested, offsetEndMax: logEnd }
+    requestedOptions.offsetEndMax <= logEnd
+      ? requestedOptions
+      : { ...requestedOptions, offsetEndMax: logEnd }
   const cached = cache?.find(source, offset, options) ?? null
   if (cached !== null && (options.abortedTransactions !== true || cached.isNonTransactional))
     return cached
@@ -76,8 +83,9 @@ export function readBatches(
   // are invalid.
   const isOutdated = () =>
     log.ends.truncations !== truncations || log.compaction.swapCount !== swapCount
-  const restart = () => (isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null)
-  const read = () => runReads(readSteps(log, offset, options, cached), restart)
+  const restartIfOutdated = () =>
+    isOutdated() ? source.read(offset, { ...options, hasWaited: true }) : null
+  const read = () => runReads(readSteps(log, offset, options, cached), restartIfOutdated)
   if (cache === undefined || cached !== null) return read()
   return cache.readOrJoin(source, offset, options, isBulkRead(options, options.maxBytes), read)
 }
@@ -96,15 +104,15 @@ function* readSteps(
 ): ReadSteps<ReadResult> {
   const inPageCache = isRecentlyWritten(log, offset)
   try {
-    let found = cached ?? (yield* readFromOneSegment(log, offset, options, inPageCache))
-    if (found !== null && hasOnlyEmptyBatches(found.buffer)) {
-      found = yield* readPastEmptyBatches(log, offset, found, options, inPageCache)
+    let result = cached ?? (yield* readFromOneSegment(log, offset, options, inPageCache))
+    if (result !== null && hasOnlyEmptyBatches(result.buffer)) {
+      result = yield* readPastEmptyBatches(log, offset, result, options, inPageCache)
     }
-    if (found === null) return outOfRange(log)
-    if (options.abortedTransactions !== true) return found
+    if (result === null) return outOfRange(log)
+    if (options.abortedTransactions !== true) return result
     return {
-      ...found,
-      abortedTransactions: yield* collectAbortedTxns(log, offset, found.offsetEnd, inPageCache),
+      ...result,
+      abortedTransactions: yield* collectAbortedTxns(log, offset, result.offsetEnd, inPageCache),
     }
   } catch (error) {
     // The segment was deleted or truncated during the read.
@@ -119,8 +127,8 @@ function* readSteps(
 /** True if this process wrote the records from `offset` on a short while ago. */
 function isRecentlyWritten(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
-  // The kernel may have evicted a page nevertheless. On a stalled device, a synchronous read of
-  // that page would block the event loop.
+  // The kernel may have evicted even a recently written page. On a stalled device, a synchronous
+  // read of that page would block the event loop.
   return (
     log.pageCacheRange?.includes(offset, nowMs) === true && !log.env.writer.device.isStalled(nowMs)
   )
@@ -138,9 +146,9 @@ function* readPastEmptyBatches(
   options: CachedReadOptions,
   inPageCache: boolean,
 ): ReadSteps<SegmentRead> {
-  let found = first
-  while (hasOnlyEmptyBatches(found.buffer) && found.offsetEnd < options.offsetEndMax) {
-    const { buffer, offsetEnd } = found
+  let result = first
+  while (hasOnlyEmptyBatches(result.buffer) && result.offsetEnd < options.offsetEndMax) {
+    const { buffer, offsetEnd } = result
     const maxBytes = options.maxBytes - buffer.length
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
     if (maxBytes < 0 || isDamaged) break
@@ -153,13 +161,13 @@ function* readPastEmptyBatches(
       }
     }
     if (next === null || next.buffer.length === 0) break
-    found = batchesOf(Buffer.concat([buffer, next.buffer]), next.offsetEnd)
+    result = batchesResult(Buffer.concat([buffer, next.buffer]), next.offsetEnd)
   }
-  return found
+  return result
 }
 
 function hasOnlyEmptyBatches(batches: Buffer): boolean {
-  if (sizeOfFirst(batches) !== BATCH_HEADER_SIZE) return false
+  if (sizeOfFirstBatch(batches) !== BATCH_HEADER_SIZE) return false
   return [...wholeBatches(batches)].every(({ recordCount }) => recordCount === 0)
 }
 
@@ -175,13 +183,13 @@ function* readFromOneSegment(
   for (let isRetry = false; ; isRetry = true) {
     const start =
       startFromHint(log, offset, inPageCache) ?? (yield* startFromIndex(log, offset, inPageCache))
-    if (start === null) return batchesOf(NO_BYTES, offset)
+    if (start === null) return batchesResult(NO_BYTES, offset)
     const { segment, position } = start
     if (segment.isRemoved) return null
-    const found = yield* readAt(log, start, offset, options, inPageCache)
+    const result = yield* readAt(log, start, offset, options, inPageCache)
     if (segment.isRemoved) return null
-    if (found.problem === undefined || (isRetry && found.buffer.length > 0)) return found
-    if (isRetry) throw new DamagedLog(offset, position, found.problem)
+    if (result.problem === undefined || (isRetry && result.buffer.length > 0)) return result
+    if (isRetry) throw new DamagedLog(offset, position, result.problem)
     // Scan the segment for damage once, so that all readers know its damaged ranges.
     yield* checkAndReindex(log, segment)
   }
@@ -221,28 +229,29 @@ function* startFromIndex(
   for (;;) {
     const first = segmentAt(log, offset)
     let segment = first
-    let found: BatchLocation | null = null
+    let batch: BatchLocation | null = null
     while (segment !== null) {
-      found = yield* locateBatch(log, segment, offset, inPageCache)
-      if (found !== null) break
+      batch = yield* locateBatch(log, segment, offset, inPageCache)
+      if (batch !== null) break
       // Compaction leaves gaps at the end of a segment.
       segment = segmentAfter(log, segment)
     }
-    if (segment === null || found === null) return null
-    const isGap = found.baseOffset > offset
-    // Accept a gap in the offsets only after the segments around it were scanned for damage.
+    if (segment === null || batch === null) return null
+    const isGap = batch.baseOffset > offset
+    // A gap in the offsets may come from a corrupt base offset, which the CRC does not cover. So
+    // accept a gap only after the segments around it were scanned for damage.
     const unscanned =
       isGap && !inPageCache
         ? [first, segment].find((candidate) => candidate?.wasScannedForDamage === false)
         : null
     if (!unscanned || unscanned.isRemoved || !(yield* checkAndReindex(log, unscanned))) {
-      const { position, previousEnd, sizeBytes } = found
+      const { position, previousEnd, sizeBytes } = batch
       return { segment, position, previousEnd, sizeBytes }
     }
   }
 }
 
-/** Reads the whole, valid batches at `start` that fit the limits. */
+/** Reads the complete, valid batches at `start`, up to the size and offset limits. */
 function* readAt(
   log: LogState,
   start: ReadStart,
@@ -253,15 +262,15 @@ function* readAt(
   const { segment, position } = start
   const { maxBytes, minOneBatch, firstBatchBytesMax = Infinity, offsetEndMax, buffers } = options
   const file = segment.log
-  const available = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
-  const emptyRead = batchesOf(NO_BYTES, offset)
+  const availableBytes = (damageFrom(segment, position)?.position ?? segment.sizeBytes) - position
+  const emptyRead = batchesResult(NO_BYTES, offset)
   if (minOneBatch && start.sizeBytes > firstBatchBytesMax) {
     return { ...emptyRead, oversizedBatchBytes: start.sizeBytes }
   }
-  const wantedBytes = minOneBatch
+  const bytesToRead = minOneBatch
     ? Math.max(maxBytes, start.sizeBytes, BATCH_HEADER_SIZE)
     : maxBytes
-  if (wantedBytes < BATCH_HEADER_SIZE) return emptyRead
+  if (bytesToRead < BATCH_HEADER_SIZE) return emptyRead
 
   const readStepOf = (sizeBytes: number): ReadStep => {
     const permits = isBulkRead(options, sizeBytes)
@@ -269,18 +278,19 @@ function* readAt(
       : undefined
     return { file, position, sizeBytes, inPageCache, buffers, permits }
   }
-  let bytes = yield readStepOf(Math.min(wantedBytes, available))
-  const firstBytes = sizeOfFirst(bytes)
-  if (firstBytes > available) {
-    const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
+  let bytes = yield readStepOf(Math.min(bytesToRead, availableBytes))
+  const firstBatchBytes = sizeOfFirstBatch(bytes)
+  if (firstBatchBytes > availableBytes) {
+    const problem = `a batch claims ${firstBatchBytes} bytes where only ${availableBytes} follow`
     return { ...emptyRead, problem }
   }
-  if (firstBytes > bytes.length) {
+  if (firstBatchBytes > bytes.length) {
     if (!minOneBatch) return emptyRead
-    if (firstBytes > firstBatchBytesMax) return { ...emptyRead, oversizedBatchBytes: firstBytes }
-    bytes = yield readStepOf(firstBytes)
+    if (firstBatchBytes > firstBatchBytesMax)
+      return { ...emptyRead, oversizedBatchBytes: firstBatchBytes }
+    bytes = yield readStepOf(firstBatchBytes)
   }
-  const { sizeBytes, offsetEnd, stoppedAtOffsetLimit, problem } = measureWholeBatches(
+  const { sizeBytes, offsetEnd, stoppedAtOffsetLimit, problem } = measureCompleteBatches(
     bytes,
     segment,
     offset,
@@ -291,19 +301,20 @@ function* readAt(
   if (!inPageCache && (sizeBytes > 0 || problem === null)) {
     // Verify the first batch even if it seems to lie beyond `offsetEndMax`: its header may be
     // damaged.
-    const checked = sizeBytes > 0 ? sizeBytes : firstBytes
-    const header = {
+    const bytesToVerify = sizeBytes > 0 ? sizeBytes : firstBatchBytes
+    const nextHeaderRead = {
       file,
-      position: position + checked,
+      position: position + bytesToVerify,
       sizeBytes: BATCH_HEADER_SIZE,
       inPageCache,
     }
-    const nextOffset = nextOffsetOf(log, start, bytes, checked) ?? baseOffsetAt(yield header, 0)
-    const failure = verifyBatches(log, start, bytes.subarray(0, checked), nextOffset)
+    const nextOffset =
+      nextOffsetOf(log, start, bytes, bytesToVerify) ?? baseOffsetAt(yield nextHeaderRead, 0)
+    const failure = verifyBatches(log, start, bytes.subarray(0, bytesToVerify), nextOffset)
     if (failure !== null) return { ...emptyRead, problem: failure }
   }
   const block = bytes.subarray(0, sizeBytes)
-  if (problem !== null) return { ...batchesOf(block, offsetEnd), problem }
+  if (problem !== null) return { ...batchesResult(block, offsetEnd), problem }
   // After an empty read, `offsetEnd` may lie inside the batch at this position.
   if (sizeBytes === 0 || segment.isRemoved) return emptyRead
   const isRepeated = addReadHint(log, offsetEnd, segment, position + sizeBytes)
@@ -311,7 +322,7 @@ function* readAt(
   const isTail = offsetEnd === offsetEndMax
   const extent = { segment, position, offset, offsetEnd, block, sizeBytes, examinedBytes, isTail }
   options.cache?.offer(log, extent, options, isRepeated)
-  return batchesOf(block, offsetEnd)
+  return batchesResult(block, offsetEnd)
 }
 
 /**
@@ -341,12 +352,13 @@ function verifyBatches(
 /** The offset where the previous batch ends; -1 if unknown. */
 function previousEndOf({ segment, position, previousEnd }: ReadStart): number {
   if (position === 0) return segment.baseOffset
-  const before = segment.damage.find(({ positionEnd }) => positionEnd === position)
-  return before?.offsetEnd ?? previousEnd
+  const precedingDamage = segment.damage.find(({ positionEnd }) => positionEnd === position)
+  return precedingDamage?.offsetEnd ?? previousEnd
 }
 
 /**
- * The base offset of whatever follows the first `sizeBytes` of `bytes`; null if it must be read.
+ * The offset at which the batch, damaged range or segment after the first `sizeBytes` of `bytes`
+ * begins; null if the next batch header must be read from the file to find out.
  */
 function nextOffsetOf(
   log: LogState,
@@ -362,38 +374,38 @@ function nextOffsetOf(
   return bytes.length >= sizeBytes + BATCH_HEADER_SIZE ? baseOffsetAt(bytes, sizeBytes) : null
 }
 
-function sizeOfFirst(bytes: Buffer): number {
+function sizeOfFirstBatch(bytes: Buffer): number {
   if (bytes.length < BATCH_HEADER_SIZE) return 0
   return batchSizeAt(bytes, 0)
 }
 
-interface WholeBatches {
+interface CompleteBatches {
   readonly sizeBytes: number
   readonly offsetEnd: number
-  /** The next batch is whole, but ends after `offsetEndMax`. */
+  /** The next batch is complete, but ends after `offsetEndMax`. */
   readonly stoppedAtOffsetLimit?: boolean
   /** Set if the next batch is invalid. */
   readonly problem: string | null
 }
 
 /**
- * Measures the whole batches that end at or below `offsetEndMax`. The first must end after
+ * Measures the complete batches that end at or below `offsetEndMax`. The first must end after
  * `offset`.
  */
-function measureWholeBatches(
+function measureCompleteBatches(
   bytes: Buffer,
   segment: Segment,
   offset: number,
   offsetEndMax: number,
-): WholeBatches {
+): CompleteBatches {
   const { baseOffset } = segment
   const walker = new BatchWalker({ offsetMin: baseOffset, baseOffset })
   let sizeBytes = 0
   let offsetEnd = offset
   while (sizeBytes < bytes.length) {
-    const found = walker.skip(bytes, sizeBytes)
-    if (found?.kind === 'partial') break
-    if (found !== null) return { sizeBytes, offsetEnd, problem: found.message }
+    const failure = walker.skip(bytes, sizeBytes)
+    if (failure?.kind === 'partial') break
+    if (failure !== null) return { sizeBytes, offsetEnd, problem: failure.message }
     if (walker.offsetEnd <= offset) {
       return { sizeBytes, offsetEnd, problem: `the batch here ends before offset ${offset}` }
     }
@@ -416,23 +428,27 @@ function* collectAbortedTxns(
   offsetEnd: number,
   inPageCache: boolean,
 ): ReadSteps<AbortedTransaction[]> {
-  const found: AbortedTransaction[] = []
+  const abortedTxns: AbortedTransaction[] = []
   let segment = offsetEnd > offset ? segmentAt(log, offset) : null
   while (segment !== null) {
     const { indexes, baseOffset } = segment
     if (
       indexes.mayHaveAborts &&
-      (yield* indexes.txns.collectAbortedTxns(offset, offsetEnd, found, inPageCache))
+      (yield* indexes.txns.collectAbortedTxns(offset, offsetEnd, abortedTxns, inPageCache))
     )
       break
     const active = activeSegment(log)
     if (active.baseOffset <= baseOffset) break
     segment = sealedSegmentsOf(log).nextWithAborts(baseOffset) ?? active
   }
-  return found
+  return abortedTxns
 }
 
-function batchesOf(buffer: Buffer, offsetEnd: number, aborted: Aborted = null): ReadBatches {
+function batchesResult(
+  buffer: Buffer,
+  offsetEnd: number,
+  aborted: AbortedTransactions = null,
+): ReadBatches {
   return {
     kind: 'batches',
     buffer,
@@ -442,7 +458,7 @@ function batchesOf(buffer: Buffer, offsetEnd: number, aborted: Aborted = null): 
   }
 }
 
-type Aborted = ReadBatches['abortedTransactions']
+type AbortedTransactions = ReadBatches['abortedTransactions']
 
 function outOfRange({ ends }: LogState): ReadResult {
   return { kind: 'outOfRange', logStart: ends.logStart, logEnd: ends.logEnd }

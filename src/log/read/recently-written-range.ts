@@ -1,6 +1,6 @@
 /**
- * The range consists of the current and the previous window. A new window begins after this many
- * bytes or this much time.
+ * Appends are grouped into windows, and those of the current and the previous window count as
+ * recently written. A new window begins after this many bytes or this much time.
  */
 const WINDOW_BYTES = 8 * 1024 * 1024
 const WINDOW_MS = 1000
@@ -11,30 +11,30 @@ const WINDOW_MS = 1000
  * monotonic.
  */
 export class RecentlyWrittenRange {
-  #start: number
-  /** The first offset of the current window, which becomes `#start` when the next window begins. */
-  #nextStart: number
-  #nextSinceMs = 0
-  #nextBytes = 0
+  #startOffset: number
+  /** The first offset of the current window, which becomes `#startOffset` when the next window begins. */
+  #windowStartOffset: number
+  #windowStartMs = 0
+  #windowBytes = 0
   #appendedAtMs = 0
 
   constructor(start: number) {
-    this.#start = start
-    this.#nextStart = start
+    this.#startOffset = start
+    this.#windowStartOffset = start
   }
 
   includes(offset: number, nowMs: number): boolean {
-    return offset >= this.#start && nowMs - this.#appendedAtMs < WINDOW_MS
+    return offset >= this.#startOffset && nowMs - this.#appendedAtMs < WINDOW_MS
   }
 
   recordAppend(baseOffset: number, offsetEnd: number, sizeBytes: number, nowMs: number): void {
     this.#appendedAtMs = nowMs
-    this.#nextBytes += sizeBytes
-    const ageMs = nowMs - this.#nextSinceMs
-    if (this.#nextBytes < WINDOW_BYTES && ageMs < WINDOW_MS) return
-    this.#start = ageMs < 2 * WINDOW_MS ? this.#nextStart : baseOffset
-    this.#nextStart = offsetEnd
-    this.#nextSinceMs = nowMs
-    this.#nextBytes = 0
+    this.#windowBytes += sizeBytes
+    const ageMs = nowMs - this.#windowStartMs
+    if (this.#windowBytes < WINDOW_BYTES && ageMs < WINDOW_MS) return
+    this.#startOffset = ageMs < 2 * WINDOW_MS ? this.#windowStartOffset : baseOffset
+    this.#windowStartOffset = offsetEnd
+    this.#windowStartMs = nowMs
+    this.#windowBytes = 0
   }
 }

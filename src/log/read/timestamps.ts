@@ -1,6 +1,7 @@
 /**
  * Looks up offsets by timestamp, for ListOffsets and retention
- * (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734).
+ * (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734). The
+ * generators here yield file reads (disk/steps.ts).
  */
 import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -45,22 +46,25 @@ export function* findTimestamp(
  * a timestamp.
  */
 export function* findMaxTimestamp(log: LogState): ReadSteps<TimestampedOffset | null> {
-  // The indexed maximum may belong to a batch that compaction has emptied. If no record has it,
-  // read all headers.
-  const found = yield* findLargest(log, log.ends.logStart)
-  return found ?? (mayHaveGapsIn(log) ? yield* findLargest(log, Infinity) : null)
+  // The indexed maximum may belong to a batch that compaction has emptied. If no record has that
+  // timestamp, scan the batch headers of all segments.
+  const found = yield* findRecordWithMaxTimestamp(log, log.ends.logStart)
+  return found ?? (mayHaveGapsIn(log) ? yield* findRecordWithMaxTimestamp(log, Infinity) : null)
 }
 
 /**
  * Finds the record with the largest timestamp. Scans the batch headers of the segments that begin
- * below `scanEnd`, and uses the time index of the other segments.
+ * below `scanBelowOffset`, and uses the time index of the other segments.
  */
-function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffset | null> {
+function* findRecordWithMaxTimestamp(
+  log: LogState,
+  scanBelowOffset: number,
+): ReadSteps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
-  for (const segment of candidatesForLargest(log, scanEnd)) {
+  for (const segment of segmentsThatMayHoldMax(log, scanBelowOffset)) {
     yield* checkTimeIndex(log, segment)
     const timestampMs =
-      segment.baseOffset < scanEnd
+      segment.baseOffset < scanBelowOffset
         ? yield* maxTimestampFromLogStart(log, segment)
         : ((yield* segment.indexes.readMaxTimestamp(OFF_EVENT_LOOP))?.timestampMs ?? -1)
     if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
@@ -69,14 +73,15 @@ function* findLargest(log: LogState, scanEnd: number): ReadSteps<TimestampedOffs
 }
 
 /**
- * The segments that may hold the largest timestamp. Of the leading segments whose largest timestamp
- * is cached, only the one with the maximum is a candidate, provided that it begins at or above
- * `scanEnd`.
+ * The segments that may hold the largest timestamp. The largest timestamps of the oldest segments
+ * are cached, so of those segments only the one with the maximum is returned. If that segment
+ * begins below `scanBelowOffset`, its maximum may belong to a deleted record, so all segments are
+ * returned.
  */
-function candidatesForLargest(log: LogState, scanEnd: number): readonly Segment[] {
-  const newest = sealedSegmentsOf(log).findMaxTimestampSegment()
-  if (newest === null || newest.segment.baseOffset < scanEnd) return log.segments
-  return [newest.segment, ...log.segments.slice(newest.count)]
+function segmentsThatMayHoldMax(log: LogState, scanBelowOffset: number): readonly Segment[] {
+  const cachedMax = sealedSegmentsOf(log).findMaxTimestampSegment()
+  if (cachedMax === null || cachedMax.segment.baseOffset < scanBelowOffset) return log.segments
+  return [cachedMax.segment, ...log.segments.slice(cachedMax.count)]
 }
 
 /**
@@ -116,7 +121,7 @@ function* searchSegment(
   segment: Segment,
   timestampMs: number,
 ): ReadSteps<TimestampedOffset | null> {
-  const from = yield* searchStartPosition(log, segment, timestampMs)
+  const from = yield* findSearchStartPosition(log, segment, timestampMs)
   if (from === null) return null
   // Also search the batches that are appended during the reads.
   for (let position = from; position < segment.sizeBytes;) {
@@ -159,7 +164,7 @@ function searchBatch(
  * The file position at which to start searching, according to the time index; null if the segment
  * has no batch from there on.
  */
-function* searchStartPosition(
+function* findSearchStartPosition(
   log: LogState,
   segment: Segment,
   timestampMs: number,
@@ -168,7 +173,7 @@ function* searchStartPosition(
   // preallocated space. So do not use the index for timestamp 0.
   let entry =
     timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP) : null
-  if (entry !== null && !(yield* matchesLog(log, segment, entry))) {
+  if (entry !== null && !(yield* timeEntryMatchesLog(log, segment, entry))) {
     yield* rebuildIndexes(log, segment, OFF_EVENT_LOOP)
     entry = yield* segment.indexes.times.floor(timestampMs, OFF_EVENT_LOOP)
   }
@@ -177,7 +182,11 @@ function* searchStartPosition(
 }
 
 /** True when the batch that ends at the entry's offset has its timestamp. */
-function* matchesLog(log: LogState, segment: Segment, entry: TimestampOffset): ReadSteps<boolean> {
+function* timeEntryMatchesLog(
+  log: LogState,
+  segment: Segment,
+  entry: TimestampOffset,
+): ReadSteps<boolean> {
   return (yield* batchOfTimeEntry(log, segment, entry)) !== null
 }
 
@@ -215,7 +224,8 @@ function* checkTimeIndex(log: LogState, segment: Segment): ReadSteps<void> {
 
 /**
  * True if the entry matches its batch and, unless the segment is active, no later batch has a
- * larger timestamp. That takes few reads if timestamps ascend.
+ * larger timestamp. If timestamps ascend, the entry is near the end of the segment, so the check
+ * takes few reads.
  */
 function* isLargestTimestamp(
   log: LogState,

@@ -48,8 +48,8 @@ import { recover } from './recovery.ts'
 import type { RecoveryInput, Recovered } from './recovery.ts'
 
 /**
- * An index below this size never counts as preallocated. If `segment.index.bytes` is that small, an
- * index of the maximum size is more likely just full.
+ * An index file below this size is never taken for one that Apache Kafka has preallocated. If
+ * `segment.index.bytes` is that small, an index of the maximum size is more likely just full.
  */
 const PREALLOCATED_BYTES_MIN = 4096
 
@@ -64,10 +64,10 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'isDataLog
   readonly env: LogEnv
   readonly config: LogConfig
   /**
-   * True if the directory is new, or its log dir was shut down cleanly. The directory may still be
-   * a former stray (not a replica at that time), which was never recovered after an earlier crash.
-   * The clean shutdown checkpointed the recovery point 0 for such a directory if it had none, so
-   * its unflushed records are still verified.
+   * True if the directory is new, or its log dir was shut down cleanly. Even then the log may have
+   * unflushed records from an earlier crash: if the directory was a stray (not assigned to this
+   * node) at that time, it was never recovered. Recovery still verifies those records, because a
+   * clean shutdown checkpoints the recovery point 0 for a stray that has none.
    */
   readonly isClean: boolean
   /**
@@ -121,8 +121,8 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
 
 function initialState(request: LoadRequest, files: PartitionFiles): LogState {
   const { env, path, name, config, isDataLog } = request
-  const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
-  const logStart = Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0)
+  const checkpointedLogStart = env.checkpoints.offsetOf(name, 'logStart')
+  const logStart = Math.max(checkpointedLogStart ?? 0, files.baseOffsets[0] ?? 0)
   const recoveryPoint = env.checkpoints.offsetOf(name, 'recoveryPoint') ?? 0
   const epochs = new LeaderEpochs()
   return {
@@ -137,7 +137,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
       logStart,
       // Use `logStart`, which may be higher than the checkpointed value: on a full disk, segments
       // are deleted before the checkpoint is written.
-      checkpointLogStart: checkpointStart === null ? null : logStart,
+      checkpointLogStart: checkpointedLogStart === null ? null : logStart,
     }),
     onLogStartChange: null,
     logStartAfterRetention: 0,
@@ -172,21 +172,21 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const { env, isDataLog, name, isClean } = request
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
   const isEmpty = fileSizes.size === 0
-  if (isEmpty) startEmpty(log)
+  if (isEmpty) initEmptySegment(log)
   const hasEpochs = await runReadsAsync(loadEpochs(log, isClean))
   if (!hasEpochs && !isEmpty) log.epochFile.markStale()
 
-  const checkpointed = isDataLog ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
-  const recoveryPoint = checkpointed ?? (isClean ? Infinity : 0)
+  const checkpointedRecoveryPoint = isDataLog ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
+  const recoveryPoint = checkpointedRecoveryPoint ?? (isClean ? Infinity : 0)
   // Load only a flushed snapshot, with one exception: the snapshot at the start of the first
   // segment, which is the only record of the producers in the deleted segments.
-  const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
-  const producersFrom = await runReadsAsync(loadSnapshot(log, snapshotMax))
+  const snapshotOffsetMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
+  const producersFrom = await runReadsAsync(loadSnapshot(log, snapshotOffsetMax))
   // An operator may have copied the log into the log dir: it has no recovery point after a crash,
   // or the recovery point 0 after a clean shutdown. In that case, preserve whatever recovery
   // truncates in a `…-stray` directory.
-  const mayBeCopied = isDataLog && checkpointed === (isClean ? 0 : null)
-  const strayDir = mayBeCopied ? new StrayDir(log) : null
+  const mayBeCopiedByOperator = isDataLog && checkpointedRecoveryPoint === (isClean ? 0 : null)
+  const strayDir = mayBeCopiedByOperator ? new StrayDir(log) : null
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   const input: RecoveryInput = {
     fileSizes,
@@ -202,8 +202,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     hasEpochs,
     replayFrom: hasEpochs ? producersFrom : 0,
   }
-  // Recovery writes the batches that it verifies again. Wait for the writer before each read, so
-  // that the write queue stays short.
+  // After a crash, recovery rewrites each batch that it verifies, because a failed fsync may have
+  // left the batch only in the page cache. Wait for those writes before each read, so that the
+  // write queue stays short.
   const recovered = isEmpty
     ? { ...NOTHING_RECOVERED, logEnd: log.ends.logStart }
     : await runReadsThrottled(recover(log, input), () => env.writer.whenWritten())
@@ -212,18 +213,24 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     await strayDir?.copyTail(tornSegment, fileSizes.get(tornSegment) ?? 0)
     tornSegment.cut()
   }
-  const foundEnd = deleteSegmentsBelowLogStart(log, recovered.logEnd)
-  const isShort = checkpointed !== null && foundEnd < checkpointed
-  const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
+  const recoveredEnd = deleteSegmentsBelowLogStart(log, recovered.logEnd)
+  const hasLostFlushedRecords =
+    checkpointedRecoveryPoint !== null && recoveredEnd < checkpointedRecoveryPoint
+  const logEnd =
+    (hasLostFlushedRecords
+      ? request.snapshotWithin?.(recoveredEnd, checkpointedRecoveryPoint)
+      : null) ?? recoveredEnd
   log.ends.initFromRecovery({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
   if (producersFrom > logEnd) await runReadsAsync(reloadProducers(log, logEnd))
   // Fsync the truncation. Otherwise a power loss could bring the removed records back, after new
   // records or in their place.
   if (recovered.outcome.cut !== null) await syncLogEnd(log)
-  if (logEnd === foundEnd) return recovered
-  // A snapshot of the application (`snapshotWithin`) already covers the lost offsets, and would
-  // hide new records that reused them. So skip those offsets, and treat them as damage.
+  if (logEnd === recoveredEnd) return recovered
+  // The log has lost flushed records, and the application has a snapshot of its state that covers
+  // their offsets (`snapshotWithin`). If new records reused those offsets, an application that
+  // starts from the snapshot would never read them. So skip those offsets, and treat them as
+  // damage.
   const damagedSegments = new Set([...recovered.damagedSegments, activeSegment(log)])
   return { ...recovered, damagedSegments, endsInDamage: true }
 }
@@ -250,7 +257,7 @@ function hasValidContiguousMarker(log: LogState): boolean {
   return (index?.sizeBytes ?? 0) < Math.max(config.indexSizeMaxBytes - 8, PREALLOCATED_BYTES_MIN)
 }
 
-function startEmpty(log: LogState): void {
+function initEmptySegment(log: LogState): void {
   log.segments = [newSegment(log, log.ends.logStart)]
 }
 
@@ -273,7 +280,7 @@ function deleteSegmentsBelowLogStart(log: LogState, logEnd: number): number {
   }
   log.snapshots.remove(() => true)
   log.producers.clear()
-  startEmpty(log)
+  initEmptySegment(log)
   return logStart
 }
 
@@ -293,10 +300,10 @@ async function reconcileDerivedState(
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
-    // The last process may have created or removed files without fsyncing the directory.
+    // The previous process may have created or removed files without fsyncing the directory.
     log.directorySync.markDirty()
-    // Write the epoch file again. If the last process failed to fsync it, another fsync of the same
-    // file could succeed without writing anything.
+    // Write the epoch file again. If the previous process failed to fsync it, another fsync of the
+    // same file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
   }
   log.snapshots.remove((offset) => offset > logEnd)
@@ -309,12 +316,15 @@ async function reconcileDerivedState(
     log.snapshots.latestOffset >= active.baseOffset
       ? flushState.bytesSinceFullFlush
       : active.sizeBytes
-  const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
+  const wasChangedByRecovery = outcome.cut !== null || outcome.rebuilt.length > 0
   // Every startup rebuilds the metadata log's indexes, so every close must write them again.
-  flushState.needsFlushOnClose = isRepaired || !request.isClean || !log.isDataLog
+  flushState.needsFlushOnClose = wasChangedByRecovery || !request.isClean || !log.isDataLog
 }
 
-/** Asserts what the first append and the first flush rely on, whatever the files held. */
+/**
+ * Asserts the invariants that the first append and flush rely on. They must hold even if the files
+ * were corrupt.
+ */
 function assertRecovered(log: LogState): void {
   const { segments, epochs, snapshots, ends } = log
   const { logStart, logEnd } = ends
@@ -331,19 +341,22 @@ function assertRecovered(log: LogState): void {
 /** Registers the log with the checkpoints and the background flusher of its log dir. */
 async function registerWithLogDir(log: LogState): Promise<void> {
   const { env, flushState } = log
-  // Read the file's offset before `track`, which replaces it by the log's own.
-  const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
+  // Read the checkpointed recovery point before `track`, which replaces it with the log's in-memory
+  // value.
+  const checkpointedRecoveryPoint = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
   const untrack = log.isDataLog ? env.checkpoints.track(log) : null
   try {
     // The log ends below its checkpointed recovery point, perhaps because an older copy was
     // restored. Lower the checkpoint now, or recovery would trust new, unflushed records there.
-    if (checkpointed > log.ends.recoveryPoint) await env.checkpoints.write('recoveryPoint')
+    if (checkpointedRecoveryPoint > log.ends.recoveryPoint)
+      await env.checkpoints.write('recoveryPoint')
     // Reset the cleaner's first dirty offset too, or the cleaner would treat those new records as
     // compacted. Reset it to 0, because it is unknown how far an older copy was compacted.
     if ((log.compaction.firstDirtyOffset ?? 0) > log.ends.logEnd)
       await lowerCleanerCheckpoint(log, 0)
   } catch (error) {
-    // The next attempt must compare the log with the checkpoints as they were before this one.
+    // Restore the checkpoint entries, so that the next attempt to open the log compares it with the
+    // original values.
     untrack?.()
     throw error
   }
@@ -365,10 +378,12 @@ async function registerWithLogDir(log: LogState): Promise<void> {
  */
 function* loadEpochs(log: LogState, isClean: boolean): ReadSteps<boolean> {
   if (!log.epochFile.load()) return false
-  // The metadata log's deleted records come back at every startup, but a snapshot covers them.
+  // The metadata log does not checkpoint its log start offset, so its deleted records reappear at
+  // every startup. They need no epochs, because a snapshot covers them.
   if (isClean || !log.isDataLog) return true
   const firstEpochStart = log.epochs.entries[0]?.startOffset ?? 0
-  // After a gap, the first epoch may rightly begin above the log start.
+  // If the log begins with an offset gap, it is valid for the first epoch to begin above the log
+  // start offset.
   if (firstEpochStart <= log.ends.logStart || !(yield* mayHaveRecordsBelow(log, firstEpochStart)))
     return true
   log.epochs.truncateFromEnd(0)
@@ -396,7 +411,8 @@ function* mayHaveRecordsBelow({ segments, ends }: LogState, offset: number): Rea
 /** Logs what recovery did, if an operator should know about it. */
 function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
   const { cut, rebuilt, verifiedBytes } = outcome
-  for (const what of rebuilt) log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${what}`)
+  for (const description of rebuilt)
+    log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${description}`)
   if (cut === null) return
   log.env.telemetry.log(
     'warn',

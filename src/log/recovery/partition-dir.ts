@@ -23,7 +23,7 @@ import { runReadsAsync } from '../disk/steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */
-const TEMPORARY = new Set(
+const TEMP_FILE_NAMES = new Set(
   [LEADER_EPOCH_CHECKPOINT_FILE, PARTITION_METADATA].map((name) => `${name}.tmp`),
 )
 
@@ -44,9 +44,9 @@ export type DirContent = 'log' | 'empty' | 'other'
 export function classifyDirContent(disk: AsyncDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
-  const isOfLog = (name: string): boolean =>
+  const belongsToLog = (name: string): boolean =>
     name === PARTITION_METADATA || name === LEADER_EPOCH_CHECKPOINT_FILE || /^\d{20}\./.test(name)
-  return entries.some(({ name }) => isOfLog(name)) ? 'log' : 'other'
+  return entries.some(({ name }) => belongsToLog(name)) ? 'log' : 'other'
 }
 
 /** Cleans up the directory and lists its segments and snapshots. */
@@ -54,14 +54,16 @@ export async function readPartitionDir(env: LogEnv, path: string): Promise<Parti
   const { disk } = env
   let names = namesIn(disk, path)
   if (names.some(isLeftover)) {
-    await clearLeftovers(env, path, names)
+    await cleanUpLeftovers(env, path, names)
     names = namesIn(disk, path)
   }
   const baseOffsets = offsetsOfFileNames(names, LOG_SUFFIX)
-  const known = new Set(baseOffsets)
+  const segmentBaseOffsets = new Set(baseOffsets)
+  // Remove orphaned index files, which have no `.log` file.
   for (const suffix of SEGMENT_SUFFIXES.slice(1)) {
     for (const offset of offsetsOfFileNames(names, suffix)) {
-      if (!known.has(offset)) await disk.removeAsync(`${path}/${offsetFileName(offset, suffix)}`)
+      if (!segmentBaseOffsets.has(offset))
+        await disk.removeAsync(`${path}/${offsetFileName(offset, suffix)}`)
     }
   }
   return { baseOffsets, snapshots: offsetsOfFileNames(names, SNAPSHOT_SUFFIX) }
@@ -76,11 +78,11 @@ function namesIn(disk: AsyncDisk, path: string): string[] {
 
 /** Matches only a log's own files, and not a user's `notes.tmp`. */
 function isLeftover(name: string): boolean {
-  const isOfLog = /^\d{20}[.-]/.test(name)
+  const belongsToLog = /^\d{20}[.-]/.test(name)
   const isTemporary = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
     name.endsWith(suffix),
   )
-  return (isOfLog && isTemporary) || TEMPORARY.has(name)
+  return (belongsToLog && isTemporary) || TEMP_FILE_NAMES.has(name)
 }
 
 /**
@@ -88,38 +90,43 @@ function isLeftover(name: string): boolean {
  * replaces the segments that it was made from, unless a `.cleaned` file at or below its offset
  * shows that the swap was not committed (KAFKA-6264). It is safe to interrupt and repeat.
  */
-async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
+async function cleanUpLeftovers(
+  env: LogEnv,
+  path: string,
+  names: readonly string[],
+): Promise<void> {
   const leftovers = names.filter(isLeftover)
   const offsetOf = (name: string): number => Number.parseInt(name, 10)
-  const cleanedMin = Math.min(
+  const minCleanedOffset = Math.min(
     ...leftovers.filter((name) => name.endsWith(CLEANED_SUFFIX)).map(offsetOf),
   )
   const swaps = leftovers.filter((name) => name.endsWith(SWAP_SUFFIX))
-  if (swaps.length > 0 || cleanedMin < Infinity) {
+  if (swaps.length > 0 || minCleanedOffset < Infinity) {
     const files = new SwapFiles(env, path)
-    // This also makes the renames of a killed process durable, before anything relies on them.
-    await files.remove(swaps.filter((name) => offsetOf(name) >= cleanedMin))
-    const finished = swaps
-      .filter((name) => offsetOf(name) < cleanedMin)
+    // `remove` also fsyncs the directory. That makes the renames of a killed process durable before
+    // the swap is completed.
+    await files.remove(swaps.filter((name) => offsetOf(name) >= minCleanedOffset))
+    const committedSwaps = swaps
+      .filter((name) => offsetOf(name) < minCleanedOffset)
       .map((name) => name.slice(0, -SWAP_SUFFIX.length))
-    await files.complete(finished, await segmentsReplacedBy(env, path, names, finished))
+    await files.complete(committedSwaps, await segmentsReplacedBy(env, path, names, committedSwaps))
   }
   for (const name of leftovers) {
     if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeAsync(`${path}/${name}`)
   }
 }
 
-/** The base offsets of the segments whose offsets the `.swap` files in `finished` cover. */
+/** The base offsets of the segments that the `.swap` files in `committedSwaps` replace. */
 async function segmentsReplacedBy(
   env: LogEnv,
   path: string,
   names: readonly string[],
-  finished: readonly string[],
+  committedSwaps: readonly string[],
 ): Promise<number[]> {
-  const baseOffsets = offsetsOfFileNames(finished, LOG_SUFFIX)
+  const baseOffsets = offsetsOfFileNames(committedSwaps, LOG_SUFFIX)
   const [first, last] = [baseOffsets[0], baseOffsets.at(-1)]
   if (first === undefined || last === undefined) return []
-  const end = await offsetEndOf(
+  const end = await readEndOffset(
     env,
     `${path}/${offsetFileName(last, LOG_SUFFIX)}${SWAP_SUFFIX}`,
     last,
@@ -128,7 +135,11 @@ async function segmentsReplacedBy(
   return [...offsets].filter((offset) => offset >= first && (offset <= last || offset < end))
 }
 
-async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
+async function readEndOffset(
+  { writer }: LogEnv,
+  path: string,
+  baseOffset: number,
+): Promise<number> {
   const file = new LogFile(writer, path)
   const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
   const scan = runReadsAsync(scanBatches(range, HEADERS_ONLY_ASYNC, () => true))
